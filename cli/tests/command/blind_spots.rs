@@ -39,7 +39,7 @@ fn a_system_without_blind_spots_has_no_note() {
 fn an_undecoded_link_is_named_with_the_faults_that_it_missed() {
     for (first_byte, is_encrypted) in [(22, true), (1, false)] {
         let code = format!("create_connection((b'api', 80)).send(bytes([{first_byte}, 3, 1]))");
-        let missed = ["http-error-after", "http-error-before"];
+        let missed = ["http-error-after", "http-error-before", "outage", "outage-after"];
         assert_eq!(
             sweep(&code, "without = ['duplicate-request']")["undecoded"],
             json!([{ "from": "other", "to": "api", "encrypted": is_encrypted, "missed_faults": missed }])

@@ -2,6 +2,8 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 
+mod outages;
+
 use std::fs;
 use std::path::Path;
 

@@ -29,6 +29,9 @@ pub trait Interceptor: Send {
     /// Ends a response that is [being discarded](Intercepted::discarding).
     fn cancel(&mut self, _stream: StreamId) {}
 
+    /// Answers the requests that an outage has left waiting.
+    fn release(&mut self) {}
+
     /// Removes everything that can be sent now.
     fn flush(&mut self) -> Intercepted;
 }

@@ -7,6 +7,7 @@
 //! * `RequestFault` is the table of what a proxy can do to a request.
 //! * An `Interceptor` does that on a connection that must stay open.
 
+mod body;
 mod bounded_map;
 mod buffer;
 mod codec;
@@ -19,9 +20,11 @@ mod interceptor_detector;
 mod json_rpc;
 mod length_prefixed;
 mod names;
+mod outage;
 mod protocols;
 mod request;
 mod response;
+mod retries;
 mod sql;
 mod store_error;
 mod store_proxy;
@@ -30,18 +33,20 @@ mod transcript;
 mod vocabulary;
 mod words;
 
+pub use self::outage::{Outage, OutageKind};
 #[doc(hidden)]
 pub use self::{
     codec::{Codec, Frame, FrameKind, Side, StreamId},
     connection::{Connection, Paired},
-    fault::{Harm, RETRY_AFTER, RequestFault},
-    http::graphql,
+    fault::{GATEWAY_TIMEOUT, Harm, RETRY_AFTER, RequestFault},
+    http::{RequestPart, graphql},
     interceptor::{Intercepted, Interceptor},
     interceptor_detector::InterceptorDetector,
     names::{Names, SHAPE_MARK},
     protocols::{Protocol, http1, postgres, redis},
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},
+    retries::{Attempt, RequestReader, Retries},
     store_error::StoreError,
     transaction::TransactionFacts,
     transcript::{Answer, Segment, Transcript, Turn},

@@ -2,6 +2,8 @@
 
 use sha2::{Digest as _, Sha256};
 
+use crate::body::Extent;
+
 /// The outcome of a request.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ResponseClass {
@@ -27,12 +29,13 @@ pub struct Response {
     pub content: Fingerprint,
     /// Whether a transaction is open afterwards, if the server says so.
     pub in_transaction: Option<bool>,
+    pub(crate) extent: Extent,
 }
 
 impl Response {
     pub(crate) fn new(kind: impl Into<String>, class: ResponseClass, content: &[u8]) -> Self {
         let content = Sha256::digest(content).into();
-        Self { kind: kind.into(), class, content, in_transaction: None }
+        Self { kind: kind.into(), class, content, in_transaction: None, extent: Extent::default() }
     }
 
     /// Combines the responses to a pipeline. Its class is empty if no command had a result.

@@ -302,7 +302,11 @@ impl Transcript {
                 .is_none_or(|error| messages().any(|one| one.request.refusals().contains(&error)))
         };
         let protocol = self.protocol.filter(|_| turn.request.is_some() && turn.expects_response);
-        protocol.iter().flat_map(|protocol| protocol.faults).copied().filter(is_possible).collect()
+        let faults = protocol.iter().flat_map(|protocol| protocol.faults).copied();
+        let answer = messages().next().and_then(|first| first.answers.last());
+        let cuts =
+            answer.into_iter().flat_map(|one| RequestFault::of_response(one.response.extent));
+        faults.filter(is_possible).chain(cuts).collect()
     }
 
     /// The bytes of one of its turns.

@@ -8,7 +8,7 @@ use h2::RecvStream;
 use h2::client::SendRequest;
 use h2::server::SendResponse;
 use holdover::fault::ProxyFaultKind::{self, DuplicateRequest, HttpErrorAfter, HttpErrorBefore};
-use holdover::fault::{ProxyFault, Trigger};
+use holdover::fault::{Outage, OutageKind, ProxyFault, Trigger};
 use holdover::net::{TcpListener, TcpStream};
 use holdover::time::sleep;
 use holdover::world::RunEnd;
@@ -83,13 +83,16 @@ async fn respond(
 ) {
     let name = request.headers()["name"].to_str().unwrap().to_owned();
     let mut start = || {
-        let head = Response::builder().header("name", &name).header("number", number);
+        let head = Response::builder()
+            .header("name", &name)
+            .header("number", number)
+            .header("content-type", "text/event-stream");
         responder.send_response(head.body(()).unwrap(), false).unwrap()
     };
     let early = (name == "early").then(&mut start);
     let Some(length) = length_of(request.into_body()).await else { return };
     let mut body = early.unwrap_or_else(start);
-    while name == "endless" && body.send_data("event".into(), false).is_ok() {
+    while name == "endless" && body.send_data("event\n\n".into(), false).is_ok() {
         sleep(SECOND).await;
     }
     sleep(if name == "slow" { 10 * SECOND } else { Duration::ZERO }).await;
@@ -182,5 +185,37 @@ fn a_discarded_response_may_finish_unless_it_is_endless() {
     for (name, end) in [("slow", "served slow"), ("endless", "cancelled endless")] {
         let notes = run(Duration::ZERO, &[HttpErrorAfter(502)], move |client| client.post(name, 5));
         assert_eq!(notes, ["got 502", end]);
+    }
+}
+
+#[test]
+fn an_outage_takes_the_stream_of_each_attempt() {
+    for (kind, got) in [
+        (OutageKind::ErrorsAfter, ["502", "503 retry-after=1", "200 number=2"]),
+        (OutageKind::Timeouts, ["504", "200 number=1", "200 number=2"]),
+        (OutageKind::TimeoutsAfter, ["504", "200 number=2", "200 number=3"]),
+    ] {
+        let outage = ProxyFaultKind::Outage(Outage::new(kind, 2, 5_000_000));
+        let notes = run(Duration::ZERO, &[outage], |client| async move {
+            for _ in 0..3 {
+                client.clone().post("a", LARGE_BYTES).await;
+            }
+        });
+        assert_eq!(with_prefix(&notes, "got "), got);
+    }
+}
+
+#[test]
+fn a_stream_ends_early_and_the_connection_stays_usable() {
+    for (kind, body) in
+        [(ProxyFaultKind::EndStream(2), "Some(14)"), (ProxyFaultKind::CutResponse, "None")]
+    {
+        let notes = run(Duration::ZERO, &[kind], |mut client| async move {
+            let head = Request::get("http://server/").header("name", "endless").body(()).unwrap();
+            let response = client.sender.send_request(head, true).unwrap().0.await.unwrap();
+            client.diary.note(format!("got {:?}", length_of(response.into_body()).await));
+            client.post("a", LARGE_BYTES).await;
+        });
+        assert_eq!(with_prefix(&notes, "got "), [body, "200 number=2"]);
     }
 }

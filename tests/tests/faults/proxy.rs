@@ -7,7 +7,7 @@ use std::time::Duration;
 use holdover::fault::ProxyFaultKind::{
     self, DuplicateRequest, ForgetConnection, HttpErrorAfter, HttpErrorBefore,
 };
-use holdover::fault::{Fault, FaultName, ProxyFault, Trigger};
+use holdover::fault::{Fault, FaultName, Outage, OutageKind, ProxyFault, Trigger};
 use holdover::net::{TcpListener, TcpSocket, TcpStream};
 use holdover::random::Seed;
 use holdover::system::Environment;
@@ -339,12 +339,64 @@ fn random_seeds_draw_proxy_faults_only_if_they_are_enabled() {
     };
     assert!(drawn(Environment::default()).is_empty());
     let all = ProxyFaultKind::ALL.iter().copied();
-    // This system has no store, and the faults of timing are only core faults.
-    let sampled = all.clone().filter(|kind| {
-        *kind == ProxyFaultKind::ForgetConnection
-            || (kind.is_http() && kind.request_fault().is_some())
-    });
+    // This system has no store, and only the matrix places the other faults.
+    let sampled = all.clone().take(4);
     assert_eq!(drawn(Environment::default().with_proxy_faults(all)), sampled.collect());
     let only = Environment::default().only([]).with_proxy_faults([DuplicateRequest]);
     assert_eq!(drawn(only), [DuplicateRequest].into());
+}
+
+/// Notes the outcome of one attempt, which may wait for `patience_ms`.
+async fn attempt(diary: &Diary, path: &str, patience_ms: u64) {
+    let call = async {
+        let (mut stream, mut response) = (TcpStream::connect("server:80").await?, String::new());
+        stream
+            .write_all(format!("PUT {path} HTTP/1.1\r\nConnection: close\r\n\r\n").as_bytes())
+            .await?;
+        stream.read_to_string(&mut response).await.map(|_| statuses(&response).concat())
+    };
+    diary.note(match timeout(Duration::from_millis(patience_ms), call).await {
+        Ok(Ok(status)) => format!("got {status}"),
+        Ok(Err(error)) => format!("got {:?}", error.kind()).replace("Connection", ""),
+        Err(_) => "got nothing".into(),
+    });
+}
+
+#[test]
+fn an_outage_fails_a_number_of_attempts_and_spares_other_paths() {
+    for (kind, got, served) in [
+        (OutageKind::Errors, "503 200 503 503 200", 2),
+        (OutageKind::ErrorsAfter, "502 200 503 503 200", 3),
+        (OutageKind::Timeouts, "nothing 200 nothing nothing 200", 2),
+        (OutageKind::TimeoutsAfter, "nothing 200 nothing nothing 200", 3),
+        (OutageKind::Refusals, "Reset Refused Refused 200 200", 2),
+    ] {
+        let outage = ProxyFaultKind::Outage(Outage::new(kind, 3, 60_000_000));
+        let diary = run(&[(1, outage)], http_server, |diary| async move {
+            for path in ["/a", "/b", "/a", "/a", "/a"] {
+                attempt(&diary, path, 500).await;
+            }
+        });
+        assert_eq!(notes(&diary, "got ").join(" "), got);
+        assert_eq!(notes(&diary, "served ").len(), served, "{kind:?}");
+    }
+}
+
+#[test]
+fn a_waiting_attempt_is_answered_when_its_outage_expires_or_heals() {
+    for (for_us, patience_ms) in [(1_000_000, 2_000), (60_000_000, 6_000)] {
+        let outage = ProxyFaultKind::Outage(Outage::new(OutageKind::Timeouts, 9, for_us));
+        let diary = run(&[(1, outage)], http_server, move |diary| async move {
+            attempt(&diary, "/a", patience_ms).await;
+            attempt(&diary, "/a", patience_ms).await;
+        });
+        assert_eq!(notes(&diary, "got "), ["504", "200"]);
+    }
+}
+
+#[test]
+fn a_cut_response_keeps_its_length_and_closes_its_connection() {
+    let client = |diary| raw_client(diary, &["PUT /a HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc"]);
+    let diary = run(&[(1, ProxyFaultKind::CutResponse)], http_server, client);
+    assert_eq!(notes(&diary, "got "), ["HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\n1 "]);
 }

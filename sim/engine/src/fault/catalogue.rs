@@ -131,6 +131,10 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::HttpErrorAfter(_) => HTTP_ERROR_AFTER,
         ProxyFaultKind::DuplicateRequest => DUPLICATE_REQUEST,
         ProxyFaultKind::ForgetConnection => FORGET_CONNECTION,
+        ProxyFaultKind::Outage(outage) if outage.kind.delivers_first() => OUTAGE_AFTER,
+        ProxyFaultKind::Outage(_) => OUTAGE,
+        ProxyFaultKind::CutResponse => CUT_RESPONSE,
+        ProxyFaultKind::EndStream(_) => END_STREAM,
         ProxyFaultKind::SqlDeadlock => SQL_DEADLOCK,
         ProxyFaultKind::SqlSerializationFailure => SQL_SERIALIZATION_FAILURE,
         ProxyFaultKind::SqlShutdown => SQL_SHUTDOWN,
@@ -574,6 +578,35 @@ const REPLICA_LAG: Entry = Entry {
     meaning: "A replica receives nothing from its primary for a number of seconds.",
     ranges: &[],
     real_case: "A burst of writes, a long query on the replica, a slow link between zones.",
+};
+
+const OUTAGE: Entry = Entry {
+    meaning: "Fails the next request and its retries with errors, timeouts or refused \
+              connections, up to a number of attempts and a duration. The server sees none of \
+              them. See [outages](outages.md).",
+    ranges: &[],
+    real_case: "An incident at a provider, or a deployment without a healthy backend.",
+};
+
+const OUTAGE_AFTER: Entry = Entry {
+    meaning: "Like `outage` with errors or timeouts, but the server processes the first attempt.",
+    ranges: &[],
+    real_case: "A backend that becomes unreachable between its commit and its response.",
+};
+
+const CUT_RESPONSE: Entry = Entry {
+    meaning: "Delivers the head of the next HTTP response and a part of its body, and then closes \
+              the connection or resets the HTTP/2 stream. The announced length stays the same.",
+    ranges: &[],
+    real_case: "A server or proxy that stops while it sends a response.",
+};
+
+const END_STREAM: Entry = Entry {
+    meaning: "Ends the next stream of server-sent events or JSON lines after a number of events, \
+              with valid framing. Any other HTTP response is cut as by `cut-response`.",
+    ranges: &[],
+    real_case: "A streaming handler that returns after an error, or a gateway that takes its \
+                backend's close for the end of the response.",
 };
 
 const FORGET_CONNECTION: Entry = Entry {

@@ -54,12 +54,13 @@ pub mod words;
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
 pub use clock_range::ClockRange;
 pub use cut::Cut;
 pub use describe::{FOR_EVER_US, Microseconds};
 pub use disk::DiskFault;
 pub use gone::GoneFault;
+#[doc(hidden)]
+pub use holdover_wire::{Outage, OutageKind};
 pub use kind::FaultKind;
 pub use name::FaultName;
 pub use proxy::{ProxyFault, ProxyFaultKind};

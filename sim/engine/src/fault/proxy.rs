@@ -6,9 +6,9 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use holdover_wire::{Harm, RequestFault, StoreError};
+use holdover_wire::{Harm, Outage, OutageKind, RequestFault, StoreError};
 
-use super::{Fault, FaultKind};
+use super::{Fault, FaultKind, Microseconds};
 
 const PREFIX: &str = "proxy: ";
 
@@ -62,6 +62,12 @@ pub enum ProxyFaultKind {
     QuietPeriod(u16),
     /// A replica receives nothing from its primary for a number of seconds.
     ReplicaLag(u16),
+    /// The request fails, and so do its retries.
+    Outage(Outage),
+    /// The HTTP response stops in the middle of its body, and its connection or stream ends.
+    CutResponse,
+    /// A stream of events ends cleanly after this many. Any other HTTP response is cut.
+    EndStream(u16),
 }
 
 impl ProxyFaultKind {
@@ -79,6 +85,10 @@ impl ProxyFaultKind {
         Self::ConcurrentRequest,
         Self::QuietPeriod(65),
         Self::ReplicaLag(5),
+        Self::Outage(Outage::typical(OutageKind::Errors)),
+        Self::Outage(Outage::typical(OutageKind::ErrorsAfter)),
+        Self::CutResponse,
+        Self::EndStream(1),
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -93,6 +103,9 @@ impl ProxyFaultKind {
             Self::HttpErrorBefore(status) => Some(RequestFault::Reject(status)),
             Self::HttpErrorAfter(status) => Some(RequestFault::Replace(status)),
             Self::DuplicateRequest => Some(RequestFault::Duplicate),
+            Self::Outage(outage) => Some(RequestFault::Outage(outage)),
+            Self::CutResponse => Some(RequestFault::Cut),
+            Self::EndStream(events) => Some(RequestFault::EndStream(events)),
             Self::SqlDeadlock => Some(RequestFault::Refuse(StoreError::Deadlock)),
             Self::SqlSerializationFailure => {
                 Some(RequestFault::Refuse(StoreError::SerializationFailure))
@@ -114,6 +127,9 @@ impl ProxyFaultKind {
             RequestFault::Reject(status) => Self::HttpErrorBefore(status),
             RequestFault::Replace(status) => Self::HttpErrorAfter(status),
             RequestFault::Duplicate => Self::DuplicateRequest,
+            RequestFault::Outage(outage) => Self::Outage(outage),
+            RequestFault::Cut => Self::CutResponse,
+            RequestFault::EndStream(events) => Self::EndStream(events),
             RequestFault::Refuse(StoreError::Deadlock) => Self::SqlDeadlock,
             RequestFault::Refuse(StoreError::SerializationFailure) => Self::SqlSerializationFailure,
             RequestFault::Refuse(StoreError::Shutdown) => Self::SqlShutdown,
@@ -124,12 +140,20 @@ impl ProxyFaultKind {
 
     /// Whether it applies only to HTTP requests.
     pub fn is_http(self) -> bool {
+        if let Self::Outage(outage) = self {
+            return outage.kind != OutageKind::Refusals;
+        }
         self == Self::ConcurrentRequest
             || self.request_fault().is_some_and(|fault| fault.store_error().is_none())
     }
 
     /// The kinds of which this is a special case. A fault model that excludes one also excludes this.
     pub fn general_kinds(self) -> &'static [FaultKind] {
+        if let Self::Outage(outage) = self {
+            // A system that is never partitioned may assume that a few retries get through.
+            let kinds = &[FaultKind::LoseResponse, FaultKind::LoseRequest, FaultKind::Partition];
+            return if outage.kind.delivers_first() { kinds } else { &kinds[1..] };
+        }
         match self.request_fault().map(RequestFault::harm) {
             Some(Harm::LostRequest) => &[FaultKind::LoseRequest],
             Some(Harm::LostResponse) => &[FaultKind::LoseResponse],
@@ -153,11 +177,13 @@ impl ProxyFaultKind {
         }
     }
 
-    /// The length of a fault that lasts, in its own unit.
+    /// The length of a fault that lasts or of a shortened stream, in its own unit.
     #[doc(hidden)]
     pub fn length_mut(&mut self) -> Option<&mut u16> {
         match self {
-            Self::QuietPeriod(length) | Self::ReplicaLag(length) => Some(length),
+            Self::EndStream(length) | Self::QuietPeriod(length) | Self::ReplicaLag(length) => {
+                Some(length)
+            }
             _ => None,
         }
     }
@@ -172,8 +198,11 @@ impl ProxyFaultKind {
         }
     }
 
-    /// The status or length, which follows the name in the stored form.
+    /// The status, length or number of attempts, which follows the name in the stored form.
     fn number(mut self) -> Option<u16> {
+        if let Self::Outage(outage) = self {
+            return Some(outage.attempts);
+        }
         self.length_mut().copied().or(self.status())
     }
 
@@ -233,6 +262,9 @@ impl fmt::Display for ProxyFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to, kind } = self;
         match kind.request_fault() {
+            Some(fault @ RequestFault::Outage(outage)) => {
+                write!(f, "{} for {}", fault.imperative(from, to), Microseconds(outage.for_us))
+            }
             Some(fault) => f.write_str(&fault.imperative(from, to)),
             None => match kind {
                 ProxyFaultKind::ConcurrentRequest => {
@@ -252,9 +284,10 @@ impl fmt::Display for ProxyFault {
 
 impl From<ProxyFault> for Fault {
     fn from(ProxyFault { from, to, kind }: ProxyFault) -> Self {
-        let kind = match kind.number() {
-            Some(number) => format!("{PREFIX}{} {number}", kind.name()),
-            None => format!("{PREFIX}{}", kind.name()),
+        let kind = match (kind, kind.number()) {
+            (ProxyFaultKind::Outage(outage), _) => format!("{PREFIX}{}", outage.stored()),
+            (_, Some(number)) => format!("{PREFIX}{} {number}", kind.name()),
+            (_, None) => format!("{PREFIX}{}", kind.name()),
         };
         Self::LoseMessage { from, to, kind, times: 1 }
     }
@@ -265,6 +298,9 @@ impl Fault {
     pub fn as_proxy(&self) -> Option<ProxyFault> {
         let Self::LoseMessage { from, to, kind, .. } = self else { return None };
         let text = kind.strip_prefix(PREFIX)?;
+        if let Some(outage) = Outage::parse(text) {
+            return Some(ProxyFault::new(from, to, ProxyFaultKind::Outage(outage)));
+        }
         let kind = match text.split_once(' ') {
             Some((name, number)) => {
                 ProxyFaultKind::named(name)?.with_number(number.parse().ok()?)?
@@ -274,15 +310,30 @@ impl Fault {
         Some(ProxyFault::new(from, to, kind))
     }
 
+    /// Returns the outage that this fault stands for, if any.
+    #[doc(hidden)]
+    pub fn as_outage(&self) -> Option<Outage> {
+        if let ProxyFaultKind::Outage(outage) = self.as_proxy()?.kind { Some(outage) } else { None }
+    }
+
     /// Like [`as_proxy`](Self::as_proxy), but fails if a reserved message kind is invalid.
     #[doc(hidden)]
     pub fn check_proxy(&self) -> Result<Option<ProxyFault>, String> {
         let Self::LoseMessage { kind, times, .. } = self else { return Ok(None) };
-        let (what, range) = match self.as_proxy().and_then(|proxy| proxy.kind.held_us()) {
-            Some(_) => ("length", LENGTHS),
-            None => ("status", ERROR_STATUSES),
+        let (what, range) = match self.as_proxy().map(|proxy| proxy.kind) {
+            Some(ProxyFaultKind::Outage(_)) => ("number of attempts", 1..=u16::MAX),
+            Some(ProxyFaultKind::EndStream(_)) => ("number of events", 0..=u16::MAX),
+            Some(kind) if kind.held_us().is_some() => ("length", LENGTHS),
+            _ => ("status", ERROR_STATUSES),
         };
         let form = |kind: &ProxyFaultKind| {
+            if let ProxyFaultKind::Outage(outage) = kind {
+                let refusals = if outage.kind.delivers_first() { "" } else { "|refusals" };
+                return format!(
+                    "`{} errors|timeouts{refusals} ATTEMPTS MICROSECONDS`",
+                    kind.name()
+                );
+            }
             let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
             format!("`{}{}`", kind.name(), number.unwrap_or_default())
         };

@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{
-    Cut, DiskFault, ExecutionUnit, FOR_EVER_US, Fault, GoneFault, ProxyFault, ProxyFaultKind,
-    Trigger,
+    Cut, DiskFault, ExecutionUnit, FOR_EVER_US, Fault, GoneFault, Outage, OutageKind, ProxyFault,
+    ProxyFaultKind, Trigger,
 };
 
 /// The placeholders of a sample's numbers. They differ within each sample.
@@ -110,6 +110,8 @@ fn network_samples() -> Vec<Fault> {
         ProxyFault::new(to(), from(), ProxyFaultKind::HttpErrorAfter(COUNT)).into(),
         ProxyFault::new(from(), to(), ProxyFaultKind::DuplicateRequest).into(),
         ProxyFault::new(from(), to(), ProxyFaultKind::ForgetConnection).into(),
+        ProxyFault::new(to(), from(), ProxyFaultKind::CutResponse).into(),
+        ProxyFault::new(to(), from(), ProxyFaultKind::EndStream(COUNT)).into(),
     ];
     let of_stores_and_timing = [
         ProxyFaultKind::SqlDeadlock,
@@ -123,6 +125,10 @@ fn network_samples() -> Vec<Fault> {
     ];
     samples
         .extend(of_stores_and_timing.map(|kind| Fault::from(ProxyFault::new(from(), to(), kind))));
+    for kind in OutageKind::ALL {
+        let outage = ProxyFaultKind::Outage(Outage::new(*kind, COUNT, for_us));
+        samples.push(ProxyFault::new(from(), to(), outage).into());
+    }
     let one_way = |cut| Fault::PartitionOneWay { from: from(), to: to(), for_us, cut };
     samples.extend([Cut::Ahead, Cut::Whole, Cut::Held].map(one_way));
     samples
@@ -246,10 +252,10 @@ fn fill(data: &mut Value, fields: &[(Value, Value)]) {
     match (value_of(data), data) {
         (Some((_, value)), data) => *data = value.clone(),
         (None, Value::Object(inner)) => inner.values_mut().for_each(|data| fill(data, fields)),
-        // A proxy fault keeps its status in the name of a message kind.
+        // A proxy fault keeps its numbers in the name of a message kind.
         (None, Value::String(kind)) => {
-            if let Some((_, status)) = value_of(&json!(COUNT)) {
-                *kind = kind.replace(&COUNT.to_string(), &status.to_string());
+            for (placeholder, value) in [json!(COUNT), json!(TIME_US)].iter().filter_map(value_of) {
+                *kind = kind.replace(&placeholder.to_string(), &value.to_string());
             }
         }
         _ => {}

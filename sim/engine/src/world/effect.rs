@@ -54,6 +54,7 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
         | Fault::DnsDelay { for_us, .. }
         | Fault::Throttle { for_us, .. } => Some(for_us),
         Fault::Disk(ref fault) => Some(fault.lasts_us()),
+        Fault::LoseMessage { .. } => fault.as_outage().map(|outage| outage.for_us),
         Fault::Stall { .. }
         | Fault::Terminate { .. }
         | Fault::Upgrade { .. }
@@ -63,7 +64,6 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
         | Fault::LoseResponse { .. }
         | Fault::Late { .. }
         | Fault::Reset { .. }
-        | Fault::LoseMessage { .. }
         | Fault::Redeliver { .. }
         | Fault::Gone(_) => None,
     }
@@ -285,6 +285,7 @@ impl Core {
             }
             Fault::Disk(fault) => self.end_disk(fault),
             Fault::Stall { .. } => self.end_stall(&active.state),
+            Fault::LoseMessage { .. } => self.end_outage(active.id),
             Fault::CrashLoop { host, .. } => {
                 if !matches!(active.state, State::BetweenCrashes) {
                     self.restart(self.host_of(host));
@@ -329,7 +330,6 @@ impl Core {
             | Fault::ClockStep { .. }
             | Fault::Late { .. }
             | Fault::Reset { .. }
-            | Fault::LoseMessage { .. }
             | Fault::Redeliver { .. }
             | Fault::Gone(_) => {}
         }

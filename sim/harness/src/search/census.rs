@@ -177,7 +177,7 @@ pub struct Census {
     pub(super) timeouts_us: BTreeSet<(String, u64)>,
     /// All waits of unmodified code, by host and start.
     timeouts_from_us: BTreeMap<(String, u64), u64>,
-    deadlines_us: BTreeSet<(String, u64)>,
+    pub(super) deadlines_us: BTreeSet<(String, u64)>,
     /// The first words of each line that a program printed, without numbers, after its role.
     pub(super) log_messages: BTreeSet<String>,
     pub(super) times_us: BTreeMap<Moment, u64>,

@@ -3,7 +3,9 @@
 
 use super::census::{Census, Moment};
 use super::swarm::Draw;
-use crate::fault::ProxyFaultKind::{ForgetConnection, HttpErrorAfter, HttpErrorBefore};
+use crate::fault::ProxyFaultKind::{
+    CutResponse, EndStream, ForgetConnection, HttpErrorAfter, HttpErrorBefore, Outage,
+};
 use crate::fault::catalogue::{STATUSES_AFTER, STATUSES_BEFORE};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 
@@ -29,7 +31,13 @@ impl Draw<'_> {
         others: usize,
         faults: &mut Vec<PlannedFault>,
     ) {
-        let kinds = self.proxy_kinds(baseline);
+        let mut kinds = self.proxy_kinds(baseline);
+        // The matrix places these. Drawing them among others would change the plans of existing seeds.
+        let is_placed =
+            |kind: &ProxyFaultKind| matches!(kind, Outage(_) | CutResponse | EndStream(_));
+        if others > 0 || !kinds.iter().all(is_placed) {
+            kinds.retain(|kind| !is_placed(kind));
+        }
         if kinds.is_empty() {
             return;
         }

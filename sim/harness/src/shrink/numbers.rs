@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::fault::{DiskFault, Fault, Trigger};
+use crate::fault::{DiskFault, Fault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::plan::data::{Kind, places};
 
@@ -145,13 +145,29 @@ fn visit_amount(number: &mut Value, each: Visit<'_>) {
     }
 }
 
-fn visit_fault(fault: &mut Fault, each: Visit<'_>) {
-    if let Some(mut proxy) = fault.as_proxy()
-        && let Some(length) = proxy.kind.length_mut()
-    {
-        let mut value = u64::from(*length);
+fn visit_proxy(kind: &mut ProxyFaultKind, each: Visit<'_>) {
+    let amount = |amount: &mut u16, min: u16, each: Visit<'_>| {
+        let mut value = u64::from(*amount);
         unsigned(&mut value, Meaning::Amount, each);
-        *length = u16::try_from(value.max(1)).unwrap_or(*length);
+        *amount = u16::try_from(value).unwrap_or(*amount).max(min);
+    };
+    match kind {
+        ProxyFaultKind::Outage(outage) => {
+            amount(&mut outage.attempts, 1, each);
+            unsigned(&mut outage.for_us, Meaning::Size, each);
+        }
+        ProxyFaultKind::EndStream(events) => amount(events, 0, each),
+        _ => {
+            if let Some(length) = kind.length_mut() {
+                amount(length, 1, each);
+            }
+        }
+    }
+}
+
+fn visit_fault(fault: &mut Fault, each: Visit<'_>) {
+    if let Some(mut proxy) = fault.as_proxy() {
+        visit_proxy(&mut proxy.kind, each);
         *fault = proxy.into();
         return;
     }

@@ -136,12 +136,12 @@ impl Environment {
     /// | --- | --- |
     /// | `freeze` | `freeze-one`, `suspend`, `quiet-period` |
     /// | `crash` | `disk.power-loss`, `kill`, `terminate`, `redis-readonly` |
-    /// | `partition` | `dns-failure`, `forget-connection` |
+    /// | `partition` | `dns-failure`, `forget-connection`, `outage*` |
     /// | `delay` | `dns-delay`, `replica-lag` |
     /// | `disk.fail` | `disk.fail-sync`, `disk.fail-metadata` |
     /// | `disk.slow` | `disk.latency` |
-    /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*` |
-    /// | `lose-response` | `http-error-after` |
+    /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*`, `outage*` |
+    /// | `lose-response` | `http-error-after`, `outage-after`, `cut-response`, `end-stream` |
     /// | `redeliver` | `duplicate-request`, `concurrent-request` |
     /// | `reset` | `forget-connection` |
     #[must_use]
@@ -403,7 +403,7 @@ impl Environment {
             }
             Promise::NeverApart(one, other) => {
                 let is_link = |from, to| (&fault.from, &fault.to) == (from, to);
-                fault.kind == ProxyFaultKind::ForgetConnection
+                fault.kind.general_kinds().contains(&FaultKind::Partition)
                     && (is_link(one, other) || is_link(other, one))
             }
             Promise::DriftPpmMax(_) | Promise::StepUsMax(_) => false,
@@ -474,6 +474,12 @@ impl Environment {
                 if DURATION_FIELDS.contains(&field) { us.min(longest_us) } else { us }
             };
             change_durations(&mut fault, &limit);
+            if let Some(mut proxy) = fault.as_proxy()
+                && let ProxyFaultKind::Outage(outage) = &mut proxy.kind
+            {
+                outage.for_us = outage.for_us.min(longest_us);
+                fault = proxy.into();
+            }
         }
         if let Fault::Terminate { host, grace_us, .. }
         | Fault::Upgrade { host, grace_us, .. }

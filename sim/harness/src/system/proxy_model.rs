@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::fault::{ProxyFault, ProxyFaultKind};
+use crate::fault::{OutageKind, ProxyFault, ProxyFaultKind};
 
 /// The enabled and excluded proxy faults. Kinds are kept by name, so their status is ignored.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -62,10 +62,20 @@ impl ProxyModel {
 
 impl Exclusion {
     fn covers(&self, kind: ProxyFaultKind) -> bool {
-        // A server that never receives a request twice does not receive it twice at once.
-        self.names.contains(kind.name())
-            || (kind == ProxyFaultKind::ConcurrentRequest
-                && self.names.contains(ProxyFaultKind::DuplicateRequest.name()))
+        use ProxyFaultKind::{DuplicateRequest, HttpErrorAfter, HttpErrorBefore};
+        let parts: &[_] = match kind {
+            // A server that never receives a request twice does not receive it twice at once.
+            ProxyFaultKind::ConcurrentRequest => &[DuplicateRequest],
+            ProxyFaultKind::Outage(outage) => match outage.kind {
+                OutageKind::Errors | OutageKind::Timeouts => &[HttpErrorBefore(503)],
+                OutageKind::ErrorsAfter | OutageKind::TimeoutsAfter => {
+                    &[HttpErrorAfter(502), HttpErrorBefore(503)]
+                }
+                _ => &[],
+            },
+            _ => &[],
+        };
+        parts.iter().chain([&kind]).any(|part| self.names.contains(part.name()))
     }
 
     fn describe(&self) -> String {

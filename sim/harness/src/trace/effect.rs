@@ -38,6 +38,7 @@ impl Effect {
             | Fault::FreezeOne { .. }
             | Fault::Gone(GoneFault::Stall { .. }) => Self::Stalled,
             Fault::Throttle { .. } => Self::Throttled,
+            Fault::LoseMessage { .. } if fault.as_outage().is_some() => Self::BadLink,
             Fault::Crash { .. }
             | Fault::CrashLoop { .. }
             | Fault::Kill { .. }

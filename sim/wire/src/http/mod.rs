@@ -1,6 +1,7 @@
 //! The labels of HTTP requests and responses, in any version of the protocol.
 
 pub mod graphql;
+mod part;
 mod route;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
+pub use self::part::RequestPart;
 use crate::json_rpc;
 use crate::request::{Address, Parameters, Request};
 use crate::response::{Response, ResponseClass};

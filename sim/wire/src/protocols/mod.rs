@@ -2,7 +2,7 @@
 
 mod amqp;
 pub mod http1;
-mod http2;
+pub(crate) mod http2;
 mod json_rpc;
 mod mongodb;
 mod mysql;

@@ -11,6 +11,9 @@ impl Core {
     pub(in crate::world) fn install_proxy_for(&mut self, fault: &Fault) {
         let Some(ProxyFault { from, to, kind }) = fault.as_proxy() else { return };
         let link = (self.host_of(&from), self.host_of(&to));
+        if let ProxyFaultKind::Outage(_) = kind {
+            self.network.proxies.outages.watch(link);
+        }
         if kind.request_fault().is_some() {
             self.network.proxies.watch(link);
         } else if kind == ProxyFaultKind::ConcurrentRequest {
@@ -23,7 +26,9 @@ impl Core {
         let is_at_request = matches!(cause, Cause::Plan(index)
             if matches!(&self.plans.planned[index].trigger, Trigger::BeforePacket { from, to, .. }
                 if (from, to) == (&fault.from, &fault.to)));
-        if let Some(hold) = fault.hold() {
+        if let ProxyFaultKind::Outage(outage) = fault.kind {
+            self.network.proxies.outages.begin(self.faults.next_id(), link, outage);
+        } else if let Some(hold) = fault.hold() {
             if self.begin(&hold, cause) {
                 self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &hold });
                 self.activate_derived(hold);
@@ -36,6 +41,14 @@ impl Core {
             || !self.copy_request(link)
         {
             self.network.proxies.armed.push((link, fault.kind));
+        }
+    }
+
+    /// Answers the attempts that still wait.
+    pub(super) fn end_outage(&mut self, id: u64) {
+        let Some(((client, server), packets)) = self.network.proxies.end_outage(id) else { return };
+        for packet in packets {
+            self.transmit((server, client), packet);
         }
     }
 
@@ -58,6 +71,20 @@ impl Core {
 
     /// Sends a packet that has left its host, or the packets with which a proxy replaces it.
     pub(in crate::world) fn pass_proxies(&mut self, (from, to): (usize, usize), packet: Packet) {
+        if !self.network.proxies.outages.start_packet((from, to), &packet) {
+            self.pass_relays((from, to), packet);
+        } else if let Some((to_server, to_client)) = packet.resets() {
+            self.transmit((to, from), to_client);
+            if packet.has_data() {
+                self.pass_relays((from, to), to_server);
+            }
+        }
+        for id in self.network.proxies.outages.finish_packet().into_iter().flatten() {
+            self.end_fault(id);
+        }
+    }
+
+    fn pass_relays(&mut self, (from, to): (usize, usize), packet: Packet) {
         if self.pass_copies((from, to), &packet) {
             return;
         }

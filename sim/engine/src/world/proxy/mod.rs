@@ -7,6 +7,7 @@ mod copies;
 mod drain;
 mod flow;
 mod nat;
+mod outages;
 mod relay;
 mod shared_relay;
 
@@ -18,6 +19,7 @@ use self::copies::Copies;
 pub(super) use self::drain::DRAIN_NS;
 pub(super) use self::flow::Flow;
 use self::nat::{Nat, Verdict};
+use self::outages::Outages;
 pub(super) use self::relay::Output;
 use self::relay::Relay;
 use self::shared_relay::SharedRelay;
@@ -42,6 +44,7 @@ pub(super) struct Proxies {
     /// The client's connection for each one that a relay has opened.
     opened: BTreeMap<Flow, Flow>,
     nat: Nat,
+    pub(super) outages: Outages,
     pub(super) copies: Copies,
     /// The last time at which a fault took a request or reset a connection.
     pub(super) acted_ns: u64,
@@ -128,7 +131,7 @@ impl Proxies {
         }
         let mut relay = self.relays.remove(&client_flow).unwrap_or_else(|| Relay::new(flow));
         if segment.is_from_opener {
-            if !self.armed.is_empty()
+            if self.awaits_request()
                 && relay.can_take(packet.data())
                 && let Some(fault) = self.take_request_fault(now_ns, hosts)
             {
@@ -162,7 +165,7 @@ impl Proxies {
             self.relays.remove(&client_flow);
             Some(SharedRelay::new(client_flow, interceptor))
         })?;
-        if segment.is_from_opener && !self.armed.is_empty() {
+        if segment.is_from_opener && self.awaits_request() {
             relay.offer(packet.data(), || self.take_request_fault(now_ns, hosts));
         }
         let armed = self.armed.iter().filter(|(link, _)| *link == hosts);
@@ -179,7 +182,26 @@ impl Proxies {
         Some(packets)
     }
 
+    fn awaits_request(&self) -> bool {
+        !(self.armed.is_empty() && self.outages.is_empty())
+    }
+
+    /// Returns the link of an outage, and the packets for the client whose attempts still wait.
+    pub(super) fn end_outage(&mut self, id: u64) -> Option<((usize, usize), Vec<Packet>)> {
+        let ((link, flows), mut out) = (self.outages.end(id)?, Output::default());
+        for flow in flows.into_iter().filter(|flow| !self.nat.contains(*flow)) {
+            if let Some(relay) = self.relays.get_mut(&flow) {
+                relay.release(&mut out);
+            }
+            out.packets.extend(self.shared_relays.get_mut(&flow).and_then(SharedRelay::release));
+        }
+        Some((link, out.packets))
+    }
+
     fn take_request_fault(&mut self, now_ns: u64, link: (usize, usize)) -> Option<RequestFault> {
+        if let Some(fault) = self.outages.take(link) {
+            return Some(fault);
+        }
         self.take_armed(now_ns, link, |kind| kind.is_http() && kind.request_fault().is_some())?
             .request_fault()
     }

@@ -4,8 +4,8 @@
 //! request. Only a request on an idle connection is taken, so the next response belongs to it.
 
 use bytes::Bytes;
-use holdover_wire::RequestFault;
-use holdover_wire::http1::{Framer, Piece, Reader};
+use holdover_wire::http1::{Cutter, Framer, Piece, Progress, Reader};
+use holdover_wire::{GATEWAY_TIMEOUT, RequestFault};
 
 use super::drain::Drain;
 use super::flow::{FIN, Flow, credit, data};
@@ -25,6 +25,9 @@ pub(super) struct Relay {
     /// The server's segments of an incomplete head.
     withheld: Vec<Bytes>,
     drains: Vec<Drain>,
+    /// Whether an error waits for the end of an outage.
+    holds_error: bool,
+    cutter: Cutter,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,6 +41,10 @@ enum Mode {
     Duplicate,
     /// Awaits the head of the response to the second delivery.
     Retry,
+    /// Forwards the response until it is cut.
+    Cut,
+    /// Leaves the client waiting until its outage ends.
+    Held,
     /// The client has received an error. The connection closes once its request is complete, because
     /// some clients report a failed write instead of the response.
     Failed,
@@ -63,6 +70,8 @@ impl Relay {
             backlog: None,
             withheld: Vec::new(),
             drains: Vec::new(),
+            holds_error: false,
+            cutter: Cutter::default(),
         }
     }
 
@@ -73,7 +82,7 @@ impl Relay {
     /// Whether the proxy, rather than the other end, answers a keepalive probe on `flow`.
     pub(super) fn terminates(&self, flow: Flow, is_from_client: bool) -> bool {
         self.backlog.is_some() && self.mode == Mode::Retry
-            || matches!(self.mode, Mode::Failed | Mode::Closed)
+            || matches!(self.mode, Mode::Held | Mode::Failed | Mode::Closed)
             || !is_from_client && flow != self.upstream
     }
 
@@ -93,6 +102,17 @@ impl Relay {
                 Mode::Reject(status)
             }
             RequestFault::Replace(status) => Mode::Replace(status),
+            RequestFault::Outage(outage) => {
+                self.holds_error = true;
+                let fail = if outage.kind.delivers_first() {
+                    RequestFault::Replace
+                } else {
+                    RequestFault::Reject
+                };
+                return self.take(fail(GATEWAY_TIMEOUT), out);
+            }
+            RequestFault::Cut => self.start_cut(None),
+            RequestFault::EndStream(events) => self.start_cut(Some(events)),
             RequestFault::Refuse(_) => unreachable!("only a store is offered its errors"),
             RequestFault::Duplicate => {
                 self.backlog = Some(Vec::new());
@@ -101,10 +121,30 @@ impl Relay {
         };
     }
 
+    fn start_cut(&mut self, last_event: Option<u16>) -> Mode {
+        (self.unfinished, self.cutter) = (None, Cutter::new(last_event));
+        Mode::Cut
+    }
+
+    /// Answers a request that an outage has left waiting.
+    pub(super) fn release(&mut self, out: &mut Output) {
+        self.holds_error = false;
+        if self.mode == Mode::Held {
+            self.fail(GATEWAY_TIMEOUT, false, out);
+            self.close_if_done(out);
+        }
+    }
+
     /// Handles a segment of the client.
     pub(super) fn receive_from_client(&mut self, signal: Signal, out: &mut Output) {
+        if self.mode == Mode::Held
+            && matches!(signal, Signal::Reset | Signal::Data { is_last: true, .. })
+        {
+            // The client has given up.
+            self.mode = Mode::Failed;
+        }
         let is_to_upstream = matches!(self.mode, Mode::Replace(_) | Mode::Duplicate);
-        let is_forwarded = matches!(self.mode, Mode::Forward | Mode::Retry);
+        let is_forwarded = matches!(self.mode, Mode::Forward | Mode::Retry | Mode::Cut);
         let unfinished = self.unfinished.filter(|flow| !self.has_closed(*flow));
         // A server that has responded early still learns that its request was abandoned.
         let ends_to = if is_to_upstream { Some(self.upstream) } else { unfinished };
@@ -174,6 +214,9 @@ impl Relay {
                 let signals = std::iter::once(Signal::Confirm).chain(signals);
                 out.packets.extend(signals.map(|signal| flow.to_server(signal)));
             }
+            Signal::Data { bytes, is_last } if self.mode == Mode::Cut => {
+                self.cut_response(&bytes, is_last, out)
+            }
             Signal::Data { bytes, is_last } if self.mode != Mode::Forward => {
                 self.await_head(bytes, is_last, spare, out);
             }
@@ -227,12 +270,42 @@ impl Relay {
         }
     }
 
-    /// Detaches the server's connection after the head of its response. `rest` followed that head.
-    fn discard_response(&mut self, rest: &Signal, spare: Flow, out: &mut Output) {
+    fn cut_response(&mut self, bytes: &Bytes, mut is_last: bool, out: &mut Output) {
+        let (mut rest, mut passed) = (&**bytes, Vec::new());
+        let progress = self.cutter.pass(&mut self.framer, &mut rest, &mut passed);
+        out.packets
+            .extend(credit(bytes.len() - rest.len()).map(|credit| self.upstream.to_server(credit)));
+        match progress {
+            Progress::Passing => {}
+            Progress::Complete => {
+                self.mode = Mode::Forward;
+                self.read_responses(rest);
+                passed.extend(rest);
+            }
+            Progress::Cut => {
+                self.detach_server(&Signal::Data { bytes: bytes.slice_ref(rest), is_last }, out);
+                out.packets.push(self.client.to_client(Signal::Read(u32::MAX)));
+                (self.mode, is_last) = (Mode::Closed, true);
+            }
+        }
+        // A trace recognises the arrival of a message by its buffer.
+        let bytes = if passed == *bytes { bytes.clone() } else { passed.into() };
+        if is_last || !bytes.is_empty() {
+            out.packets.push(self.client.to_client(Signal::Data { bytes, is_last }));
+        }
+    }
+
+    /// Discards the server's response from `rest` on.
+    fn detach_server(&mut self, rest: &Signal, out: &mut Output) {
         let mut drain = Drain::new(self.upstream, std::mem::take(&mut self.framer.responses));
         drain.receive(rest, &mut out.packets);
         out.abort = drain.is_open().then(|| self.upstream.to_server(Signal::Reset));
         self.drains.push(drain);
+    }
+
+    /// Detaches the server's connection after the head of its response. `rest` followed that head.
+    fn discard_response(&mut self, rest: &Signal, spare: Flow, out: &mut Output) {
+        self.detach_server(rest, out);
         if let Mode::Replace(status) = self.mode {
             self.fail(status, false, out);
             // The server's window updates no longer reach the client.
@@ -245,6 +318,10 @@ impl Relay {
     }
 
     fn fail(&mut self, status: u16, has_retry_after: bool, out: &mut Output) {
+        if self.holds_error {
+            self.mode = Mode::Held;
+            return;
+        }
         let bytes = self.framer.error_response(status, has_retry_after);
         out.packets.push(self.client.to_client(Signal::Data { bytes, is_last: false }));
         self.mode = Mode::Failed;

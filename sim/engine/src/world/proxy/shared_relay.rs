@@ -102,6 +102,14 @@ impl SharedRelay {
         out
     }
 
+    /// See [`Interceptor::release`].
+    pub(super) fn release(&mut self) -> Option<Packet> {
+        self.interceptor.release();
+        let [to_client, _] = self.interceptor.flush().to;
+        let signal = data(to_client.into()).filter(|_| !self.is_closed_to[Side::Client])?;
+        Some(self.client.to_client(signal))
+    }
+
     fn packet(&self, to: Side, signal: Signal) -> Packet {
         match to {
             Side::Client => self.client.to_client(signal),

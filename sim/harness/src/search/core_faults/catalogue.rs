@@ -1,11 +1,15 @@
 //! The core faults of one site, and how promising each is there.
 
+mod lasting;
+
 use std::collections::BTreeSet;
 
 use super::pauses::{ASSUMED_LEASE_US, Pauses};
 use super::relation::{Part, Relation};
-use super::site::Occurrence;
-use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+use super::site::{Occurrence, Position};
+use crate::fault::{
+    ExecutionUnit, Fault, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind, Trigger,
+};
 use crate::plan::role_of;
 use crate::search::census::{Census, Moment};
 use crate::search::sites::OUTSIDE_WORKLOAD;
@@ -53,6 +57,12 @@ pub(in crate::search) enum CoreFault {
     Overlap(usize),
     ReplicaLag,
     QuietPeriod,
+    Outage(OutageKind),
+    CutResponse,
+    /// The stream ends at the place with this index.
+    EndStream(usize),
+    /// The fault with this index, at another occurrence in the same job.
+    Elsewhere(Position, usize),
 }
 
 impl CoreFault {
@@ -120,6 +130,11 @@ impl CoreFault {
             Self::Overlap(_) => "twice at once",
             Self::ReplicaLag => "replica lag",
             Self::QuietPeriod => "quiet period",
+            Self::Outage(kind) if kind.delivers_first() => "outage after the work",
+            Self::Outage(_) => "outage",
+            Self::CutResponse => "response cut",
+            Self::EndStream(_) => "stream ended",
+            Self::Elsewhere(..) => "another occurrence",
         }
     }
 }
@@ -311,11 +326,15 @@ impl Catalogue {
         // A client that expects long waits rarely has a read timeout.
         let forget = if occurrence.may_block { 0 } else { 6 };
         cells.add(CoreFault::Forget, forget, request, proxy(ProxyFaultKind::ForgetConnection));
-        for fault in &exchange.faults {
+        self.outages(cells, to);
+        for (index, fault) in exchange.faults.iter().enumerate() {
             let kind = match *fault {
                 RequestFault::Reject(status) => CoreFault::ErrorBefore(status),
                 RequestFault::Replace(status) => CoreFault::ErrorAfter(status),
                 RequestFault::Duplicate => CoreFault::Duplicate,
+                RequestFault::Outage(_) => continue,
+                RequestFault::Cut => CoreFault::CutResponse,
+                RequestFault::EndStream(_) => CoreFault::EndStream(index),
                 RequestFault::Refuse(error) => CoreFault::Refusal(error),
             };
             // A conflict undoes the earlier writes of its transaction too.

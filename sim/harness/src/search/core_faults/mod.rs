@@ -94,6 +94,12 @@ impl CoreFaults {
             {
                 options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
             }
+            for other in site::others(&all) {
+                for cell in catalogue.cells_of_other(other, census) {
+                    let all = options.entry((other.1.key.clone(), cell.kind)).or_default();
+                    all.push((core.scenarios.len(), cell));
+                }
+            }
             let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());
@@ -254,6 +260,8 @@ pub(super) fn with_faults(plan: &Plan, faults: &[PlannedFault], at_us: u64) -> P
     let held_us = faults.iter_mut().filter_map(|one| hold::held_us(&mut one.fault).copied()).max();
     let held_us =
         held_us.max(faults.iter().filter_map(|one| one.fault.as_proxy()?.kind.held_us()).max());
+    let outages_us = faults.iter().filter_map(|one| Some(one.fault.as_outage()?.for_us));
+    let held_us = held_us.max(outages_us.max());
     let ends_us = (at_us + held_us.unwrap_or(0) + MARGIN_US).next_multiple_of(MARGIN_US);
     let mut plan = Plan { heal_at_us: plan.heal_at_us.max(ends_us.min(DAY_US)), ..plan.clone() };
     plan.faults.extend(faults);

@@ -1,5 +1,6 @@
 //! The distinct sites of a run with programs, each with its most promising occurrence.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -73,6 +74,14 @@ impl SiteKey {
     }
 }
 
+/// The place of an occurrence in its series.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::search) enum Position {
+    Middle,
+    Last,
+    First,
+}
+
 /// One occurrence of a site.
 pub(in crate::search) struct Occurrence<'a> {
     pub(in crate::search) key: SiteKey,
@@ -88,6 +97,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) checked: Option<Moment>,
     /// The packets of the response that precede the request's effect, such as a session ticket.
     pub(super) interim_packets: usize,
+    /// Equal for the occurrences of a request within one job.
+    pub(super) series: Option<usize>,
 }
 
 impl<'a> Occurrence<'a> {
@@ -123,6 +134,7 @@ impl<'a> Occurrence<'a> {
             early_write: None,
             checked: None,
             interim_packets: 0,
+            series: None,
         };
         let answered_us = one.response().and_then(|response| census.times_us.get(&response));
         one.may_block = answered_us.is_some_and(|us| us - census.times_us[moment] >= BLOCKING_US);
@@ -224,6 +236,28 @@ pub(in crate::search) fn distinct<'a>(
     let mut best: Vec<_> = best.into_values().collect();
     best.sort_by_key(|occurrence| occurrence.site.scene);
     best
+}
+
+/// The first, middle and last occurrence in the longest series of each site that the workload repeats, apart
+/// from the one that [`distinct`] chooses.
+pub(super) fn others<'a, 'b>(all: &'b [Occurrence<'a>]) -> Vec<(Position, &'b Occurrence<'a>)> {
+    let mut sites = BTreeMap::<_, Vec<_>>::new();
+    for one in all {
+        sites.entry(&one.key).or_default().push(one);
+    }
+    let mut others = Vec::new();
+    for mut alike in sites.into_values() {
+        let chosen = alike.iter().min_by_key(|one| one.promise()).map(|one| one.site.scene);
+        alike.retain(|one| one.series.is_some() && one.relation.depth < Depth::All);
+        alike.sort_by_key(|one| one.series);
+        let series = alike.chunk_by(|one, next| one.series == next.series);
+        let longest = series.min_by_key(|series| Reverse(series.len()));
+        let Some([first, between @ .., last]) = longest else { continue };
+        let middle = between.get(between.len() / 2).map(|one| (Position::Middle, *one));
+        let places = middle.into_iter().chain([(Position::Last, *last), (Position::First, *first)]);
+        others.extend(places.filter(|(_, one)| Some(one.site.scene) != chosen));
+    }
+    others
 }
 
 /// The occurrences at which a role is in the middle of its work: its events, and its best request

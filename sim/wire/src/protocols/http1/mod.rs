@@ -1,18 +1,22 @@
 //! HTTP/1. A message is two frames: its head, and its body, which may refine what the head says.
 
+mod cutter;
 mod framer;
 mod reader;
 
 use std::ops::Range;
 
+pub use self::cutter::{Cutter, Progress};
 pub use self::framer::Framer;
 pub use self::reader::{Head, Message, Method, Piece, Reader};
 use super::Protocol;
+use crate::body::Body;
 use crate::buffer::Buffer;
 use crate::codec::{Codec, Detection, Frame, FrameKind, Side};
 use crate::fault::RequestFault;
 use crate::http;
 use crate::request::Request;
+use crate::response::Response;
 
 /// The entry in the table of protocols.
 pub const PROTOCOL: Protocol = Protocol {
@@ -43,6 +47,7 @@ struct Direction {
     /// The head of the message whose body is being read.
     head: Option<Head>,
     body: Buffer,
+    followed: Body,
 }
 
 /// Labels a request.
@@ -64,6 +69,7 @@ impl Codec for Http1 {
                 Piece::Head(head) => Some(side.start(from, head, reader.has_finished())),
                 Piece::Body(part) => {
                     side.body.push(part);
+                    side.followed.read(part, u16::MAX);
                     None
                 }
                 Piece::NotHttp | Piece::Other => None,
@@ -81,17 +87,21 @@ impl Codec for Http1 {
     }
 
     fn unfinished(&self, from: Side) -> Option<Frame> {
-        let Direction { unframed, head, body } = &self.sides[from];
+        let Direction { unframed, head, body, .. } = &self.sides[from];
         let status = head.as_ref()?.status;
         let kind = match from {
             Side::Client => FrameKind::More,
-            Side::Server => FrameKind::ResponseHead(http::response(status, body.kept())),
+            Side::Server => FrameKind::ResponseHead(self.sides[from].response(status, body.kept())),
         };
         Some(Frame { stream: 0, bytes: unframed.clone(), kind })
     }
 }
 
 impl Direction {
+    fn response(&self, status: u16, body: &[u8]) -> Response {
+        Response { extent: self.followed.extent, ..http::response(status, body) }
+    }
+
     fn start(&mut self, from: Side, head: Head, is_complete: bool) -> FrameKind {
         let kind = match from {
             Side::Client => FrameKind::request(request(&head, &[]), true),
@@ -99,6 +109,7 @@ impl Direction {
             Side::Server if is_complete => FrameKind::Response(http::response(head.status, &[])),
             Side::Server => FrameKind::ResponseHead(http::response(head.status, &[])),
         };
+        self.followed = Body::new(|name| head.header(name), head.is_chunked());
         self.head = (!is_complete).then_some(head);
         kind
     }
@@ -107,7 +118,7 @@ impl Direction {
         let (head, (_, body)) = (self.head.take().unwrap_or_default(), self.body.finish());
         match from {
             Side::Client => FrameKind::Relabel(request(&head, &body)),
-            Side::Server => FrameKind::Response(http::response(head.status, &body)),
+            Side::Server => FrameKind::Response(self.response(head.status, &body)),
         }
     }
 }

@@ -51,6 +51,11 @@ impl Head {
         self.headers.iter().rfind(|(other, _)| other == name).map(|(_, value)| &**value)
     }
 
+    pub(super) fn is_chunked(&self) -> bool {
+        self.header("transfer-encoding")
+            .is_some_and(|codings| codings.to_ascii_lowercase().ends_with("chunked"))
+    }
+
     /// Whether it is a response such as `100 Continue`, which another one follows.
     pub fn is_interim(&self) -> bool {
         (100..200).contains(&self.status) && self.status != 101
@@ -227,9 +232,8 @@ fn head(minor_version: u8, headers: &[Header<'_>]) -> Head {
 
 /// The state after a head. Returns `None` for an invalid length.
 fn body(head: &Head, without_length: State) -> Option<State> {
-    if let Some(codings) = head.header("transfer-encoding") {
-        let is_chunked = codings.to_ascii_lowercase().ends_with("chunked");
-        return Some(if is_chunked { State::ChunkSize } else { State::BodyUntilClose });
+    if head.header("transfer-encoding").is_some() {
+        return Some(if head.is_chunked() { State::ChunkSize } else { State::BodyUntilClose });
     }
     let Some(length) = head.header("content-length") else { return Some(without_length) };
     match length.parse().ok()? {

@@ -29,6 +29,13 @@ impl Fields {
         str::from_utf8(&self.0.iter().find(|field| field.0 == name.as_bytes())?.1).ok()
     }
 
+    /// The fields that are valid UTF-8.
+    pub(super) fn texts(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0
+            .iter()
+            .filter_map(|field| str::from_utf8(&field.0).ok().zip(str::from_utf8(&field.1).ok()))
+    }
+
     pub(super) fn heap_bytes(&self) -> usize {
         self.0.iter().map(|field| size_of_val(field) + field.0.len() + field.1.len()).sum()
     }

@@ -4,10 +4,12 @@ mod framing;
 mod grpc;
 mod hpack;
 mod proxy;
+mod requests;
 mod stream;
 
 use self::framing::{Kind, Malformed, PREFACE, Reader, Unit};
 use self::proxy::StreamProxy;
+pub(crate) use self::requests::Requests;
 use self::stream::Stream;
 use super::Protocol;
 use crate::bounded_map::BoundedMap;

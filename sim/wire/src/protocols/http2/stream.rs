@@ -5,6 +5,7 @@ use sha2::{Digest as _, Sha256};
 use super::framing::{Kind, Unit};
 use super::grpc::{self, MessageCounter};
 use super::hpack::Fields;
+use crate::body::Body;
 use crate::buffer::Buffer;
 use crate::codec::{FrameKind, Side};
 use crate::http;
@@ -17,6 +18,7 @@ pub(super) struct Stream {
     head: Fields,
     status: Option<u16>,
     bodies: Bodies,
+    response_body: Body,
     has_ended: [bool; 2],
 }
 
@@ -32,7 +34,13 @@ impl Stream {
         } else {
             Bodies::Http(Default::default())
         };
-        Self { head, status: None, bodies, has_ended: [has_ended, false] }
+        Self {
+            head,
+            status: None,
+            bodies,
+            response_body: Body::default(),
+            has_ended: [has_ended, false],
+        }
     }
 
     pub(super) fn is_closed(&self) -> bool {
@@ -79,6 +87,7 @@ impl Stream {
             Kind::Data(_) => self.read_data(from, unit.content(), room_bytes),
             Kind::Headers(fields) if from == Side::Server && self.status.is_none() => {
                 self.status = fields.final_status();
+                self.response_body = Body::new(|name| fields.get(name), true);
                 let status = self.status.filter(|_| !grpc::is_grpc(fields));
                 status.map(|status| FrameKind::ResponseHead(http::response(status, &[])))
             }
@@ -86,7 +95,10 @@ impl Stream {
             _ => return FrameKind::Noise,
         };
         match (unit.ends_stream, from, &self.bodies) {
-            (true, Side::Server, _) => FrameKind::Response(self.response(unit)),
+            (true, Side::Server, _) => FrameKind::Response(Response {
+                extent: self.response_body.extent,
+                ..self.response(unit)
+            }),
             (true, Side::Client, Bodies::Http(_)) => FrameKind::Relabel(self.request()),
             _ => message.unwrap_or(FrameKind::More),
         }
@@ -94,6 +106,9 @@ impl Stream {
 
     /// The later messages of a streaming call are sites, because they renew leases and deliver work.
     fn read_data(&mut self, from: Side, content: &[u8], room_bytes: usize) -> Option<FrameKind> {
+        if from == Side::Server {
+            self.response_body.read(content, u16::MAX);
+        }
         let (messages, response) = match &mut self.bodies {
             Bodies::Http(bodies) => {
                 bodies[from].push(&content[..content.len().min(room_bytes)]);

@@ -6,6 +6,7 @@
 
 mod flow;
 mod job;
+mod series;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,10 +50,12 @@ pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn
     };
     marks.effects(rules);
     marks.progress_events();
+    let series = series::starts(&steps);
     let Marks { relations, mut early_writes, mut checks, interim_packets, .. } = marks;
     for (index, (one, relation)) in all.iter_mut().zip(relations).enumerate() {
         (one.relation, one.early_write) = (relation, early_writes.remove(&index));
         one.checked = checks.remove(&index);
+        one.series = series[index];
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
 }

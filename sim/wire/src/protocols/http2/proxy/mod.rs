@@ -96,6 +96,12 @@ impl Interceptor for StreamProxy {
         }
     }
 
+    fn release(&mut self) {
+        for taken in self.taken.values_mut() {
+            taken.release(&mut self.out);
+        }
+    }
+
     fn flush(&mut self) -> Intercepted {
         self.client.flush(&mut self.out.server);
         self.server.flush(&mut self.out.client);

@@ -5,7 +5,8 @@ use super::super::grpc;
 use super::super::hpack::Fields;
 use super::outbox::Outbox;
 use super::retry::Retry;
-use crate::fault::{RETRY_AFTER, RequestFault};
+use crate::body::{Body, Cut, Ending};
+use crate::fault::{GATEWAY_TIMEOUT, RETRY_AFTER, RequestFault};
 
 const INTERNAL_ERROR: u32 = 2;
 pub(super) const CANCEL: u32 = 8;
@@ -44,16 +45,24 @@ enum Phase {
     Retry,
     /// Forwards the rest of the second response.
     Respond,
+    /// Forwards the response until it is cut, after this event if it is a stream.
+    Cut(Option<u16>),
+    /// Leaves the client waiting until its outage ends.
+    Held,
     /// Discards the frames of both ends.
     #[default]
     Done,
 }
 
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub(super) struct Taken {
     stream: u32,
     phase: Phase,
     is_grpc: bool,
+    /// Whether an error waits for the end of an outage.
+    holds_error: bool,
+    cut: Option<Cut>,
     has_request_ended: bool,
     /// Whether the server is still sending a response that is discarded.
     pub(super) is_draining: bool,
@@ -68,13 +77,20 @@ impl Taken {
             RequestFault::Reject(status) => (Phase::Reject(status), None),
             RequestFault::Replace(status) => (Phase::Replace(status), None),
             RequestFault::Refuse(_) => unreachable!("only a store is offered its errors"),
+            RequestFault::Outage(outage) if outage.kind.delivers_first() => {
+                (Phase::Replace(GATEWAY_TIMEOUT), None)
+            }
+            RequestFault::Outage(_) => (Phase::Reject(GATEWAY_TIMEOUT), None),
+            RequestFault::Cut => (Phase::Cut(None), None),
+            RequestFault::EndStream(events) => (Phase::Cut(Some(events)), None),
             RequestFault::Duplicate => (Phase::Duplicate, Some(Retry::new(client_window_bytes))),
         };
-        Self { stream, phase, retry, ..Self::default() }
+        let holds_error = matches!(fault, RequestFault::Outage(_));
+        Self { stream, phase, holds_error, retry, ..Self::default() }
     }
 
     fn awaits_first_response(&self) -> bool {
-        matches!(self.phase, Phase::Replace(_) | Phase::Duplicate)
+        matches!(self.phase, Phase::Replace(_) | Phase::Duplicate | Phase::Cut(_))
     }
 
     pub(super) fn is_retrying(&self) -> bool {
@@ -112,8 +128,12 @@ impl Taken {
         }
         match &unit.kind {
             Kind::Headers(fields) if fields.final_status().is_some() => {
-                return self.discard_response(unit.ends_stream, out);
+                let Phase::Cut(last_event) = self.phase else {
+                    return self.discard_response(unit.ends_stream, out);
+                };
+                self.cut = Some(Cut::new(Body::new(|name| fields.get(name), true), last_event));
             }
+            Kind::Data(_) => return self.pass_content(unit, out),
             Kind::WindowUpdate { bytes } => self.unread_bytes -= i64::from(*bytes),
             Kind::Reset { .. } => self.finish(),
             _ => {}
@@ -121,7 +141,34 @@ impl Taken {
         out.forward_to_client(unit);
     }
 
-    fn discard_response(&mut self, has_ended: bool, out: &mut Outboxes) {
+    fn pass_content(&mut self, mut unit: Unit, out: &mut Outboxes) {
+        let Some((passed, Some(ending))) = self.cut.as_mut().map(|cut| cut.pass(unit.content()))
+        else {
+            return out.forward_to_client(unit);
+        };
+        let length = passed.len();
+        if let Kind::Data(content) = &mut unit.kind {
+            content.end = content.start + length;
+        }
+        // The content that does not pass now counts as padding.
+        out.server.refund(&unit, unit.padding_bytes());
+        self.detach_server(unit.ends_stream, out);
+        unit.ends_stream = ending == Ending::Clean;
+        out.client.forward(unit);
+        if ending == Ending::Abrupt {
+            out.client.push(framing::reset(self.stream, INTERNAL_ERROR));
+        }
+        self.finish();
+    }
+
+    pub(super) fn release(&mut self, out: &mut Outboxes) {
+        self.holds_error = false;
+        if self.phase == Phase::Held {
+            self.fail(GATEWAY_TIMEOUT, out);
+        }
+    }
+
+    fn detach_server(&mut self, has_ended: bool, out: &mut Outboxes) {
         if self.has_request_ended {
             // The work behind a streamed response may follow its headers, and a reset would cancel it.
             self.is_draining = !has_ended;
@@ -129,6 +176,10 @@ impl Taken {
             out.server.push(framing::reset(self.stream, CANCEL));
             out.client.push(framing::window_update(self.stream, self.unread_bytes));
         }
+    }
+
+    fn discard_response(&mut self, has_ended: bool, out: &mut Outboxes) {
+        self.detach_server(has_ended, out);
         match self.phase {
             Phase::Replace(status) => self.fail(status, out),
             _ => self.phase = Phase::Retry,
@@ -170,6 +221,10 @@ impl Taken {
     }
 
     fn fail(&mut self, status: u16, out: &mut Outboxes) {
+        if self.holds_error {
+            self.phase = Phase::Held;
+            return;
+        }
         let fields = if self.is_grpc {
             grpc::error(status)
         } else {
