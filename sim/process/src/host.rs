@@ -13,8 +13,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use holdover_engine::world::guest::{
-    FrozenPart, Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, Upgradable,
-    Visitable,
+    FrozenPart, Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, StopsAtOnce,
+    Upgradable, Visitable,
 };
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{TlsTerminator, World, nanoseconds};
@@ -335,6 +335,9 @@ impl ProgramHost {
                 .as_mut()
                 .is_some_and(|probe| probe.advance(kernel, supervisor, &self.program.readiness));
             let (processes, threads) = supervisor.task_counts();
+            if !kernel.has_planned_faults() {
+                kernel.show(&StopsAtOnce(supervisor.stops_at_once(self.program.stop_signal)));
+            }
             let machine = &mut supervisor.machine;
             if self.probe.is_some() {
                 // The check's tasks are not the program's.

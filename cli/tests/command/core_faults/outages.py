@@ -70,6 +70,7 @@ def pages():
 
 def stop():
     """Handles its stop signal only during the second request, and blocks it during the third."""
+    time.sleep(1)
     call("GET", "/before")
     signal.signal(signal.SIGTERM, lambda *_: report(FIXED))
     call("GET", "/handled")
@@ -77,6 +78,7 @@ def stop():
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
     call("GET", "/blocked")
     report(True)
+    signal.sigwait([signal.SIGTERM])
 
 
 globals()[sys.argv[1]]()

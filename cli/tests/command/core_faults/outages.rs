@@ -12,9 +12,14 @@ const FAKE: &str = "command = ['/usr/bin/python3', '-S', 'programs.py', 'api']\n
 
 fn system(client: &str, api: &str, faults: &str, is_fixed: bool) -> TempDir {
     let (folder, fixed) = (folder(), if is_fixed { "1" } else { "" });
+    // Clients are never killed or terminated.
+    let table = match client {
+        "stop" => "[clients.wait]\ncommand = ['sleep', '2']\n[hosts.app]",
+        _ => "[clients.app]",
+    };
     let text = format!(
         "name = 'shop'\n[faults]\nlongest = '10s'\nnever-crash = ['api']\n{faults}\n\
-         [clients.app]\ncommand = ['/usr/bin/python3', '-S', 'programs.py', '{client}']\n\
+         {table}\ncommand = ['/usr/bin/python3', '-S', 'programs.py', '{client}']\n\
          after = ['api']\nrestart = 'on-failure'\nenv.FIXED = '{fixed}'\n[hosts.api]\n{api}\n"
     );
     fs::write(folder.path().join("holdover.toml"), text).unwrap();
@@ -59,4 +64,13 @@ fn the_middle_of_a_series_has_faults_too() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_status_is_tried_although_two_others_had_the_same_result() {
     finds("retry_bad_gateway", STAND_IN, "'http-error-after'", 3, "--no-shrink");
+}
+
+#[test]
+fn a_termination_is_skipped_only_where_it_repeats_a_kill() {
+    let [_, fix] = finds("stop", FAKE, "'kill', 'terminate'", 10, "--no-shrink");
+    assert!(fix.contains("(1 more skipped as equivalent)"), "{fix}");
+    let without_kills = system("stop", FAKE, "only = ['terminate']", true);
+    let report = output(without_kills.path(), "sweep --seeds 1 --json", 0);
+    assert!(report.contains("\"equivalent\": 0"), "{report}");
 }

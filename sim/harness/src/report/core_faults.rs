@@ -20,6 +20,9 @@ pub(super) fn core_faults(results: &Results) -> Option<String> {
     let all = format!("{} at {}", counted(core.total, "core fault"), counted(core.sites, "site"));
     let share = |Coverage { tried, total, .. }| format!("{tried} of {total}");
     Some(match results.depths()[..] {
+        _ if results.untried() == 0 && core.equivalent > 0 => {
+            format!("all {all} ({} more skipped as equivalent)", core.equivalent)
+        }
         _ if results.untried() == 0 => format!("all {all}"),
         [(_, effects), (_, workload), (_, others)] => format!(
             "{} of {} at effects, {} in the workload and {} others",

@@ -17,7 +17,7 @@ use crate::system::horizon::LookAhead;
 use crate::time::Instant;
 use crate::wire::{Capture, Exchange, Label, Labels};
 use crate::world::guest::{
-    LocalRequest, OutputLine, Ready, SeveralTasks, ThreadTurn, Unmodelled, Upgradable,
+    LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, ThreadTurn, Unmodelled, Upgradable,
 };
 use crate::world::{Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
 
@@ -195,6 +195,9 @@ pub struct Census {
     /// The thread of a program that acted at each moment, and the one that each is running.
     pub(super) threads: BTreeMap<Moment, u64>,
     running_threads: BTreeMap<String, u64>,
+    /// The packets whose recipient had no handler for its stop signal, and whether each program lacks one now.
+    pub(super) to_unhandled_stop: BTreeSet<Moment>,
+    stops_at_once: BTreeMap<String, bool>,
     /// The events of a run with programs. They never change, so the census stays unwind-safe.
     pub(super) records: BTreeMap<Moment, Arc<AssertUnwindSafe<Record>>>,
     /// The roles that sent requests to their own host once they were ready, with the ports.
@@ -378,6 +381,9 @@ impl Census {
         {
             self.threads.insert(moment.clone(), *thread);
         }
+        if moment.ends().is_some_and(|(_, to)| self.stops_at_once.get(to) == Some(&true)) {
+            self.to_unhandled_stop.insert(moment.clone());
+        }
         self.moments.push(moment);
     }
 
@@ -482,6 +488,8 @@ impl Census {
                     }
                 } else if let Some(line) = what.downcast_ref::<OutputLine>() {
                     self.note_line(host, &line.text);
+                } else if let Some(StopsAtOnce(is_so)) = what.downcast_ref() {
+                    self.stops_at_once.insert(host.to_owned(), *is_so);
                 } else if let Some(ThreadTurn(thread)) = what.downcast_ref() {
                     self.running_threads.insert(host.to_owned(), *thread);
                 } else if let Some(used) = what.downcast_ref().filter(|_| !is_inspector(host)) {

@@ -208,6 +208,7 @@ impl Survey {
         self.catalogue.as_ref().map(|_| CoreSize {
             sites: self.core.listed.len() as u64,
             total: self.core.len(),
+            equivalent: self.core.equivalent.len() as u64,
             runs: self.runs_with_faults(mix, scope, self.count_in(scope)),
         })
     }

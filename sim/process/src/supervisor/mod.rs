@@ -7,6 +7,7 @@ mod rescue;
 mod source;
 mod spin;
 mod startup;
+mod stop_signal;
 mod turn;
 mod watchdog;
 mod written_pages;

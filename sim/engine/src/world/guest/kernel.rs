@@ -158,6 +158,12 @@ impl Kernel {
         !core.history.fired.is_empty() || core.guest_settings.skipped_to_ns.is_some()
     }
 
+    /// Whether any fault has been planned for the run.
+    #[doc(hidden)]
+    pub fn has_planned_faults(&self) -> bool {
+        !self.core.borrow().plans.planned.is_empty()
+    }
+
     /// Whether the run has halted, and a command [visits](super::Visitable) any of its hosts.
     pub fn has_halted(&self) -> bool {
         self.core.borrow().visit.is_some()

@@ -118,6 +118,12 @@ pub enum SeveralTasks {
 #[doc(hidden)]
 pub struct ThreadTurn(pub u64);
 
+/// Shown to watchers after each turn of a program in a run without faults: whether its stop signal would
+/// now end it without running any of its code.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct StopsAtOnce(pub bool);
+
 /// Shown to watchers when a program sends data on a connection to this port of its own host.
 #[derive(Debug)]
 #[doc(hidden)]

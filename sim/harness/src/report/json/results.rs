@@ -52,6 +52,7 @@ struct CoreFaultsReport {
     sites: u64,
     total: u64,
     tried: u64,
+    equivalent: u64,
     depths: BTreeMap<Depth, Coverage>,
 }
 
@@ -118,6 +119,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             sites: core.sites,
             total: core.total,
             tried: results.tried().0,
+            equivalent: core.equivalent,
             depths: results.depths().into_iter().collect(),
         }),
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),

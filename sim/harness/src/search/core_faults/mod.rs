@@ -9,6 +9,7 @@
 
 pub(super) mod catalogue;
 mod depth;
+mod equivalence;
 pub(super) mod listing;
 pub(super) mod pauses;
 mod relation;
@@ -40,6 +41,9 @@ pub(super) const PER_OTHER_CELL: u64 = 4;
 pub(crate) struct CoreSize {
     pub(crate) sites: u64,
     pub(crate) total: u64,
+    /// Further faults, which are not run because they repeat one of the total.
+    #[serde(default)]
+    pub(crate) equivalent: u64,
     /// The length of a sweep that tries them all.
     pub(crate) runs: u64,
 }
@@ -60,6 +64,8 @@ pub(super) struct CoreFaults {
     pub(super) excluded: BTreeSet<(String, String)>,
     /// The number of core faults that precede every other cell of the matrix.
     pub(super) uninterrupted: u64,
+    /// The faults that repeat a listed one in every scenario.
+    pub(super) equivalent: BTreeSet<(SiteKey, CoreFault)>,
 }
 
 /// The least depth of each site, with the scenario and scene in which it first has that depth.
@@ -116,7 +122,9 @@ impl CoreFaults {
                 let is_landmark = landmarks.contains(&occurrence.site.scene);
                 let place =
                     Place { is_landmark, is_covered: is_covered(occurrence, &distinct, census) };
-                let cells = catalogue.cells(occurrence, census, place);
+                let mut cells = catalogue.cells(occurrence, census, place);
+                let equivalent = equivalence::remove(&mut cells, occurrence, census);
+                core.equivalent.extend(equivalent.map(|kind| (occurrence.key.clone(), kind)));
                 core.note_excluded(
                     occurrence,
                     unlimited.cells(occurrence, census, place),
@@ -129,6 +137,7 @@ impl CoreFaults {
             }
             core.scenarios.push(plan.clone());
         }
+        core.equivalent.retain(|fault| !options.contains_key(fault));
         let mut cells: Vec<_> = options.into_iter().map(|((key, _), all)| (key, all)).collect();
         order(&mut cells, &places);
         core.listed = list(&cells, &places, &catalogue.targets.hosts);

@@ -1,0 +1,23 @@
+//! Core faults that need no run, because another one has the same effect.
+//!
+//! Only what a program cannot tell apart counts. Equal reactions to 500 and 504 prove nothing about 502, which
+//! may be the only status that a client retries.
+
+use super::catalogue::{Cell, CoreFault};
+use super::site::Occurrence;
+use crate::search::census::Census;
+
+/// Removes the cell of an occurrence that repeats another, if any, and returns its kind.
+pub(super) fn remove(
+    cells: &mut Vec<Cell>,
+    occurrence: &Occurrence<'_>,
+    census: &Census,
+) -> Option<CoreFault> {
+    let place = |kind| cells.iter().position(|cell| cell.kind == kind);
+    // Both are injected at the response, unless the fault model excludes one.
+    let termination = place(CoreFault::KillAfter).and(place(CoreFault::Terminate))?;
+    census
+        .to_unhandled_stop
+        .contains(&occurrence.response()?)
+        .then(|| cells.remove(termination).kind)
+}
