@@ -1,5 +1,7 @@
 """A payment API that honours idempotency keys."""
-import json, threading
+
+import json
+import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 seen, lock = set(), threading.Lock()

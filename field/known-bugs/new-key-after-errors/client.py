@@ -1,5 +1,8 @@
 """Pays once. After three errors it takes the payment as failed and uses a new key; FIXED=1 keeps the key."""
-import http.client, os, time
+
+import http.client
+import os
+import time
 
 errors = 0
 while True:

@@ -1,5 +1,8 @@
 """JSON over HTTP, and events."""
-import http.client, json, sys
+
+import http.client
+import json
+import sys
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -14,7 +17,9 @@ def emit(event, **fields):
 
 def call(host, method, path, body=None, timeout=10):
     try:
-        with closing(http.client.HTTPConnection(host, 8000, timeout=timeout)) as connection:
+        with closing(
+            http.client.HTTPConnection(host, 8000, timeout=timeout)
+        ) as connection:
             connection.request(method, path, None if body is None else json.dumps(body))
             response = connection.getresponse()
             if response.status != 200:
@@ -26,12 +31,17 @@ def call(host, method, path, body=None, timeout=10):
 
 def server(route):
     """`route(method, path, body)` returns a status and a body."""
+
     class Handler(BaseHTTPRequestHandler):
         def answer(self):
             size = int(self.headers.get("Content-Length", 0))
             try:
-                status, body = route(self.command, self.path, json.loads(self.rfile.read(size)) if size else None)
-            except Exception as error:
+                status, body = route(
+                    self.command,
+                    self.path,
+                    json.loads(self.rfile.read(size)) if size else None,
+                )
+            except (IndexError, ValueError) as error:
                 status, body = 500, repr(error)
             data = json.dumps(body).encode()
             self.send_response(status)
