@@ -22,8 +22,9 @@ const OVERLAP_US: u64 = 900_000;
 /// Just past the usual lives of tokens, cache entries and idle connections: 8 hours, 1 hour, 15 and 5 minutes.
 const QUIET_MINUTES: [u16; 4] = [490, 65, 16, 6];
 
-/// Servers keep polling through a quiet period, so it is the longest that adds at most this many packets.
-const QUIET_PACKETS_MAX: u64 = 10_000;
+/// Servers keep running through a quiet period, so it is the longest that adds at most this many packets
+/// and timers.
+const QUIET_STEPS_MAX: u64 = 12_000;
 
 /// A client that neither sends nor receives for this long is between two steps.
 const REST_US: u64 = 200_000;
@@ -230,9 +231,12 @@ impl<'a> Timing<'a> {
     /// The longest quiet period, judged by the run's second half. The shortest is always tried.
     fn affordable_minutes(&self) -> u64 {
         let from_us = (self.census.simulated_us / 2).max(self.census.busy_until_us);
-        let packets = self.census.times_us.values().filter(|us| **us > from_us).count() as u64;
+        let timers_us = self.census.deadlines_us.iter().map(|(_, us)| us);
+        let steps_us = self.census.times_us.values().chain(timers_us);
+        let steps =
+            steps_us.filter(|us| (from_us..self.census.simulated_us).contains(*us)).count() as u64;
         let idle_us = self.census.simulated_us.saturating_sub(from_us);
-        let minutes = idle_us.saturating_mul(QUIET_PACKETS_MAX) / (packets + 1) / 60_000_000;
+        let minutes = idle_us.saturating_mul(QUIET_STEPS_MAX) / (steps + 1) / 60_000_000;
         minutes.max(QUIET_MINUTES[QUIET_MINUTES.len() - 1].into())
     }
 }
