@@ -77,6 +77,8 @@ struct MySql {
     conflicts: Conflicts,
     /// Whether the session has distributed transactions, which `ROLLBACK` cannot end.
     uses_xa: bool,
+    /// MariaDB closes its connections without an error when it shuts down.
+    is_mariadb: bool,
 }
 
 impl Messages for MySql {
@@ -129,8 +131,10 @@ impl MySql {
         if self.uses_xa {
             refusals.clear();
         }
-        refusals
-            .extend((self.pending.is_empty() && !request.is_setup).then_some(StoreError::Shutdown));
+        refusals.extend(
+            (self.pending.is_empty() && !request.is_setup && !self.is_mariadb)
+                .then_some(StoreError::Shutdown),
+        );
         if is_full { request } else { request.with_refusals(refusals) }
     }
 
@@ -176,6 +180,7 @@ impl MySql {
 
     fn read_server(&mut self, payload: &[u8], is_full: bool) -> Option<FrameKind> {
         if self.phase == Phase::Greeting {
+            self.is_mariadb = String::from_utf8_lossy(payload).contains("MariaDB");
             (self.capabilities, self.phase) = (server_capabilities(payload)?, Phase::Handshake);
             return Some(FrameKind::Noise);
         }
