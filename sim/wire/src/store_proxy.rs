@@ -69,7 +69,7 @@ pub(crate) struct StoreProxy<S> {
 
 impl<S: Store> Interceptor for StoreProxy<S> {
     fn arm(&mut self, faults: &[RequestFault]) {
-        self.armed = faults.to_vec();
+        self.armed = faults.iter().copied().filter(|fault| fault.store_error().is_some()).collect();
     }
 
     fn feed(&mut self, from: Side, bytes: &[u8]) {
