@@ -22,6 +22,11 @@ def free_port() -> int:
         return int(listener.getsockname()[1])
 
 
+def is_listening(port: int) -> bool:
+    with socket.socket() as client:
+        return client.connect_ex((HOST, port)) == 0
+
+
 def wait_until(condition: Callable[[], object], seconds: float) -> bool:
     deadline = time.monotonic() + seconds
     while not condition():
@@ -96,7 +101,7 @@ class Redis:
 class Postgres:
     """A new cluster. PostgreSQL refuses to run as root, so root runs it as `postgres`."""
 
-    def __init__(self, stack: ExitStack) -> None:
+    def __init__(self, stack: ExitStack, options: str = "") -> None:
         directory, port = stack.enter_context(tempfile.TemporaryDirectory()), free_port()
         programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
         user = "postgres" if os.getuid() == 0 else None
@@ -108,9 +113,9 @@ class Postgres:
             subprocess.run(command, user=user, cwd=directory, stdout=subprocess.DEVNULL, check=True)
 
         run("initdb", "--username=postgres", "--auth=trust", "--no-sync")
-        run("pg_ctl", "start", f"--options=-h {HOST} -p {port} -k {directory}")
+        run("pg_ctl", "start", f"--options=-h {HOST} -p {port} -k {directory} {options}")
         stack.callback(run, "pg_ctl", "stop", "--mode=immediate")
-        self.url = f"postgres://postgres@{HOST}:{port}/postgres"
+        self.port, self.url = port, f"postgres://postgres@{HOST}:{port}/postgres"
 
     def query(self, sql: str) -> str:
         return subprocess.check_output(["psql", "-XAtc", sql, self.url], text=True).strip()
@@ -121,13 +126,20 @@ class Proxy:
 
     That response is the first to contain `response` and to follow a request that contains `request`.
     With `delivers=False`, the server never receives that request.
+    With `delay_s`, it receives that request late, and nothing is lost.
     """
 
     def __init__(
-        self, target: int, request: bytes = b"", response: bytes = b"", delivers: bool = True
+        self,
+        target: int,
+        request: bytes = b"",
+        response: bytes = b"",
+        delivers: bool = True,
+        delay_s: float = 0,
     ) -> None:
         self.target, self.request, self.response = target, request, response
         self.delivers, self.has_dropped = delivers, False
+        self.delay_s, self.has_delayed = delay_s, False
         self.listener = socket.create_server((HOST, 0))
         self.port = int(self.listener.getsockname()[1])
         threading.Thread(target=self._accept, daemon=True).start()
@@ -147,11 +159,15 @@ class Proxy:
                     if not self.delivers and not self.has_dropped and self.request in last_request:
                         self.has_dropped = True
                         return
+                    if self.delay_s and not self.has_delayed and self.request in last_request:
+                        self.has_delayed = True
+                        time.sleep(self.delay_s)
                     server.sendall(last_request)
                     continue
                 if not (data := server.recv(65536)):
                     return
-                if not self.has_dropped and self.request in last_request and self.response in data:
+                matches = self.request in last_request and self.response in data
+                if matches and not self.has_dropped and not self.delay_s:
                     self.has_dropped = True
                     return
                 client.sendall(data)

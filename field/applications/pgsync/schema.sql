@@ -1,0 +1,1 @@
+CREATE TABLE book (id integer PRIMARY KEY, edition integer NOT NULL);
