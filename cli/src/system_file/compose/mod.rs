@@ -33,6 +33,10 @@ use topology::Names;
 const SERVICES_MAX: usize = 4 * HOSTS_MAX;
 
 /// Returns a system file for the absolute `directory`, without its schema line, and a report for the terminal.
+///
+/// # Errors
+///
+/// Fails if a Compose file cannot be read or converted.
 pub fn from_compose(
     given: &[PathBuf],
     profiles: &[String],

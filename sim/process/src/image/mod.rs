@@ -172,13 +172,13 @@ impl Subject {
                 .insert(serial - root, (thread.process - root, ThreadImage::capture(thread)?));
         }
         for serial in origins.processes.into_values() {
-            let room = bytes_max.saturating_sub(image.size_bytes());
+            let bytes_left = bytes_max.saturating_sub(image.size_bytes());
             let process = self.capture_process(
                 tasks,
                 root + serial,
                 (ancestry, log),
                 &mut image.files,
-                room,
+                bytes_left,
             )?;
             image.processes.insert(serial, process);
         }

@@ -55,7 +55,7 @@ impl StartupLog {
         match (fstat(file), path_of(file)) {
             (Ok(real), _) if real.st_nlink == 0 => {}
             (Ok(real), Ok(path)) if view.inode(&path) == Some((real.st_dev, real.st_ino)) => {
-                self.touch(view, &[&path])
+                self.touch(view, &[&path]);
             }
             _ => self.obstacle = Some("it writes to a file that has had several names"),
         }

@@ -95,7 +95,7 @@ pub(crate) fn note(call: &mut Call<'_>, has_neighbours: bool) -> Option<()> {
                         CURRENT,
                         OsStr::from_bytes(name).as_ref(),
                         Detail::Presence,
-                    )
+                    );
                 }
             }
         }

@@ -215,7 +215,7 @@ impl Relay {
                 out.packets.extend(signals.map(|signal| flow.to_server(signal)));
             }
             Signal::Data { bytes, is_last } if self.mode == Mode::Cut => {
-                self.cut_response(&bytes, is_last, out)
+                self.cut_response(&bytes, is_last, out);
             }
             Signal::Data { bytes, is_last } if self.mode != Mode::Forward => {
                 self.await_head(bytes, is_last, spare, out);
