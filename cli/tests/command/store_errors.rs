@@ -28,7 +28,7 @@ pub(super) fn is_installed<T>(server: Result<T, impl std::fmt::Display>) -> bool
     let Err(reason) = server else { return true };
     assert!(env::var_os("CI").is_none(), "{reason}");
     // `eprintln!` would be captured.
-    writeln!(std::io::stderr(), "SKIPPED errors of a store: {reason}").unwrap();
+    let _ = writeln!(std::io::stderr(), "SKIPPED errors of a store: {reason}");
     false
 }
 
