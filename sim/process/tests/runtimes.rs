@@ -110,8 +110,8 @@ fn assert_pair_repeats(program: Program) -> Vec<String> {
 fn cpython() {
     require!(PYTHON);
     let program = Program::new(PYTHON).args(["-S", "tests/runtimes/pair.py"]);
-    // The client forks before it connects.
-    assert_eq!(assert_pair_repeats(program), ["server"]);
+    // The client forks before it connects, so its image holds a tree of processes.
+    assert_eq!(assert_pair_repeats(program), BOTH);
 }
 
 #[test]
