@@ -1,6 +1,6 @@
 //! Runs that share start-ups: boot seeds, aligned starts, backoff and early ends.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::cell::Cell;
 use std::collections::BTreeSet;

@@ -112,7 +112,7 @@ fn a_permanent_failure_excuses_a_loop() {
     assert_eq!(run_with(system, fault).finding, None);
 }
 
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
 fn a_program_must_clear_its_stale_lock_file() {
     let finding = |on_stale_lock: &str| {

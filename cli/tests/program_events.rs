@@ -1,6 +1,6 @@
 //! Rust rules over the events that programs print.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use holdover::events::design::guarantee::Guarantee;
 use holdover::events::invariant::InvariantId;

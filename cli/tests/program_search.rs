@@ -1,6 +1,6 @@
 //! The search and the reports with programs as hosts.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::collections::BTreeSet;
 use std::time::Duration;

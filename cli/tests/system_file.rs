@@ -1,6 +1,6 @@
 //! Sweeping a system file from `cargo test`.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::path::Path;
 

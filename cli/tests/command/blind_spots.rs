@@ -1,6 +1,6 @@
 //! The notes on what a sweep could not test in one system.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

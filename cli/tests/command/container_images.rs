@@ -1,6 +1,6 @@
 //! Hosts whose root file system is a container image.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod builder;
 

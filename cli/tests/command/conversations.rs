@@ -1,6 +1,6 @@
 //! The requests, responses and stuck hosts in the report of a failure, with real servers.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! Core faults and their follow-ups: the verdict's counts, and bugs that each kind finds.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod outages;
 

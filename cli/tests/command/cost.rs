@@ -1,6 +1,6 @@
 //! CPU time by host and phase.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::process::Command;
 

@@ -1,6 +1,6 @@
 //! The sites of a job that a broker pushes to its worker.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

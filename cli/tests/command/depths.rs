@@ -1,6 +1,6 @@
 //! The search from the effect outward: depths, first plans, and the choice of sites.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! The origin of a divergence, with a program that uses the processor's random numbers.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

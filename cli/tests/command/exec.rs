@@ -1,6 +1,6 @@
 //! `replay --exec`: a command on a host, at a moment of a run.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::io::Write as _;
 use std::net::TcpListener;

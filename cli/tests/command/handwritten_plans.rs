@@ -1,6 +1,6 @@
 //! Plans without an `[expected]` table, in a replay and in a corpus.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::Path;

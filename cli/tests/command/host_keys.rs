@@ -1,6 +1,6 @@
 //! The keys that give a host its files, variables, names and way of stopping.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! Several bugs under one rule, and those that a system file accepts.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

@@ -1,6 +1,6 @@
 //! Ordinary tests as the workload: clients that may fail or hang under faults.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

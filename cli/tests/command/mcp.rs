@@ -1,6 +1,6 @@
 //! `holdover mcp` and `mcp` clients, with a shell script as the server.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::{Path, PathBuf};

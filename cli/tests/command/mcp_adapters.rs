@@ -1,6 +1,6 @@
 //! MCP servers that call an outside API, and the stand-ins that `holdover mcp` adds for them.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

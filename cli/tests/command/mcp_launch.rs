@@ -1,6 +1,6 @@
 //! `holdover mcp` with a client's configuration, a package runner or a database.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::io::Write as _;

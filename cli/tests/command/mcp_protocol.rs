@@ -1,6 +1,6 @@
 //! The agents' use of request ids, progress, cancellation and sessions.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

@@ -1,6 +1,6 @@
 //! The survey of an MCP server's tools and the check of its state, with buggy servers and their twins.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::Path;

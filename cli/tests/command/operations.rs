@@ -1,6 +1,6 @@
 //! Operations that share a route, on hosts that share most of a name, are different sites.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

@@ -1,6 +1,6 @@
 //! Outputs that cannot be written, and inputs that change or are too large.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs::{self, File};
 use std::ops::ControlFlow;

@@ -1,6 +1,6 @@
 //! Events from patterns in ordinary log lines, and assertions in the same output.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use super::host_keys::{assert_has, project};
 use super::is_refused;

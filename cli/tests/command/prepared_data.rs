@@ -1,6 +1,6 @@
 //! `setup` and `prepare`, and the cache of the volumes that they fill.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, symlink};

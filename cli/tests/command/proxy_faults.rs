@@ -1,6 +1,6 @@
 //! Proxy faults in system files, between Python's HTTP client and server.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::path::Path;

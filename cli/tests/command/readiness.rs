@@ -1,6 +1,6 @@
 //! Readiness by an HTTP request or a command.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use holdover::process::{Postgres, Redis};
 use tempfile::TempDir;

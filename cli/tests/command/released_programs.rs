@@ -2,7 +2,7 @@
 //!
 //! Digests are not compared, because they depend on the installed programs.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::io::Write;
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! `holdover run`: its stream, its faults, its verdict and its saved plans.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};

@@ -1,6 +1,6 @@
 //! The `same-result` rule, in system files and in Rust.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::sync::Arc;

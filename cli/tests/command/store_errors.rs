@@ -1,6 +1,6 @@
 //! Each injected error of a store is compared with the real event, as is the state that it leaves.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::io::Write as _;
 use std::process::Command;

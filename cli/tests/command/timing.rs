@@ -1,6 +1,6 @@
 //! A request twice at once, a quiet period and a lagging replica each break a program, and spare its twin.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 

@@ -1,6 +1,6 @@
 //! The advice for a name that no host has.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use super::host_keys::{assert_has, project};
 use super::system_files::output;

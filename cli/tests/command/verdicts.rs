@@ -1,6 +1,6 @@
 //! The verdict of a system file says what was checked, and no failure is lost.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
 use std::io::{BufRead, BufReader};
