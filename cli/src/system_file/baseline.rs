@@ -169,6 +169,7 @@ impl Baseline {
         };
         let plan =
             Plan { work, faults: servers.iter().map(slow).collect(), ..self.first.plan.clone() };
+        // Every shard must learn of the failure, but the sweep runs the plan in only one of them.
         watchdog::run(&self.system, &plan, hang_after, |_| ()).ok()?.finding?;
         Some(self.sweep_of(plan))
     }

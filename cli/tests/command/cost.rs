@@ -24,3 +24,20 @@ fn a_verbose_sweep_charges_each_host_in_the_phases_that_it_had() {
     assert!(seconds("cron", "timers") > Some(0.0), "{report}");
     assert_eq!([seconds("till", "timers"), seconds("cron", "prepare")], [Some(0.0); 2], "{report}");
 }
+
+#[test]
+fn the_reports_of_a_failure_share_their_runs() {
+    let system = "clients.till.command = ['sh', '-c', 'sleep 2; exit 1']";
+    let starts = |reports: &[&str]| {
+        let project = project(system, &[]);
+        let mut command = Command::new(env!("CARGO_BIN_EXE_holdover"));
+        command.args("sweep holdover.toml -j1 -v".split(' ')).args(reports);
+        let report = text(&command.current_dir(project.path()).output().unwrap().stderr);
+        let line = report.lines().find_map(|line| line.strip_prefix("boot images: till: "));
+        line.expect(&report).to_owned()
+    };
+    // The fault-free run, the sweep's, one with anchors and one for the transcript.
+    assert_eq!(starts(&["--junit", "out.xml"]), "3 of 4 starts restored");
+    // Only the timeline needs another.
+    assert_eq!(starts(&["--junit", "out.xml", "--html", "out.html"]), "4 of 5 starts restored");
+}

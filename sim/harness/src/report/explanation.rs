@@ -2,6 +2,7 @@
 //! broken rule, and a safeguard that prevents it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_events::event::Event;
@@ -31,9 +32,8 @@ pub fn of(system: &AnySystem, shown: &Shown) -> Vec<String> {
     if shown.run.finding.is_none() {
         return Vec::new();
     }
-    let grounds = grounds(system, shown);
-    let transcript = Transcript::of(system, shown, &grounds);
-    [sentences(system, shown, &transcript, &grounds), transcript.stuck].concat()
+    let Analysis { sentences, transcript, .. } = &*Analysis::of(system, shown);
+    [&sentences[..], &transcript.stuck].concat()
 }
 
 /// Reruns a plan with the sweep's hosts to record a trace with an explanation.
@@ -46,15 +46,27 @@ pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
     Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
 }
 
-/// The explanation without the hosts that are stuck.
-pub(super) fn sentences(
-    system: &AnySystem,
-    shown: &Shown,
-    transcript: &Transcript,
-    grounds: &[usize],
-) -> Vec<String> {
-    Explanation::new(system, shown, transcript, grounds)
-        .map_or_else(Vec::new, |facts| facts.sentences())
+/// The parts of a report that take further runs. The terminal, JUnit and HTML reports share them.
+pub(super) struct Analysis {
+    /// See [`grounds`].
+    pub(super) evidence: Vec<usize>,
+    pub(super) transcript: Transcript,
+    /// The explanation without the hosts that are stuck.
+    pub(super) sentences: Vec<String>,
+}
+
+impl Analysis {
+    pub(super) fn of(system: &AnySystem, shown: &Shown) -> Arc<Self> {
+        let Shown { saved, run, divergence } = shown;
+        let key = format!("{:?}", (run.digest, &saved.plan, &run.finding, divergence.is_some()));
+        system.analysis(&key, || {
+            let evidence = grounds(system, shown);
+            let transcript = Transcript::of(system, shown, &evidence);
+            let sentences = Explanation::new(system, shown, &transcript, &evidence)
+                .map_or_else(Vec::new, |facts| facts.sentences());
+            Self { evidence, transcript, sentences }
+        })
+    }
 }
 
 /// The indices, in the run's records, of the events that are evidence for the finding.

@@ -11,10 +11,11 @@ use holdover_events::text::{one_line, printable};
 use crate::count::counted;
 use crate::interface::Interface;
 use crate::plan::{Expected, Plan};
+use crate::report::explanation::Analysis;
 use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
-use crate::report::{Page, explanation, timeline};
+use crate::report::{Page, timeline};
 use crate::run::Offender;
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
@@ -200,11 +201,9 @@ pub(super) fn failure_details(system: &AnySystem, shown: &Shown, page: Page) -> 
 
 /// The plan, explanation and timeline of a run.
 fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
-    let grounds = explanation::grounds(system, shown);
-    let transcript = Transcript::of(system, shown, &grounds);
+    let Analysis { evidence, transcript, sentences } = &*Analysis::of(system, shown);
     let mut text =
-        format!("plan\n{}\n", page.lines(&plan_by_relevance(system, shown, &transcript, &grounds)));
-    let sentences = explanation::sentences(system, shown, &transcript, &grounds);
+        format!("plan\n{}\n", page.lines(&plan_by_relevance(system, shown, transcript, evidence)));
     if !sentences.is_empty() {
         let sentences = page.paragraph("  ", &sentences.join(" "));
         let _ = writeln!(text, "what happened\n{sentences}");
@@ -217,7 +216,7 @@ fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let other_lines =
         text.lines().count() + finding.unwrap_or_default().lines().count() + FRAME_LINES;
     let lines_max = REPORT_LINES_MAX.saturating_sub(other_lines).max(TIMELINE_LINES_MIN);
-    let timeline = timeline::in_report(&shown.run, &grounds, &transcript, page, lines_max);
+    let timeline = timeline::in_report(&shown.run, evidence, transcript, page, lines_max);
     format!("{text}timeline\n{timeline}\n")
 }
 

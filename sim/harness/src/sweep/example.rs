@@ -1,6 +1,6 @@
 //! Grouping of failures into classes, with a shrunk example of each.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 
 use super::{Divergence, Failure, Outcome, Shown, Sweep};
 use crate::plan::{Class, Plan, PlanError};
@@ -124,14 +124,18 @@ impl Sweep {
         if matches!(finding, Finding::Hang { .. }) {
             return None;
         }
-        let mut system = self.system.cached_for_one_seed();
-        // Otherwise an earlier heal would turn a plain failure into one that needs skipped time.
-        let prompt = Self { system: system.looking_ahead(LookAhead::ForRecovery), ..self.clone() };
-        if self.has_programs() && prompt.run_watched(plan, u64::MAX).ok()?.0.finding.is_some() {
-            system = prompt.system;
-        }
-        let sweep = Self { system, ..self.clone() };
+        let mut sweep = Self { system: self.system.cached_for_one_seed(), ..self.clone() };
+        // The shrinker starts by running the plan itself.
+        let first_run = Cell::new(None);
         let (steps_max, effort) = if self.has_programs() {
+            // Otherwise an earlier heal would turn a plain failure into one that needs skipped time.
+            let system = sweep.system.looking_ahead(LookAhead::ForRecovery);
+            let prompt = Self { system, ..self.clone() };
+            let (run, activity) = prompt.run_watched(plan, u64::MAX).ok()?;
+            if run.finding.is_some() {
+                sweep = prompt;
+                first_run.set(Some((run, activity)));
+            }
             (u64::MAX, Effort { runs_max: effort.runs_max.min(PROGRAM_RUNS_MAX), ..effort })
         } else {
             (sweep.run_watched(plan, u64::MAX).ok()?.0.steps * STEPS_TIMES + STEPS_MORE, effort)
@@ -140,8 +144,11 @@ impl Sweep {
         // remove a host that a fault names.
         let first_site = OnceCell::new();
         let run = |plan: &Plan| {
-            let run = (!self.is_stopped()).then(|| sweep.run_watched(plan, steps_max))?;
-            let (run, Activity { offender, .. }) = run.ok()?;
+            if self.is_stopped() {
+                return None;
+            }
+            let (run, Activity { offender, .. }) =
+                first_run.take().or_else(|| sweep.run_watched(plan, steps_max).ok())?;
             // The first run is the failing one. A failure elsewhere is another bug.
             run.finding.filter(|_| *first_site.get_or_init(|| offender.clone()) == offender)
         };

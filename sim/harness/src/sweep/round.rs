@@ -7,12 +7,14 @@ use std::thread;
 
 use super::collector::{Collector, Summary};
 use super::remarks::RemarkWatch;
+use super::shown::anchored;
 use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::search::{Origin, Search};
 use crate::system::AnySystem;
+use crate::wire::Capture;
 use crate::world::machine;
 
 /// A thread and its watchdog.
@@ -136,25 +138,33 @@ impl Shared {
     fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Summary {
         let sweep = &self.sweep;
         let remarks = RemarkWatch::default();
-        let run = |system: &AnySystem| {
+        let run = |system: &AnySystem, capture: Option<&Capture>| {
             let mut recording = None;
             let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
                 busy.begin(number, world.pulse());
                 recording = self.search.observe(world);
                 remarks.attach(world);
+                if let Some(capture) = capture {
+                    capture.attach(world);
+                }
             });
             (run, reached, activity, recording)
         };
-        let watched = |system: &AnySystem| machine::on_its_own(|| run(system));
-        let (run, reached, mut activity, recording) = watched(&sweep.system);
+        let watched = |system: &AnySystem, capture: Option<&Capture>| {
+            machine::on_its_own(|| run(system, capture))
+        };
+        let (run, reached, mut activity, recording) = watched(&sweep.system, None);
         if let (Origin::Seed(_), Some(boot_seed)) = (origin, sweep.system.boot_seed(&plan)) {
             activity.add_boot_seed(boot_seed);
         }
         let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
-        // A failure must recur without boot images.
-        let repeats =
-            sweep.checks_determinism || run.finding.is_some() && sweep.system.has_restored();
-        let diverges = repeats && !divergence::are_same(&run, &watched(&sweep.system.uncached()).0);
+        // A failure must recur without boot images. That run also finds the sites for its report.
+        let capture = (run.finding.is_some() && sweep.system.has_restored()).then(Capture::default);
+        let diverges = (sweep.checks_determinism || capture.is_some())
+            && !divergence::are_same(&run, &watched(&sweep.system.uncached(), capture.as_ref()).0);
+        if let Some(capture) = capture.filter(|_| !diverges) {
+            sweep.system.confirm(plan.clone(), anchored(&plan, &run, &capture));
+        }
         let advice = diverges.then(|| divergence::advice(&sweep.system)).flatten();
         let divergence = diverges.then(|| {
             Divergence::locate(&sweep.system, &plan, |world| {

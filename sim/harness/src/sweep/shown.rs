@@ -34,21 +34,20 @@ impl Shown {
         Self::of_plan(sweep, &sweep.plan(seed))
     }
 
-    /// Runs a plan twice without boot images, with the sweep's system and additional hosts. In the saved
-    /// plan, a fault before a decoded request or response is anchored to that site instead of its packet number.
+    /// Runs a plan twice, first without boot images, with the sweep's system and additional hosts. In the
+    /// saved plan, a fault before a decoded request or response is anchored to that site instead of its packet number.
     ///
     /// # Panics
     ///
     /// Panics if the plan is invalid for the system.
     pub fn of_plan(sweep: &Sweep, plan: &Plan) -> Self {
-        let Sweep { hosts, hang_after, .. } = sweep;
-        let system = &sweep.system.uncached();
-        let shown =
-            run_anchoring(system, plan, *hosts, *hang_after).and_then(|(first, anchored)| {
-                // The second run also confirms the anchors.
-                let (run, divergence) = repeat(first, system, &anchored, *hosts, *hang_after)?;
-                Ok(Self { saved: save_run(system, &anchored, &run), run, divergence })
-            });
+        let Sweep { system, hosts, hang_after, .. } = sweep;
+        let first = run_anchoring(&system.uncached(), plan, *hosts, *hang_after);
+        let shown = first.and_then(|(first, anchored)| {
+            // The second run also confirms the anchors.
+            let (run, divergence) = repeat(first, system, &anchored, *hosts, *hang_after)?;
+            Ok(Self { saved: save_run(system, &anchored, &run), run, divergence })
+        });
         shown.expect("a plan for these hosts names no others")
     }
 
@@ -58,16 +57,31 @@ impl Shown {
             let saved = save(&sweep.system, &failure.plan, run.finding.as_ref(), run.digest);
             return Self { saved, run, divergence: None };
         }
+        let is_same = |shown: &Self| {
+            shown.run.digest == failure.digest
+                && shown.run.finding.as_ref() == Some(&failure.finding)
+        };
+        let has_differed = match Self::of_confirmed(sweep, &failure.plan) {
+            Some(shown) if is_same(&shown) => return shown,
+            other => other.is_some(),
+        };
         let mut shown = Self::of_plan(sweep, &failure.plan);
-        let is_same = shown.run.digest == failure.digest
-            && shown.run.finding.as_ref() == Some(&failure.finding);
-        if !is_same {
+        if has_differed || !is_same(&shown) {
             shown.divergence.get_or_insert(Divergence { seed: failure.plan.seed, first: None });
             // Save the original finding, even though it did not reproduce.
             let finding = Some(&failure.finding);
             shown.saved = save(&sweep.system, &failure.plan, finding, failure.digest);
         }
         shown
+    }
+
+    /// Runs a plan that the sweep has already run with and without boot images, now with its anchors.
+    fn of_confirmed(sweep: &Sweep, plan: &Plan) -> Option<Self> {
+        let Sweep { system, hosts, hang_after, .. } = sweep;
+        let anchored = system.confirmed(plan)?;
+        let run = run_traced(system, &anchored, *hosts, *hang_after, |_| ()).ok()?.run;
+        let run = Run { trace: Vec::new(), ..run };
+        Some(Self { saved: save_run(system, &anchored, &run), run, divergence: None })
     }
 
     /// Returns whether the run is identical to the saved one.

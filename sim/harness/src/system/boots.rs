@@ -3,9 +3,11 @@
 //! An image is used only if a start-up would repeat exactly, so the cache never changes a run. A boot
 //! seed does: it makes start-ups repeat between runs with different seeds.
 
-use std::sync::Arc;
+use std::any::Any;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use super::memo::Memo;
 use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::world::World;
@@ -43,6 +45,8 @@ pub(super) struct RunSettings {
     pub(super) skips_verdict: bool,
     pub(super) skips_probes: bool,
     pub(super) first_plans: Arc<[Plan]>,
+    /// What reports have learned by repeating runs. Its type belongs to a higher layer.
+    pub(super) analyses: Memo<Arc<dyn Any + Send + Sync>>,
 }
 
 impl Default for RunSettings {
@@ -54,6 +58,7 @@ impl Default for RunSettings {
             skips_verdict: false,
             skips_probes: false,
             first_plans: Arc::default(),
+            analyses: Memo::default(),
         }
     }
 }
@@ -66,12 +71,19 @@ pub struct Boots {
     pub(super) uses_images: bool,
     /// Whether runs repeat their seeds, so that images pay off without a boot seed.
     pub(super) repeats_seeds: bool,
+    /// Each plan whose failure has recurred without this cache, and the same plan anchored to sites.
+    confirmed: Arc<Mutex<Vec<[Plan; 2]>>>,
 }
 
 impl Boots {
     /// Creates an empty cache.
     pub fn new(uses_images: bool) -> Self {
-        Self { cache: BootCache::default(), uses_images, repeats_seeds: false }
+        Self {
+            cache: BootCache::default(),
+            uses_images,
+            repeats_seeds: false,
+            confirmed: Arc::default(),
+        }
     }
 
     /// Makes the programs of a world outside the sweep start as they do in its first run.
@@ -87,6 +99,10 @@ impl Boots {
     /// An image of a start-up that no other run shares would only displace a useful one.
     pub(super) fn attach(&self, world: &mut World, is_shared: bool) {
         self.cache.attach(world, self.uses_images && (is_shared || self.repeats_seeds));
+    }
+
+    pub(super) fn confirmed(&self) -> MutexGuard<'_, Vec<[Plan; 2]>> {
+        self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn has_restored(&self) -> bool {

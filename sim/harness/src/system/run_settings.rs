@@ -126,6 +126,30 @@ impl AnySystem {
         self.settings.boots.as_ref().is_some_and(Boots::has_restored)
     }
 
+    /// Notes that a plan's failure has recurred without the cache.
+    pub(crate) fn confirm(&self, plan: Plan, anchored: Plan) {
+        if let Some(boots) = &self.settings.boots {
+            boots.confirmed().push([plan, anchored]);
+        }
+    }
+
+    /// The anchored form of a plan whose failure has been [confirmed](Self::confirm).
+    pub(crate) fn confirmed(&self, plan: &Plan) -> Option<Plan> {
+        let all = self.settings.boots.as_ref()?.confirmed();
+        all.iter().find(|[original, _]| original == plan).map(|[_, anchored]| anchored.clone())
+    }
+
+    /// The analysis of the run that `key` identifies, which `make` provides the first time.
+    pub(crate) fn analysis<T: Send + Sync + 'static>(
+        &self,
+        key: &str,
+        make: impl FnOnce() -> T,
+    ) -> Arc<T> {
+        let key = format!("{} {} {key}", self.is_isolated, self.shares_boots);
+        let entry = self.settings.analyses.get(key, &Pulse::default(), |_| Arc::new(make()));
+        Arc::clone(&*entry).downcast().expect("all analyses have one type")
+    }
+
     /// A line for each host, on its use of boot images.
     #[doc(hidden)]
     pub fn describe_boots(&self) -> Vec<String> {
