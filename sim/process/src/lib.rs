@@ -6,11 +6,16 @@
 //!
 //! [`isolate`] runs the closures of Rust hosts in the same way.
 //!
-//! This crate is empty except on x86-64 Linux with glibc.
+//! This crate is empty except on x86-64 and aarch64 Linux with glibc.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 
 mod affinity;
+mod arch;
 mod bytecode;
 mod cache;
 mod container;
@@ -32,6 +37,7 @@ mod launcher;
 mod machine;
 mod prepared;
 mod program;
+mod quirks;
 mod rdrand;
 mod relay;
 mod remark;

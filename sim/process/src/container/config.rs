@@ -43,13 +43,18 @@ struct HealthCheck {
     test: Option<Vec<String>>,
 }
 
+/// The platform of the images that can run here.
+pub(super) const PLATFORM: &str =
+    if cfg!(target_arch = "aarch64") { "linux/arm64" } else { "linux/amd64" };
+
 impl Config {
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let config: Self = serde_json::from_slice(bytes)
             .map_err(|error| format!("its configuration is invalid: {error}"))?;
         let Self { os, architecture, .. } = &config;
-        if (&**os, &**architecture) != ("linux", "amd64") {
-            return Err(wrong_platform(&format!("{os}/{architecture}")));
+        let platform = format!("{os}/{architecture}");
+        if platform != PLATFORM {
+            return Err(wrong_platform(&platform));
         }
         Ok(config)
     }
@@ -57,7 +62,7 @@ impl Config {
 
 pub(super) fn wrong_platform(found: &str) -> String {
     format!(
-        "it is for {}, but holdover runs linux/amd64; pull or build it with `--platform linux/amd64`",
+        "it is for {}, but holdover runs {PLATFORM}; pull or build it with `--platform {PLATFORM}`",
         found.escape_debug()
     )
 }

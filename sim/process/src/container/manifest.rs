@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
 
 use super::bundle::Bundle;
-use super::config::wrong_platform;
+use super::config::{PLATFORM, wrong_platform};
 
 const TAG_ANNOTATIONS: [&str; 2] =
     ["org.opencontainers.image.ref.name", "io.containerd.image.name"];
@@ -130,7 +130,7 @@ fn for_this_platform(all: Vec<Descriptor>) -> Result<Vec<Descriptor>, String> {
         one.platform.as_ref().map(|Platform { os, architecture }| format!("{os}/{architecture}"))
     };
     let (native, foreign): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|one| name(one).is_none_or(|name| name == "linux/amd64"));
+        all.into_iter().partition(|one| name(one).is_none_or(|name| name == PLATFORM));
     match foreign.first().and_then(name) {
         Some(found) if native.is_empty() => Err(wrong_platform(&found)),
         _ => Ok(native),

@@ -1,39 +1,18 @@
 //! Runs many system calls in a traced thread, with few stops.
 
-use std::arch::global_asm;
 use std::path::Path;
 
-use libc::user_regs_struct;
 use nix::errno::Errno;
-use nix::sys::ptrace;
 use seccompiler::BpfProgram;
 
 use super::obstacle::{Obstacle, refuse};
-use crate::machine::clock::{PAGE_BYTES, SCRATCH};
+use crate::arch::{self, BATCH_ENTRY_BYTES as ENTRY_BYTES};
+use crate::machine::clock::{BATCH_CODE, SCRATCH, SCRATCH_BYTES};
 use crate::machine::disk::bytes;
 use crate::tracee::{Resume, Stop, Tracee};
 
 /// A system call number that Linux does not have.
 pub(super) const SYS_END_OF_BATCH: i64 = 0x48_0020;
-
-/// The size of the code, and of each entry after it: a number, six arguments and the result.
-const ENTRY_BYTES: usize = 64;
-
-global_asm!(
-    ".pushsection .rodata.holdover_batch, \"a\"",
-    ".balign {entry}; .globl holdover_batch_loop; holdover_batch_loop:",
-    "2: mov (%rbx), %rax; mov 8(%rbx), %rdi; mov 16(%rbx), %rsi; mov 24(%rbx), %rdx",
-    "mov 32(%rbx), %r10; mov 40(%rbx), %r8; mov 48(%rbx), %r9",
-    "syscall; mov %rax, 56(%rbx); add ${entry}, %rbx; jmp 2b",
-    ".balign {entry}",
-    ".popsection",
-    entry = const ENTRY_BYTES,
-    options(att_syntax),
-);
-
-unsafe extern "C" {
-    safe static holdover_batch_loop: [u8; ENTRY_BYTES];
-}
 
 #[derive(Clone, Default)]
 pub(super) struct Batch(Vec<Request>);
@@ -80,8 +59,8 @@ impl Batch {
 
     /// The call that adds a seccomp filter to all threads of a process.
     pub(super) fn adding_filter(program: &BpfProgram) -> Self {
-        // The only buffer follows the code, the call and the end mark.
-        let address = SCRATCH + (3 * ENTRY_BYTES + size_of::<libc::sock_fprog>()) as u64;
+        // The only buffer follows the call and the end mark.
+        let address = SCRATCH + (2 * ENTRY_BYTES + size_of::<libc::sock_fprog>()) as u64;
         let mut buffer = [program.len() as u64, address].map(u64::to_ne_bytes).concat();
         for one in program {
             buffer.extend(
@@ -112,10 +91,10 @@ impl Batch {
     pub(super) fn run(&self, tracee: &mut Tracee) -> Result<Vec<Response>, Obstacle> {
         let (mut responses, mut rest) = (Vec::new(), &self.0[..]);
         while !rest.is_empty() {
-            let mut used_bytes = 2 * ENTRY_BYTES;
+            let mut used_bytes = ENTRY_BYTES;
             let fitting = rest.iter().take_while(|request| {
                 used_bytes += ENTRY_BYTES + request.buffer_bytes();
-                used_bytes <= PAGE_BYTES as usize
+                used_bytes <= SCRATCH_BYTES
             });
             let (page, later) = rest.split_at(fitting.count());
             if page.is_empty() {
@@ -129,9 +108,8 @@ impl Batch {
 }
 
 fn run_page(tracee: &mut Tracee, requests: &[Request]) -> Result<Vec<Response>, Obstacle> {
-    let buffers_start = (requests.len() + 2) * ENTRY_BYTES;
-    let (mut page, mut buffers, mut ranges) =
-        (holdover_batch_loop.to_vec(), Vec::new(), Vec::new());
+    let buffers_start = (requests.len() + 1) * ENTRY_BYTES;
+    let (mut page, mut buffers, mut ranges) = (Vec::new(), Vec::new(), Vec::new());
     for request in requests {
         let (mut arguments, start) = (request.arguments, buffers_start + buffers.len());
         let bytes = request.buffer.as_ref().map_or(&[][..], |(index, bytes)| {
@@ -149,15 +127,16 @@ fn run_page(tracee: &mut Tracee, requests: &[Request]) -> Result<Vec<Response>, 
     page.extend(buffers);
     tracee.memory().write_array(SCRATCH, &page)?;
 
-    let (rip, rbx) = (SCRATCH, SCRATCH + ENTRY_BYTES as u64);
-    let registers =
-        user_regs_struct { rip, rbx, orig_rax: u64::MAX, ..ptrace::getregs(tracee.id)? };
-    ptrace::setregs(tracee.id, registers)?;
+    tracee.set_registers(&arch::image::start_batch(
+        tracee.current_registers()?,
+        BATCH_CODE,
+        SCRATCH,
+    ))?;
     let mut children = Vec::new();
     loop {
         match tracee.advance(Resume::Freely)? {
             Stop::Spawned { .. } => children.push(tracee.take_child()?),
-            Stop::Trap if ptrace::getregs(tracee.id)?.orig_rax == SYS_END_OF_BATCH as u64 => break,
+            Stop::Trap if tracee.current_registers()?.number() == SYS_END_OF_BATCH => break,
             Stop::Signal(signal) => return refuse(format!("it received signal {signal}")),
             _ => {}
         }
@@ -165,7 +144,7 @@ fn run_page(tracee: &mut Tracee, requests: &[Request]) -> Result<Vec<Response>, 
 
     let (page, mut children) =
         (tracee.memory().read_array::<u8>(SCRATCH, page.len())?, children.into_iter());
-    let entries = page.as_chunks::<ENTRY_BYTES>().0[1..].iter();
+    let entries = page.as_chunks::<ENTRY_BYTES>().0.iter();
     let respond = |((request, range), entry): ((&Request, _), &[u8; ENTRY_BYTES])| {
         let value = i64::from_ne_bytes(*entry.last_chunk().expect("an entry has a result"));
         if (-4095..0).contains(&value) {

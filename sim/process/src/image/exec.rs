@@ -60,9 +60,10 @@ impl Exec {
         tracee.execute(libc::SYS_chdir, &[directory])?;
         tracee.execute(libc::SYS_execve, &[path, arguments, environment])?;
         tracee.enter_program()?;
-        let vdso =
-            tracee.auxiliary_vector()?.into_iter().find(|[key, _]| *key == libc::AT_SYSINFO_EHDR);
-        clock::install(tracee, vdso.ok_or(Errno::ENOSYS)?[1])
+        let mut entries = tracee.auxiliary_vector()?.into_iter().map(|(_, entry)| entry);
+        let [_, vdso] =
+            entries.find(|[key, _]| *key == libc::AT_SYSINFO_EHDR).ok_or(Errno::ENOSYS)?;
+        clock::install_in_program(tracee, vdso)
     }
 }
 

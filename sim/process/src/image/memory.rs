@@ -11,7 +11,8 @@ use super::batch::Batch;
 use super::files::{DELETED, FilesImage};
 use super::obstacle::{Obstacle, refuse};
 use super::pages::Pages;
-use crate::machine::clock::{PAGE_BYTES, SUPERVISOR_PAGES};
+use crate::arch;
+use crate::machine::clock::supervisor_pages;
 use crate::sandbox::path_of;
 use crate::tracee::{Mapping, Tracee, detailed_mappings, mappings, pages_in_use};
 
@@ -44,7 +45,7 @@ fn is_stack(mapping: &Mapping) -> bool {
 
 /// Whether the mapping is the vDSO, one of its companions, or the supervisor's.
 fn is_fixed(mapping: &Mapping) -> bool {
-    mapping.path.starts_with("[v") || mapping.addresses == SUPERVISOR_PAGES
+    mapping.path.starts_with("[v") || mapping.addresses == supervisor_pages()
 }
 
 /// What a page holds in a restored process before the saved pages are written.
@@ -187,21 +188,22 @@ fn save_pages(
     runs: &[(Range<u64>, Initial<'_>)],
     size_bytes: u64,
 ) -> Result<(Vec<Range<u64>>, Pages), Obstacle> {
-    const PAGE: usize = PAGE_BYTES as usize;
+    let page_bytes = arch::page_bytes() as usize;
+    let zeros = vec![0; page_bytes];
     // Unlike `process_vm_readv`, this file also reads pages without permissions.
     let memory = File::open(format!("/proc/{}/mem", tracee.id))?;
-    let (mut pages, mut original) = (Pages::zeroed(size_bytes as usize)?, [0; PAGE]);
+    let (mut pages, mut original) = (Pages::zeroed(size_bytes as usize)?, zeros.clone());
     let (bytes, mut saved_bytes, mut extents) = (pages.bytes_mut(), 0, Vec::<Range<u64>>::new());
     for (run, initial) in runs {
         let copy = saved_bytes..saved_bytes + (run.end - run.start) as usize;
         if tracee.memory().read_into(run.start, &mut bytes[copy.clone()]).is_err() {
             memory.read_exact_at(&mut bytes[copy.clone()], run.start)?;
         }
-        for (address, offset) in run.clone().step_by(PAGE).zip(copy.step_by(PAGE)) {
-            let page = &bytes[offset..offset + PAGE];
+        for (address, offset) in run.clone().step_by(page_bytes).zip(copy.step_by(page_bytes)) {
+            let page = &bytes[offset..offset + page_bytes];
             let is_initial = match initial {
                 Initial::File => false,
-                Initial::Zeros => page == [0; PAGE],
+                Initial::Zeros => page == zeros,
                 Initial::Inherited(parent) => {
                     parent.memory().read_into(address, &mut original)?;
                     page == original
@@ -211,12 +213,12 @@ fn save_pages(
                 continue;
             }
             if offset != saved_bytes {
-                bytes.copy_within(offset..offset + PAGE, saved_bytes);
+                bytes.copy_within(offset..offset + page_bytes, saved_bytes);
             }
-            saved_bytes += PAGE;
+            saved_bytes += page_bytes;
             match extents.last_mut() {
-                Some(extent) if extent.end == address => extent.end += PAGE_BYTES,
-                _ => extents.push(address..address + PAGE_BYTES),
+                Some(extent) if extent.end == address => extent.end += page_bytes as u64,
+                _ => extents.push(address..address + page_bytes as u64),
             }
         }
     }

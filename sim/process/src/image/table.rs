@@ -1,7 +1,6 @@
 //! Copies of the descriptors of a process tree, and the interests of its epoll instances.
 
 use std::fs;
-use std::mem::offset_of;
 use std::os::fd::OwnedFd;
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
@@ -11,6 +10,7 @@ use nix::sys::stat::{FileStat, fstat};
 use super::batch::Batch;
 use super::obstacle::{Obstacle, refuse};
 use crate::machine::disk::stamp::Inode;
+use crate::machine::epoll_event;
 use crate::machine::stand_in::{Interest, interests};
 use crate::machine::task::{Process, Serial};
 use crate::syscall::poll_now;
@@ -150,12 +150,9 @@ impl Table {
         let batches = interests.chunk_by(|one, next| one.0.process == next.0.process).map(|own| {
             let mut batch = Batch::default();
             for (instance, interest, _) in own {
-                let mut bytes = [0; size_of::<libc::epoll_event>()];
-                bytes[..4].copy_from_slice(&interest.events.to_ne_bytes());
-                bytes[offset_of!(libc::epoll_event, u64)..]
-                    .copy_from_slice(&interest.data.to_ne_bytes());
+                let event = libc::epoll_event { events: interest.events, u64: interest.data };
                 let arguments = [instance.number, operation as u64, interest.number];
-                batch.push_with(libc::SYS_epoll_ctl, &arguments, 3, &bytes);
+                batch.push_with(libc::SYS_epoll_ctl, &arguments, 3, &epoll_event::encode(event));
             }
             (own[0].0.process, batch)
         });

@@ -1,25 +1,21 @@
 //! The kernel's state of one thread.
 
-use libc::user_regs_struct;
 use nix::errno::Errno;
-use nix::sys::ptrace;
 use seccompiler::BpfProgram;
 
 use super::batch::Batch;
 use super::obstacle::Obstacle;
+use crate::arch::Registers;
+use crate::arch::image::REGISTER_SETS;
 use crate::machine::task::{State, Thread};
-use crate::tracee::Tracee;
-
-/// The register set of `xsave`, and room for it with every extension up to AMX.
-const NT_X86_XSTATE: usize = 0x202;
-const XSTATE_BYTES_MAX: usize = 16 << 10;
+use crate::tracee::{Stop, Tracee};
 
 const THREAD_NAME_BYTES: usize = 16;
 
 /// The place at which a stopped thread continues.
 #[derive(Clone, Copy)]
 pub(super) struct Position {
-    registers: user_regs_struct,
+    registers: Registers,
     /// Whether the thread is stopped by the seccomp filter, before its call.
     is_at_call: bool,
     signal_mask: u64,
@@ -29,27 +25,22 @@ impl Position {
     /// Blocks the thread's signals until [`resume`](Self::resume), so that it can run batches.
     /// `is_at_call` says that the supervisor has not answered its call yet.
     fn suspend(tracee: &mut Tracee, mut is_at_call: bool) -> nix::Result<Self> {
-        let mut registers = if is_at_call { tracee.registers } else { ptrace::getregs(tracee.id)? };
-        if !is_at_call && registers.rax as i64 == -i64::from(libc::ENOSYS) {
-            match registers.orig_rax as i64 {
-                ..0 => {}
-                // The child exists, but the call has not returned.
-                libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => {
-                    tracee.advance_to_boundary()?;
-                    registers = ptrace::getregs(tracee.id)?;
-                }
-                _ => is_at_call = true,
-            }
+        if matches!(tracee.stop, Stop::Spawned { .. }) {
+            // The child exists, but the call has not returned.
+            tracee.advance_to_boundary()?;
         }
+        let registers = if is_at_call { tracee.registers } else { tracee.current_registers()? };
+        // The call may have been left to the real kernel.
+        is_at_call |= tracee.stop == Stop::Trap && registers.number() >= 0;
         Ok(Self { registers, is_at_call, signal_mask: tracee.swap_signal_mask(u64::MAX) })
     }
 
-    fn resume(self, tracee: &mut Tracee) -> nix::Result<()> {
+    fn resume(&self, tracee: &mut Tracee) -> nix::Result<()> {
         tracee.registers = self.registers;
         if self.is_at_call {
             tracee.repeat_call()?;
         } else {
-            tracee.finish(Ok(self.registers.rax))?;
+            tracee.finish(Ok(self.registers.result()))?;
         }
         tracee.swap_signal_mask(self.signal_mask);
         Ok(())
@@ -86,7 +77,8 @@ pub(crate) fn fork_sibling(thread: &mut Thread) -> Result<Tracee, Obstacle> {
 pub(super) struct ThreadImage {
     pub(super) visible_id: i32,
     position: Position,
-    vector_registers: Vec<u8>,
+    /// The contents of [`REGISTER_SETS`].
+    register_sets: Vec<Vec<u8>>,
     /// The calls that set the thread's attributes.
     setup: Batch,
 }
@@ -94,9 +86,8 @@ pub(super) struct ThreadImage {
 impl ThreadImage {
     pub(super) fn capture(thread: &mut Thread) -> Result<Self, Obstacle> {
         let (tracee, visible_id) = (&thread.tracee, thread.visible_id);
-        let mut vector_registers = vec![0; XSTATE_BYTES_MAX];
-        let length = transfer_vectors(libc::PTRACE_GETREGSET, tracee, &mut vector_registers)?;
-        vector_registers.truncate(length);
+        let register_sets =
+            REGISTER_SETS.iter().map(|set| set.read(tracee.id)).collect::<Result<_, _>>()?;
         let (mut robust_list, mut robust_bytes) = (0_u64, 0_u64);
         // SAFETY: both pointers are valid for writes.
         Errno::result(unsafe {
@@ -131,22 +122,15 @@ impl ThreadImage {
             libc::SYS_prctl,
             &[libc::PR_SET_PDEATHSIG as u64, u32::from_ne_bytes(*signal).into()],
         );
-        Ok(Self { visible_id, position, vector_registers, setup })
+        Ok(Self { visible_id, position, register_sets, setup })
     }
 
     /// Turns a thread whose signals are blocked into this one.
     pub(super) fn restore(&self, tracee: &mut Tracee) -> Result<(), Obstacle> {
         self.setup.run(tracee)?;
-        transfer_vectors(libc::PTRACE_SETREGSET, tracee, &mut self.vector_registers.clone())?;
+        for (set, bytes) in REGISTER_SETS.iter().zip(&self.register_sets) {
+            set.write(tracee.id, bytes)?;
+        }
         Ok(self.position.resume(tracee)?)
     }
-}
-
-/// Reads or writes the floating-point and vector registers. Returns their size.
-fn transfer_vectors(request: u32, tracee: &Tracee, bytes: &mut [u8]) -> nix::Result<usize> {
-    let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
-    // SAFETY: the kernel stays within the buffer.
-    let result =
-        unsafe { libc::ptrace(request, tracee.id.as_raw(), NT_X86_XSTATE, &raw mut buffer) };
-    Errno::result(result).map(|_| buffer.iov_len)
 }

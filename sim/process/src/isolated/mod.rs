@@ -17,6 +17,7 @@ use holdover_engine::world::isolation::{self, Main};
 use nix::errno::Errno;
 use nix::sys::signal::SigSet;
 
+use crate::arch::processor::own_thread_pointer;
 use statics::{Statics, Strings};
 
 /// The usual limit for a main thread.
@@ -118,7 +119,7 @@ impl Entry {
             // SAFETY: ends the process.
             unsafe { libc::_exit(status) }
         }
-        // SAFETY: there is no other thread, and on x86-64 `pthread_self` is the thread pointer.
+        // SAFETY: there is no other thread, and the offset leads to this thread's own structure.
         unsafe {
             environ = environment;
             on_exit(skip_older_handlers, ptr::null_mut());
@@ -128,7 +129,7 @@ impl Entry {
             libc::signal(libc::SIGPIPE, libc::SIG_IGN);
             // The supervisor refuses `rseq`, which is fatal for a thread whose creator has it.
             if let Some(offset) = self.rseq_offset {
-                (libc::pthread_self() as *mut i32)
+                (own_thread_pointer() as *mut i32)
                     .byte_offset(offset + RSEQ_CPU_ID_OFFSET)
                     .write(RSEQ_REGISTRATION_FAILED);
             }

@@ -12,12 +12,13 @@ use std::{ptr, slice};
 
 use libc::{Elf64_Phdr, Elf64_Sym, PF_W, PT_DYNAMIC, PT_GNU_RELRO, PT_LOAD, PT_PHDR};
 
+use crate::arch::processor::COPY_RELOCATION;
+
 const DT_SYMTAB: usize = 6;
 const DT_RELA: usize = 7;
 const DT_RELASZ: usize = 8;
 const DT_INIT_ARRAY: usize = 25;
 const DT_INIT_ARRAYSZ: usize = 27;
-const R_X86_64_COPY: u32 = 5;
 
 /// A null-terminated array of C strings.
 pub(super) type Strings = *const *const c_char;
@@ -194,7 +195,7 @@ impl Executable {
         let Some(symbols) = self.dynamic_address(DT_SYMTAB) else { return Vec::new() };
         // SAFETY: a relocation is an offset, a symbol index with a type, and an addend.
         let relocations: &[[usize; 3]] = unsafe { self.table(DT_RELA, DT_RELASZ) };
-        let copies = relocations.iter().filter(|[_, info, _]| *info as u32 == R_X86_64_COPY);
+        let copies = relocations.iter().filter(|[_, info, _]| *info as u32 == COPY_RELOCATION);
         let mut variables: Vec<_> = copies
             .map(|[offset, info, _]| {
                 // SAFETY: the index is within the symbol table.

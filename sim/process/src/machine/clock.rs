@@ -3,21 +3,19 @@
 //! Each reading takes a microsecond, so that a loop that polls the clock ends. The host can
 //! therefore be slightly ahead of the world, and waits for it before it sends or prints anything.
 
-use std::arch::global_asm;
-use std::ffi::CStr;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
-use std::sync::LazyLock;
 use std::sync::atomic::Ordering::Relaxed;
 
 use holdover_engine::world::guest::Clocks;
 use nix::errno::Errno;
-use nix::sys::ptrace;
 
 use super::clock_page::ClockPage;
+use crate::arch::vdso::{self, DATA};
+use crate::arch::{self, PAGE_BYTES_MIN, SERVED_CLOCKS};
 use crate::sandbox::View;
 use crate::tracee::Tracee;
 
@@ -31,59 +29,21 @@ const READINGS_PER_TRAP: u64 = 100;
 
 /// The handlers refuse to change it, because truncation would crash the supervisor.
 pub(crate) const FILE: &str = "/dev/.holdover";
-pub(crate) const PAGE_BYTES: u64 = 4096;
 
-/// The lowest address that Linux distributions allow. It holds the monotonic time, the remaining
-/// readings, an offset for each clock id, and the duration of a reading.
-const DATA: u64 = 0x1_0000;
-const CODE: u64 = DATA + PAGE_BYTES;
+/// The file has three parts of equal size: the clocks at [`DATA`], code, and scratch space.
+const FILE_BYTES: u64 = 3 * PAGE_BYTES_MIN;
 
-/// A page for the arguments of substituted system calls. A Go stack has no room for them.
-pub(crate) const SCRATCH: u64 = CODE + PAGE_BYTES;
+/// All code is written before a program maps it, because aarch64 does not keep its instruction cache coherent.
+const CLOCK_CODE: u64 = DATA + PAGE_BYTES_MIN;
+pub(crate) const BATCH_CODE: u64 = CLOCK_CODE + PAGE_BYTES_MIN / 2;
 
-/// All three pages, which every program has mapped.
-pub(crate) const SUPERVISOR_PAGES: Range<u64> = DATA..SCRATCH + PAGE_BYTES;
+/// Room for the arguments of substituted system calls. A Go stack has none.
+pub(crate) const SCRATCH: u64 = CLOCK_CODE + PAGE_BYTES_MIN;
+pub(crate) const SCRATCH_BYTES: usize = PAGE_BYTES_MIN as usize;
 
-/// The clock ids that the page serves: all up to `CLOCK_TAI` that do not measure CPU time.
-const SERVED_CLOCKS: u32 = 0b1011_1111_0011;
-const STUB_BYTES: usize = 128;
-
-/// The vDSO functions, in the order of their replacements below.
-const REPLACED: [&CStr; 4] =
-    [c"__vdso_clock_gettime", c"__vdso_gettimeofday", c"__vdso_time", c"__vdso_getrandom"];
-
-global_asm!(
-    ".pushsection .rodata.holdover_clock, \"a\"",
-    ".balign {stub}; .globl holdover_clock_stubs; holdover_clock_stubs:",
-    "mov ${clock_gettime}, %eax; mov %edi, %edi; cmp $11, %edi; ja 9f; mov ${served}, %ecx; bt %edi, %ecx; jnc 9f",
-    "decq {data}+8; js 9f; mov {data}+112, %rax; add %rax, {data}; mov {data}, %rax; add {data}+16(,%rdi,8), %rax",
-    "xor %edx, %edx; mov $1000000000, %ecx; div %rcx; mov %rax, (%rsi); mov %rdx, 8(%rsi); xor %eax, %eax; ret",
-    ".balign {stub}",
-    "mov ${gettimeofday}, %eax; test %rsi, %rsi; jnz 9f; test %rdi, %rdi; jz 9f",
-    "decq {data}+8; js 9f; mov {data}+112, %rax; add %rax, {data}; mov {data}, %rax; add {data}+16, %rax",
-    "xor %edx, %edx; mov $1000, %ecx; div %rcx; xor %edx, %edx; mov $1000000, %ecx; div %rcx",
-    "mov %rax, (%rdi); mov %rdx, 8(%rdi); xor %eax, %eax; ret",
-    ".balign {stub}",
-    "mov ${time}, %eax; jmp 9f",
-    ".balign {stub}",
-    // A state size of -1 asks whether the function is available.
-    "mov ${getrandom}, %eax; cmp $-1, %r8; jne 9f; mov $-{enosys}, %rax; ret",
-    "9: syscall; ret",
-    ".balign {stub}",
-    ".popsection",
-    stub = const STUB_BYTES,
-    data = const DATA,
-    served = const SERVED_CLOCKS,
-    clock_gettime = const libc::SYS_clock_gettime,
-    gettimeofday = const libc::SYS_gettimeofday,
-    time = const libc::SYS_time,
-    getrandom = const libc::SYS_getrandom,
-    enosys = const libc::ENOSYS,
-    options(att_syntax),
-);
-
-unsafe extern "C" {
-    safe static holdover_clock_stubs: [u8; STUB_BYTES * REPLACED.len()];
+/// The addresses at which every program has mapped the file.
+pub(crate) fn supervisor_pages() -> Range<u64> {
+    DATA..DATA + FILE_BYTES.next_multiple_of(arch::page_bytes())
 }
 
 /// A reading of one of the host's clocks.
@@ -108,8 +68,9 @@ impl Clock {
         let entry = view.entry(Path::new(FILE))?;
         let mut options = File::options();
         let page = options.read(true).write(true).create(true).truncate(true).open(&entry)?;
-        page.write_all_at(&[0; 3 * PAGE_BYTES as usize], 0)?;
-        page.write_all_at(&holdover_clock_stubs, CODE - DATA)?;
+        page.write_all_at(&[0; FILE_BYTES as usize], 0)?;
+        page.write_all_at(&vdso::STUBS, CLOCK_CODE - DATA)?;
+        page.write_all_at(&arch::image::BATCH_LOOP, BATCH_CODE - DATA)?;
         Ok(Self { page: ClockPage::map(&page)?, now_ns: world.monotonic_ns, world, busy_ns: 0 })
     }
 
@@ -192,41 +153,25 @@ impl Clock {
     }
 }
 
-/// The offset of a function in the vDSO, which is the same in every process.
-fn vdso_offset(name: &CStr) -> Option<u64> {
-    // SAFETY: looks up a symbol in a library that is already loaded.
-    unsafe {
-        let library =
-            libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_LAZY | libc::RTLD_NOLOAD);
-        (libc::dlsym(library, name.as_ptr()) as u64)
-            .checked_sub(libc::getauxval(libc::AT_SYSINFO_EHDR))
-    }
+/// Takes over the clocks and the processor's settings of a program that has not run yet.
+pub(crate) fn install_in_program(tracee: &mut Tracee, vdso: u64) -> nix::Result<()> {
+    let call_site = install(tracee, vdso)?;
+    arch::processor::prepare_program(tracee, call_site)
 }
 
-/// Maps the page into a new program, and points its vDSO there.
-pub(crate) fn install(tracee: &mut Tracee, vdso: u64) -> nix::Result<()> {
-    /// `mov $0, %eax; jmp *%rax` and `mov $0, %eax; syscall; ret`, with the operand in bytes 1 to 4.
-    const JUMP: u64 = 0x90e0_ff00_0000_00b8;
-    const SYSCALL: u64 = 0xc305_0f00_0000_00b8;
-    static OFFSETS: LazyLock<([Option<u64>; 4], Option<u64>)> =
-        LazyLock::new(|| (REPLACED.map(vdso_offset), vdso_offset(c"__vdso_getcpu")));
-    let overwrite = |address: u64, code: u64, operand: u64| {
-        ptrace::write(tracee.id, address as ptrace::AddressType, (code | operand << 8) as i64)
-    };
-    for (offset, stub) in OFFSETS.0.iter().zip((CODE..).step_by(STUB_BYTES)) {
-        offset.map(|offset| overwrite(vdso + offset, JUMP, stub)).transpose()?;
-    }
-    let getcpu = vdso + OFFSETS.1.ok_or(Errno::ENOSYS)?;
-    overwrite(getcpu, SYSCALL, libc::SYS_getcpu as u64)?;
-    let (instruction, path) = (getcpu + 5, tracee.registers.rsp - 256);
+/// Maps the page into a process, and points its vDSO there. Returns the address of a call instruction.
+pub(crate) fn install(tracee: &mut Tracee, vdso: u64) -> nix::Result<u64> {
+    let instruction = vdso::redirect(tracee.memory(), vdso, CLOCK_CODE)?;
+    let path = tracee.registers.stack_pointer() - 256;
     tracee.memory().write_array(path, format!("{FILE}\0").as_bytes())?;
-    let file = tracee.execute_at(instruction, libc::SYS_open, &[path, libc::O_RDWR as u64])?;
+    let arguments = [libc::AT_FDCWD as u64, path, libc::O_RDWR as u64];
+    let file = tracee.execute_at(instruction, libc::SYS_openat, &arguments)?;
     let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
     let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
     tracee.execute_at(
         instruction,
         libc::SYS_mmap,
-        &[DATA, 3 * PAGE_BYTES, protection, flags, file, 0],
+        &[DATA, FILE_BYTES, protection, flags, file, 0],
     )?;
-    tracee.execute_at(instruction, libc::SYS_close, &[file]).map(drop)
+    tracee.execute_at(instruction, libc::SYS_close, &[file]).map(|_| instruction)
 }

@@ -15,6 +15,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 use super::clock::{Clock, SECOND_NS};
+use crate::arch;
 use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS, USER_ID};
 use crate::sandbox::{View, link_to, reopen};
 
@@ -87,12 +88,12 @@ impl Procfs {
                 }
             }
             (_, "cpuinfo") => {
-                let flags = processor_flags();
+                let description = arch::processor::description();
                 for index in 0..PROCESSORS {
                     let _ = writeln!(
                         text,
                         "processor\t: {index}\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\n\
-                         physical id\t: 0\ncore id\t\t: {index}\ncpu cores\t: {PROCESSORS}\nflags\t\t: {flags}\n"
+                         physical id\t: 0\ncore id\t\t: {index}\ncpu cores\t: {PROCESSORS}\n{description}\n"
                     );
                 }
             }
@@ -142,17 +143,6 @@ fn is_own_command_line(file: &OwnedFd) -> bool {
     fs::read(link_to(file)).is_ok_and(|text| fs::read("/proc/self/cmdline").ok() == Some(text))
 }
 
-/// Entrypoints check these. The list ends at x86-64-v3, so that it is the same on current machines.
-fn processor_flags() -> String {
-    let levels = [
-        (true, "fpu tsc cx8 cmov mmx fxsr sse sse2 syscall lm"),
-        (is_x86_feature_detected!("sse4.2"), " pni ssse3 cx16 sse4_1 sse4_2 popcnt lahf_lm"),
-        (is_x86_feature_detected!("avx"), " xsave avx"),
-        (is_x86_feature_detected!("avx2"), " fma movbe f16c abm bmi1 avx2 bmi2"),
-    ];
-    levels.into_iter().filter_map(|(is_present, flags)| is_present.then_some(flags)).collect()
-}
-
 /// Clears the counters of `/proc/PID/stat`. Fields are numbered as in `proc_pid_stat(5)`.
 fn process_stat(real: &str, start: u64) -> Option<String> {
     let (name, rest) = real.rsplit_once(')')?;
@@ -160,7 +150,7 @@ fn process_stat(real: &str, start: u64) -> Option<String> {
         3 if field != "Z" => "S".into(),
         3..=6 | 20 | 25..=28 | 45.. => field.into(),
         22 => start.to_string(),
-        23 => (RESIDENT_PAGES * 4096).to_string(),
+        23 => (RESIDENT_PAGES * arch::page_bytes()).to_string(),
         24 => RESIDENT_PAGES.to_string(),
         _ => "0".into(),
     });
@@ -175,7 +165,8 @@ fn process_status(real: &str) -> String {
     let kept: String =
         lines.filter(|line| stable.iter().any(|label| line.starts_with(label))).collect();
     let state = if real.contains("\nState:\tZ") { "Z (zombie)" } else { "S (sleeping)" };
-    let (ids, size_kb) = (format!("\t{USER_ID}").repeat(4), RESIDENT_PAGES * 4);
+    let (ids, size_kb) =
+        (format!("\t{USER_ID}").repeat(4), RESIDENT_PAGES * arch::page_bytes() / 1024);
     format!(
         "{kept}TracerPid:\t0\nVmSize:\t{size_kb} kB\nVmRSS:\t{size_kb} kB\nVmHWM:\t{size_kb} kB\n\
          State:\t{state}\nUid:{ids}\nGid:{ids}\nCpus_allowed_list:\t0-{}\n\

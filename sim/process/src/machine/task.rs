@@ -8,8 +8,8 @@ use nix::poll::PollFlags;
 use nix::unistd::Pid;
 
 use super::clock::Deadline;
-use super::speed_check::SpeedCheck;
 use crate::container::Credentials;
+use crate::quirks::speed_check::SpeedCheck;
 use crate::tracee::{Status, Tracee};
 use crate::unwind::Unwinder;
 

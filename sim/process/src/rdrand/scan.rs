@@ -1,7 +1,4 @@
-//! Finds `rdrand` and `rdseed` in an executable or a shared library.
-//!
-//! Their bytes also occur inside other instructions and in tables. A match therefore counts only if
-//! decoding from the start of its function reaches it. The call frame information lists the functions.
+//! Finds the processor's random instructions in an executable or a shared library.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -9,10 +6,11 @@ use std::sync::{Mutex, PoisonError};
 use std::{io, iter};
 
 use addr2line::gimli::{BaseAddresses, EhFrame, EhFrameHdr, LittleEndian, UnwindSection};
-use iced_x86::{Decoder, DecoderOptions, Mnemonic};
 use nix::sys::stat::FileStat;
 use object::read::elf::ElfFile64;
 use object::{Endianness, Object as _, ObjectSection as _, ReadCache, SectionKind};
+
+use crate::arch::random_opcode;
 
 /// The FIPS builds of AWS-LC and `BoringSSL` hash their own code, and abort with this message if it has changed.
 /// It is stored in parts, because isolated hosts run in an executable that contains this crate.
@@ -46,12 +44,12 @@ fn scan(data: &ReadCache<File>) -> Option<Vec<u64>> {
     let mut offsets = Vec::new();
     for section in file.sections().filter(|section| section.kind() == SectionKind::Text) {
         let (code, address) = (section.data().ok()?, section.address());
-        for opcode in matches(code, &[0x0f, 0xc7]) {
-            if matches!(code.get(opcode + 2), Some(0xf0..))
-                && let Some(function) = function_at(&file, address.wrapping_add(opcode as u64))
-                && let Some(start) = function.checked_sub(address)
-                && code.get(start as usize..opcode + 3).is_some_and(ends_with_rdrand)
-            {
+        for found in matches(code, random_opcode::PATTERN) {
+            let function_start = || {
+                let function = function_at(&file, address.wrapping_add(found as u64))?;
+                Some(function.checked_sub(address)? as usize)
+            };
+            if let Some(opcode) = random_opcode::confirm(code, found, function_start) {
                 offsets.push(section.file_range()?.0 + opcode as u64);
             }
         }
@@ -65,7 +63,7 @@ fn checks_its_code<'a>(file: &impl object::Object<'a>) -> bool {
     matches(constants.unwrap_or_default(), message.as_bytes()).next().is_some()
 }
 
-/// The first address of the function that contains `address`.
+/// The first address of the function that contains `address`, by the call frame information.
 fn function_at<'a>(file: &impl object::Object<'a>, address: u64) -> Option<u64> {
     let (section, index) =
         (file.section_by_name(".eh_frame")?, file.section_by_name(".eh_frame_hdr"));
@@ -79,17 +77,6 @@ fn function_at<'a>(file: &impl object::Object<'a>, address: u64) -> Option<u64> 
         frames.fde_for_address(&bases, address, EhFrame::cie_from_offset)
     };
     Some(function.ok()?.initial_address())
-}
-
-fn ends_with_rdrand(code: &[u8]) -> bool {
-    let mut last = Mnemonic::INVALID;
-    for instruction in Decoder::new(64, code, DecoderOptions::NONE) {
-        last = instruction.mnemonic();
-        if instruction.is_invalid() {
-            break;
-        }
-    }
-    matches!(last, Mnemonic::Rdrand | Mnemonic::Rdseed)
 }
 
 /// The offsets of `needle`. The C library searches quickly even if this crate is not optimised.

@@ -12,7 +12,12 @@ use nix::errno::Errno;
 use seccompiler::SeccompCmpOp::{self, Eq, MaskedEq, Ne};
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCondition, SeccompFilter, SeccompRule,
-    TargetArch,
+};
+
+use crate::arch::calls::FILTER_TARGET;
+use crate::arch::legacy::{
+    SYS_access, SYS_arch_prctl, SYS_chown, SYS_dup2, SYS_epoll_create, SYS_eventfd, SYS_getdents,
+    SYS_getpgrp, SYS_inotify_init, SYS_lchown, SYS_open, SYS_pipe, SYS_readlink, SYS_signalfd,
 };
 
 #[rustfmt::skip]
@@ -48,12 +53,8 @@ pub(super) static USER_FILTER: LazyLock<BpfProgram> =
 /// A further filter, which stops calls that the usual one lets through.
 pub(super) fn trapping(numbers: &[i64]) -> BpfProgram {
     let rules = numbers.iter().map(|number| (*number, Vec::new())).collect();
-    let filter = SeccompFilter::new(
-        rules,
-        SeccompAction::Allow,
-        SeccompAction::Trace(0),
-        TargetArch::x86_64,
-    );
+    let filter =
+        SeccompFilter::new(rules, SeccompAction::Allow, SeccompAction::Trace(0), FILTER_TARGET);
     filter.and_then(TryInto::try_into).expect("the filter is constant and valid")
 }
 
@@ -81,7 +82,7 @@ fn compile() -> Result<BpfProgram, seccompiler::BackendError> {
         (SYS_fcntl, vec![all_of(1, &[(Ne, F_SETLKW), (Ne, F_OFD_SETLKW)])?]),
         (SYS_ioctl, vec![request(TCGETS)?, request(FIONBIO)?, request(FIOCLEX)?]),
     ]);
-    SeccompFilter::new(rules, SeccompAction::Trace(0), SeccompAction::Allow, TargetArch::x86_64)?
+    SeccompFilter::new(rules, SeccompAction::Trace(0), SeccompAction::Allow, FILTER_TARGET)?
         .try_into()
 }
 

@@ -24,6 +24,7 @@ use super::command::{self, Command};
 use super::filter;
 use super::reads::Reads;
 use super::root::{self, Layout, during};
+use crate::arch::counter;
 use crate::fingerprint::Hash;
 use crate::isolated::Entry;
 
@@ -181,7 +182,7 @@ fn prepare(
     during("disable address randomization", personality::set(Persona::ADDR_NO_RANDOMIZE))?;
     SigSet::empty().thread_set_mask()?;
     // SAFETY: this process does not use the inherited handlers and descriptors again.
-    Errno::result(unsafe {
+    unsafe {
         for signal in 1..=libc::SIGRTMAX() {
             libc::signal(signal, libc::SIG_DFL);
         }
@@ -194,8 +195,8 @@ fn prepare(
             u32::MAX,
             0,
         );
-        libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV)
-    })?;
+    }
+    counter::trap()?;
     during("install a seccomp filter", boot.reads.as_ref().map_or(Ok(()), Reads::install))?;
     if boot.layout.container.is_some() {
         during("install a seccomp filter", filter::install(&filter::USER_FILTER))?;

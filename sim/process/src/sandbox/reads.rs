@@ -6,13 +6,14 @@ use seccompiler::BpfProgram;
 
 use super::filter;
 use super::root::{Layout, VOLATILE};
+use crate::arch::legacy;
 use crate::inputs::Inputs;
 use crate::sources::Sources;
 
 /// The calls that name or list files, and that the usual filter may let through.
 #[rustfmt::skip]
 pub(crate) const READING: [i64; 5] =
-    [libc::SYS_access, libc::SYS_getdents64, libc::SYS_open, libc::SYS_openat, libc::SYS_readlink];
+    [legacy::SYS_access, libc::SYS_getdents64, legacy::SYS_open, libc::SYS_openat, legacy::SYS_readlink];
 
 /// Files that a sandbox replaces entirely. Container runtimes rewrite the real ones at each start.
 const REPLACED: [&str; 3] = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];

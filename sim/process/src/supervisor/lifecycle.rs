@@ -8,6 +8,7 @@ use rand_core::Rng as _;
 
 use super::startup::{Checkpoint, Stage};
 use super::{Images, Supervisor};
+use crate::arch::calls::CLONE_CHILD_ID;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
 use crate::machine::timer::Timers;
@@ -147,7 +148,8 @@ impl Supervisor {
     }
 
     pub(super) fn adopt_child(&mut self, parent: &mut Thread, is_vfork: bool) -> nix::Result<()> {
-        let [flags, _, _, child_id_address, ..] = parent.tracee.arguments();
+        let arguments = parent.tracee.arguments();
+        let (flags, child_id_address) = (arguments[0], arguments[CLONE_CHILD_ID]);
         let has = |flag: i32| parent.tracee.number() == libc::SYS_clone && flags as i32 & flag != 0;
         let process = has(libc::CLONE_THREAD).then_some(parent.process);
         let clear_on_exit = if has(libc::CLONE_CHILD_CLEARTID) { child_id_address } else { 0 };
@@ -181,13 +183,15 @@ impl Supervisor {
             (thread.process, machine.tasks.processes[&thread.process].visible_id);
         thread.tracee.advance_to_boundary()?;
         thread.tracee.enter_program()?;
-        for entry in thread.tracee.auxiliary_vector()? {
+        for (_, entry) in thread.tracee.auxiliary_vector()? {
             match entry {
                 [libc::AT_RANDOM, bytes] => {
                     let random = [machine.random.next_u64(), machine.random.next_u64()];
                     thread.tracee.memory().write(bytes, random)?;
                 }
-                [libc::AT_SYSINFO_EHDR, vdso] => clock::install(&mut thread.tracee, vdso)?,
+                [libc::AT_SYSINFO_EHDR, vdso] => {
+                    clock::install_in_program(&mut thread.tracee, vdso)?
+                }
                 _ => {}
             }
         }

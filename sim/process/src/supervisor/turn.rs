@@ -5,12 +5,12 @@ use std::ops::ControlFlow;
 use holdover_engine::world::guest::{Kernel, ThreadTurn};
 use holdover_engine::world::syscall::file::take_delay;
 use nix::errno::Errno;
-use nix::sys::ptrace;
 use rand_core::Rng as _;
 
 use super::startup::{Beginning, Checkpoint};
 use super::watchdog::Halt;
 use super::{Supervisor, spin};
+use crate::arch::{CounterRead, counter};
 use crate::failure::Failure;
 use crate::machine::clock::STEP_NS;
 use crate::machine::task::{PollCounters, Serial, State, Thread, Wait};
@@ -27,10 +27,10 @@ const POLL_DELAY_NS_MAX: u64 = 10_000_000;
 /// The same for clock readings that stop the thread, as one in a hundred does.
 const READINGS_FREE: u64 = 10_000;
 
-/// The same for `rdtsc`. AWS-LC needs about 70,000 to seed itself.
+/// The same for the processor's counter. AWS-LC needs about 70,000 to seed itself.
 const TIMESTAMPS_FREE: u64 = 200_000;
 
-/// After this many in a row, `rdtsc` advances unevenly. Saved plans depend on the earlier values.
+/// After this many in a row, that counter advances unevenly. Saved plans depend on the earlier values.
 const EVEN_TIMESTAMPS: u64 = 16;
 
 /// After this many local calls in a row, every hundredth counts as fruitless: the thread may be polling a file.
@@ -112,11 +112,13 @@ impl Supervisor {
                     self.note_exec(thread);
                     Next::Switch
                 }
-                Halt::Stopped(Stop::Signal(libc::SIGSEGV)) if self.emulate_timestamp(thread)? => {
-                    // A loop that compares the counter with a clock calibrates it, and would take long.
-                    let is_waiting = self.repeats_timestamp(thread)? || has_read_clock;
-                    let effect = if is_waiting { Effect::Fruitless } else { Effect::Timestamp };
-                    self.pace(kernel, thread, effect)
+                Halt::Stopped(Stop::Signal(libc::SIGSEGV)) => {
+                    if let Some(effect) = self.emulate_counter(thread, has_read_clock)? {
+                        self.pace(kernel, thread, effect)
+                    } else {
+                        signal = libc::SIGSEGV;
+                        Next::Continue
+                    }
                 }
                 Halt::Stopped(Stop::Signal(stop @ libc::SIGSTOP..=libc::SIGTTOU))
                     if Status::of(thread.tracee.id).defaults() & signal_bit(stop) != 0 =>
@@ -290,7 +292,7 @@ impl Supervisor {
         if is_preempted { Next::Switch } else { Next::Continue }
     }
 
-    /// Whether a thread has done nothing since its previous `rdtsc`, like a worker of `OpenBLAS` that
+    /// Whether a thread has done nothing since its previous timestamp, like a worker of `OpenBLAS` that
     /// waits for another thread.
     fn repeats_timestamp(&self, thread: &mut Thread) -> nix::Result<bool> {
         if self.machine.tasks.threads.values().all(|other| other.process != thread.process) {
@@ -300,20 +302,28 @@ impl Supervisor {
         Ok(std::mem::replace(&mut thread.poll_counters.timestamp_state, state) == state)
     }
 
-    /// Answers `rdtsc` or `rdtscp` as a 1 GHz counter. Returns `false` for any other fault.
-    fn emulate_timestamp(&mut self, thread: &Thread) -> nix::Result<bool> {
-        let mut registers = ptrace::getregs(thread.tracee.id)?;
-        match thread.tracee.memory().read::<[u8; 3]>(registers.rip) {
-            Ok([0x0f, 0x31, _]) => registers.rip += 2,
-            Ok([0x0f, 0x01, 0xf9]) => (registers.rip, registers.rcx) = (registers.rip + 3, 0),
-            _ => return Ok(false),
-        }
-        let mut now_ns = self.machine.clock.now_ns();
-        if thread.poll_counters.timestamps >= EVEN_TIMESTAMPS {
-            // AWS-LC seeds itself from the jitter of this counter, and aborts if there is none.
-            now_ns += self.machine.random.next_u64() % STEP_NS;
-        }
-        (registers.rax, registers.rdx) = (now_ns & u64::from(u32::MAX), now_ns >> 32);
-        ptrace::setregs(thread.tracee.id, registers).map(|()| true)
+    /// Answers a read of the processor's counter. Returns `None` for any other fault.
+    fn emulate_counter(
+        &mut self,
+        thread: &mut Thread,
+        has_read_clock: bool,
+    ) -> nix::Result<Option<Effect>> {
+        let Machine { clock, random, .. } = &mut self.machine;
+        // AWS-LC seeds itself from the jitter of this counter, and aborts if there is none.
+        let is_even = thread.poll_counters.timestamps < EVEN_TIMESTAMPS;
+        let now_ns = || clock.now_ns() + if is_even { 0 } else { random.next_u64() % STEP_NS };
+        let mut registers = thread.tracee.current_registers()?;
+        let Some(read) = counter::complete(&mut registers, thread.tracee.memory(), now_ns) else {
+            return Ok(None);
+        };
+        thread.tracee.set_registers(&registers)?;
+        Ok(Some(match read {
+            CounterRead::Frequency => Effect::Local,
+            CounterRead::Value => {
+                // A loop that compares the counter with a clock calibrates it, and would take long.
+                let is_waiting = self.repeats_timestamp(thread)? || has_read_clock;
+                if is_waiting { Effect::Fruitless } else { Effect::Timestamp }
+            }
+        }))
     }
 }

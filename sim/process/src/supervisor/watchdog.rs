@@ -99,7 +99,10 @@ impl Watchdog {
     /// Tests a thread for a spin, if it is in a known loop.
     fn glance(&self, tracee: &mut Tracee) -> nix::Result<Probe> {
         match pause(tracee)? {
-            None if self.known_loops.contains(&ptrace::getregs(tracee.id)?.rip) => {
+            None if self
+                .known_loops
+                .contains(&tracee.current_registers()?.instruction_pointer()) =>
+            {
                 spin::probe(tracee, self.longest_cycle_steps + 1)
             }
             result => Ok(result.unwrap_or(Probe::Progresses)),

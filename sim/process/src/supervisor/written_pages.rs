@@ -2,13 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use iced_x86::{Decoder, DecoderOptions, Register};
-use libc::user_regs_struct;
-
-use crate::machine::clock::PAGE_BYTES;
+use crate::arch::{Destination, PAGE_BYTES_MIN, Registers, step};
 use crate::tracee::Memory;
-
-const INSTRUCTION_BYTES_MAX: usize = 15;
 
 /// Contents by the address of their page.
 type Pages = BTreeMap<u64, Vec<u8>>;
@@ -26,21 +21,20 @@ impl WrittenPages {
         Self { memory, originals: Pages::new(), operand: Pages::new() }
     }
 
-    /// Saves what the next instruction may overwrite: its first operand and the top of the stack.
+    /// Saves what the next instruction may overwrite: its destination and the top of the stack.
     /// Returns `false` if its destination is unknown.
-    pub(super) fn watch(&mut self, registers: &user_regs_struct) -> bool {
-        let mut code = [0; INSTRUCTION_BYTES_MAX];
-        // The read is partial at the end of a mapping.
-        let _ = self.memory.read_into(registers.rip, &mut code);
-        let instruction = Decoder::with_ip(64, &code, registers.rip, DecoderOptions::NONE).decode();
-        let destination = instruction.virtual_address(0, 0, |name, _, _| value(registers, name));
-        let Some(address) = destination.filter(|_| !instruction.is_invalid()) else { return false };
-        // An operand outside memory has the address 0. Any other may reach into the next page.
-        let pages =
-            (address != 0).then(|| [address, address.wrapping_add(PAGE_BYTES)].map(page_of));
+    pub(super) fn watch(&mut self, registers: &Registers) -> bool {
+        let pages = match step::destination(registers, self.memory) {
+            Destination::Unknown => return false,
+            Destination::Nothing => None,
+            Destination::From(start) => {
+                Some([start, start.wrapping_add(PAGE_BYTES_MIN)].map(page_of))
+            }
+        };
+        let stack = page_of(registers.stack_pointer().wrapping_sub(8));
         self.operand =
             pages.into_iter().flatten().map(|page| (page, read(self.memory, page))).collect();
-        for page in self.operand.keys().copied().chain([page_of(registers.rsp.wrapping_sub(8))]) {
+        for page in self.operand.keys().copied().chain([stack]) {
             self.originals.entry(page).or_insert_with(|| read(self.memory, page));
         }
         true
@@ -60,29 +54,12 @@ impl WrittenPages {
 }
 
 fn page_of(address: u64) -> u64 {
-    address - address % PAGE_BYTES
+    address - address % PAGE_BYTES_MIN
 }
 
 /// An unmapped page reads as zeros.
 fn read(memory: Memory, page: u64) -> Vec<u8> {
-    let mut bytes = vec![0; PAGE_BYTES as usize];
+    let mut bytes = vec![0; PAGE_BYTES_MIN as usize];
     let _ = memory.read_into(page, &mut bytes);
     bytes
-}
-
-/// A general register, or the base of a segment. The decoder truncates a 32-bit address itself.
-fn value(registers: &user_regs_struct, name: Register) -> Option<u64> {
-    #[rustfmt::skip]
-    let user_regs_struct {
-        rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15, ..
-    } = *registers;
-    let general = [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15];
-    match name {
-        Register::FS => Some(registers.fs_base),
-        Register::GS => Some(registers.gs_base),
-        Register::CS | Register::DS | Register::ES | Register::SS => Some(0),
-        _ => [Register::RAX, Register::EAX]
-            .into_iter()
-            .find_map(|first| general.get((name as usize).checked_sub(first as usize)?).copied()),
-    }
 }

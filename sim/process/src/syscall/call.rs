@@ -58,7 +58,7 @@ pub(crate) enum Effect {
     Fruitless,
     /// It read a clock, which both polling loops and working ones do.
     Reading,
-    /// It was `rdtsc`, with no other clock reading just before.
+    /// It read the processor's counter, with no other clock reading just before.
     Timestamp,
 }
 

@@ -15,6 +15,7 @@ use nix::unistd;
 use super::call::{Call, Outcome, Step};
 use super::channel::open_flags;
 use super::poll::poll_now;
+use crate::arch::legacy;
 use crate::sandbox::View;
 use crate::tracee::Tracee;
 
@@ -22,8 +23,8 @@ use crate::tracee::Tracee;
 fn parameters(number: i64, [first, second, third, ..]: [u64; 6]) -> Option<[u64; 3]> {
     let current = libc::AT_FDCWD as u64;
     match number {
-        libc::SYS_open => Some([current, first, second]),
-        libc::SYS_creat => Some([current, first, libc::O_WRONLY as u64]),
+        legacy::SYS_open => Some([current, first, second]),
+        legacy::SYS_creat => Some([current, first, libc::O_WRONLY as u64]),
         libc::SYS_openat => Some([first, second, third]),
         _ => None,
     }

@@ -15,16 +15,18 @@ use std::path::PathBuf;
 
 use seccompiler::{
     BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
-    SeccompRule, TargetArch,
+    SeccompRule,
 };
 
 use super::call::{Call, Outcome, Step};
+use crate::arch::calls::{FILTER_TARGET, O_LARGEFILE};
+use crate::arch::legacy;
 use crate::bytecode::{self, Module};
 use crate::machine::clock::SCRATCH;
 use crate::machine::engine::errno;
 
 /// All flags of `open` but `O_LARGEFILE`, which only musl passes.
-const FLAGS_MASK: u32 = !0o100_000;
+const FLAGS_MASK: u32 = !O_LARGEFILE;
 const READ_ONLY: u32 = (libc::O_RDONLY | libc::O_CLOEXEC) as u32;
 
 const SOURCE_BYTES_MAX: u64 = 16 << 20;
@@ -32,7 +34,7 @@ const SOURCE_BYTES_MAX: u64 = 16 << 20;
 /// Answers trapped opens. It only watches the `stat` calls, so it must precede their family.
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let address = match call.number {
-        libc::SYS_stat | libc::SYS_open => Some(call.arguments[0]),
+        legacy::SYS_stat | legacy::SYS_open => Some(call.arguments[0]),
         libc::SYS_newfstatat | libc::SYS_statx | libc::SYS_openat => {
             (call.arguments[0] as i32 == libc::AT_FDCWD).then_some(call.arguments[1])
         }
@@ -41,7 +43,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     if is_trapped_open(call) {
         return Some(address.map_or(Ok(Step::Pass), |address| open(call, address)));
     }
-    if !matches!(call.number, libc::SYS_open | libc::SYS_openat) {
+    if !matches!(call.number, legacy::SYS_open | libc::SYS_openat) {
         notice_import(call, address?);
     }
     None
@@ -50,7 +52,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
 /// Whether the call stopped only because of the added filter.
 pub(super) fn is_trapped_open(call: &Call<'_>) -> bool {
     let flags = match call.number {
-        libc::SYS_open => call.arguments[1],
+        legacy::SYS_open => call.arguments[1],
         libc::SYS_openat => call.arguments[2],
         _ => return false,
     };
@@ -95,9 +97,9 @@ pub(crate) fn filter() -> Result<BpfProgram, seccompiler::BackendError> {
         SeccompRule::new(vec![SeccompCondition::new(argument, size, test, READ_ONLY.into())?])
     };
     let rules =
-        [(libc::SYS_open, vec![is_read_only(1)?]), (libc::SYS_openat, vec![is_read_only(2)?])];
+        [(legacy::SYS_open, vec![is_read_only(1)?]), (libc::SYS_openat, vec![is_read_only(2)?])];
     let (other, matching) = (SeccompAction::Allow, SeccompAction::Trace(0));
-    SeccompFilter::new(rules.into(), other, matching, TargetArch::x86_64)?.try_into()
+    SeccompFilter::new(rules.into(), other, matching, FILTER_TARGET)?.try_into()
 }
 
 /// The process's executable, if it is a Python interpreter that is installed on the real machine.

@@ -18,6 +18,8 @@ use seccompiler::{
 };
 
 use super::call::Call;
+use crate::arch::calls::FILTER_TARGET;
+use crate::arch::legacy;
 use crate::machine::Machine;
 use crate::machine::disk::lookups::Detail;
 use crate::machine::disk::stamp;
@@ -44,20 +46,24 @@ fn compile() -> Result<BpfProgram, seccompiler::BackendError> {
     let only_opens = |argument| rule(argument, MaskedEq((libc::O_CREAT | libc::O_TRUNC) as u64), 0);
     let locks = [libc::F_GETLK, libc::F_SETLK, libc::F_OFD_GETLK, libc::F_OFD_SETLK];
     let rules = [
-        (libc::SYS_access, Vec::new()),
+        (legacy::SYS_access, Vec::new()),
         (libc::SYS_fcntl, locks.into_iter().map(|one| rule(1, Eq, one)).collect::<Result<_, _>>()?),
-        (libc::SYS_open, vec![only_opens(1)?]),
+        (legacy::SYS_open, vec![only_opens(1)?]),
         (libc::SYS_openat, vec![only_opens(2)?]),
-        (libc::SYS_readlink, Vec::new()),
+        (legacy::SYS_readlink, Vec::new()),
     ];
     let (other, matching) = (SeccompAction::Allow, SeccompAction::Trace(EXTRA_STOP));
-    SeccompFilter::new(rules.into(), other, matching, std::env::consts::ARCH.try_into()?)?
-        .try_into()
+    SeccompFilter::new(rules.into(), other, matching, FILTER_TARGET)?.try_into()
 }
 
 pub(crate) fn is_extra_stop(tracee: &Tracee) -> bool {
-    let numbers =
-        [libc::SYS_access, libc::SYS_fcntl, libc::SYS_open, libc::SYS_openat, libc::SYS_readlink];
+    let numbers = [
+        legacy::SYS_access,
+        libc::SYS_fcntl,
+        legacy::SYS_open,
+        libc::SYS_openat,
+        legacy::SYS_readlink,
+    ];
     numbers.contains(&tracee.number()) && ptrace::getevent(tracee.id) == Ok(EXTRA_STOP.into())
 }
 
@@ -71,7 +77,7 @@ pub(crate) fn note(call: &mut Call<'_>, has_neighbours: bool) -> Option<()> {
     call.machine.startup_log.as_ref()?.lookups.as_ref()?;
     match call.number {
         libc::SYS_fcntl if has_neighbours => prevent_image(call.machine, "it uses file locks"),
-        libc::SYS_getdents | libc::SYS_getdents64 => {
+        legacy::SYS_getdents | libc::SYS_getdents64 => {
             let path = call.directory(first)?;
             // The run's own seed orders a changed directory.
             if stamp::is_set(&fstat(call.borrow(first).ok()?).ok()?)
@@ -126,34 +132,34 @@ fn names(call: &Call<'_>) -> Option<(Vec<(u64, u64)>, Detail)> {
     let (plain, relative) = ((CURRENT, first), (first, second));
     let is_unnamed = |flags| flags as i32 & libc::O_TMPFILE == libc::O_TMPFILE;
     Some(match call.number {
-        libc::SYS_open if is_unnamed(second) => (vec![plain], Detail::Presence),
+        legacy::SYS_open if is_unnamed(second) => (vec![plain], Detail::Presence),
         libc::SYS_openat if is_unnamed(third) => (vec![relative], Detail::Presence),
-        libc::SYS_access
+        legacy::SYS_access
         | libc::SYS_chdir
-        | libc::SYS_mkdir
-        | libc::SYS_readlink
+        | legacy::SYS_mkdir
+        | legacy::SYS_readlink
         | libc::SYS_statfs => (vec![plain], Detail::Presence),
         libc::SYS_faccessat | libc::SYS_faccessat2 | libc::SYS_mkdirat | libc::SYS_readlinkat => {
             (vec![relative], Detail::Presence)
         }
-        libc::SYS_chmod
-        | libc::SYS_creat
+        legacy::SYS_chmod
+        | legacy::SYS_creat
         | libc::SYS_execve
-        | libc::SYS_lstat
-        | libc::SYS_open
-        | libc::SYS_stat
-        | libc::SYS_unlink => (vec![plain], Detail::Contents),
+        | legacy::SYS_lstat
+        | legacy::SYS_open
+        | legacy::SYS_stat
+        | legacy::SYS_unlink => (vec![plain], Detail::Contents),
         libc::SYS_fchmodat
         | libc::SYS_newfstatat
         | libc::SYS_openat
         | libc::SYS_statx
         | libc::SYS_utimensat => (vec![relative], Detail::Contents),
-        libc::SYS_link | libc::SYS_rename => (vec![plain, (CURRENT, second)], Detail::Contents),
+        legacy::SYS_link | legacy::SYS_rename => (vec![plain, (CURRENT, second)], Detail::Contents),
         libc::SYS_linkat | libc::SYS_renameat | libc::SYS_renameat2 => {
             (vec![relative, (third, fourth)], Detail::Contents)
         }
         // Removing a directory shows whether it is empty.
-        libc::SYS_rmdir => (vec![plain], Detail::Listing),
+        legacy::SYS_rmdir => (vec![plain], Detail::Listing),
         libc::SYS_unlinkat => (vec![relative], Detail::Listing),
         _ => return None,
     })

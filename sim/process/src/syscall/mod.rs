@@ -5,7 +5,6 @@
 
 mod address;
 mod assertion_stream;
-mod banner;
 mod call;
 mod channel;
 mod directory;
@@ -36,6 +35,7 @@ mod trust_store;
 pub(crate) mod unmodelled;
 mod user;
 
+use crate::arch::legacy;
 use crate::failure::Failure;
 use crate::sandbox::HARMLESS;
 pub(crate) use call::{Call, Effect, Outcome, Step};
@@ -68,7 +68,7 @@ const FAMILIES: [(Family, Effect); 16] = [
 /// The harmless calls whose effects outlive the program.
 #[rustfmt::skip]
 const LASTING: [i64; 6] = [
-    libc::SYS_chown, libc::SYS_fchown, libc::SYS_fchownat, libc::SYS_lchown, libc::SYS_semget, libc::SYS_shmget,
+    legacy::SYS_chown, libc::SYS_fchown, libc::SYS_fchownat, legacy::SYS_lchown, libc::SYS_semget, libc::SYS_shmget,
 ];
 
 pub(crate) fn handle(call: &mut Call<'_>) -> Outcome {

@@ -14,6 +14,7 @@ use nix::errno::Errno;
 use super::call::{Call, Outcome, SUCCESS, Step, Unit, has};
 use super::file::out_of_space;
 use super::user::{copy_owners, record_creator};
+use crate::arch::legacy;
 use crate::machine::clock;
 use crate::machine::disk::{ask_about, bytes, is_durable, stamp, with_file_recorded};
 use crate::machine::engine::{ask_recorded, errno};
@@ -31,28 +32,30 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         create(call, directory, &call.memory.read_path(address)?)
     };
     Some(match call.number {
-        libc::SYS_open => open(call, plain, second),
-        libc::SYS_creat => open(call, plain, (libc::O_CREAT | libc::O_TRUNC) as u64),
+        legacy::SYS_open => open(call, plain, second),
+        legacy::SYS_creat => open(call, plain, (libc::O_CREAT | libc::O_TRUNC) as u64),
         libc::SYS_openat => open(call, relative, third),
-        libc::SYS_mkdir | libc::SYS_mknod => create_at(call, plain),
+        legacy::SYS_mkdir | legacy::SYS_mknod => create_at(call, plain),
         libc::SYS_mkdirat | libc::SYS_mknodat => create_at(call, relative),
-        libc::SYS_symlink => create_at(call, (CURRENT, second)),
+        legacy::SYS_symlink => create_at(call, (CURRENT, second)),
         libc::SYS_symlinkat => create_at(call, (second, third)),
-        libc::SYS_unlink | libc::SYS_rmdir => remove(call, plain, call.number == libc::SYS_rmdir),
+        legacy::SYS_unlink | legacy::SYS_rmdir => {
+            remove(call, plain, call.number == legacy::SYS_rmdir)
+        }
         libc::SYS_unlinkat => remove(call, relative, has(third, libc::AT_REMOVEDIR)),
-        libc::SYS_rename => rename(call, plain, (CURRENT, second)),
+        legacy::SYS_rename => rename(call, plain, (CURRENT, second)),
         libc::SYS_renameat2 if fifth as u32 & !libc::RENAME_NOREPLACE != 0 => Err(Errno::EINVAL),
         libc::SYS_renameat | libc::SYS_renameat2 => rename(call, relative, (third, fourth)),
-        libc::SYS_link => link(call, plain, (CURRENT, second), false),
+        legacy::SYS_link => link(call, plain, (CURRENT, second), false),
         libc::SYS_linkat => {
             link(call, relative, (third, fourth), has(fifth, libc::AT_SYMLINK_FOLLOW))
         }
         libc::SYS_truncate => locate(call, plain, true)
             .and_then(|path| truncate(call, &path.ok_or(Errno::ENOENT)?, second)),
-        libc::SYS_chmod => set_permissions(call, plain, second),
+        legacy::SYS_chmod => set_permissions(call, plain, second),
         libc::SYS_fchmod => set_permissions(call, (first, 0), second),
         libc::SYS_fchmodat => set_permissions(call, relative, third),
-        libc::SYS_utimes => set_times(call, plain, true, second, Unit::Microseconds),
+        legacy::SYS_utimes => set_times(call, plain, true, second, Unit::Microseconds),
         libc::SYS_utimensat => set_times(
             call,
             relative,

@@ -8,6 +8,7 @@ use std::os::fd::OwnedFd;
 use nix::sys::stat::{FileStat, fstat};
 
 use super::call::{Call, has};
+use crate::arch::legacy;
 use crate::machine::Machine;
 use crate::machine::clock::SCRATCH;
 use crate::sandbox::Owners;
@@ -15,9 +16,9 @@ use crate::sandbox::Owners;
 /// The calls that can change where an existing path leads, or who may follow it.
 #[rustfmt::skip]
 const INVALIDATING: &[i64] = &[
-    libc::SYS_capset, libc::SYS_chmod, libc::SYS_chown, libc::SYS_execve, libc::SYS_execveat, libc::SYS_fchmod,
-    libc::SYS_fchmodat, libc::SYS_fchown, libc::SYS_fchownat, libc::SYS_lchown, libc::SYS_link, libc::SYS_linkat,
-    libc::SYS_rename, libc::SYS_renameat, libc::SYS_renameat2, libc::SYS_rmdir, libc::SYS_unlink, libc::SYS_unlinkat,
+    libc::SYS_capset, legacy::SYS_chmod, legacy::SYS_chown, libc::SYS_execve, libc::SYS_execveat, libc::SYS_fchmod,
+    libc::SYS_fchmodat, libc::SYS_fchown, libc::SYS_fchownat, legacy::SYS_lchown, legacy::SYS_link, libc::SYS_linkat,
+    legacy::SYS_rename, libc::SYS_renameat, libc::SYS_renameat2, legacy::SYS_rmdir, legacy::SYS_unlink, libc::SYS_unlinkat,
 ];
 
 pub(super) fn forget_outdated(call: &Call<'_>) {

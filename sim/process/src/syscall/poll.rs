@@ -10,7 +10,9 @@ use nix::errno::Errno;
 use nix::poll::PollFlags;
 
 use super::call::{Call, Effect, Kind, Outcome, SUCCESS, Step, Unit};
+use crate::arch::legacy;
 use crate::machine::clock::SCRATCH;
+use crate::machine::epoll_event;
 use crate::machine::stand_in::readiness;
 use crate::tracee::uninterrupted;
 
@@ -20,21 +22,21 @@ const DESCRIPTORS_MAX: usize = 4096;
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let [.., third, fourth, fifth, sixth] = call.arguments;
     let outcome = match call.number {
-        libc::SYS_epoll_wait | libc::SYS_epoll_pwait => {
+        legacy::SYS_epoll_wait | libc::SYS_epoll_pwait => {
             set_timeout_ms(call, fourth);
-            epoll(call, if call.number == libc::SYS_epoll_wait { 0 } else { fifth })
+            epoll(call, if call.number == legacy::SYS_epoll_wait { 0 } else { fifth })
         }
         libc::SYS_epoll_pwait2 => {
             call.read_timeout(fourth, Unit::Nanoseconds).and_then(|()| epoll(call, fifth))
         }
-        libc::SYS_poll => {
+        legacy::SYS_poll => {
             set_timeout_ms(call, third);
             poll(call, 0)
         }
         libc::SYS_ppoll => {
             call.read_timeout(third, Unit::Nanoseconds).and_then(|()| poll(call, fourth))
         }
-        libc::SYS_select => select(call, Unit::Microseconds, 0),
+        legacy::SYS_select => select(call, Unit::Microseconds, 0),
         libc::SYS_pselect6 => select(call, Unit::Nanoseconds, call.memory.read(sixth).unwrap_or(0)),
         _ => return None,
     };
@@ -73,8 +75,12 @@ fn epoll(call: &mut Call<'_>, mask_address: u64) -> Outcome {
     let [descriptor, address, capacity, ..] = call.arguments;
     let instance = call.borrow(descriptor)?;
     let mut events = if call.pending_signals().is_some() {
-        let count = call.execute(libc::SYS_epoll_wait, &[descriptor, address, capacity, 0])?;
-        call.memory.read_array(address, count as usize)?
+        let count = call.execute(libc::SYS_epoll_pwait, &[descriptor, address, capacity, 0, 0])?;
+        call.memory
+            .read_array(address, count as usize)?
+            .into_iter()
+            .map(epoll_event::decode)
+            .collect()
     } else {
         let capacity = (capacity as i32).clamp(0, DESCRIPTORS_MAX as i32);
         let mut events = Vec::with_capacity(capacity as usize);
@@ -91,6 +97,7 @@ fn epoll(call: &mut Call<'_>, mask_address: u64) -> Outcome {
         events
     };
     call.machine.stand_ins.correct(&instance, &mut events);
+    let events: Vec<_> = events.into_iter().map(epoll_event::encode).collect();
     call.memory.write_array(address, &events)?;
     if !events.is_empty() {
         return Ok(Step::Return(events.len() as u64));
@@ -115,7 +122,9 @@ fn examine(call: &mut Call<'_>, entries: &mut [pollfd]) -> nix::Result<()> {
             }
             Kind::Channel if has_signal && descriptor.status.st_mode & libc::S_IFMT == 0 => {
                 call.memory.write(SCRATCH, pollfd { revents: 0, ..*entry })?;
-                let _ = call.execute(libc::SYS_poll, &[SCRATCH, 1, 0]);
+                let timeout = SCRATCH + size_of::<pollfd>() as u64;
+                call.memory.write(timeout, [0_u64; 2])?;
+                let _ = call.execute(libc::SYS_ppoll, &[SCRATCH, 1, timeout, 0]);
                 call.memory.read::<pollfd>(SCRATCH)?.revents
             }
             _ => poll_now([&watched])[0],

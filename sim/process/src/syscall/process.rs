@@ -3,6 +3,7 @@
 use nix::errno::Errno;
 
 use super::call::{Call, Effect, Outcome, SUCCESS, Step, has};
+use crate::arch::legacy;
 use crate::failure::Failure;
 use crate::machine::clock::SCRATCH;
 use crate::machine::task::FutexKey;
@@ -17,7 +18,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         libc::SYS_clone if has(first, libc::CLONE_NEWUSER | libc::CLONE_UNTRACED) => {
             Err(Errno::EPERM)
         }
-        libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => {
+        libc::SYS_clone | legacy::SYS_fork | legacy::SYS_vfork => {
             let limit = call.machine.limits.threads;
             if call.machine.tasks.threads.len() + 1 < limit {
                 return Some(Ok(Step::Pass));

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use super::call::{Call, Outcome, Step, has};
+use crate::arch::legacy;
 use crate::sandbox::{READING, Reads};
 
 const CURRENT: u64 = libc::AT_FDCWD as u64;
@@ -16,20 +17,20 @@ pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
     let reads = call.machine.reads.as_ref().filter(|reads| reads.traps_all())?;
     let [first, second, third, fourth, ..] = call.arguments;
     let names: &[_] = match call.number {
-        libc::SYS_access
+        legacy::SYS_access
         | libc::SYS_chdir
-        | libc::SYS_chmod
-        | libc::SYS_creat
+        | legacy::SYS_chmod
+        | legacy::SYS_creat
         | libc::SYS_execve
-        | libc::SYS_lstat
-        | libc::SYS_mkdir
-        | libc::SYS_open
-        | libc::SYS_readlink
-        | libc::SYS_rmdir
-        | libc::SYS_stat
+        | legacy::SYS_lstat
+        | legacy::SYS_mkdir
+        | legacy::SYS_open
+        | legacy::SYS_readlink
+        | legacy::SYS_rmdir
+        | legacy::SYS_stat
         | libc::SYS_statfs
         | libc::SYS_truncate
-        | libc::SYS_unlink => &[(CURRENT, first)],
+        | legacy::SYS_unlink => &[(CURRENT, first)],
         libc::SYS_execveat
         | libc::SYS_faccessat
         | libc::SYS_faccessat2
@@ -40,11 +41,11 @@ pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
         | libc::SYS_readlinkat
         | libc::SYS_statx
         | libc::SYS_unlinkat => &[(first, second)],
-        libc::SYS_link | libc::SYS_rename => &[(CURRENT, first), (CURRENT, second)],
+        legacy::SYS_link | legacy::SYS_rename => &[(CURRENT, first), (CURRENT, second)],
         libc::SYS_linkat | libc::SYS_renameat | libc::SYS_renameat2 => {
             &[(first, second), (third, fourth)]
         }
-        libc::SYS_getdents | libc::SYS_getdents64 => {
+        legacy::SYS_getdents | libc::SYS_getdents64 => {
             if let Some(path) = directory(call, first) {
                 reads.add(&path, true);
             }
@@ -69,7 +70,7 @@ pub(super) fn handle(call: &Call<'_>) -> Option<Outcome> {
     }
     let changes = |flags| has(flags, libc::O_CREAT | libc::O_TRUNC);
     let is_own = match call.number {
-        libc::SYS_open => !changes(second),
+        legacy::SYS_open => !changes(second),
         libc::SYS_openat => !changes(third),
         number => READING.contains(&number),
     };

@@ -3,6 +3,7 @@
 use nix::errno::Errno;
 
 use super::call::{Call, Effect, Outcome, SUCCESS, Step, Unit};
+use crate::arch::legacy;
 use crate::failure::Failure;
 use crate::machine::clock::SCRATCH;
 use crate::machine::task::Serial;
@@ -20,7 +21,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         }
         libc::SYS_tkill => send_to_thread(call, first as i32, 1),
         libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => send_to_thread(call, second as i32, 2),
-        libc::SYS_pause => call.block_unrestartably(SUCCESS, 0),
+        legacy::SYS_pause => call.block_unrestartably(SUCCESS, 0),
         libc::SYS_rt_sigsuspend => call.block_unrestartably(SUCCESS, first),
         libc::SYS_rt_sigtimedwait => accept(call),
         _ => return None,

@@ -121,23 +121,23 @@ fn inherit_timeouts(call: &Call<'_>, listener: &OwnedFd, accepted: u64) -> nix::
 }
 
 fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
-    let ([_, second, third, flags, ..], kernel, memory) =
+    // A call that returns a name takes a pointer to its length.
+    let ([_, name, name_length, flags, ..], kernel, memory) =
         (call.arguments, call.kernel, call.memory);
     match call.number {
         libc::SYS_bind => {
-            let local = address::read(memory, second, third)?;
+            let local = address::read(memory, name, name_length)?;
             ask_recorded(kernel, move || simulated::bind(socket, &local))?;
             if !is_stream(call, socket) {
                 announce_port(call, socket)?;
             }
         }
         libc::SYS_listen => {
-            ask_recorded(kernel, move || {
-                simulated::listen(socket, (second as u32).min(libc::SOMAXCONN as u32) as usize)
-            })?;
+            let backlog = (call.arguments[1] as u32).min(libc::SOMAXCONN as u32) as usize;
+            ask_recorded(kernel, move || simulated::listen(socket, backlog))?;
             announce_port(call, socket)?;
         }
-        libc::SYS_connect if memory.read::<u16>(second)? == libc::AF_UNSPEC as u16 => {
+        libc::SYS_connect if memory.read::<u16>(name)? == libc::AF_UNSPEC as u16 => {
             ask_recorded(kernel, move || simulated::disconnect(socket))?;
         }
         libc::SYS_connect if call.thread.wait.progress > 0 => {
@@ -150,13 +150,13 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
             return Err(Errno::EISCONN);
         }
         libc::SYS_connect => {
-            let peer = address::read(memory, second, third)?;
+            let peer = address::read(memory, name, name_length)?;
             let peer = forwarded(call, &peer).unwrap_or(peer);
             ask_recorded(kernel, move || simulated::connect(socket, &peer))?;
         }
         libc::SYS_accept | libc::SYS_accept4 => {
             let (accepted, peer) = ask_recorded(kernel, move || simulated::accept(socket, true))?;
-            address::write(memory, Some(&peer), second, third)?;
+            address::write(memory, Some(&peer), name, name_length)?;
             return hand_over(
                 call,
                 accepted,
@@ -164,22 +164,21 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
             );
         }
         libc::SYS_shutdown => {
-            let ended = [Ended::Reads, Ended::Writes, Ended::Both]
-                .get(second as u32 as usize)
-                .ok_or(Errno::EINVAL)?;
+            let how = call.arguments[1] as u32 as usize;
+            let ended = [Ended::Reads, Ended::Writes, Ended::Both].get(how).ok_or(Errno::EINVAL)?;
             ask(kernel, || simulated::shutdown(socket, *ended))?;
         }
         libc::SYS_getsockname => address::write(
             memory,
             Some(&ask_recorded(kernel, move || simulated::local_address(socket))?),
-            second,
-            third,
+            name,
+            name_length,
         )?,
         _ => address::write(
             memory,
             Some(&ask_recorded(kernel, move || simulated::peer_address(socket))?),
-            second,
-            third,
+            name,
+            name_length,
         )?,
     }
     SUCCESS

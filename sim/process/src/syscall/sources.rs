@@ -9,6 +9,7 @@ use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::stat::FileStat;
 
 use super::call::Call;
+use crate::arch::legacy;
 use crate::machine::disk::stamp;
 use crate::sandbox::Reads;
 
@@ -34,7 +35,7 @@ pub(super) fn note_descriptor(call: &Call<'_>, file: &OwnedFd, status: &FileStat
 pub(super) fn note_path(call: &Call<'_>) -> Option<()> {
     let (reads, [first, second, ..]) = (reads(call)?, call.arguments);
     let (directory, address) = match call.number {
-        libc::SYS_execve | libc::SYS_stat => (libc::AT_FDCWD as u64, first),
+        libc::SYS_execve | legacy::SYS_stat => (libc::AT_FDCWD as u64, first),
         libc::SYS_newfstatat if first as i32 == libc::AT_FDCWD => (first, second),
         _ => return None,
     };

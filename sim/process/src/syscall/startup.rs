@@ -15,6 +15,7 @@ use super::import::is_trapped_open;
 use super::probe_socket::is_probe;
 use super::system::{ABSENT, FORBIDDEN, IGNORED};
 use super::unmodelled;
+use crate::arch::legacy;
 use crate::isolated::channel::SYS_ADOPT;
 use crate::machine::clock::SECOND_NS;
 use crate::machine::task::Serial;
@@ -22,29 +23,29 @@ use crate::machine::task::Serial;
 #[rustfmt::skip]
 const ALLOWED: &[i64] = &[
     libc::SYS_capget, libc::SYS_chdir, libc::SYS_clock_getres, libc::SYS_clock_gettime, libc::SYS_clock_nanosleep,
-    libc::SYS_close_range, libc::SYS_dup2, libc::SYS_dup3, libc::SYS_epoll_create, libc::SYS_epoll_create1,
-    libc::SYS_eventfd, libc::SYS_execve, libc::SYS_exit, libc::SYS_faccessat, libc::SYS_faccessat2, libc::SYS_fchdir,
-    libc::SYS_fork, libc::SYS_fstat, libc::SYS_fstatfs, libc::SYS_futex, libc::SYS_get_robust_list, libc::SYS_getcpu,
-    libc::SYS_getdents, libc::SYS_getgroups, libc::SYS_getpeername, libc::SYS_getpgid, libc::SYS_getpgrp,
+    libc::SYS_close_range, legacy::SYS_dup2, libc::SYS_dup3, legacy::SYS_epoll_create, libc::SYS_epoll_create1,
+    legacy::SYS_eventfd, libc::SYS_execve, libc::SYS_exit, libc::SYS_faccessat, libc::SYS_faccessat2, libc::SYS_fchdir,
+    legacy::SYS_fork, libc::SYS_fstat, libc::SYS_fstatfs, libc::SYS_futex, libc::SYS_get_robust_list, libc::SYS_getcpu,
+    legacy::SYS_getdents, libc::SYS_getgroups, libc::SYS_getpeername, libc::SYS_getpgid, legacy::SYS_getpgrp,
     libc::SYS_getppid, libc::SYS_getpriority, libc::SYS_getrandom, libc::SYS_getresgid, libc::SYS_getresuid,
     libc::SYS_getrlimit, libc::SYS_getrusage, libc::SYS_getsid, libc::SYS_getsockname, libc::SYS_getsockopt,
-    libc::SYS_gettimeofday, libc::SYS_lstat, libc::SYS_mincore, libc::SYS_nanosleep, libc::SYS_newfstatat,
-    libc::SYS_pipe, libc::SYS_pipe2, libc::SYS_poll, libc::SYS_ppoll, libc::SYS_preadv2, libc::SYS_pselect6,
+    libc::SYS_gettimeofday, legacy::SYS_lstat, libc::SYS_mincore, libc::SYS_nanosleep, libc::SYS_newfstatat,
+    legacy::SYS_pipe, libc::SYS_pipe2, legacy::SYS_poll, libc::SYS_ppoll, libc::SYS_preadv2, libc::SYS_pselect6,
     libc::SYS_read, libc::SYS_readlinkat, libc::SYS_readv, libc::SYS_recvfrom, libc::SYS_rt_sigpending,
     libc::SYS_rt_sigsuspend, libc::SYS_sched_get_priority_max, libc::SYS_sched_get_priority_min,
-    libc::SYS_sched_getaffinity, libc::SYS_sched_getparam, libc::SYS_sched_yield, libc::SYS_select,
-    libc::SYS_set_tid_address, libc::SYS_setpgid, libc::SYS_setrlimit, libc::SYS_stat, libc::SYS_statfs,
-    libc::SYS_statx, libc::SYS_sysinfo, libc::SYS_tgkill, libc::SYS_time, libc::SYS_times, libc::SYS_umask,
-    libc::SYS_uname, libc::SYS_vfork, libc::SYS_wait4, libc::SYS_waitid, SYS_ADOPT,
+    libc::SYS_sched_getaffinity, libc::SYS_sched_getparam, libc::SYS_sched_yield, legacy::SYS_select,
+    libc::SYS_set_tid_address, libc::SYS_setpgid, libc::SYS_setrlimit, legacy::SYS_stat, libc::SYS_statfs,
+    libc::SYS_statx, libc::SYS_sysinfo, libc::SYS_tgkill, legacy::SYS_time, libc::SYS_times, libc::SYS_umask,
+    libc::SYS_uname, legacy::SYS_vfork, libc::SYS_wait4, libc::SYS_waitid, SYS_ADOPT,
 ];
 
 /// A long start-up may also make these calls. A sync or a lock shows that a program is at work.
 #[rustfmt::skip]
 const ALLOWED_IF_LONG: &[i64] = &[
-    libc::SYS_accept, libc::SYS_accept4, libc::SYS_bind, libc::SYS_chmod, libc::SYS_creat, libc::SYS_fchmod,
-    libc::SYS_fchmodat, libc::SYS_ftruncate, libc::SYS_link, libc::SYS_linkat, libc::SYS_listen, libc::SYS_mkdir,
-    libc::SYS_mkdirat, libc::SYS_open, libc::SYS_openat, libc::SYS_pause, libc::SYS_rename, libc::SYS_renameat,
-    libc::SYS_renameat2, libc::SYS_rmdir, libc::SYS_rt_sigtimedwait, libc::SYS_setsid, libc::SYS_unlink,
+    libc::SYS_accept, libc::SYS_accept4, libc::SYS_bind, legacy::SYS_chmod, legacy::SYS_creat, libc::SYS_fchmod,
+    libc::SYS_fchmodat, libc::SYS_ftruncate, legacy::SYS_link, libc::SYS_linkat, libc::SYS_listen, legacy::SYS_mkdir,
+    libc::SYS_mkdirat, legacy::SYS_open, libc::SYS_openat, legacy::SYS_pause, legacy::SYS_rename, libc::SYS_renameat,
+    libc::SYS_renameat2, legacy::SYS_rmdir, libc::SYS_rt_sigtimedwait, libc::SYS_setsid, legacy::SYS_unlink,
     libc::SYS_unlinkat, libc::SYS_utimensat,
 ];
 
@@ -147,7 +148,7 @@ fn is_self_contained(call: &Call<'_>, is_main_process: bool, is_seeded: bool) ->
         libc::SYS_write | libc::SYS_writev | libc::SYS_sendto => {
             call.descriptor(first).map_or(true, |descriptor| descriptor.kind != Kind::File)
         }
-        libc::SYS_open => is_stream(first),
+        legacy::SYS_open => is_stream(first),
         libc::SYS_openat => is_stream(second),
         libc::SYS_mmap => third as i32 == libc::PROT_READ,
         // glibc looks for a name service cache.
@@ -155,7 +156,7 @@ fn is_self_contained(call: &Call<'_>, is_main_process: bool, is_seeded: bool) ->
         libc::SYS_socketpair => second as i32 & 0xf == libc::SOCK_STREAM,
         libc::SYS_eventfd2 => !has(second, libc::EFD_SEMAPHORE),
         // Waiting changes an instance in ways that only `Subject::renew_interests` makes repeatable.
-        libc::SYS_epoll_wait | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => is_seeded,
+        legacy::SYS_epoll_wait | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => is_seeded,
         libc::SYS_clone => {
             !has(first, libc::CLONE_THREAD)
                 || has(first, libc::CLONE_FS) && has(first, libc::CLONE_FILES)
@@ -169,7 +170,7 @@ fn is_self_contained(call: &Call<'_>, is_main_process: bool, is_seeded: bool) ->
             first as i32,
             libc::PR_CAPBSET_READ | libc::PR_GET_NAME | libc::PR_SET_NAME | libc::PR_SET_VMA
         ),
-        libc::SYS_arch_prctl => [ARCH_SET_FS, ARCH_GET_FS, ARCH_CET_STATUS].contains(&first),
+        legacy::SYS_arch_prctl => [ARCH_SET_FS, ARCH_GET_FS, ARCH_CET_STATUS].contains(&first),
         libc::SYS_membarrier => first as i32 == libc::MEMBARRIER_CMD_QUERY,
         libc::SYS_getegid | libc::SYS_geteuid | libc::SYS_getgid | libc::SYS_getuid => {
             call.machine.container.is_some()

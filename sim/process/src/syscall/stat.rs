@@ -9,6 +9,7 @@ use super::call::{Call, Outcome, SUCCESS, has};
 use super::path::resolve;
 use super::user::{UNCHANGED, credentials};
 use super::{assertion_stream, path_status, sources, trust_store};
+use crate::arch::legacy;
 use crate::machine::Machine;
 
 const DISK_DEVICE: u64 = 1;
@@ -20,8 +21,10 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let [first, second, third, fourth, fifth, _] = call.arguments;
     let (current, memory) = (libc::AT_FDCWD as u64, call.memory);
     let (result, address) = match call.number {
-        libc::SYS_stat => (status(call, current, first, 0), second),
-        libc::SYS_lstat => (status(call, current, first, libc::AT_SYMLINK_NOFOLLOW as u64), second),
+        legacy::SYS_stat => (status(call, current, first, 0), second),
+        legacy::SYS_lstat => {
+            (status(call, current, first, libc::AT_SYMLINK_NOFOLLOW as u64), second)
+        }
         libc::SYS_fstat => (status(call, first, 0, libc::AT_EMPTY_PATH as u64), second),
         libc::SYS_newfstatat => (status(call, first, second, fourth), third),
         libc::SYS_statx => {
@@ -31,7 +34,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
                     .and(SUCCESS),
             );
         }
-        libc::SYS_chown | libc::SYS_lchown | libc::SYS_fchown | libc::SYS_fchownat
+        legacy::SYS_chown | legacy::SYS_lchown | libc::SYS_fchown | libc::SYS_fchownat
             if call.machine.container.is_some() =>
         {
             return Some(change_owner(call));
@@ -64,8 +67,8 @@ fn change_owner(call: &mut Call<'_>) -> Outcome {
     let ([first, second, third, fourth, fifth, _], current) =
         (call.arguments, libc::AT_FDCWD as u64);
     let (directory, path, flags, ids) = match call.number {
-        libc::SYS_chown => (current, first, 0, [second, third]),
-        libc::SYS_lchown => (current, first, libc::AT_SYMLINK_NOFOLLOW as u64, [second, third]),
+        legacy::SYS_chown => (current, first, 0, [second, third]),
+        legacy::SYS_lchown => (current, first, libc::AT_SYMLINK_NOFOLLOW as u64, [second, third]),
         libc::SYS_fchown => (first, 0, libc::AT_EMPTY_PATH as u64, [second, third]),
         _ => (first, second, fifth, [third, fourth]),
     };

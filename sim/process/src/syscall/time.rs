@@ -6,6 +6,7 @@ use nix::poll::PollFlags;
 use super::call::Unit::{self, Microseconds, Nanoseconds};
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, SUCCESS, Step, has};
 use super::channel;
+use crate::arch::legacy;
 use crate::machine::clock::{Deadline, SECOND_NS};
 use crate::machine::timer::{Notification, Timer, TimerId};
 use crate::tracee::Buffers;
@@ -15,7 +16,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
     let process = call.thread.process;
     let (alarm, posix) = (TimerId::Alarm { process }, TimerId::Posix { process, id: first as i32 });
     Some(match call.number {
-        libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => read_clock(call),
+        libc::SYS_clock_gettime | libc::SYS_gettimeofday | legacy::SYS_time => read_clock(call),
         libc::SYS_clock_getres => {
             call.memory.write_unless_null(second, Nanoseconds.split(1)).and(SUCCESS)
         }
@@ -23,7 +24,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         libc::SYS_clock_nanosleep => {
             sleep(call, has(second, libc::TIMER_ABSTIME).then_some(first as i32), third, fourth)
         }
-        libc::SYS_alarm => {
+        legacy::SYS_alarm => {
             let (clock, timer) =
                 (&call.machine.clock, call.machine.timers.0.entry(alarm).or_default());
             let left_ns = timer.deadline.map_or(0, |deadline| clock.remaining_ns(deadline));

@@ -10,12 +10,11 @@ use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
-use super::{
-    address, assertion_stream, banner, channel, file, socket, sources, system, time, trust_store,
-};
+use super::{address, assertion_stream, channel, file, socket, sources, system, time, trust_store};
 use crate::failure::Failure;
 use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
+use crate::quirks::banner;
 use crate::tracee::Buffers;
 
 /// The most that is copied at once between a program and a socket.
@@ -149,7 +148,9 @@ fn read(call: &mut Call<'_>) -> Outcome {
 fn write(call: &mut Call<'_>) -> Outcome {
     let (descriptor, request) = (call.descriptor(call.arguments[0])?, request(call)?);
     let (buffers, limits) = (&request.buffers, call.machine.limits);
-    if let Some(skipped) = banner::skip(call, &descriptor, buffers) {
+    if !matches!(descriptor.kind, Kind::Output { .. } | Kind::Device)
+        && let Some(skipped) = banner::skip(call, buffers)
+    {
         return Ok(Step::Return(skipped));
     }
     match descriptor.kind {

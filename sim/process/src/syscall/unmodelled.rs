@@ -2,11 +2,13 @@
 
 use holdover_engine::world::guest::Unmodelled;
 
+use crate::arch::legacy;
+
 /// The feature that a call uses, if the simulation lacks some of its behavior.
 pub(crate) fn feature(number: i64, arguments: [u64; 6]) -> Option<Unmodelled> {
     let int = |index: usize| i32::try_from(arguments[index] & 0x7fff_ffff).unwrap_or(0);
     let open_flags = match number {
-        libc::SYS_open => int(1),
+        legacy::SYS_open => int(1),
         libc::SYS_openat => int(2),
         _ => 0,
     };

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt as _;
 
 use nix::unistd::Pid;
 
-const PAGE_BYTES: u64 = 4096;
+use crate::arch;
 
 /// An entry of `/proc/ID/maps`.
 pub(crate) struct Mapping {
@@ -81,7 +81,8 @@ pub(crate) fn pages_in_use(thread: Pid, addresses: &Range<u64>) -> io::Result<Ve
     const PRESENT_OR_SWAPPED: u8 = 0xc0;
     const FILE_OR_SHARED: u8 = 0x20;
     let page_map = File::open(format!("/proc/{thread}/pagemap"))?;
-    let (start, end) = (addresses.start / PAGE_BYTES, addresses.end / PAGE_BYTES);
+    let page_bytes = arch::page_bytes();
+    let (start, end) = (addresses.start / page_bytes, addresses.end / page_bytes);
     let mut runs: Vec<Range<u64>> = Vec::new();
     for first in (start..end).step_by(BATCH_PAGES as usize) {
         let mut entries = vec![[0_u8; 8]; BATCH_PAGES.min(end - first) as usize];
@@ -90,10 +91,10 @@ pub(crate) fn pages_in_use(thread: Pid, addresses: &Range<u64>) -> io::Result<Ve
             if bits & PRESENT_OR_SWAPPED == 0 || bits & FILE_OR_SHARED != 0 {
                 continue;
             }
-            let address = page * PAGE_BYTES;
+            let address = page * page_bytes;
             match runs.last_mut() {
-                Some(run) if run.end == address => run.end += PAGE_BYTES,
-                _ => runs.push(address..address + PAGE_BYTES),
+                Some(run) if run.end == address => run.end += page_bytes,
+                _ => runs.push(address..address + page_bytes),
             }
         }
     }

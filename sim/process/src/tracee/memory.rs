@@ -8,8 +8,11 @@ use std::path::PathBuf;
 use std::{mem, slice};
 
 use nix::errno::Errno;
+use nix::sys::ptrace;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
+
+use crate::arch::PAGE_BYTES_MIN;
 
 /// A type that can be copied to and from another process.
 ///
@@ -24,7 +27,7 @@ macro_rules! plain {
         unsafe impl Plain for $type {}
     )*};
 }
-plain!(u8, i16, u16, i32, u32, i64, u64, libc::pollfd, libc::stat, libc::statx, libc::epoll_event);
+plain!(u8, i16, u16, i32, u32, i64, u64, libc::pollfd, libc::stat, libc::statx);
 
 // SAFETY: an array adds no padding.
 unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
@@ -92,18 +95,28 @@ impl Memory {
         self.scatter(&Buffers::single(address, bytes.len() as u64), bytes)
     }
 
+    /// Only ptrace can write to code, and it also updates the instruction cache.
+    pub(crate) fn write_code(self, address: u64, code: &[u8]) -> nix::Result<()> {
+        // Aligned words reach into no further page.
+        let (start, skipped) = (address & !7, address as usize & 7);
+        let mut words = self.read_array::<[u8; 8]>(start, (skipped + code.len()).div_ceil(8))?;
+        words.as_flattened_mut()[skipped..][..code.len()].copy_from_slice(code);
+        (start..).step_by(8).zip(words).try_for_each(|(address, word)| {
+            ptrace::write(self.0, address as ptrace::AddressType, i64::from_ne_bytes(word))
+        })
+    }
+
     pub(crate) fn read_path(self, address: u64) -> nix::Result<PathBuf> {
         Ok(OsString::from_vec(self.read_string(address, libc::PATH_MAX as usize)?).into())
     }
 
     /// Reads a C string that is shorter than about `limit`.
     pub(crate) fn read_string(self, mut address: u64, limit: usize) -> nix::Result<Vec<u8>> {
-        const PAGE_BYTES: u64 = 4096;
         const CHUNK_BYTES: usize = 256;
         let mut string = Vec::new();
         while string.len() < limit {
             // The next page may be unmapped.
-            let length = CHUNK_BYTES.min((PAGE_BYTES - address % PAGE_BYTES) as usize);
+            let length = CHUNK_BYTES.min((PAGE_BYTES_MIN - address % PAGE_BYTES_MIN) as usize);
             let chunk = &mut [0; CHUNK_BYTES][..length];
             self.read_into(address, chunk)?;
             if let Ok(end) = CStr::from_bytes_until_nul(chunk) {

@@ -10,18 +10,15 @@ use std::cell::Cell;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 
-use libc::user_regs_struct;
 use nix::errno::Errno;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
+use crate::arch::{ERESTARTSYS, Registers};
 use crate::cpu_time;
 pub(crate) use mapping::{Mapping, detailed_mappings, mappings, pages_in_use};
 pub(crate) use memory::{Buffers, Memory};
 pub(crate) use status::{Status, signal_bit};
-
-/// The length of the `syscall` instruction.
-const SYSCALL_BYTES: u64 = 2;
 
 const OWN_TRACEES: i32 = libc::__WALL | libc::__WNOTHREAD;
 
@@ -97,14 +94,13 @@ pub(crate) fn uninterrupted<T>(mut call: impl FnMut() -> nix::Result<T>) -> nix:
     }
 }
 
-/// The kernel's result for an interrupted call that `SA_RESTART` restarts.
-const ERESTARTSYS: i64 = 512;
-
 pub(crate) struct Tracee {
     /// The thread id in the supervisor's namespace.
     pub(crate) id: Pid,
     /// The registers at the start of the current system call.
-    pub(crate) registers: user_regs_struct,
+    pub(crate) registers: Registers,
+    /// The latest stop.
+    pub(crate) stop: Stop,
     /// Whether the thread is still before its call, rather than at the end of a substitute.
     is_at_entry: bool,
     /// Whether the real kernel may still be answering its call, which an interruption could restart.
@@ -118,11 +114,10 @@ pub(crate) struct Tracee {
 
 impl Tracee {
     pub(crate) fn new(id: Pid) -> Self {
-        // SAFETY: the structure consists of integers.
-        let registers = unsafe { std::mem::zeroed() };
         Self {
             id,
-            registers,
+            registers: Registers::zeroed(),
+            stop: Stop::Paused,
             is_at_entry: false,
             is_passing: false,
             may_end: Cell::new(false),
@@ -136,12 +131,25 @@ impl Tracee {
     }
 
     pub(crate) fn number(&self) -> i64 {
-        self.registers.orig_rax as i64
+        self.registers.number()
     }
 
     pub(crate) fn arguments(&self) -> [u64; 6] {
-        let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
-        [rdi, rsi, rdx, r10, r8, r9]
+        self.registers.arguments()
+    }
+
+    /// The registers at the latest stop.
+    pub(crate) fn current_registers(&self) -> nix::Result<Registers> {
+        let shown = Registers::read(self.id)?;
+        Ok(if self.stop == Stop::Boundary {
+            shown.with_hidden_from(&self.registers)
+        } else {
+            shown
+        })
+    }
+
+    pub(crate) fn set_registers(&self, registers: &Registers) -> nix::Result<()> {
+        registers.write(self.id)
     }
 
     /// Whether the thread has left its stop, which only `SIGKILL` can cause.
@@ -171,7 +179,7 @@ impl Tracee {
                 Stop::Exited(status) => self.exit = Some(status),
                 _ => {}
             }
-            self.is_passing = false;
+            (self.stop, self.is_passing) = (stop, false);
             return Ok(stop);
         }
     }
@@ -201,74 +209,66 @@ impl Tracee {
 
     /// Reads the system call after [`Stop::Trap`].
     pub(crate) fn begin_call(&mut self) -> nix::Result<()> {
-        self.registers = ptrace::getregs(self.id)?;
+        self.registers = self.current_registers()?;
         self.is_at_entry = true;
         Ok(())
     }
 
     /// Reads the registers at the end of an `execve`, so that calls can be run in the new program.
     pub(crate) fn enter_program(&mut self) -> nix::Result<()> {
-        self.registers = ptrace::getregs(self.id)?;
+        self.registers = self.current_registers()?.with_hidden_from(&Registers::zeroed());
         self.is_at_entry = false;
         Ok(())
     }
 
-    /// Reads the registers after [`Stop::Paused`]. Returns whether the pause has ended a wait in a call.
+    /// Reads the registers after [`Stop::Paused`]. Returns whether the pause has ended a wait in `open`.
     pub(crate) fn was_interrupted(&mut self) -> nix::Result<bool> {
-        self.enter_program()?;
-        Ok(self.number() >= 0 && self.registers.rax as i64 == -ERESTARTSYS)
+        let Some(call) = self.current_registers()?.interrupted_open(self.memory()) else {
+            return Ok(false);
+        };
+        (self.registers, self.is_at_entry) = (call, false);
+        Ok(true)
     }
 
-    /// The keys and values that the kernel has passed to a program that has not run yet.
-    pub(crate) fn auxiliary_vector(&self) -> nix::Result<Vec<[u64; 2]>> {
+    /// The keys and values that the kernel has passed to a program that has not run yet, by their addresses.
+    pub(crate) fn auxiliary_vector(&self) -> nix::Result<Vec<(u64, [u64; 2])>> {
         let memory = self.memory();
         // The stack holds the argument count, the arguments, the environment and the auxiliary vector.
-        let mut address = self.registers.rsp;
+        let mut address = self.registers.stack_pointer();
         address += 8 * (memory.read::<u64>(address)? + 2);
         while memory.read::<u64>(address)? != 0 {
             address += 8;
         }
-        let entries = (address + 8..).step_by(16).map(|address| memory.read::<[u64; 2]>(address));
-        entries.take_while(|entry| !matches!(entry, Ok([libc::AT_NULL, _]))).collect()
+        let entries = (address + 8..)
+            .step_by(16)
+            .map(|address| Ok((address, memory.read::<[u64; 2]>(address)?)));
+        entries.take_while(|entry| !matches!(entry, Ok((_, [libc::AT_NULL, _])))).collect()
     }
 
     /// Runs a system call in the thread, in place of its own or after an earlier one. It must not block.
     pub(crate) fn execute(&mut self, number: i64, arguments: &[u64]) -> nix::Result<u64> {
-        self.execute_at(self.registers.rip - SYSCALL_BYTES, number, arguments)
+        self.execute_at(self.registers.call_site(), number, arguments)
     }
 
-    /// Like [`execute`](Self::execute), with the address of a `syscall` instruction.
+    /// Like [`execute`](Self::execute), with the address of a call instruction.
     pub(crate) fn execute_at(
         &mut self,
         instruction: u64,
         number: i64,
         arguments: &[u64],
     ) -> nix::Result<u64> {
-        let mut call = self.registers;
-        let slots = [
-            &mut call.rdi,
-            &mut call.rsi,
-            &mut call.rdx,
-            &mut call.r10,
-            &mut call.r8,
-            &mut call.r9,
-        ];
-        for (slot, argument) in slots.into_iter().zip(arguments) {
-            *slot = *argument;
-        }
-        call.orig_rax = number as u64;
+        let call = self.registers.with_call(number, arguments);
         if !std::mem::take(&mut self.is_at_entry) {
-            (call.rip, call.rax) = (instruction, number as u64);
-            ptrace::setregs(self.id, call)?;
+            self.set_registers(&call.before_call(instruction))?;
             // The way back into the kernel leads through user mode, where no handler may run.
             let mask = self.swap_signal_mask(u64::MAX);
             self.advance_to_boundary()?;
             self.swap_signal_mask(mask);
         } else if number != self.number() || !self.arguments().starts_with(arguments) {
-            ptrace::setregs(self.id, call)?;
+            self.set_registers(&call)?;
         }
         self.advance_to_boundary()?;
-        match ptrace::getregs(self.id)?.rax as i64 {
+        match self.current_registers()?.result() as i64 {
             // The kernel's internal codes for restarting a call.
             -516..=-512 => Err(Errno::EINTR),
             code @ -4095..0 => Err(Errno::from_raw(-code as i32)),
@@ -308,16 +308,15 @@ impl Tracee {
 
     /// Makes the thread's call return `result`.
     pub(crate) fn finish(&mut self, result: nix::Result<u64>) -> nix::Result<()> {
-        let rax = result.unwrap_or_else(|errno| -(errno as i64) as u64);
-        ptrace::setregs(self.id, user_regs_struct { rax, orig_rax: u64::MAX, ..self.registers })
+        let value = result.unwrap_or_else(|errno| -(errno as i64) as u64);
+        self.set_registers(&self.registers.with_result(value).outside_call())
     }
 
     /// Ends the call for a pending signal. The kernel restarts it if the handler has `SA_RESTART`.
     pub(crate) fn finish_restartably(&mut self) -> nix::Result<()> {
-        if self.is_at_entry {
-            self.execute(libc::SYS_getpid, &[])?;
-        }
-        ptrace::setregs(self.id, user_regs_struct { rax: -ERESTARTSYS as u64, ..self.registers })
+        // On aarch64, a restart gets the first argument of the latest call, which may be a substitute.
+        self.execute(libc::SYS_getpid, &[])?;
+        self.set_registers(&self.registers.with_result(-ERESTARTSYS as u64))
     }
 
     /// Brings the thread back to the start of its call. No signal may be due.
@@ -329,7 +328,6 @@ impl Tracee {
 
     /// Makes the thread repeat its call from user mode.
     pub(crate) fn rewind(&mut self) -> nix::Result<()> {
-        self.registers.rip -= SYSCALL_BYTES;
-        self.finish(Ok(self.registers.orig_rax))
+        self.set_registers(&self.registers.before_call(self.registers.call_site()))
     }
 }

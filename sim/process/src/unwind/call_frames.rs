@@ -6,37 +6,32 @@ use addr2line::gimli::{
     BaseAddresses, CfaRule, CieOrFde, DebugFrame, EhFrame, EndianSlice, LittleEndian, RegisterRule,
     UnwindContext, UnwindSection,
 };
-use libc::user_regs_struct;
 use object::{Object, ObjectSection as _};
 
+use crate::arch;
+use crate::arch::frames::{self, INSTRUCTION_POINTER, RETURN_ADDRESS, STACK_POINTER};
 use crate::tracee::Memory;
 
 type Bytes<'a> = EndianSlice<'a, LittleEndian>;
 
-const STACK_POINTER: usize = 7;
-const RETURN_ADDRESS: usize = 16;
-
 /// The known registers of a frame, by their DWARF numbers.
 #[derive(Clone, Copy)]
-pub(super) struct Registers([Option<u64>; 17]);
+pub(super) struct Registers([Option<u64>; INSTRUCTION_POINTER + 1]);
 
 impl Registers {
-    pub(super) fn of_thread(all: &user_regs_struct) -> Self {
-        let user_regs_struct { rax, rdx, rcx, rbx, rsi, rdi, rbp, rsp, rip, .. } = *all;
-        let user_regs_struct { r8, r9, r10, r11, r12, r13, r14, r15, .. } = *all;
-        let values =
-            [rax, rdx, rcx, rbx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15, rip];
-        Self(values.map(Some))
+    pub(super) fn of_thread(all: &arch::Registers) -> Self {
+        Self(frames::numbered(all).map(Some))
     }
 
     pub(super) fn new(stack_pointer: u64, instruction: u64) -> Self {
-        let mut values = [None; 17];
-        (values[STACK_POINTER], values[RETURN_ADDRESS]) = (Some(stack_pointer), Some(instruction));
+        let mut values = [None; INSTRUCTION_POINTER + 1];
+        (values[STACK_POINTER], values[INSTRUCTION_POINTER]) =
+            (Some(stack_pointer), Some(instruction));
         Self(values)
     }
 
     pub(super) fn instruction(&self) -> Option<u64> {
-        self.0[RETURN_ADDRESS]
+        self.0[INSTRUCTION_POINTER]
     }
 }
 
@@ -70,9 +65,13 @@ impl CallFrames {
         memory: Memory,
     ) -> Option<Registers> {
         if self.is_debug {
-            self.step(&DebugFrame::new(&self.data, LittleEndian), address, own, memory)
+            let mut section = DebugFrame::new(&self.data, LittleEndian);
+            section.set_vendor(frames::VENDOR);
+            self.step(&section, address, own, memory)
         } else {
-            self.step(&EhFrame::new(&self.data, LittleEndian), address, own, memory)
+            let mut section = EhFrame::new(&self.data, LittleEndian);
+            section.set_vendor(frames::VENDOR);
+            self.step(&section, address, own, memory)
         }
     }
 
@@ -93,7 +92,7 @@ impl CallFrames {
         let CfaRule::RegisterAndOffset { register, offset } = row.cfa() else { return None };
         let base = value(register.0)?.checked_add_signed(*offset)?;
         let mut caller = *own;
-        (caller[STACK_POINTER], caller[RETURN_ADDRESS]) = (Some(base), None);
+        (caller[STACK_POINTER], caller[INSTRUCTION_POINTER]) = (Some(base), None);
         for (register, rule) in row.registers() {
             let Some(slot) = caller.get_mut(usize::from(register.0)) else { continue };
             *slot = match rule {
@@ -104,6 +103,8 @@ impl CallFrames {
                 _ => None,
             };
         }
+        caller[INSTRUCTION_POINTER] =
+            caller[RETURN_ADDRESS].take().map(|signed| signed & frames::ADDRESS_MASK);
         Some(Registers(caller))
     }
 }

@@ -16,9 +16,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use holdover_engine::world::guest::SourceLine;
-use nix::sys::ptrace;
 use nix::unistd::Pid;
 
+use crate::arch::processor::thread_pointer;
 use crate::sandbox::View;
 use crate::tracee::Tracee;
 use frame::{Frame, Origin, Stack};
@@ -26,6 +26,9 @@ use native::Native;
 use process::Process;
 pub(crate) use process::watches_reads;
 use python::Python;
+
+/// A `pthread_t` points to a structure that starts or ends at the thread pointer.
+const PTHREAD_BYTES_MAX: u64 = 4096;
 
 /// Keeps what it has learned about files and interpreters. It is empty until its first use.
 #[derive(Default)]
@@ -70,18 +73,23 @@ impl Unwinder {
         threads: &[&Tracee],
         scope: Scope,
     ) -> Option<Stacks> {
-        let registers = threads.iter().map(|thread| ptrace::getregs(thread.id).ok());
         let has_tasks = scope == Scope::ThreadsAndTasks;
         let (threads, tasks): (Vec<_>, _) = if python::is_python(&process) {
             let mut stacks = self.python.threads(&process)?;
-            // On x86-64, a `pthread_t` is the thread pointer.
-            let threads = registers.map(|it| stacks.remove(&it?.fs_base));
+            let threads = threads.iter().map(|thread| {
+                let pointer = thread_pointer(thread.id).ok()?;
+                let (&id, _) = stacks
+                    .range(pointer.saturating_sub(PTHREAD_BYTES_MAX)..=pointer)
+                    .next_back()?;
+                stacks.remove(&id)
+            });
             let threads: Vec<_> = threads.map(Option::unwrap_or_default).collect();
             let has_loop = threads.iter().any(|it| it.innermost(Origin::EventLoop).is_some());
             (threads, (has_tasks && has_loop).then(|| self.python.tasks(&process)))
         } else if authorship::is_foreign(&process) {
             return None;
         } else {
+            let registers = threads.iter().map(|thread| thread.current_registers().ok());
             let threads = registers.map(|it| Some(self.native.thread(&process, &it?)));
             let threads = threads.map(Option::unwrap_or_default).collect();
             (threads, has_tasks.then(|| self.native.goroutines(&process)))

@@ -5,18 +5,15 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use libc::user_regs_struct;
-
 use super::authorship::{self, namespace};
 use super::binary::{Binary, Language};
 use super::call_frames::Registers;
 use super::frame::{Frame, Origin, Stack};
 use super::process::Process;
+use crate::arch::{self, calls};
 
 const DEPTH_MAX: usize = 256;
 const GOROUTINES_MAX: u64 = 10_000;
-
-const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
 /// Functions of Go's runtime that switch stacks, which their call frame information omits.
 const STACK_SWITCHES: [&str; 8] = [
@@ -37,9 +34,9 @@ pub(super) struct Native {
 }
 
 impl Native {
-    pub(super) fn thread(&mut self, process: &Process<'_>, registers: &user_regs_struct) -> Stack {
-        let previous = process.memory.read::<[u8; 2]>(registers.rip.wrapping_sub(2));
-        self.walk(process, Registers::of_thread(registers), previous == Ok(SYSCALL_INSTRUCTION))
+    pub(super) fn thread(&mut self, process: &Process<'_>, registers: &arch::Registers) -> Stack {
+        let previous = process.memory.read(registers.call_site());
+        self.walk(process, Registers::of_thread(registers), previous == Ok(calls::INSTRUCTION))
     }
 
     /// The stacks of the goroutines that are on no thread.

@@ -6,6 +6,10 @@
 use std::io::Write as _;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+#[path = "../../../../sim/process/src/arch/x86_64"]
+mod arch {
+    pub(crate) mod random_opcode;
+}
 #[path = "../../../../sim/process/src/rdrand/scan.rs"]
 mod scan;
 

@@ -9,9 +9,9 @@ use crate::image::{Ancestry, Obstacle, Subject, TreeImage, refuse};
 use crate::machine::disk::numbering::Numbering;
 use crate::machine::engine::errno;
 use crate::machine::output::Unfinished;
-use crate::machine::speed_check::SpeedCheck;
 use crate::machine::task::{Futex, FutexKey, PollCounters, Process, Serial, State, Thread, Wait};
 use crate::machine::{Machine, ProbeSocket};
+use crate::quirks::speed_check::SpeedCheck;
 use crate::tracee::mappings;
 
 /// Serials count from the root, and counters from the start.

@@ -2,19 +2,18 @@
 //!
 //! Natively the import is silent, so a parent or an MCP client would not expect that line. It remains
 //! in the host's own output, where it does no harm.
+//!
+//! Tested with `antithesis` 0.4.
 
-use super::call::{Call, Descriptor, Kind};
+use crate::syscall::Call;
 use crate::tracee::Buffers;
 
 /// `print` adds a second line break, which is a write of its own if the stream is unbuffered.
 const BANNER: &[u8] = b"Assertion output will be sent to: \"/dev/stderr\"\n";
 
-/// The number of leading bytes of a write that are discarded, if any.
-pub(super) fn skip(call: &mut Call<'_>, target: &Descriptor, buffers: &Buffers) -> Option<u64> {
-    if call.number != libc::SYS_write
-        || call.arguments[0] != 1
-        || matches!(target.kind, Kind::Output { .. } | Kind::Device)
-    {
+/// The number of leading bytes that are discarded, if any, of a write that another program may read.
+pub(crate) fn skip(call: &mut Call<'_>, buffers: &Buffers) -> Option<u64> {
+    if call.number != libc::SYS_write || call.arguments[0] != 1 {
         return None;
     }
     let start = call.memory.gather(buffers, BANNER.len() + 1).ok()?;
