@@ -1,0 +1,29 @@
+# Builds and tests the wheels and archives. It publishes nothing: they are attached to the workflow's run.
+name: Wheels and archives
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  build:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { architecture: x86_64, runner: ubuntu-24.04 }
+          - { architecture: aarch64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup default 1.95
+      - run: .ci/dist ${{ matrix.architecture }}
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/wheel target/dist/*.whl
+      - uses: actions/upload-artifact@v4
+        with:
+          name: holdover-${{ matrix.architecture }}
+          path: target/dist
