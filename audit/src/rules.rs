@@ -62,14 +62,31 @@ pub enum Gap {
 /// not fit in a CPU cache, which makes every line a third slower.
 pub(crate) const OPERATION_WINDOW: usize = 100_000;
 
+impl Gap {
+    /// The event, field or option that would close the gap, if there is one.
+    #[doc(hidden)]
+    pub fn need(&self) -> Option<String> {
+        match self {
+            Self::Event(event) => Some(event.to_string()),
+            Self::Field(event, field) => Some(format!("{event}.{}", field.as_str())),
+            Self::NotAtRest => Some("--at-rest".into()),
+            Self::Undetermined(_)
+            | Self::NotClaimed
+            | Self::UnreadInput
+            | Self::Window
+            | Self::Unsorted => None,
+        }
+    }
+}
+
 impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Event(event) => write!(f, "needs {event}"),
-            Self::Field(event, field) => write!(f, "needs {event}.{}", field.as_str()),
+            Self::Event(_) | Self::Field(..) | Self::NotAtRest => {
+                write!(f, "needs {}", self.need().unwrap_or_default())
+            }
             Self::Undetermined(count) => write!(f, "{count} undetermined"),
             Self::NotClaimed => f.write_str("the design does not claim it"),
-            Self::NotAtRest => f.write_str("needs --at-rest"),
             Self::UnreadInput => f.write_str("some input was not read"),
             Self::Unsorted => f.write_str("the lines are too far out of order; sort them"),
             Self::Window => {

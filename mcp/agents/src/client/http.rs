@@ -181,6 +181,7 @@ async fn forward(
         is_last
     };
     let mut body = Limited::new(response.into_body(), MESSAGE_BYTES_MAX);
+    // The `sse-stream` crate fails at an unknown or repeated field, which an event stream may have.
     let (mut unread, mut event) = (Vec::new(), Vec::new());
     while let Some(frame) = body.frame().await {
         unread.extend(frame.map_err(RequestError::unanswered)?.into_data().unwrap_or_default());

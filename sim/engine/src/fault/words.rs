@@ -1,7 +1,8 @@
 //! Parsing of faults and triggers as reports print them.
 //!
 //! There is no second grammar. Each form is the `Display` text of a sample whose fields hold
-//! placeholders, so a change of wording changes the parser too.
+//! placeholders, so a change of wording changes the parser too. The samples in `cli/tests/released`
+//! keep every released wording readable.
 
 use std::fmt::Display;
 use std::ops::Range;

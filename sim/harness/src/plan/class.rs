@@ -12,8 +12,27 @@ use crate::wire::role_of;
 /// The finding that is saved for a passing run.
 pub const NOTHING: &str = "none";
 
-/// The start of an entry of [`Class::roles`] that names a proxy fault.
-const PROXY: &str = "proxy: ";
+/// An entry of [`Class::roles`]. [`FaultKind`] cannot gain a variant, so plans store proxy faults there.
+#[derive(PartialEq)]
+enum Entry<'a> {
+    Role(&'a str),
+    ProxyFault(&'a str),
+}
+
+impl<'a> Entry<'a> {
+    const PROXY: &'static str = "proxy: ";
+
+    fn decode(stored: &'a str) -> Self {
+        stored.strip_prefix(Self::PROXY).map_or(Self::Role(stored), Self::ProxyFault)
+    }
+
+    fn encode(self) -> String {
+        match self {
+            Self::Role(role) => role.into(),
+            Self::ProxyFault(name) => [Self::PROXY, name].concat(),
+        }
+    }
+}
 
 /// A kind of failure: the finding, the kinds of fault and the affected roles.
 ///
@@ -36,11 +55,11 @@ impl Class {
         let hosts = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
         let names = || plan.faults.iter().map(|planned| FaultName::of(&planned.fault));
         let proxies =
-            names().filter(|name| name.kind().is_none()).map(|name| format!("{PROXY}{name}"));
+            names().filter(|name| name.kind().is_none()).map(|name| Entry::ProxyFault(name.name()));
         Self {
             finding: finding.into(),
             faults: names().filter_map(FaultName::kind).collect(),
-            roles: hosts.map(|host| role_of(host).to_owned()).chain(proxies).collect(),
+            roles: hosts.map(role_of).map(Entry::Role).chain(proxies).map(Entry::encode).collect(),
         }
     }
 
@@ -48,14 +67,32 @@ impl Class {
     pub fn fault_names(&self) -> Vec<&'static str> {
         let is_present = |name: &FaultName| match name.kind() {
             Some(kind) => self.faults.contains(&kind),
-            None => self.roles.contains(&format!("{PROXY}{name}")),
+            None => self.entries().any(|entry| entry == Entry::ProxyFault(name.name())),
         };
         FaultName::all().filter(is_present).map(FaultName::name).collect()
     }
 
     /// Returns the roles of the affected hosts.
     pub fn host_roles(&self) -> impl Iterator<Item = &str> {
-        self.roles.iter().map(String::as_str).filter(|role| !role.starts_with(PROXY))
+        self.entries().filter_map(|entry| match entry {
+            Entry::Role(role) => Some(role),
+            Entry::ProxyFault(_) => None,
+        })
+    }
+
+    fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
+        self.roles.iter().map(|stored| Entry::decode(stored))
+    }
+
+    /// The words that follow the finding, such as `by freeze on worker`.
+    pub(crate) fn cause(&self) -> String {
+        let faults = self.fault_names();
+        if faults.is_empty() {
+            return "without any fault".into();
+        }
+        let roles: Vec<_> = self.host_roles().collect();
+        let link = if self.finding == NOTHING { "in spite of" } else { "by" };
+        format!("{link} {} on {}", faults.join(", "), roles.join(", "))
     }
 
     /// Returns the class with this finding and no faults or roles.
@@ -75,16 +112,8 @@ impl Class {
 
 impl fmt::Display for Class {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let faults = self.fault_names();
-        if faults.is_empty() {
-            return write!(f, "{} without any fault", self.finding);
-        }
-        let roles: Vec<_> = self.host_roles().collect();
-        let found = match self.finding.as_str() {
-            NOTHING => "nothing in spite of".to_owned(),
-            finding => format!("{finding} by"),
-        };
-        write!(f, "{found} {} on {}", faults.join(", "), roles.join(", "))
+        let has_survived = self.finding == NOTHING && !self.fault_names().is_empty();
+        write!(f, "{} {}", if has_survived { "nothing" } else { &self.finding }, self.cause())
     }
 }
 

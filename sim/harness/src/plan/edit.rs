@@ -1,5 +1,6 @@
 //! Edits that apply to every kind of fault.
 
+use holdover_wire::RequestFault;
 use serde_json::Value;
 
 use crate::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
@@ -18,6 +19,18 @@ pub(crate) fn rename_hosts(planned: &mut PlannedFault, rename: &dyn Fn(&mut Stri
         Trigger::At { .. } | Trigger::After { .. } | Trigger::Event { host: None, .. } => {}
         Trigger::Point { host, .. } | Trigger::Event { host: Some(host), .. } => rename(host),
         Trigger::BeforePacket { from, to, .. } => [from, to].into_iter().for_each(rename),
+    }
+}
+
+/// Whether a fault has a duration, and that is infinite.
+pub(crate) fn lasts_for_ever(fault: &Fault) -> bool {
+    fn visit(fields: &Value) -> bool {
+        fields["for_us"] == FOR_EVER_US
+            || fields.as_object().is_some_and(|fields| fields.values().any(visit))
+    }
+    match fault.as_proxy().and_then(|proxy| proxy.kind.request_fault()) {
+        Some(RequestFault::Outage(outage)) => outage.for_us == FOR_EVER_US,
+        _ => visit(&serde_json::json!(fault)),
     }
 }
 

@@ -8,6 +8,7 @@ use super::{clients, terminal};
 use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
+use crate::plan::edit::lasts_for_ever;
 use crate::run::Reach;
 use crate::search::Origin;
 use crate::sweep::{Once, system_caveats};
@@ -38,7 +39,7 @@ fn open_end(fault: &Fault, heal_at: Microseconds) -> Option<String> {
             "{host} stays down until everything heals, by {heal_at}. To restart it sooner, write \
              `{fault}, restart after 1s`"
         )),
-        _ => (fault.to_string().ends_with(&format!("for {}", Microseconds(FOR_EVER_US))))
+        _ => lasts_for_ever(fault)
             .then(|| format!("`{fault}` lasts until everything heals, by {heal_at}")),
     }
 }

@@ -22,12 +22,14 @@
 //! assert_eq!(rule.name(), "charged-once");
 //! ```
 
+mod addendum;
 pub(crate) mod clues;
 pub(crate) mod comparison;
 mod fields;
 mod ground;
 mod invariants;
 mod known;
+mod subscription;
 mod term;
 
 use std::any::type_name;
@@ -46,12 +48,16 @@ pub use fields::fields_of;
 pub(crate) use ground::minimize;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
+pub(crate) use subscription::is_subscription_of;
+#[doc(hidden)]
+pub use subscription::{Subscription, comparable_output};
 pub(crate) use term::Closest;
 #[doc(hidden)]
 pub use term::Term;
 
 use crate::world::guest::IntoGuest;
 use crate::world::{Record, World};
+use addendum::Addendum;
 
 /// Turns a condition into the result of a rule.
 ///
@@ -78,30 +84,23 @@ pub struct Broken {
 impl Broken {
     /// Adds the clients that have not finished to the explanation of an open liveness goal.
     pub(crate) fn with_stuck_clients(self, clients: &str) -> Self {
-        Self { explanation: format!("{}{STUCK_CLIENTS}{clients}", self.explanation), ..self }
+        Self { explanation: Addendum::StuckClients.append(&self.explanation, clients), ..self }
     }
 
     /// Adds a remark on the skip that was needed to find the violation.
     pub(crate) fn after_skip(self, remark: &str) -> Self {
-        Self { explanation: format!("{}{AFTER_SKIP}{remark}", self.explanation), ..self }
+        Self { explanation: Addendum::AfterSkip.append(&self.explanation, remark), ..self }
     }
 
     pub(crate) fn has_stuck_clients(&self) -> bool {
-        self.explanation.contains(STUCK_CLIENTS)
+        Addendum::split(&self.explanation).1 == Some(Addendum::StuckClients)
     }
 
     /// The explanation that the rule itself has given.
     pub(crate) fn own_explanation(&self) -> &str {
-        let split = |separator| self.explanation.rsplit_once(separator);
-        split(STUCK_CLIENTS).or_else(|| split(AFTER_SKIP)).map_or(&self.explanation, |(own, _)| own)
+        Addendum::split(&self.explanation).0
     }
 }
-
-/// Precedes the clients that are stuck while a liveness goal is open.
-const STUCK_CLIENTS: &str = "; in addition, ";
-
-/// Precedes the remark on a late violation.
-const AFTER_SKIP: &str = "; found by skipping idle time ";
 
 /// A check that queries the system at the end of a run.
 pub(crate) type Inspection = Pin<Box<dyn Future<Output = Result<(), String>>>>;
@@ -111,12 +110,6 @@ pub(crate) type AddClient = Box<dyn FnOnce(&mut World, &str)>;
 
 /// Like [`AddClient`], for a command that may run several times.
 pub(crate) type ResultCommand = Box<dyn Fn(&mut World, &str)>;
-
-/// The entry of [`Judge::heard`] for a rule that compares results.
-#[doc(hidden)]
-pub fn comparable_output(rule: &str) -> String {
-    format!("{rule}: output to compare")
-}
 
 /// The rules that one run is checked against.
 #[derive(Default)]
@@ -196,11 +189,6 @@ pub enum Absence {
     IsReported,
     /// A correct system may never emit the events.
     IsAllowed,
-}
-
-/// Whether an entry of [`Judge::heard`] belongs to a rule.
-pub(crate) fn is_subscription_of(subscription: &str, rule: &str) -> bool {
-    subscription.strip_prefix(rule).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "))
 }
 
 /// The name and statement of a rule.

@@ -71,6 +71,7 @@ impl fmt::Display for Examination {
     }
 }
 
+// `Shown` and all of its parts are exhaustive, so a note on its copy of the plan carries the result.
 impl Examination {
     pub(super) fn recorded_in(saved: &SavedPlan) -> Option<Self> {
         serde_json::from_str(Note::Examined.read(&saved.told).next()?).ok()

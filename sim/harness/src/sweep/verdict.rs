@@ -6,7 +6,7 @@
 use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
 use crate::interface::Setting;
-use crate::rule::{Closest, comparable_output, is_subscription_of};
+use crate::rule::{Closest, Subscription, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
 use crate::stand_in::DefaultRule;
@@ -241,9 +241,11 @@ impl Results {
         let declared = self.definition.rules.iter().map(|(name, _)| name.as_str());
         let mut rules: Vec<_> =
             declared.filter(|name| built_in.iter().all(|check| check.name != *name)).collect();
-        // Their entries have no event, and a second one with a remark if the check is partial.
-        let activated = self.counts.subscriptions.keys().filter(|entry| !entry.contains(' '));
-        rules.extend(activated.map(String::as_str));
+        for entry in self.counts.subscriptions.keys() {
+            if let Subscription::Invariant { rule } = Subscription::decode(entry) {
+                rules.push(rule);
+            }
+        }
         rules
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use holdover::events::text::{one_line, shell_word};
 use holdover::report::count::counted;
-use holdover_audit::{Finding, RuleResult, RuleStatus, Verdict};
+use holdover_audit::{Finding, Gap, RuleResult, RuleStatus, Verdict};
 use holdover_cli::progress::roughly;
 use holdover_model::invariant::InvariantId;
 
@@ -96,10 +96,10 @@ pub(super) fn reason(rule: &RuleResult) -> String {
     if rule.violations > 0 {
         return counted(rule.violations, "violation");
     }
-    let gaps: Vec<_> = rule.gaps.iter().map(ToString::to_string).collect();
-    let needs: Vec<_> = gaps.iter().filter_map(|gap| gap.strip_prefix("needs ")).collect();
+    let gaps = &rule.gaps;
+    let needs: Vec<_> = gaps.iter().filter_map(Gap::need).collect();
     let partly = (rule.could_fail && !gaps.is_empty()).then(|| "partial check only".to_owned());
-    let others = gaps.iter().filter(|gap| !gap.starts_with("needs ")).cloned();
+    let others = gaps.iter().filter(|gap| gap.need().is_none()).map(ToString::to_string);
     let needs = (!needs.is_empty()).then(|| format!("needs {}", needs.join(", ")));
     partly.into_iter().chain(others).chain(needs).collect::<Vec<_>>().join("; ")
 }

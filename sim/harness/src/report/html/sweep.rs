@@ -147,11 +147,7 @@ fn found(page: &mut String, results: &Results) {
         let ClassRecord { run, origin, class, count, trace, .. } = example;
         // The class of an unshrunk failure says nothing about its faults.
         let is_classified = example.shrinking.is_some() || example.size.faults == 0;
-        let cause = if is_classified {
-            class.to_string().replacen(&class.finding, "", 1)
-        } else {
-            String::new()
-        };
+        let cause = if is_classified { format!(" {}", class.cause()) } else { String::new() };
         let open = if index == 0 { " open" } else { "" };
         let _ = writeln!(
             page,

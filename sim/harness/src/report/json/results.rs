@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
 use crate::rule::KnownFailure;
@@ -19,8 +19,10 @@ use crate::system::Depth;
 /// [`SweepReport`] is exhaustive, so later keys are added here.
 #[derive(Serialize)]
 struct Report<'a> {
+    /// Its keys apart from `failures`.
     #[serde(flatten)]
-    sweep: Value,
+    sweep: Map<String, Value>,
+    failures: Vec<LocatedFailure<'a>>,
     /// `None` for a system without programs.
     core_faults: Option<CoreFaultsReport>,
     /// `None` for a passing shard, which does not decide the verdict.
@@ -45,6 +47,16 @@ struct Report<'a> {
     shard_problems: &'a [String],
     #[serde(flatten)]
     shard: Option<&'a dyn erased_serde::Serialize>,
+}
+
+/// [`FailureReport`] is exhaustive too.
+#[derive(Serialize)]
+struct LocatedFailure<'a> {
+    #[serde(flatten)]
+    failure: FailureReport<'a>,
+    /// Counts from 1, and includes the probes.
+    first_failing_run: u64,
+    site: Option<&'a str>,
 }
 
 #[derive(Serialize)]
@@ -104,17 +116,21 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         report: PlanFile { file: &replay.file },
         examination: replay.examination.clone(),
     });
-    let sweep = sweep(results, findings, replayed, &unheard);
-    let mut sweep = serde_json::to_value(sweep).expect("a report is plain data");
-    // `FailureReport` is exhaustive too.
-    for (index, failure) in results.failures.iter().enumerate() {
-        sweep["failures"][index]["first_failing_run"] = (results.probes + failure.run + 1).into();
-        sweep["failures"][index]["site"] =
-            results.offender(failure.run).map(|site| &*site.label).into();
-    }
+    let mut sweep = sweep(results, findings, replayed, &unheard);
+    let failures = sweep.failures.drain(..).map(|failure| LocatedFailure {
+        first_failing_run: results.probes + failure.run + 1,
+        site: results.offender(failure.run).map(|site| &*site.label),
+        failure,
+    });
+    let failures = failures.collect();
+    let Ok(Value::Object(mut sweep)) = serde_json::to_value(sweep) else {
+        unreachable!("a report is a struct of plain data")
+    };
+    sweep.remove("failures");
     let core = results.definition.core;
     pretty(&Report {
         sweep,
+        failures,
         core_faults: core.map(|core| CoreFaultsReport {
             sites: core.sites,
             total: core.total,
