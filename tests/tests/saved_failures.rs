@@ -202,6 +202,17 @@ fn a_plan_without_its_site_or_rule_is_stale() {
 }
 
 #[test]
+fn a_removed_rule_is_not_mistaken_for_an_assertion_of_a_host() {
+    for (explanation, status) in
+        [("on retry: twice", PlanStatus::Stale), ("on bank-1: twice", PlanStatus::Fixed)]
+    {
+        let mut saved = BROKEN.saved();
+        saved.expected.explanation = explanation.into();
+        assert_eq!(Shop { rule: "other", deduplicates: true, ..BROKEN }.status(saved).0, status);
+    }
+}
+
+#[test]
 fn a_fault_that_was_never_injected_does_not_make_a_plan_stale() {
     let mut plan = BROKEN.plan(lost_response());
     let trigger = Trigger::Point { host: "shop".into(), name: "unused".into(), nth: 1 };

@@ -117,7 +117,7 @@ impl Finding {
     pub fn explanation(&self) -> String {
         match self {
             Self::Broken(Broken { host: Some(host), explanation, .. }) => {
-                format!("on {host}: {explanation}")
+                host_prefix(host) + explanation
             }
             Self::Broken(broken) => broken.explanation.clone(),
             Self::Panic { host, message } => format!("a task on {host} panicked: {message}"),
@@ -134,6 +134,12 @@ impl Finding {
                 format!("code on {host} did not return or yield for {after_s} s of real time")
             }
         }
+    }
+
+    /// Whether a saved [explanation](Self::explanation) is that of a violation which this host reported.
+    /// Plans store the host nowhere else.
+    pub(crate) fn was_reported_by(explanation: &str, host: &str) -> bool {
+        explanation.starts_with(&host_prefix(host))
     }
 
     /// The responsible host, if known.
@@ -157,6 +163,10 @@ impl Finding {
             _ => None,
         }
     }
+}
+
+fn host_prefix(host: &str) -> String {
+    format!("on {host}: ")
 }
 
 #[cfg(test)]

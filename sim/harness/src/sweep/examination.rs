@@ -141,7 +141,7 @@ impl Examiner<'_> {
         }
         let finding = &saved.expected.finding;
         let (status, reason) = if let Some(gap) =
-            reach.rule_gap(system).or_else(|| reach.site_gap())
+            reach.rule_gap(system, run).or_else(|| reach.site_gap())
         {
             (PlanStatus::Stale, format!("{gap}, so the plan no longer tests `{finding}`"))
         } else {
@@ -205,10 +205,12 @@ impl<'a> Reach<'a> {
     }
 
     /// Describes why the broken rule can no longer fail, if so.
-    fn rule_gap(&self, system: &AnySystem) -> Option<String> {
+    fn rule_gap(&self, system: &AnySystem, run: &Run) -> Option<String> {
         let Expected { finding, explanation, .. } = &self.saved.expected;
-        // An assertion on a host is not declared anywhere. Its explanation starts with the host.
-        let is_undeclared = explanation.starts_with("on ")
+        // An assertion on a host is not declared anywhere.
+        let is_assertion =
+            run.hosts.iter().any(|host| Finding::was_reported_by(explanation, &host.name));
+        let is_undeclared = is_assertion
             || finding == HOLDOVER_BUG
             || Finding::always_demanded().iter().any(|demand| demand.name == *finding);
         match system.rules(&self.saved.plan.work).ok()?.absence(finding) {
