@@ -52,7 +52,7 @@ fn the_verdict_lists_its_rules() {
         &rules,
         "paid",
         0,
-        &["rules checked without a failure: mine 3 runs", "HOLDS", "rare: refunded"],
+        &["rules checked without a failure: mine 3 runs", "HOLDS", "The rule was not checked"],
     );
     let report =
         json(&holdover(system(&rules, "paid").path(), &["sweep", "--seeds", "2", "--json"]));
@@ -90,9 +90,16 @@ fn an_evident_misspelling_fails() {
 
 #[test]
 fn one_cause_is_not_reported_under_several_headings() {
-    let report = sweep(&rule("unique.event = 'refudned'"), "refunded", 1, &["was not checked"]);
-    assert_eq!(report.matches("never occurred").count(), 1, "{report}");
-    assert!(!report.contains("never reached"), "{report}");
+    for event in ["refudned", "shipped"] {
+        let rules = rule(&format!("unique.event = '{event}'"))
+            + "[[rules]]\nname = 'second'\nunique.event = 'lost'";
+        let result = holdover(system(&rules, "refunded").path(), &["sweep", "--seeds", "3"]);
+        let report = String::from_utf8_lossy(&result.stdout);
+        for once in ["mine", event, "rule second", "lost"] {
+            assert_eq!(report.matches(once).count(), 1, "{once}: {report}");
+        }
+        assert_eq!(report.matches("was not checked").count(), 2, "{report}");
+    }
 }
 
 #[test]

@@ -57,9 +57,11 @@ fn missed(results: &Results) -> String {
     required.retain(|name| !is_unheard(name));
     let optional: Vec<_> =
         tally.unreached().filter(|name| !is_unheard(name) && !required.contains(name)).collect();
+    let unexplained: Vec<_> =
+        unheard.iter().filter(|event| !results.explains_absence(event)).collect();
     [
         list("situations never reached", &optional),
-        list("not checked, because the rule never received the event", &unheard),
+        list("not checked, because the rule never received the event", &unexplained),
         list("REQUIRED and never reached", &required),
         list("REQUIRED but not defined", &unknown),
     ]

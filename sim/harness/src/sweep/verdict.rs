@@ -61,20 +61,19 @@ impl Results {
 
     /// The [shortfall](Self::shortfall), unless it is only an unfinished depth.
     pub(crate) fn missing_evidence(&self) -> Option<String> {
-        let unchecked = self.unchecked_required_rules();
         Some(if !self.found_nothing() {
             return None;
-        } else if !self.shard_problems.is_empty() {
-            "the shards do not form one complete sweep".into()
-        } else if self.was_interrupted() {
-            "the sweep was interrupted before its last run".into()
-        } else if let Some(change) = self.source_change() {
-            change
-        } else if self.corpus.iter().any(|replay| replay.has_failed) {
-            "a saved plan still fails".into()
-        } else if let Some(rule) = unchecked.first() {
-            let reason = self.unchecked_reason(rule).unwrap_or_default();
-            format!("the rule {rule} was not checked, because {reason}")
+        } else if let Some(obstacle) = self.obstacle() {
+            obstacle
+        } else if let Some(rule) = self.rule_in_verdict() {
+            let mut sentences = vec![self.unchecked_reason(rule).unwrap_or_default()];
+            let misspelt = self.misspelling(rule).map(|(term, _)| term);
+            for (_, term, closest) in self.absent_terms().filter(|(of, ..)| *of == rule) {
+                if misspelt != Some(term) {
+                    sentences.push(format!("`{term}` never occurred{}", nearest(closest)));
+                }
+            }
+            format!("the rule {rule} was not checked, because {}", sentences.join(". "))
         } else if self.is_inactive() {
             format!("not checked, because {INACTIVE}")
         } else if self.is_idle() {
@@ -95,6 +94,23 @@ impl Results {
         } else {
             return None;
         })
+    }
+
+    /// What prevents a pass regardless of the evidence.
+    fn obstacle(&self) -> Option<String> {
+        if !self.shard_problems.is_empty() {
+            Some("the shards do not form one complete sweep".into())
+        } else if self.was_interrupted() {
+            Some("the sweep was interrupted before its last run".into())
+        } else {
+            let has_failed = self.corpus.iter().any(|replay| replay.has_failed);
+            self.source_change().or_else(|| has_failed.then(|| "a saved plan still fails".into()))
+        }
+    }
+
+    /// The unchecked rule that the verdict explains.
+    fn rule_in_verdict(&self) -> Option<&str> {
+        self.unchecked_required_rules().first().copied().filter(|_| self.obstacle().is_none())
     }
 
     /// Describes the files that changed after a program had read them, if any.
@@ -205,6 +221,14 @@ impl Results {
         events
     }
 
+    /// Whether the verdict or a warning says why the rule of this subscription was not checked.
+    pub(crate) fn explains_absence(&self, subscription: &str) -> bool {
+        self.decides_coverage()
+            && self.absent_terms().any(|(rule, ..)| {
+                is_subscription_of(subscription, rule) && self.unchecked_reason(rule).is_some()
+            })
+    }
+
     /// The reason why a rule could not have failed, if so.
     pub(crate) fn unchecked_reason(&self, rule: &str) -> Option<String> {
         if let Some((term, printed)) = self.misspelling(rule) {
@@ -285,7 +309,7 @@ impl Results {
         // Without a failure, the change is the verdict.
         let mut warnings = Vec::from_iter(self.source_change().filter(|_| !self.found_nothing()));
         if self.decides_coverage() {
-            warnings.extend(self.absent_terms());
+            warnings.extend(self.term_warnings());
             warnings.extend(self.silent_hosts());
             warnings.extend(self.counts.situations.remarks.warnings());
         }
@@ -318,16 +342,18 @@ impl Results {
         warnings
     }
 
-    /// Describes the names and values that never occurred, unless the verdict says as much.
-    fn absent_terms(&self) -> impl Iterator<Item = String> {
-        let named = self.unchecked_required_rules().first().copied();
-        let is_in_verdict = move |rule: &str, term: &str| {
-            let is_misspelt = self.misspelling(rule).is_some_and(|(misspelt, _)| misspelt == term);
-            named == Some(rule) && (is_misspelt || self.counts.events == 0)
-        };
-        self.terms()
-            .filter(move |(rule, term, _)| !is_in_verdict(rule, term))
-            .filter_map(absent_term)
+    fn absent_terms(&self) -> impl Iterator<Item = (&str, &str, &Closest)> {
+        self.terms().filter(|(.., closest)| !matches!(closest, Closest::Same))
+    }
+
+    /// Describes the names and values that never occurred, unless the verdict does.
+    fn term_warnings(&self) -> impl Iterator<Item = String> {
+        let in_verdict = self.rule_in_verdict();
+        let others = self.absent_terms().filter(move |(rule, ..)| in_verdict != Some(rule));
+        others.map(|(rule, term, closest)| {
+            let result = self.unchecked_reason(rule).map_or("", |_| ". The rule was not checked");
+            format!("`{term}` of the rule {rule} never occurred{}{result}", nearest(closest))
+        })
     }
 
     fn silent_hosts(&self) -> Option<String> {
@@ -357,13 +383,11 @@ impl Results {
     }
 }
 
-fn absent_term((rule, term, closest): (&str, &str, &Closest)) -> Option<String> {
-    let nearest = match closest {
-        Closest::Same => return None,
+fn nearest(closest: &Closest) -> String {
+    match closest {
         Closest::Misspelling(text) | Closest::Other { text, .. } => {
             format!("; the nearest that did is `{text}`")
         }
-        Closest::Nothing => String::new(),
-    };
-    Some(format!("`{term}` of the rule {rule} never occurred{nearest}"))
+        Closest::Same | Closest::Nothing => String::new(),
+    }
 }
