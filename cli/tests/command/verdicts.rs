@@ -114,6 +114,18 @@ fn a_failing_report_ends_with_a_command_that_draws_the_failure() {
 }
 
 #[test]
+fn a_plan_is_not_mistaken_for_the_system_file_of_its_name() {
+    let folder = system("", "paid");
+    let root = folder.path();
+    output(root, "run --save seeds", 0);
+    fs::write(root.join("seeds/holdover.toml"), &plans(root)[0]).unwrap();
+    output(root, "replay --all", 0);
+    fs::remove_file(root.join("holdover.toml")).unwrap();
+    let error = output(root, "replay seeds/holdover.toml", 2);
+    assert!(error.contains("its system file holdover.toml was not found"), "{error}");
+}
+
+#[test]
 fn a_rare_event_or_value_is_only_named() {
     let rules = rule("never = { event = ['paid', 'repaid'], where.status = 500 }");
     let expected = [

@@ -207,10 +207,12 @@ impl Replay {
 }
 
 /// The recorded path is relative to the directory of the sweep, which usually contains the plan.
+/// A plan may have the name of its system file, so plans are passed over.
 fn find_system_file(plan_path: &str, recorded: &str) -> Option<PathBuf> {
     let plan = std::fs::canonicalize(plan_path).ok()?;
     let directories = plan.ancestors().chain([Path::new("")]);
-    directories.map(|directory| directory.join(recorded)).find(|file| file.is_file())
+    let mut files = directories.map(|directory| directory.join(recorded));
+    files.find(|file| file.is_file() && SavedPlan::load(file).is_err())
 }
 
 /// Run the acceptance checklist and report the result and evidence for each row.
