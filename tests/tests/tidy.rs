@@ -354,6 +354,7 @@ const LAYERS: &[&str] = &[
     "message",
     "count",
     "interface",
+    "policy",
     "wire",
     "situation",
     "rule",

@@ -29,7 +29,11 @@ const SHRINKS_WITH: Effort = Effort { runs_max: 2_000, within: Duration::from_se
 
 /// Programs are too slow for the time limit, and have a low run limit of their own.
 fn shrink_effort(sweep: &Sweep) -> Effort {
-    if sweep.has_programs() { Effort::runs(SHRINKS_WITH.runs_max) } else { SHRINKS_WITH }
+    if sweep.policy().shrink_runs_max.is_some() {
+        Effort::runs(SHRINKS_WITH.runs_max)
+    } else {
+        SHRINKS_WITH
+    }
 }
 
 fn summary(results: &Results) -> String {

@@ -9,6 +9,7 @@ mod assert;
 mod count;
 mod interface;
 pub mod plan;
+mod policy;
 pub mod report;
 pub mod row;
 pub mod rule;

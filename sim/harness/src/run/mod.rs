@@ -42,6 +42,7 @@ use serde_json::Value;
 
 use crate::fault::catalogue::GRACE_US;
 use crate::plan::{Plan, PlanError};
+use crate::policy::Policy;
 use crate::rule::{AddClient, Broken, Inspection, Rules};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
@@ -59,9 +60,6 @@ use triage::Triage;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
-
-/// The default time that programs have to recover. Their leases, reapers and backoffs take minutes.
-const PROGRAMS_SETTLE_WITHIN: Duration = Duration::from_secs(300);
 
 /// The time for servers to restart. It replaces `WATCH_FOR` if a rule runs a program.
 const RECOVER_FOR: Duration = Duration::from_secs(10);
@@ -247,10 +245,9 @@ fn execute(
 
 /// The system's own limit, or a default. The search derives the heal time from the system's timeouts.
 fn settle_time(system: &AnySystem, plan: &Plan, world: &World) -> Duration {
-    if system.has_settle_timeout() || world.programs().is_empty() {
-        system.settles_within()
-    } else {
-        PROGRAMS_SETTLE_WITHIN.max(Duration::from_micros(plan.heal_at_us))
+    match Policy::of(world).settles_within.filter(|_| !system.has_settle_timeout()) {
+        Some(default) => default.max(Duration::from_micros(plan.heal_at_us)),
+        None => system.settles_within(),
     }
 }
 
@@ -297,7 +294,7 @@ struct Course {
     triage: Rc<Triage>,
     stand_ins: Option<Rc<StandIns>>,
     has_clients: bool,
-    has_programs: bool,
+    policy: Policy,
     settles_within: Duration,
     inspections: Inspections,
     /// Stays empty without programs.
@@ -350,8 +347,8 @@ impl Course {
         let observer = Rc::clone(&runner);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
-        let has_programs = !world.programs().is_empty();
-        let routine = if has_programs { Routine::watch(&mut world) } else { Rc::default() };
+        let policy = Policy::of(&world);
+        let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let stand_ins = StandIns::attach(system, &mut world);
         Ok(Self {
             world,
@@ -359,7 +356,7 @@ impl Course {
             triage,
             stand_ins,
             has_clients,
-            has_programs,
+            policy,
             settles_within,
             inspections,
             routine,
@@ -594,10 +591,9 @@ impl Course {
         format!("{busy} had not finished {} s after all faults healed", within.as_secs_f64())
     }
 
-    /// The first rule whose goal is open, which says more than a program that waits for that goal. Tests of
-    /// in-process systems rely on the built-in finding, so there only the report names the rule.
+    /// The first rule whose goal is open, which says more than a program that waits for that goal.
     fn open_rule(&self, within: Duration) -> Option<Finding> {
-        if self.world.programs().is_empty() {
+        if !self.policy.blames_open_goals {
             return None;
         }
         let open = self.runner.rules.borrow_mut().open_goals().into_iter().next()?;

@@ -11,6 +11,7 @@ use crate::evidence::EventName;
 use crate::fault::Trigger;
 use crate::fs::SYNC;
 use crate::plan::{Plan, PlanError, role_of};
+use crate::policy::Policy;
 use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
@@ -336,8 +337,8 @@ impl Census {
         self
     }
 
-    pub(super) fn has_programs(&self) -> bool {
-        !self.programs.is_empty()
+    pub(super) fn policy(&self) -> Policy {
+        Policy::for_program_count(self.programs.len())
     }
 
     pub(super) fn is_booting(&self, moment: &Moment) -> bool {
@@ -376,7 +377,7 @@ impl Census {
             self.booting.insert(moment.clone());
         }
         self.times_us.insert(moment.clone(), at_ns / 1_000);
-        if self.has_programs()
+        if self.policy().has_core_faults
             && let Some(thread) = self.running_threads.get(moment.host())
         {
             self.threads.insert(moment.clone(), *thread);
@@ -459,7 +460,7 @@ impl Census {
                 let (host, kind) = (record.host.to_string(), record.event.kind());
                 let nth = self.count(&host, kind.as_str());
                 let moment = Moment::Event { host, kind, nth };
-                if self.has_programs() {
+                if self.policy().has_core_faults {
                     self.records.insert(moment.clone(), Arc::new(AssertUnwindSafe(record.clone())));
                 }
                 self.add(record.at_ns, moment);

@@ -444,7 +444,7 @@ impl Search {
 
     /// The survey, if the system has programs and the search uses feedback.
     fn programs(&self) -> Option<&Survey> {
-        self.guide.survey().filter(|survey| survey.has_programs() && self.is_learning())
+        self.guide.survey().filter(|survey| survey.policy().has_core_faults && self.is_learning())
     }
 
     /// The number of runs in the round that starts at this run. It is 0 once no plan is left.

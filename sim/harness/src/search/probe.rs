@@ -17,10 +17,6 @@ use crate::run::Finding;
 use crate::run::watchdog::HungPlan;
 use crate::world::nanoseconds;
 
-/// The most moments probed, with and without programs.
-const PROGRAM_PROBES: usize = 3;
-const PROBES: usize = 6;
-
 const HOLD_US: u64 = 150_000_000;
 
 /// The duration of one more probe, if the workload waited for the whole of a shorter one.
@@ -53,10 +49,9 @@ impl Prober<'_> {
     /// Finds a recovery that takes longer than the fault-free workload explains. `count` receives
     /// the number of probes whose result was used, which does not depend on the number of jobs.
     pub(super) fn recovery(&self, count: &mut u64) -> Result<Option<Recovery>, Box<HungPlan>> {
-        let probes = if self.baseline.has_programs() { PROGRAM_PROBES } else { PROBES };
         let (mut blocked, mut longest) = (None, None::<Recovery>);
         let mut moments = self.moments();
-        moments.truncate(probes);
+        moments.truncate(self.baseline.policy().probes_max);
         // The first probe usually suffices, so only the others run in parallel.
         let (first, rest) = moments.split_at(moments.len().min(1));
         let jobs = self.observed.system.preparation_jobs();
@@ -77,7 +72,7 @@ impl Prober<'_> {
             }
             // A longer recovery is not just the other hosts working through the backlog.
             if longest.as_ref().is_some_and(|one| one.took_us > 2 * self.baseline.busy_until_us)
-                && self.baseline.has_programs()
+                && self.baseline.policy().saves_runs
             {
                 return Ok(longest);
             }

@@ -73,7 +73,7 @@ pub(super) fn all(census: &Census) -> Vec<Site<'_>> {
         sites.push(Site { scene, moment, is_request, is_commit: false, rank, repeats: *count });
         *count += 1;
     }
-    if census.has_programs() {
+    if census.policy().has_core_faults {
         sites.retain(|site| census.label(site.moment).is_none_or(|label| !label.is_continuation));
         rank_for_programs(&mut sites, census);
     }

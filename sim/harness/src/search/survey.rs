@@ -22,6 +22,7 @@ use super::ways::Ways;
 use super::{quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError};
+use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
 use crate::system::{AnySystem, Scope};
@@ -77,7 +78,7 @@ impl Survey {
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
         // With programs, another workload that fails is reported from the first cells of the matrix.
-        let is_healthy = if drawn[0].1.has_programs() {
+        let is_healthy = if drawn[0].1.policy().has_core_faults {
             drawn[0].1.has_passed && hung.is_none()
         } else {
             censuses().all(|census| census.has_passed)
@@ -111,7 +112,7 @@ impl Survey {
             timeout_us = timeout_us.max(recovery_us);
         }
         let mut varied = Vec::new();
-        if survey.has_programs() && is_healthy && survey.hung.is_none() {
+        if survey.policy().has_core_faults && is_healthy && survey.hung.is_none() {
             match scenarios::run(&survey.observed.system, hang_after) {
                 Ok(scenarios) => varied = scenarios,
                 Err(hung) => survey.hung = Some(*hung),
@@ -119,7 +120,7 @@ impl Survey {
         }
         // A cache that was made for the runs above must not outlive them.
         survey.observed.system = system.clone();
-        if survey.has_programs() {
+        if survey.policy().assumes_lease {
             timeout_us = timeout_us.max(Some(ASSUMED_LEASE_US));
             // Without a measured takeover, the length of a lease is only an assumption.
             if survey.lease_us(recovery_us).is_some() {
@@ -130,8 +131,8 @@ impl Survey {
             let busy = sites.filter(|site| site.rank < sites::OUTSIDE_WORKLOAD);
             survey.busy_moments = busy.map(|site| site.moment.clone()).collect();
         }
-        survey.timeout_us =
-            timeout_us.filter(|us| *us > survey.observed.ways().long_us || survey.has_programs());
+        survey.timeout_us = timeout_us
+            .filter(|us| *us > survey.observed.ways().long_us || survey.policy().assumes_lease);
         if survey.timeout_us.is_none() {
             survey.releases.clear();
         }
@@ -140,7 +141,7 @@ impl Survey {
             plan.heal_at_us = heal_at_us;
             system.set_quiet_us(&mut plan.work, survey.quiet_us);
         }
-        if survey.has_programs() && is_healthy {
+        if survey.policy().has_core_faults && is_healthy {
             survey.list_core_faults(&varied, recovery_us);
         }
         Ok(survey)
@@ -259,9 +260,8 @@ impl Survey {
         Some(recovery.took_us)
     }
 
-    /// Whether any host is a separate program, which makes runs about a thousand times as expensive.
-    pub(crate) fn has_programs(&self) -> bool {
-        self.baseline.has_programs()
+    pub(crate) fn policy(&self) -> Policy {
+        self.baseline.policy()
     }
 
     /// The configured longest fault, or else whole seconds that outlast the longest timeout of
@@ -274,7 +274,7 @@ impl Survey {
     pub(crate) fn profile(&self) -> Profile {
         let profile = self.observed.profile();
         // A program's run may last until the heal, so a margin after the workload would be expensive.
-        let fault_within_us = if self.has_programs() {
+        let fault_within_us = if self.policy().outlasts_clients {
             self.observed.lasts_us.max(profile.fault_us_min)
         } else {
             profile.fault_within_us
@@ -289,12 +289,12 @@ impl Survey {
     /// Extra time before the heal, since an exponential backoff can double the effect of a long fault.
     /// Programs get a longer settle time instead, because their runs may last until the heal.
     pub(super) fn backoff_us(&self) -> u64 {
-        self.hold_us().filter(|_| !self.has_programs()).unwrap_or(0)
+        self.hold_us().filter(|_| !self.policy().outlasts_clients).unwrap_or(0)
     }
 
     /// In-process runs are cheap, so their matrix has holds in addition to its usual durations.
     pub(super) fn ways(&self) -> Ways {
-        match self.hold_us().filter(|_| self.has_programs()) {
+        match self.hold_us().filter(|_| self.policy().saves_runs) {
             Some(long_us) => Ways { middle_us: long_us / 10, long_us, ..Ways::default() },
             None => self.observed.ways(),
         }

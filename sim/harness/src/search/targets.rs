@@ -165,8 +165,11 @@ impl Observed {
             }
         }
         let took_us = u64::try_from(run.settled_at.as_micros()).unwrap_or(u64::MAX);
-        *lasts_us =
-            (*lasts_us).max(if census.has_programs() { census.busy_until_us } else { took_us });
+        *lasts_us = (*lasts_us).max(if census.policy().outlasts_clients {
+            census.busy_until_us
+        } else {
+            took_us
+        });
         known_us.extend(census.waits_us.iter().copied().filter(|us| *us <= WAIT_US_MAX));
         known_us.sort_unstable();
         // Merge durations within 10% of each other.
@@ -219,11 +222,11 @@ fn run_drawn<'a>(
     first: &FirstRun,
     hang_after: Duration,
 ) -> impl Iterator<Item = Result<FirstRun, PlanError>> + use<'a> {
-    let (has_programs, heal_at_us) = (first.census.has_programs(), first.plan.heal_at_us);
+    let (saves_runs, heal_at_us) = (first.census.policy().saves_runs, first.plan.heal_at_us);
     let has_program_client = !first.census.programs.is_disjoint(&first.census.clients);
     let mut known = vec![first.plan.work.clone()];
     let mut works = (0..DRAWN).map(|seed| system.draw(Seed(seed))).filter(move |work| {
-        let is_repeat = has_programs && known.contains(work);
+        let is_repeat = saves_runs && known.contains(work);
         known.push(work.clone());
         !is_repeat
     });

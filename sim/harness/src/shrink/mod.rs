@@ -35,6 +35,7 @@ use std::time::Duration;
 use sha2::{Digest, Sha256};
 
 use crate::plan::{Class, Plan};
+use crate::policy::Policy;
 use crate::run::Finding;
 use crate::system::AnySystem;
 use crate::time::Instant;
@@ -111,7 +112,7 @@ pub fn shrink(
     let mut shrinker = Shrinker {
         system,
         fixed: system.fixed(),
-        has_programs: system.rehearse(plan).is_ok_and(|world| !world.programs().is_empty()),
+        policy: system.rehearse(plan).map_or(Policy::RUST_HOSTS, |world| Policy::of(&world)),
         words: Rc::new(Words::new(system, hosts)),
         class: Class::new(again.class(), plan),
         plan: plan.clone(),
@@ -135,7 +136,7 @@ struct Shrinker<'a> {
     system: &'a AnySystem,
     /// The workload fields that must not change.
     fixed: Vec<String>,
-    has_programs: bool,
+    policy: Policy,
     words: Rc<Words>,
     /// The class of the original failure.
     class: Class,

@@ -24,11 +24,11 @@ pub(super) fn all(shrinker: &mut Shrinker<'_>) -> bool {
         simplify_words,
         simplify_numbers,
     ];
-    // These change the timing of a whole run. With programs, that moves a trigger to another request.
-    let cosmetic: &[fn(&mut Shrinker<'_>) -> bool] = if shrinker.has_programs {
-        &[]
-    } else {
+    // These change the timing of a whole run.
+    let cosmetic: &[fn(&mut Shrinker<'_>) -> bool] = if shrinker.policy.shrinks_timing {
         &[steady_network, involve_fewer, name_fewer_hosts]
+    } else {
+        &[]
     };
     let mut helped = false;
     for pass in passes.iter().chain(cosmetic) {
@@ -217,7 +217,7 @@ fn simplify_numbers(shrinker: &mut Shrinker<'_>) -> bool {
     let fixed = shrinker.fixed.clone();
     for index in 0..numbers::of(&shrinker.plan, &fixed).len() {
         let number = numbers::of(&shrinker.plan, &fixed)[index];
-        if shrinker.has_programs && number.meaning == numbers::Meaning::Count {
+        if !shrinker.policy.shrinks_timing && number.meaning == numbers::Meaning::Count {
             // An earlier packet is a different request, not a simpler one.
             continue;
         }

@@ -19,7 +19,7 @@ impl Outcome {
         caveats.extend(spots.map(|spot| spot.note(self.sweep.system.interface())));
         if self.found_nothing()
             && survey.is_none_or(|survey| survey.may_miss_timeout)
-            && (machine::is_interposed() || !is_in_process || self.sweep.has_programs())
+            && (machine::is_interposed() || !is_in_process || self.sweep.policy().assumes_lease)
         {
             let setting = self.sweep.system.interface().name_of(Setting::LongestFault);
             caveats.push(format!(

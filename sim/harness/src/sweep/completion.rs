@@ -11,6 +11,7 @@ use crate::interface::Setting;
 use crate::plan::edit::change_durations;
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{DAY_US, Plan, PlanError};
+use crate::policy::Policy;
 use crate::run::{Run, watchdog};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet};
 use crate::system::AnySystem;
@@ -123,8 +124,8 @@ impl Completer<'_> {
             let promise = format!("the fault model does not allow it: {assumption}. See {model}");
             PlanError::Promised { fault, promise }
         })?;
-        let has_programs = !world.programs().is_empty();
-        Ok(if has_programs { PROGRAM_WORKLOAD_US } else { quiet(Value::Null).heal_at_us })
+        let outlasts_clients = Policy::of(&world).outlasts_clients;
+        Ok(if outlasts_clients { PROGRAM_WORKLOAD_US } else { quiet(Value::Null).heal_at_us })
     }
 
     fn survey(self, plan: &Plan) -> Result<Survey, PlanError> {

@@ -15,6 +15,7 @@ use super::Install;
 use crate::fault::Trigger;
 use crate::plan::notes::Note;
 use crate::plan::{Expected, NOTHING, Plan, SavedPlan};
+use crate::policy::Policy;
 use crate::rule::{Absence, is_subscription_of};
 use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
@@ -22,10 +23,8 @@ use crate::system::AnySystem;
 use crate::wire::Site;
 use crate::world::own_panic::HOLDOVER_BUG;
 
-/// The most nearby runs: with programs, with isolated hosts, and in-process.
-const PROGRAM_RUNS: usize = 32;
-const ISOLATED_RUNS: usize = 64;
-const RUNS: usize = 200;
+/// The most nearby runs with isolated hosts.
+const ISOLATED_RUNS_MAX: usize = 64;
 
 /// The state of a saved failure with the current code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -154,12 +153,11 @@ impl Examiner<'_> {
 
     /// The number of nearby runs, and of jobs.
     fn budget(&self, plan: &Plan) -> (usize, usize) {
-        let Ok(world) = self.system.rehearse(plan) else { return (RUNS, 1) };
-        let runs = match (world.programs().len(), world.guests().len()) {
-            (1.., _) => PROGRAM_RUNS,
-            (0, 1..) => ISOLATED_RUNS,
-            (0, 0) => RUNS,
+        let Ok(world) = self.system.rehearse(plan) else {
+            return (Policy::RUST_HOSTS.nearby_runs_max, 1);
         };
+        let runs = Policy::of(&world).nearby_runs_max;
+        let runs = if world.guests().is_empty() { runs } else { runs.min(ISOLATED_RUNS_MAX) };
         // In-process hosts may share statics, and their sweeps then use one job.
         let default_jobs = if world.has_in_process_hosts() { 1 } else { parallel::cores() };
         (runs, self.jobs.unwrap_or(default_jobs).max(1))

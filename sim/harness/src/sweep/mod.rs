@@ -83,6 +83,7 @@ pub use tally::{Reached, Tally};
 pub use unshrunk::UnshrunkPlans;
 
 use crate::plan::{Plan, PlanError};
+use crate::policy::Policy;
 use crate::random::Seed;
 use crate::run::{Activity, Finding, Run, run_with_activity, watchdog};
 use crate::search::{self, CoreSize, FirstRun, Guide, Mix, Profile, Search, Survey, Swarm};
@@ -203,7 +204,7 @@ impl Sweep {
     pub fn try_after(system: AnySystem, first: Option<FirstRun>) -> Result<Self, PlanError> {
         let (guide, profile) = observe(&system, watchdog::HANG_AFTER, first)?;
         let sweep = Self::guided(system, guide, profile);
-        Ok(if sweep.has_programs() {
+        Ok(if sweep.policy().has_core_faults {
             sweep.mix(Mix::PROGRAMS).runs(PROGRAM_RUNS).all_core_faults()
         } else {
             sweep
@@ -225,7 +226,11 @@ impl Sweep {
 
     /// Whether any host is a separate program. Such runs are expensive, so sweeps make fewer of them.
     pub fn has_programs(&self) -> bool {
-        self.guide.survey().is_some_and(Survey::has_programs)
+        self.policy() == Policy::PROGRAMS
+    }
+
+    pub(crate) fn policy(&self) -> Policy {
+        self.guide.survey().map_or(Policy::RUST_HOSTS, Survey::policy)
     }
 
     /// Creates a sweep with a custom guide and profile.

@@ -38,7 +38,7 @@ impl Course {
     /// Continues a finished run, and replaces `run` if that changes its verdict.
     pub(super) fn look_ahead(&mut self, system: &AnySystem, plan: &Plan, run: &mut Run) -> Reach {
         let mode = system.horizon().look_ahead;
-        if mode == LookAhead::Never || run.faults_fired.is_empty() || !self.has_programs {
+        if mode == LookAhead::Never || run.faults_fired.is_empty() || !self.policy.looks_ahead {
             return Reach::default();
         }
         let overdue = self.overdue(system, plan, run);

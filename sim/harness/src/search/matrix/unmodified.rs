@@ -19,7 +19,7 @@ const EVERY_KIND_RANK: usize = 3;
 /// The faults at a site, ranked relative to it.
 pub(super) fn faults(survey: &Survey, site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
     let mut faults = if site.is_step() { holds(survey, site) } else { Vec::new() };
-    if survey.has_programs() {
+    if survey.policy().has_core_faults {
         faults.extend(interruptions(survey, site));
         faults.extend(of_proxy(site, census));
     } else {
