@@ -7,6 +7,8 @@
 pub mod evidence;
 pub mod fault;
 pub mod fs;
+#[doc(hidden)]
+pub mod interface;
 mod kernel;
 pub mod message;
 pub mod net;

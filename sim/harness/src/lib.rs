@@ -7,7 +7,6 @@
 pub mod accept;
 mod assert;
 mod count;
-mod interface;
 pub mod plan;
 mod policy;
 pub mod report;
@@ -26,5 +25,5 @@ mod wire;
 // Public because `situation!` expands to a path through it.
 #[doc(hidden)]
 pub use holdover_engine::world;
-use holdover_engine::{evidence, fault, fs, random, time};
+use holdover_engine::{evidence, fault, fs, interface, random, time};
 pub use system::system;

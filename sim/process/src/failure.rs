@@ -1,5 +1,7 @@
 //! Reasons for which the supervisor ends a run.
 
+use holdover_engine::interface::Interface;
+
 pub(crate) const SEE_DOCTOR: &str = "; run `holdover doctor` to check this machine";
 
 /// A finding about a program, reported with the host's last output lines.
@@ -35,10 +37,12 @@ impl Failure {
     }
 
     /// The explanation, for the author of a system file or of Rust code.
-    pub(crate) fn explain(self, is_from_file: bool) -> String {
+    pub(crate) fn explain(self, interface: Interface) -> String {
         let Some(limit) = self.limit else { return self.explanation };
-        let limit =
-            if is_from_file { format!("limits.{}", limit.replace('_', "-")) } else { limit.into() };
+        let limit = match interface {
+            Interface::SystemFile => format!("limits.{}", limit.replace('_', "-")),
+            Interface::Rust => limit.into(),
+        };
         format!("{}; if that is intended, raise the limit `{limit}`", self.explanation)
     }
 }

@@ -441,7 +441,7 @@ impl ProgramHost {
     }
 
     fn fail(&mut self, kernel: &Kernel, failure: Failure) {
-        let (rule, mut explanation) = (failure.rule, failure.explain(self.program.is_from_file));
+        let (rule, mut explanation) = (failure.rule, failure.explain(self.program.interface));
         // A preparation may have failed on another host, which its error names.
         if rule == Failure::STARTS
             && (self.data_error.is_none() || self.program.preparation.is_none())

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{env, fmt, fs};
 
+use holdover_engine::interface::Interface;
 use holdover_engine::world::TlsTerminator;
 use holdover_logs::Mapping;
 
@@ -79,7 +80,7 @@ pub struct Program {
     /// The clients that ran in a preparation, and whose files a user may expect to find.
     pub(crate) preparing_clients: Vec<String>,
     pub(crate) first_boot_observer: Option<Arc<dyn FirstBootObserver>>,
-    pub(crate) is_from_file: bool,
+    pub(crate) interface: Interface,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -167,7 +168,7 @@ impl Program {
             own_events: OwnEvents::default(),
             preparing_clients: Vec::new(),
             first_boot_observer: None,
-            is_from_file: false,
+            interface: Interface::Rust,
         }
     }
 
@@ -341,7 +342,7 @@ impl Program {
     /// Makes findings name the keys of a system file instead of Rust fields.
     #[doc(hidden)]
     pub fn defined_by_file(self) -> Self {
-        Self { is_from_file: true, ..self }
+        Self { interface: Interface::SystemFile, ..self }
     }
 
     /// The hashes of the executable and of each argument that is a file, by file name.

@@ -1,5 +1,7 @@
 //! Names that no host has, and the advice on adding them.
 
+use crate::interface::Interface;
+
 /// The most names for which advice is given.
 const ADVISED_MAX: usize = 5;
 
@@ -32,26 +34,24 @@ impl UnknownName {
     }
 
     /// One paragraph for each distinct name, each after a line break.
-    pub fn advice(all: &[Self], is_from_file: bool) -> String {
+    pub fn advice(all: &[Self], interface: Interface) -> String {
         let is_first = |one: &&Self| all.iter().find(|first| first.name == one.name) == Some(one);
-        all.iter()
-            .filter(is_first)
-            .take(ADVISED_MAX)
-            .map(|one| one.paragraph(is_from_file))
-            .collect()
+        all.iter().filter(is_first).take(ADVISED_MAX).map(|one| one.paragraph(interface)).collect()
     }
 
-    fn paragraph(&self, is_from_file: bool) -> String {
+    fn paragraph(&self, interface: Interface) -> String {
         let (Self { host, name }, stand_in) = (self, self.stand_in_name());
-        let remedy = match (is_from_file, self.is_outside()) {
-            (true, true) => format!(
+        let remedy = match (interface, self.is_outside()) {
+            (Interface::SystemFile, true) => format!(
                 "Add it to the `aliases` of a host or, if it is an outside API, add this table:\n    \
                  [hosts.{stand_in}]\n    service = \"http\"\n    aliases = [\"{name}\"]"
             ),
-            (true, false) => {
+            (Interface::SystemFile, false) => {
                 format!("Add it to the `aliases` of a host, or add a table [hosts.{name}].")
             }
-            (false, _) => "Add a host or a `StandIn` of that name, or call `World::alias`.".into(),
+            (Interface::Rust, _) => {
+                "Add a host or a `StandIn` of that name, or call `World::alias`.".into()
+            }
         };
         format!("\n{host} looked up {name}, but no host has that name. {remedy}")
     }

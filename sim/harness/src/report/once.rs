@@ -59,8 +59,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     text += &page.lines(&notes(&system_caveats(system)));
     // The finding of a fault-free run already has this advice.
     if run.finding.is_none() || !run.faults_fired.is_empty() {
-        text += &page
-            .lines(UnknownName::advice(unknown_names, system.interface().is_file()).trim_start());
+        text += &page.lines(UnknownName::advice(unknown_names, system.interface()).trim_start());
     }
     lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
     lines.extend(super::stand_ins::lines(results));

@@ -75,7 +75,7 @@ impl ConnectionAdvice {
         if world.faults_fired().is_empty() {
             text.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
             if !world.programs().is_empty() {
-                *text += &UnknownName::advice(&world.unknown_names(), interface.is_file());
+                *text += &UnknownName::advice(&world.unknown_names(), interface);
             }
         }
         finding

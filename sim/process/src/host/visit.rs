@@ -41,8 +41,8 @@ impl Visitable for ProgramHost {
 
 impl ProgramHost {
     pub(super) fn run_command(&mut self, kernel: &Kernel) {
-        let is_from_file = self.program.is_from_file;
-        let run = |supervisor: &mut Supervisor| supervisor.run_command(kernel, is_from_file);
+        let interface = self.program.interface;
+        let run = |supervisor: &mut Supervisor| supervisor.run_command(kernel, interface);
         kernel.wake_at(self.with_supervisor(run));
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
+use holdover_engine::interface::Interface;
 use holdover_engine::world::guest::OutputLine;
 use holdover_engine::world::{
     RestartPolicy, Sight, SightKind, UnknownName, Watches, World, nanoseconds,
@@ -112,17 +113,20 @@ impl Preparation {
         duration: Duration,
     ) -> Result<(), Failed> {
         self.run_members(world, members, duration).map_err(|mut failed| {
-            let is_from_file = self.members.iter().any(|member| member.program.is_from_file);
+            let interface =
+                Interface::from(self.members.iter().any(|one| one.program.interface.is_file()));
             let names = world.unknown_names();
             if self.is_first_boot {
-    // The system may well have these hosts.
-    failed.reason.extend(names.iter().flat_map(|unknown| ["\n    it looked up ", &unknown.name]));
-    return failed;
-}
-failed.reason += &UnknownName::advice(&names, is_from_file);
-            if is_from_file && !names.is_empty() {
-                failed.reason +=
-                    "\nA preparation has only the hosts that its clients wait for, so also name the host in `after`.";
+                // The system may well have these hosts.
+                failed.reason.extend(
+                    names.iter().flat_map(|unknown| ["\n    it looked up ", &unknown.name]),
+                );
+                return failed;
+            }
+            failed.reason += &UnknownName::advice(&names, interface);
+            if interface.is_file() && !names.is_empty() {
+                failed.reason += "\nA preparation has only the hosts that its clients wait for, \
+                     so also name the host in `after`.";
             }
             failed.reason.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
             failed

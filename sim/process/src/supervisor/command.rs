@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+use holdover_engine::interface::Interface;
 use holdover_engine::world::guest::{Kernel, Need};
 use holdover_engine::world::nanoseconds;
 
@@ -72,14 +73,14 @@ impl Supervisor {
     }
 
     /// Like [`run`](Self::run). A failure ends only the process that caused it, so a shell survives.
-    pub(crate) fn run_command(&mut self, kernel: &Kernel, is_from_file: bool) -> Option<u64> {
+    pub(crate) fn run_command(&mut self, kernel: &Kernel, interface: Interface) -> Option<u64> {
         self.machine.is_paused &= kernel.is_paused();
         let wake_at_ns = self.run(kernel);
         self.machine.output.lines.clear();
         let command = self.command.as_mut()?;
         command.is_busy = wake_at_ns == Some(self.machine.clock.now_ns());
         if let Some(failure) = self.machine.failure.take() {
-            let (rule, explanation) = (failure.rule, failure.explain(is_from_file));
+            let (rule, explanation) = (failure.rule, failure.explain(interface));
             if rule == Failure::STARTS {
                 command.error = Some(explanation);
             } else {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// Shard results store whether it is a system file.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(from = "bool", into = "bool")]
-pub(crate) enum Interface {
+pub enum Interface {
     #[default]
     Rust,
     SystemFile,
@@ -13,7 +13,7 @@ pub(crate) enum Interface {
 
 /// A setting that a message recommends.
 #[derive(Clone, Copy)]
-pub(crate) enum Setting {
+pub enum Setting {
     AllowAbsent,
     Ext4,
     FaultModel,
@@ -25,11 +25,11 @@ pub(crate) enum Setting {
 }
 
 impl Interface {
-    pub(crate) fn is_file(self) -> bool {
+    pub fn is_file(self) -> bool {
         self == Self::SystemFile
     }
 
-    pub(crate) fn name_of(self, setting: Setting) -> &'static str {
+    pub fn name_of(self, setting: Setting) -> &'static str {
         let (in_file, in_rust) = match setting {
             Setting::AllowAbsent => ("`allow-absent = true`", "`Rule::allow_absent`"),
             Setting::Ext4 => ("`faults.filesystem = \"ext4\"`", "`Environment::filesystem`"),
