@@ -44,3 +44,14 @@ fn a_failed_preparation_prints_the_table_that_repairs_it() {
         system("['db', 'pay']\n[hosts.pay]\nservice = 'http'\naliases = 'api.pay.example'");
     assert_has(&output(project(&repaired, &[]).path(), "run", 0), "rule once: holds");
 }
+
+#[test]
+fn a_failure_mentions_localhost_only_after_a_stream_to_it() {
+    for protocol in ["tcp", "udp"] {
+        let system = format!(
+            "[clients.app]\ncommand = ['bash', '-c', 'true >/dev/{protocol}/127.0.0.1/80; false']"
+        );
+        let report = output(project(&system, &[]).path(), "run", 1);
+        assert_eq!(report.contains("localhost is the simulated"), protocol == "tcp", "{report}");
+    }
+}

@@ -126,6 +126,17 @@ fn a_plan_is_not_mistaken_for_the_system_file_of_its_name() {
 }
 
 #[test]
+fn the_failure_of_a_rules_command_quotes_its_output_unchanged() {
+    for (end, expected) in
+        [("false", "the command returned an error"), ("sleep 9999", "had not finished")]
+    {
+        let rules = rule(&format!("command = ['sh', '-c', 'echo the client owes; {end}']"));
+        let report = output(system(&rules, "paid").path(), "run", 1);
+        assert!(report.contains(expected) && !report.contains("the command owes"), "{report}");
+    }
+}
+
+#[test]
 fn a_rare_event_or_value_is_only_named() {
     let rules = rule("never = { event = ['paid', 'repaid'], where.status = 500 }");
     let expected = [

@@ -189,6 +189,15 @@ impl World {
         self.core.borrow_mut().ending.with_clients = false;
         end
     }
+
+    /// Like [`run_until_clients_end`](Self::run_until_clients_end), but a failure is that of a rule's command.
+    #[doc(hidden)]
+    pub fn run_until_command_ends(&mut self, at: Duration) -> RunEnd {
+        self.core.borrow_mut().ending.awaits_command = true;
+        let end = self.run_until_clients_end(at);
+        self.core.borrow_mut().ending.awaits_command = false;
+        end
+    }
 }
 
 impl Host {
@@ -231,10 +240,11 @@ impl Core {
         if self.tolerates(host) {
             self.hosts[host].lifecycle.has_failed |= error.is_some();
         } else if let Some(error) = error {
+            let subject = if self.ending.awaits_command { "command" } else { "client" };
             return self.task_fails(
                 host,
                 CLIENT_SUCCEEDS,
-                format!("the client returned an error: {error}"),
+                format!("the {subject} returned an error: {error}"),
             );
         }
         self.hosts[host].client = Some(Workload::Done);

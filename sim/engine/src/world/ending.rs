@@ -11,6 +11,8 @@ pub(super) struct Ending {
     pub(super) broken: Option<RunEnd>,
     /// Whether the run ends with its last client.
     pub(super) with_clients: bool,
+    /// Whether that client is a rule's command.
+    pub(super) awaits_command: bool,
     /// The moment at which the run halts for a visit.
     pub(super) halt: Option<At>,
     /// Selects the assertions, by name, whose failure does not end the run.

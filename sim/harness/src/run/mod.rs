@@ -528,18 +528,12 @@ impl Course {
     /// Waits for a rule's program, whose failure breaks that rule.
     fn finish_command(&mut self, rule: &str, within: Duration) -> Result<(), Finding> {
         let deadline = self.world.now().saturating_add(within);
-        let end = self.part(|world| world.run_until_clients_end(deadline));
+        let end = self.part(|world| world.run_until_command_ends(deadline));
         match end.and_then(|()| self.has_ended(within)) {
             Err(Finding::Broken(broken))
                 if [world::CLIENT_SUCCEEDS, EVERYTHING_SETTLES].contains(&&*broken.rule) =>
             {
-                let explanation = broken.explanation.replacen("the client", "the command", 1);
-                Err(Finding::Broken(Broken {
-                    rule: rule.into(),
-                    explanation,
-                    host: None,
-                    ..broken
-                }))
+                Err(Finding::Broken(Broken { rule: rule.into(), host: None, ..broken }))
             }
             other => other,
         }

@@ -94,7 +94,12 @@ pub fn listen(descriptor: i32, backlog: usize) -> Answer<()> {
 pub fn connect(descriptor: i32, address: &Address) -> Answer<()> {
     with_kernel(|core, host| match address {
         Address::Network(peer) => {
-            core.hosts[host].has_dialled_loopback |= peer.ip().is_loopback();
+            // `getaddrinfo` connects a datagram socket to each address that it sorts.
+            if peer.ip().is_loopback()
+                && core.with_socket(host, descriptor, Sockets::kind)? == Kind::Stream
+            {
+                core.hosts[host].has_dialled_loopback = true;
+            }
             core.with_socket(host, descriptor, |sockets, id| sockets.connect(id, *peer))
         }
         Address::Path(path) => {
