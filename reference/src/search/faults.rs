@@ -6,7 +6,7 @@ use holdover_harness::search::Ways;
 use holdover_harness::search::census::Moment;
 use holdover_model::event::EventKind;
 
-use super::scenario::{Scenario, Site};
+use super::scenario::{Opportunity, Scenario};
 use crate::stack::{WORKERS, hosts};
 
 /// Longer than a lease, the suspicion timeout and the agent timeout.
@@ -29,7 +29,7 @@ const STUCK_RANK: usize = 5;
 const REPEAT_PENALTY: usize = 3;
 
 /// The rank of a site's first fault. Its other faults follow consecutively, and lower ranks run first.
-pub(super) fn rank(scenario: &Scenario, site: &Site) -> usize {
+pub(super) fn rank(scenario: &Scenario, site: &Opportunity) -> usize {
     let importance = match &site.moment {
         Moment::Message { kind, .. } if scenario.focus.contains(&kind.as_str()) => 0,
         // Recovery sites are few, and are reached only after a fault.
@@ -51,7 +51,7 @@ pub(super) fn rank(scenario: &Scenario, site: &Site) -> usize {
 }
 
 /// The faults for a site, most promising first.
-pub(super) fn faults_at(scenario: &Scenario, site: &Site) -> Vec<Fault> {
+pub(super) fn faults_at(scenario: &Scenario, site: &Opportunity) -> Vec<Fault> {
     match &site.moment {
         Moment::Message { from, to, kind, .. } => {
             message_faults(scenario, from, to, kind, site.opens)

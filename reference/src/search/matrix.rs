@@ -12,7 +12,7 @@ use holdover_model::design::identity::Retention;
 use holdover_model::design::request::Replies;
 
 use super::faults::{SHORT_US, TAKEN_OVER_US, faults_at, rank};
-use super::scenario::{Scenario, Site};
+use super::scenario::{Opportunity, Scenario};
 use crate::Reference;
 use crate::stack::{AGENTS, Change, Effect, Forgery, Intervention, Misuse};
 use crate::work::{Plan, PlannedIntervention, PlannedTask, Work};
@@ -84,7 +84,7 @@ impl Scenario {
 }
 
 /// The sites of a plan's run, without the moments in `others`.
-fn sites(plan: &Plan, others: &BTreeSet<Moment>) -> Vec<Site> {
+fn sites(plan: &Plan, others: &BTreeSet<Moment>) -> Vec<Opportunity> {
     let system = AnySystem::from(Reference::new(plan.work.design.clone()));
     let (_, census) = census::of(&system, &plan.any()).expect("scenarios name only existing hosts");
     let mut moments = census.moments;
@@ -95,7 +95,7 @@ fn sites(plan: &Plan, others: &BTreeSet<Moment>) -> Vec<Site> {
         let before = &moments[..index];
         let alike = before.iter().filter(is_new).filter(|earlier| earlier.is_like(moment));
         let (occurrence, opens) = (alike.count(), moment.opens(before));
-        is_new(&moment).then(|| Site { moment: moment.clone(), occurrence, opens })
+        is_new(&moment).then(|| Opportunity { moment: moment.clone(), occurrence, opens })
     };
     moments.iter().enumerate().filter_map(site).collect()
 }

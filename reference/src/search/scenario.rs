@@ -15,7 +15,7 @@ pub(super) struct Scenario {
     /// The message kinds whose faults rank first.
     pub focus: [&'static str; 2],
     /// The injection sites, in order.
-    pub sites: Vec<Site>,
+    pub sites: Vec<Opportunity>,
     /// The faults that other scenarios already cover.
     pub covered: BTreeSet<PlannedFault>,
 }
@@ -28,7 +28,7 @@ impl Scenario {
 }
 
 /// A moment at which a fault can be injected.
-pub(super) struct Site {
+pub(super) struct Opportunity {
     pub moment: Moment,
     /// The number of similar earlier sites.
     pub occurrence: usize,

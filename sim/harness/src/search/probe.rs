@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::census::{self, Census, Moment};
 use super::hold::Reactions;
 use super::quiet;
-use super::sites::{self, Site};
+use super::sites::{self, RankedMoment};
 use super::targets::Observed;
 use crate::fault::{Fault, PlannedFault};
 use crate::plan::{DAY_US, Plan, role_of};
@@ -95,14 +95,15 @@ impl Prober<'_> {
     /// The moments at which a host most likely holds a lease: next to its events.
     fn moments(&self) -> Vec<&Moment> {
         let mut steps = sites::of(self.baseline);
-        steps.retain(Site::is_step);
+        steps.retain(RankedMoment::is_step);
         let requesters: BTreeSet<_> =
             steps.iter().filter(|step| step.is_request).map(|step| step.moment.host()).collect();
         steps.retain(|step| requesters.contains(step.moment.host()));
         let (mut kinds, mut moments) = (BTreeSet::new(), Vec::new());
         for (index, step) in steps.iter().enumerate() {
             if step.is_event() && kinds.insert(self.baseline.likeness(step.moment)) {
-                let is_same_host = |other: &&Site<'_>| other.moment.host() == step.moment.host();
+                let is_same_host =
+                    |other: &&RankedMoment<'_>| other.moment.host() == step.moment.host();
                 let previous = steps[..index].iter().rfind(is_same_host);
                 // A held request takes effect as soon as it is released.
                 let next =

@@ -26,7 +26,7 @@ const NEAR_STEPS: usize = 2;
 pub(super) const TRAILING_US: u64 = 1_500_000;
 
 /// A moment at which to inject faults.
-pub(super) struct Site<'a> {
+pub(super) struct RankedMoment<'a> {
     /// The index of the moment in its run.
     pub(super) scene: usize,
     pub(super) moment: &'a Moment,
@@ -38,7 +38,7 @@ pub(super) struct Site<'a> {
     repeats: usize,
 }
 
-impl Site<'_> {
+impl RankedMoment<'_> {
     /// The rank if no similar moment had come earlier.
     pub(super) fn rank_as_first(&self) -> usize {
         if self.is_commit { self.rank } else { self.rank.saturating_sub(REPEAT * self.repeats) }
@@ -55,14 +55,14 @@ impl Site<'_> {
 }
 
 /// The sites of a run in the order of their moments, without the later of many similar ones.
-pub(super) fn of(census: &Census) -> Vec<Site<'_>> {
+pub(super) fn of(census: &Census) -> Vec<RankedMoment<'_>> {
     let mut sites = all(census);
     sites.retain(|site| site.repeats < REPEATS_MAX);
     sites
 }
 
 /// Every occurrence of every site.
-pub(super) fn all(census: &Census) -> Vec<Site<'_>> {
+pub(super) fn all(census: &Census) -> Vec<RankedMoment<'_>> {
     let mut counts = BTreeMap::new();
     let mut sites = Vec::new();
     for (scene, moment) in census.moments.iter().enumerate() {
@@ -70,7 +70,14 @@ pub(super) fn all(census: &Census) -> Vec<Site<'_>> {
         let is_traffic = matches!(moment, Moment::Message { .. } | Moment::Packet { .. });
         let rank = REPEAT * *count + if is_traffic { 0 } else { 2 };
         let is_request = census.is_request(scene);
-        sites.push(Site { scene, moment, is_request, is_commit: false, rank, repeats: *count });
+        sites.push(RankedMoment {
+            scene,
+            moment,
+            is_request,
+            is_commit: false,
+            rank,
+            repeats: *count,
+        });
         *count += 1;
     }
     if census.policy().has_core_faults {
@@ -81,9 +88,9 @@ pub(super) fn all(census: &Census) -> Vec<Site<'_>> {
 }
 
 /// Real programs send hundreds of requests, mostly setup and polls, and a sweep has few runs.
-fn rank_for_programs(sites: &mut [Site<'_>], census: &Census) {
+fn rank_for_programs(sites: &mut [RankedMoment<'_>], census: &Census) {
     let contexts = contexts(sites, census);
-    let is_client = |site: &Site<'_>| census.clients.contains(site.moment.host());
+    let is_client = |site: &RankedMoment<'_>| census.clients.contains(site.moment.host());
     let has_workers = sites.iter().any(|site| site.is_request && !is_client(site));
     let first_event =
         sites.iter().find(|site| site.is_event() && !is_client(site)).map(|site| site.scene);
@@ -131,7 +138,7 @@ fn rank_for_programs(sites: &mut [Site<'_>], census: &Census) {
 
 /// With an embedded database, only syncs separate a request's transactions. They are ranked
 /// backwards from the response, because the first ones create the schema.
-fn promote_commits(sites: &mut [Site<'_>], census: &Census) {
+fn promote_commits(sites: &mut [RankedMoment<'_>], census: &Census) {
     let mut later_syncs = BTreeMap::new();
     for site in sites.iter_mut().rev().filter(|site| !census.is_booting(site.moment)) {
         match site.moment {
@@ -158,7 +165,7 @@ struct Context<'a> {
 }
 
 /// The context of each step, by scene.
-fn contexts<'a>(sites: &[Site<'_>], census: &'a Census) -> BTreeMap<usize, Context<'a>> {
+fn contexts<'a>(sites: &[RankedMoment<'_>], census: &'a Census) -> BTreeMap<usize, Context<'a>> {
     let mut by_host = BTreeMap::<_, Vec<_>>::new();
     for site in sites.iter().filter(|site| site.is_step()) {
         by_host.entry(site.moment.host()).or_default().push(site);

@@ -35,7 +35,7 @@ pub(super) fn place(cells: &[Cell], links: &[(usize, usize)]) -> Vec<f64> {
     for pass in 0..PASSES {
         let is_ordering = pass < PASSES_ORDERING;
         for row in &mut rows {
-            let wish = |index: usize| {
+            let target = |index: usize| {
                 let near: &[&Vec<usize>] = match (is_ordering, pass % 2) {
                     (true, 0) => &[&above[index]],
                     (true, _) => &[&below[index]],
@@ -44,16 +44,16 @@ pub(super) fn place(cells: &[Cell], links: &[(usize, usize)]) -> Vec<f64> {
                 let near = near.iter().flat_map(|side| side.iter().map(|other| centres[*other]));
                 if cells[index].is_pinned { 0.0 } else { mean(near).unwrap_or(centres[index]) }
             };
-            let mut wishes: Vec<(usize, f64)> =
-                row.iter().map(|cell| (*cell, wish(*cell))).collect();
+            let mut targets: Vec<(usize, f64)> =
+                row.iter().map(|cell| (*cell, target(*cell))).collect();
             if is_ordering {
-                wishes.sort_by(|(one, left), (other, right)| {
+                targets.sort_by(|(one, left), (other, right)| {
                     let pinned_first = cells[*other].is_pinned.cmp(&cells[*one].is_pinned);
                     pinned_first.then(left.total_cmp(right))
                 });
-                *row = wishes.iter().map(|(cell, _)| *cell).collect();
+                *row = targets.iter().map(|(cell, _)| *cell).collect();
             }
-            spread(cells, &wishes, &mut centres);
+            spread(cells, &targets, &mut centres);
         }
         rows.reverse();
     }
@@ -67,7 +67,7 @@ fn mean(numbers: impl Iterator<Item = f64>) -> Option<f64> {
 
 /// Places a row's boxes in order, as close to their target positions as possible. Boxes that would
 /// overlap form a block around their weighted mean target.
-fn spread(cells: &[Cell], wishes: &[(usize, f64)], centres: &mut [f64]) {
+fn spread(cells: &[Cell], targets: &[(usize, f64)], centres: &mut [f64]) {
     struct Block {
         sum: f64,
         weight: f64,
@@ -76,13 +76,13 @@ fn spread(cells: &[Cell], wishes: &[(usize, f64)], centres: &mut [f64]) {
     let mut offsets = Vec::new();
     let mut blocks: Vec<Block> = Vec::new();
     let mut right = 0.0;
-    for (cell, wish) in wishes {
+    for (cell, target) in targets {
         let half = cells[*cell].width / 2.0;
         let offset = right + half;
         right = offset + half + GAP;
         offsets.push(offset);
         let weight = if cells[*cell].is_pinned { PIN } else { 1.0 };
-        let mut block = Block { sum: (wish - offset) * weight, weight, boxes: 1 };
+        let mut block = Block { sum: (target - offset) * weight, weight, boxes: 1 };
         while let Some(before) =
             blocks.pop_if(|before| before.sum / before.weight > block.sum / block.weight)
         {
@@ -94,7 +94,7 @@ fn spread(cells: &[Cell], wishes: &[(usize, f64)], centres: &mut [f64]) {
     }
     let starts =
         blocks.iter().flat_map(|block| std::iter::repeat_n(block.sum / block.weight, block.boxes));
-    for (((cell, _), offset), start) in wishes.iter().zip(offsets).zip(starts) {
+    for (((cell, _), offset), start) in targets.iter().zip(offsets).zip(starts) {
         centres[*cell] = start + offset;
     }
 }

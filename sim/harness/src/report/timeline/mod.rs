@@ -60,14 +60,14 @@ fn rule_name(finding: &Finding) -> String {
     one_line(finding.class())
 }
 
-fn latest(run: &Run, mut moments: Vec<Moment<'_>>, page: Page) -> String {
+fn latest(run: &Run, mut moments: Vec<Row<'_>>, page: Page) -> String {
     let hidden = moments.drain(..moments.len().saturating_sub(MOMENTS_MAX)).count();
     let note = if hidden > 0 { format!("  ... {hidden} earlier entries\n") } else { String::new() };
     render(run, &moments, &note, page)
 }
 
 /// `note` follows the legend.
-fn render(run: &Run, shown: &[Moment<'_>], note: &str, page: Page) -> String {
+fn render(run: &Run, shown: &[Row<'_>], note: &str, page: Page) -> String {
     let lanes = Lanes::of(run, shown);
     let names = shown.iter().map(|moment| one_line(moment.name).chars().count().min(NAME_MAX));
     let last = shown.last().map_or(0, |moment| format!("{:.3}", milliseconds(moment.at_ns)).len());
@@ -87,7 +87,7 @@ fn render(run: &Run, shown: &[Moment<'_>], note: &str, page: Page) -> String {
 }
 
 /// One line of a timeline.
-struct Moment<'a> {
+struct Row<'a> {
     at_ns: u64,
     /// The number of earlier events, which orders entries with the same time.
     after_events: u64,
@@ -108,7 +108,7 @@ struct Rows<'a> {
 
 impl<'a> Rows<'a> {
     /// The faults, and the events that concern the finding.
-    fn all(&self, label: fn(&Finding) -> String) -> Vec<Moment<'a>> {
+    fn all(&self, label: fn(&Finding) -> String) -> Vec<Row<'a>> {
         let subject = self.run.finding.as_ref().and_then(Finding::subject);
         let events = (0..self.run.records.len()).filter(|index| {
             // Only built-in events have a known subject.
@@ -124,12 +124,12 @@ impl<'a> Rows<'a> {
         moments
     }
 
-    fn event(&self, index: usize) -> Moment<'a> {
+    fn event(&self, index: usize) -> Row<'a> {
         let (record, is_ground) = (&self.run.records[index], self.grounds.contains(&index));
         let subject = self.run.finding.as_ref().and_then(Finding::subject);
         // A timeline about one resource abbreviates its name.
         let about = subject.and_then(|subject| subject.resource.as_ref()).map(ResourceId::as_str);
-        Moment {
+        Row {
             at_ns: record.at_ns,
             after_events: record.sequence,
             name: &record.host,
@@ -143,7 +143,7 @@ impl<'a> Rows<'a> {
         }
     }
 
-    fn fault(&self, index: usize) -> Moment<'a> {
+    fn fault(&self, index: usize) -> Row<'a> {
         let fired = &self.run.faults_fired[index];
         let mut what = fired.fault.to_string();
         if let Some(position) = self.transcript.position(fired) {
@@ -152,7 +152,7 @@ impl<'a> Rows<'a> {
         if let Some((_, line)) = self.transcript.location(index) {
             let _ = write!(what, " ({line})");
         }
-        Moment {
+        Row {
             at_ns: fired.at_ns,
             after_events: fired.after_events,
             name: "FAULT",
@@ -163,8 +163,8 @@ impl<'a> Rows<'a> {
         }
     }
 
-    fn finding(&self, label: fn(&Finding) -> String) -> Option<Moment<'a>> {
-        self.run.finding.as_ref().map(|finding| Moment {
+    fn finding(&self, label: fn(&Finding) -> String) -> Option<Row<'a>> {
+        self.run.finding.as_ref().map(|finding| Row {
             at_ns: nanoseconds(self.run.simulated),
             after_events: u64::MAX,
             name: "BROKEN",
@@ -192,7 +192,7 @@ struct Lanes<'a> {
 }
 
 impl<'a> Lanes<'a> {
-    fn of(run: &'a Run, shown: &[Moment<'a>]) -> Self {
+    fn of(run: &'a Run, shown: &[Row<'a>]) -> Self {
         let has_part = |name: &str| shown.iter().any(|moment| moment.hosts.contains(&name));
         let hosts: Vec<_> = run.hosts.iter().map(|host| &*host.name).collect();
         let mut hosts: Vec<_> = hosts.into_iter().filter(|name| has_part(name)).collect();
@@ -208,7 +208,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Names the columns and the symbols in use.
-    fn legend(&self, shown: &[Moment<'_>], page: Page) -> String {
+    fn legend(&self, shown: &[Row<'_>], page: Page) -> String {
         if self.hosts.len() < 2 {
             return String::new();
         }
@@ -233,7 +233,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// The symbols of one line.
-    fn at(&self, moment: &Moment<'_>) -> String {
+    fn at(&self, moment: &Row<'_>) -> String {
         let mark = |host: &&str| {
             if moment.hosts.contains(host) {
                 return moment.mark;
@@ -275,7 +275,7 @@ struct Layout<'a> {
 }
 
 impl Layout<'_> {
-    fn row(&self, moment: &Moment<'_>, name: &str) -> String {
+    fn row(&self, moment: &Row<'_>, name: &str) -> String {
         let Self { page, lanes, time, name: width } = self;
         let time = format!("  {:>time$.3} ms  ", milliseconds(moment.at_ns));
         let drawn = lanes.at(moment);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use super::{Moment, OUTPUT, REQUEST, Rows, render, rule_name};
+use super::{OUTPUT, REQUEST, Row, Rows, render, rule_name};
 use crate::report::page::{Ink, Page};
 use crate::trace::conversation::{Conversation, Entry, Ranked, effect_ns, repetition};
 use crate::wire::{Call, ConnectionId};
@@ -34,11 +34,7 @@ pub(super) fn fitted(
     with(counts[fitting.saturating_sub(1)])
 }
 
-fn moments<'a>(
-    rows: &Rows<'a>,
-    conversation: &'a Conversation,
-    shown: &[Ranked],
-) -> Vec<Moment<'a>> {
+fn moments<'a>(rows: &Rows<'a>, conversation: &'a Conversation, shown: &[Ranked]) -> Vec<Row<'a>> {
     let all_calls = conversation.calls_with_context(shown);
     let numbers = connection_numbers(conversation, &all_calls);
     let others = shown.iter().filter(|ranked| !matches!(ranked.entry, Entry::Call(_)));
@@ -47,7 +43,7 @@ fn moments<'a>(
         .map(|index| (Entry::Call(*index), None))
         .chain(others.map(|ranked| (ranked.entry, ranked.count)));
     let moment = |(entry, count): (Entry, Option<(usize, u64)>)| {
-        let plain = |at_ns, name: &'a str, what: &str| Moment {
+        let plain = |at_ns, name: &'a str, what: &str| Row {
             at_ns,
             after_events: u64::MAX,
             name,
@@ -62,14 +58,14 @@ fn moments<'a>(
                 // A request precedes the events that it causes at the same instant.
                 let after_events = if call.arrived_ns.is_some() { 0 } else { u64::MAX };
                 let moment = plain(effect_ns(call), &call.client, "");
-                Moment { after_events, mark: REQUEST, ink: None, ..moment }
+                Row { after_events, mark: REQUEST, ink: None, ..moment }
             }
             Entry::Fault(index) => rows.fault(index),
             Entry::Event(index) => rows.event(index),
             Entry::Output(index) => {
                 let line = &conversation.output[index];
                 let moment = plain(line.at_ns, &line.host, &line.shortened(OUTPUT_CHARS_MAX));
-                Moment { after_events: line.after_events, mark: OUTPUT, ..moment }
+                Row { after_events: line.after_events, mark: OUTPUT, ..moment }
             }
             Entry::Exit(index) => {
                 let outage = &conversation.outages[index];
@@ -133,7 +129,7 @@ fn placed_with(conversation: &Conversation, index: usize, shown: &BTreeSet<usize
 }
 
 /// The number of entries in the first row. An uneventful `BEGIN` or `COMMIT` shares the row of its statement.
-fn row_length(conversation: &Conversation, entries: &[(Entry, Moment<'_>)]) -> usize {
+fn row_length(conversation: &Conversation, entries: &[(Entry, Row<'_>)]) -> usize {
     let Some(first) = entries[0].0.call() else { return 1 };
     let (transaction, mut statements) = (conversation.transaction(first), 0);
     let calls = entries.iter().map_while(|(entry, _)| entry.call());

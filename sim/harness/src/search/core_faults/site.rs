@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::relation::{EarlyWrite, Part, Relation};
 use crate::search::census::{Census, Likeness, Moment};
-use crate::search::sites::{self, Site};
+use crate::search::sites::{self, RankedMoment};
 use crate::system::Depth;
 use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord, site_role};
 
@@ -85,7 +85,7 @@ pub(in crate::search) enum Position {
 /// One occurrence of a site.
 pub(in crate::search) struct Occurrence<'a> {
     pub(in crate::search) key: SiteKey,
-    pub(in crate::search) site: Site<'a>,
+    pub(in crate::search) site: RankedMoment<'a>,
     pub(super) exchange: Option<&'a Exchange>,
     /// Whether the host's previous request was a write to another role.
     pub(super) follows_other_store: bool,
@@ -102,7 +102,7 @@ pub(in crate::search) struct Occurrence<'a> {
 }
 
 impl<'a> Occurrence<'a> {
-    fn new(site: Site<'a>, census: &'a Census) -> Option<Self> {
+    fn new(site: RankedMoment<'a>, census: &'a Census) -> Option<Self> {
         let (moment, exchange) = (site.moment, census.exchange(site.moment));
         let step = match (census.likeness(moment), exchange) {
             (Likeness::Packet(.., Some(label)), Some(_)) if label.request.is_setup => Step::Setup,

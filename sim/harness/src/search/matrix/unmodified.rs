@@ -6,7 +6,7 @@ use super::Candidate;
 use crate::fault::{ExecutionUnit, Fault, ProxyFault, ProxyFaultKind};
 use crate::plan::role_of;
 use crate::search::census::{Census, Moment};
-use crate::search::sites::{OUTSIDE_WORKLOAD, Site};
+use crate::search::sites::{OUTSIDE_WORKLOAD, RankedMoment};
 use crate::search::survey::Survey;
 use crate::wire::RequestFault;
 
@@ -17,7 +17,11 @@ pub(super) const GENERAL_RANK: usize = 4;
 const EVERY_KIND_RANK: usize = 3;
 
 /// The faults at a site, ranked relative to it.
-pub(super) fn faults(survey: &Survey, site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
+pub(super) fn faults(
+    survey: &Survey,
+    site: &RankedMoment<'_>,
+    census: &Census,
+) -> Vec<(usize, Fault)> {
     let mut faults = if site.is_step() { holds(survey, site) } else { Vec::new() };
     if survey.policy().has_core_faults {
         faults.extend(interruptions(survey, site));
@@ -31,7 +35,7 @@ pub(super) fn faults(survey: &Survey, site: &Site<'_>, census: &Census) -> Vec<(
 }
 
 /// Faults that make a worker stale.
-fn holds(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
+fn holds(survey: &Survey, site: &RankedMoment<'_>) -> Vec<(usize, Fault)> {
     let host = site.moment.host();
     // A freeze just before a request also defeats a lease check that precedes the request.
     let first = usize::from(!site.is_request);
@@ -58,7 +62,7 @@ fn holds(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
 }
 
 /// Faults that leave an operation half done.
-fn interruptions(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
+fn interruptions(survey: &Survey, site: &RankedMoment<'_>) -> Vec<(usize, Fault)> {
     let restart_after_us = survey.ways().boot_us;
     let kill = |host: &str| Fault::Kill { host: host.into(), restart_after_us };
     let grace_us = survey.grace_us();
@@ -75,7 +79,7 @@ fn interruptions(survey: &Survey, site: &Site<'_>) -> Vec<(usize, Fault)> {
 }
 
 /// Faults of the infrastructure between a client and its server.
-fn of_proxy(site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
+fn of_proxy(site: &RankedMoment<'_>, census: &Census) -> Vec<(usize, Fault)> {
     let (Moment::Packet { from, to, .. }, Some(exchange)) =
         (site.moment, census.exchange(site.moment))
     else {
@@ -88,7 +92,7 @@ fn of_proxy(site: &Site<'_>, census: &Census) -> Vec<(usize, Fault)> {
 }
 
 /// Removes duplicates, and moves up the best candidate of each kind for each role.
-pub(super) fn diversify(candidates: &mut Vec<Candidate>, sites: &[Site<'_>]) {
+pub(super) fn diversify(candidates: &mut Vec<Candidate>, sites: &[RankedMoment<'_>]) {
     candidates.sort_by_key(|candidate| candidate.rank);
     let (mut faults, mut kinds) = (BTreeSet::new(), BTreeSet::new());
     candidates.retain(|candidate| faults.insert(candidate.fault.clone()));
