@@ -10,7 +10,7 @@ use holdover::events::text::{one_line, shell_word};
 use holdover::fault::{PlannedFault, Trigger};
 use holdover::plan::{Plan, PlanError};
 use holdover::process::{Assertion, Launcher, LauncherWatch};
-use holdover::rule::comparable_output;
+use holdover::rule::Subscription;
 use holdover::run::watchdog;
 use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
 use holdover::stand_in::DefaultRule;
@@ -89,42 +89,39 @@ impl Baseline {
         Some(text)
     }
 
+    /// The subscriptions that received nothing.
+    fn unheard(&self) -> impl Iterator<Item = &str> {
+        let unheard = self.first.run.heard.iter().filter(|(_, was_received)| !was_received);
+        unheard.map(|(entry, _)| entry.as_str())
+    }
+
     /// The `same-result` rules and default rules that had nothing to compare.
     pub(super) fn uncompared_rules(&self) -> Vec<&str> {
-        let unheard = self.first.run.heard.iter().filter(|(_, was_received)| !was_received);
-        let rules = unheard.filter_map(|(entry, _)| {
-            entry
-                .strip_suffix(&comparable_output(""))
-                .or_else(|| Some(DefaultRule::subscribed_as(entry)?.name()))
+        let rules = self.unheard().filter_map(|entry| match Subscription::decode(entry) {
+            Subscription::Output { rule } => Some(rule),
+            Subscription::Event { .. } => DefaultRule::subscribed_as(entry).map(DefaultRule::name),
+            Subscription::Invariant { .. } | Subscription::WholeInvariant => None,
         });
         rules.collect()
     }
 
     /// Warns of those rules, with the reasons.
     pub(super) fn comparison_warnings(&self) -> Vec<String> {
-        let (rules, mut notes) = (self.uncompared_rules(), self.system.comparison_notes());
-        notes.retain(|note| rules.iter().any(|rule| note.starts_with(&format!("{rule} is not"))));
-        notes.iter().map(|note| one_line(&format!("warning: {note}"))).collect()
+        let (rules, mut gaps) = (self.uncompared_rules(), self.system.comparison_gaps());
+        gaps.retain(|(rule, _)| rules.contains(&rule.as_str()));
+        gaps.iter().map(|(_, note)| one_line(&format!("warning: {note}"))).collect()
     }
 
     /// Warns of rules without events, so that a typo does not cost a whole sweep.
     pub(super) fn warning(&self) -> Option<String> {
-        let unheard = self
-            .first
-            .run
-            .heard
-            .iter()
-            .filter(|(rule, was_received)| !was_received && rule.contains(": "));
         // Comparisons and agents have warnings of their own.
-        let unheard = unheard.filter(|(rule, _)| {
-            !rule.ends_with(&comparable_output("")) && DefaultRule::subscribed_as(rule).is_none()
-        });
-        let unheard = unheard.filter(|(rule, _)| {
-            ![OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY, DefaultRule::NoStaleOverwrite.name()]
-                .iter()
-                .any(|name| rule.starts_with(&format!("{name}: ")))
-        });
-        let unheard: Vec<_> = unheard.map(|(rule, _)| rule.as_str()).collect();
+        let of_agents =
+            [OWN_ANSWER, DONE_ONCE, SAFE_TO_RETRY, DefaultRule::NoStaleOverwrite.name()];
+        let needs_warning = |entry: &&str| {
+            let Subscription::Event { rule } = Subscription::decode(entry) else { return false };
+            !of_agents.contains(&rule) && DefaultRule::subscribed_as(entry).is_none()
+        };
+        let unheard: Vec<_> = self.unheard().filter(needs_warning).collect();
         let kinds: BTreeSet<_> =
             self.first.run.records.iter().map(|record| record.event.kind().to_string()).collect();
         let printed = if kinds.is_empty() {

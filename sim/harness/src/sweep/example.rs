@@ -13,9 +13,6 @@ use crate::system::horizon::LookAhead;
 /// remain in the sweep's list of failures.
 const SHRUNK_MAX: usize = 3;
 
-/// With programs, one failure is shown per finding and site, and shrunk in at most this many runs.
-const PROGRAM_RUNS_MAX: u64 = 30;
-
 /// The step limit of a shrinking candidate, as a multiple of the failing run's steps plus a margin.
 const STEPS_TIMES: u64 = 4;
 const STEPS_MORE: u64 = 20_000;
@@ -65,7 +62,9 @@ impl Outcome {
                 shown.iter().filter(|(other, _)| *other == finding).count() < SHRUNK_MAX;
             // After an interrupt, report at once instead of shrinking.
             let effort = effort.filter(|_| is_affordable && !self.sweep.is_stopped());
-            if shown.contains(&(finding, site)) && (effort.is_none() || self.sweep.has_programs()) {
+            if shown.contains(&(finding, site))
+                && (effort.is_none() || self.sweep.policy().saves_runs)
+            {
                 continue;
             }
             shown.push((finding, site));
@@ -127,7 +126,7 @@ impl Sweep {
         let mut sweep = Self { system: self.system.cached_for_one_seed(), ..self.clone() };
         // The shrinker starts by running the plan itself.
         let first_run = Cell::new(None);
-        let (steps_max, effort) = if self.has_programs() {
+        let (steps_max, effort) = if let Some(runs_max) = self.policy().shrink_runs_max {
             // Otherwise an earlier heal would turn a plain failure into one that needs skipped time.
             let system = sweep.system.looking_ahead(LookAhead::ForRecovery);
             let prompt = Self { system, ..self.clone() };
@@ -136,7 +135,7 @@ impl Sweep {
                 sweep = prompt;
                 first_run.set(Some((run, activity)));
             }
-            (u64::MAX, Effort { runs_max: effort.runs_max.min(PROGRAM_RUNS_MAX), ..effort })
+            (u64::MAX, Effort { runs_max: effort.runs_max.min(runs_max), ..effort })
         } else {
             (sweep.run_watched(plan, u64::MAX).ok()?.0.steps * STEPS_TIMES + STEPS_MORE, effort)
         };

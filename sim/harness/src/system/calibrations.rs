@@ -11,10 +11,17 @@ pub(crate) type Calibration = BTreeMap<String, Result<Reference, String>>;
 /// The calibration of each workload.
 pub(crate) type Calibrations = Memo<Calibration>;
 
+/// A remark on the comparisons of a rule.
+pub(crate) struct Note {
+    pub(crate) text: String,
+    /// The rule, if the remark says why it was not checked.
+    pub(crate) unchecked: Option<String>,
+}
+
 impl Calibrations {
     /// Says what each rule ignores in the workload with this key, or else in the first that ran, and
     /// why any workload was not compared.
-    pub(crate) fn notes(&self, key: impl FnOnce() -> String) -> Vec<String> {
+    pub(crate) fn notes(&self, key: impl FnOnce() -> String) -> Vec<Note> {
         let entries = self.results();
         let Some(first) = entries.first() else { return Vec::new() };
         let key = key();
@@ -25,20 +32,25 @@ impl Calibrations {
             for (rule, reference) in calibration.iter() {
                 match (gap(reference), reference) {
                     (Some(gap), _) if is_main => {
-                        notes.push(format!("{rule} is not checked, because {gap}"));
+                        let text = format!("{rule} is not checked, because {gap}");
+                        notes.push(Note { text, unchecked: Some(rule.clone()) });
                     }
                     (Some(_), _) => drop(gaps.insert(rule.clone())),
-                    (None, Ok(reference)) if is_main && !reference.ignored().is_empty() => notes
-                        .push(format!(
-                            "{rule} ignores what varies without faults: {}.",
-                            reference.ignored().join("; ")
-                        )),
+                    (None, Ok(reference)) if is_main && !reference.ignored().is_empty() => {
+                        let ignored = reference.ignored().join("; ");
+                        let text = format!("{rule} ignores what varies without faults: {ignored}.");
+                        notes.push(Note { text, unchecked: None });
+                    }
                     (None, _) => {}
                 }
             }
         }
-        notes.extend(gaps.iter().map(|rule| {
-            format!("{rule} is not checked in some workloads, whose output is empty or unstable without faults.")
+        notes.extend(gaps.into_iter().map(|rule| Note {
+            text: format!(
+                "{rule} is not checked in some workloads, whose output is empty or unstable \
+                 without faults."
+            ),
+            unchecked: Some(rule),
         }));
         notes
     }

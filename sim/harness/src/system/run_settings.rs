@@ -228,7 +228,15 @@ impl AnySystem {
     /// Says what the rules that compare results have ignored, or why they compared nothing.
     #[doc(hidden)]
     pub fn comparison_notes(&self) -> Vec<String> {
-        self.calibrations.notes(|| self.calibration_key(self.simplest()))
+        let notes = self.calibrations.notes(|| self.calibration_key(self.simplest()));
+        notes.into_iter().map(|note| note.text).collect()
+    }
+
+    /// The rules that could not compare their results, each with the note that says why.
+    #[doc(hidden)]
+    pub fn comparison_gaps(&self) -> Vec<(String, String)> {
+        let notes = self.calibrations.notes(|| self.calibration_key(self.simplest()));
+        notes.into_iter().filter_map(|note| Some((note.unchecked?, note.text))).collect()
     }
 
     /// Identifies the fault-free runs of a workload.
