@@ -118,13 +118,13 @@ impl Findings {
         if !self.count(judged.invariant(), is_broken) {
             return;
         }
-        let grounds = judged.grounds(lines, self.claims);
+        let evidence = judged.evidence(lines, self.claims);
         let unordered = judged
-            .unordered(lines, &grounds)
+            .unordered(lines, &evidence)
             .map(|(one, other)| (lines[one].place, lines[other].place));
         let verdict = if is_broken { Verdict::Broken } else { Verdict::Undetermined { unordered } };
-        let grounds: Vec<_> = grounds.iter().map(|line| lines[*line].clone()).collect();
-        self.add(judged.violation.clone(), verdict, &grounds);
+        let evidence: Vec<_> = evidence.iter().map(|line| lines[*line].clone()).collect();
+        self.add(judged.violation.clone(), verdict, &evidence);
     }
 
     /// Counts a finding, and returns whether the report has room for its details.

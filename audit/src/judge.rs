@@ -162,7 +162,7 @@ impl Judged {
 
     /// Shrinks the lines to those that give the same finding on their own, including those that
     /// only establish the order. The violating line comes last.
-    pub(crate) fn grounds(&self, lines: &[Line], claims: Claims) -> Vec<usize> {
+    pub(crate) fn evidence(&self, lines: &[Line], claims: Claims) -> Vec<usize> {
         let signature = self.signature(lines);
         let reproduces = |kept: &[usize]| {
             let subset: Vec<_> = kept.iter().map(|index| lines[*index].clone()).collect();
@@ -188,10 +188,10 @@ impl Judged {
         kept
     }
 
-    /// Returns two of the `grounds` whose order is unknown.
-    pub(crate) fn unordered(&self, lines: &[Line], grounds: &[usize]) -> Option<(usize, usize)> {
+    /// Returns two lines of the `evidence` whose order is unknown.
+    pub(crate) fn unordered(&self, lines: &[Line], evidence: &[usize]) -> Option<(usize, usize)> {
         let is_unordered = |line: &&usize| lines[**line].is_before(&lines[self.at]).is_none();
-        grounds
+        evidence
             .iter()
             .rev()
             .find(is_unordered)

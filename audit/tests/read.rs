@@ -39,17 +39,17 @@ fn epochs(log: &mut Log, is_followed: bool) -> Vec<u64> {
     }
 }
 
-fn open(folder: &Path) -> Logs {
-    Logs::open(&[folder.to_owned()], false).unwrap()
+fn open(directory: &Path) -> Logs {
+    Logs::open(&[directory.to_owned()], false).unwrap()
 }
 
 /// A file's epochs, its problems by line, and its number of unrelated records.
 type Read = (Vec<u64>, Vec<(Option<u64>, Problem)>, u64);
 
 fn read(text: &[u8]) -> Read {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("log"), text).unwrap();
-    let Logs { mut logs, notes, .. } = open(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("log"), text).unwrap();
+    let Logs { mut logs, notes, .. } = open(directory.path());
     let epochs = epochs(&mut logs[0], false);
     let troubles = notes.troubles(0).into_iter().map(|trouble| (trouble.at.line, trouble.problem));
     (epochs, troubles.collect(), notes.progress().others)
@@ -78,9 +78,9 @@ fn an_event_is_read_in_every_log_format() {
             r#"{{"resourceLogs":[{{"scopeLogs":[{{"scope":{{"name":"x"}},"logRecords":[{record}]}}],"resource":{resource}}}]}}"#
         ),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("log"), text.replace('\n', "")).unwrap();
-        let Logs { mut logs, notes, .. } = open(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("log"), text.replace('\n', "")).unwrap();
+        let Logs { mut logs, notes, .. } = open(directory.path());
         let Next::Line(1, fields) = logs[0].next() else {
             panic!("{text}: {:?}", notes.troubles(0))
         };
@@ -189,9 +189,10 @@ fn unrelated_records_cause_no_errors() {
 #[test]
 fn a_misspelt_event_is_not_treated_as_unrelated() {
     for name in ["takover-complete", "Takeover_Completed"] {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("log"), line(1).replace("takeover-complete", name)).unwrap();
-        let mut logs = open(folder.path()).logs;
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("log"), line(1).replace("takeover-complete", name))
+            .unwrap();
+        let mut logs = open(directory.path()).logs;
         let Next::Line(1, fields) = logs[0].next() else { panic!("{name} is passed over") };
         assert!(fields.read().unwrap_err().to_string().contains(name));
     }
@@ -199,15 +200,15 @@ fn a_misspelt_event_is_not_treated_as_unrelated() {
 
 #[test]
 fn compressed_and_rotated_files_form_one_ordered_log() {
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &[u8]| fs::write(folder.path().join(name), text).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &[u8]| fs::write(directory.path().join(name), text).unwrap();
     write("a.jsonl.3.gz", &[gzip(&line(1)), gzip(&line(2))].concat());
     write("a.jsonl.2", &zstd::encode_all(line(3).as_bytes(), 0).unwrap());
     write("a.jsonl.1", line(4).as_bytes());
     write("a.jsonl", line(5).as_bytes());
     // Rotation has compressed this file but not yet deleted the original.
     write("a.jsonl.1.gz", &gzip(&line(4)));
-    let Logs { mut logs, notes, copies, .. } = open(folder.path());
+    let Logs { mut logs, notes, copies, .. } = open(directory.path());
     assert_eq!((logs.len(), copies.len()), (1, 1));
     assert_eq!(epochs(&mut logs[0], false), [1, 2, 3, 4, 5]);
     let at = notes.file_line(holdover_audit::Place { source: 0, line: 3 }).to_string();
@@ -240,9 +241,9 @@ fn the_error_names_every_missing_file() {
 
 #[test]
 fn following_survives_growth_rotation_and_truncation() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log.jsonl");
-    let old = |number: u32| folder.path().join(format!("log.jsonl.{number}"));
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("log.jsonl");
+    let old = |number: u32| directory.path().join(format!("log.jsonl.{number}"));
     let write = |file: &mut File, text: &str| file.write_all(text.as_bytes()).unwrap();
     let create = || OpenOptions::new().create(true).append(true).open(&path).unwrap();
     let mut file = create();

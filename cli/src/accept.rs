@@ -119,7 +119,7 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
     }
     let mut saved = Saved::new();
     let saving =
-        arguments.save.as_deref().map_or(Ok(()), |folder| save(&table, folder, &mut saved));
+        arguments.save.as_deref().map_or(Ok(()), |directory| save(&table, directory, &mut saved));
     if arguments.json {
         crate::say(&serde_json::to_string_pretty(&json(&table, &saved))?);
     } else if arguments.markdown {
@@ -135,10 +135,10 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
 }
 
 /// Saves every row's example.
-fn save(table: &Table, folder: &Path, saved: &mut Saved) -> Result<(), Problem> {
+fn save(table: &Table, directory: &Path, saved: &mut Saved) -> Result<(), Problem> {
     for judged in &table.rows {
         if let Some(example) = &judged.example {
-            saved.insert(judged.row.name.clone(), example.saved.save(folder)?);
+            saved.insert(judged.row.name.clone(), example.saved.save(directory)?);
         }
     }
     Ok(())

@@ -28,11 +28,11 @@ impl CaseFiles {
     pub fn check(&self) -> Result<(), Problem> {
         for (flag, file) in [("--junit", &self.junit), ("--jsonl", &self.jsonl)] {
             let Some(file) = file else { continue };
-            let folder = file.parent().filter(|folder| *folder != Path::new(""));
-            let problem = match folder {
+            let directory = file.parent().filter(|directory| *directory != Path::new(""));
+            let problem = match directory {
                 _ if file.is_dir() => "is a directory".to_owned(),
-                Some(folder) if !folder.is_dir() => {
-                    format!("directory {} does not exist", folder.display())
+                Some(directory) if !directory.is_dir() => {
+                    format!("directory {} does not exist", directory.display())
                 }
                 _ => continue,
             };

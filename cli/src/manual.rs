@@ -28,7 +28,7 @@ Example:
 pub struct Man {
     /// Output directory, created if it does not exist.
     #[arg(value_name = "DIR", default_value = "man")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Completions {
@@ -52,11 +52,11 @@ impl Man {
     ///
     /// Returns an error if a file cannot be written.
     pub fn run(&self, command: Command) -> Result<Verdict, Problem> {
-        let failed = |error| format!("{}: {error}", self.folder.display());
-        std::fs::create_dir_all(&self.folder).map_err(failed)?;
+        let failed = |error| format!("{}: {error}", self.directory.display());
+        std::fs::create_dir_all(&self.directory).map_err(failed)?;
         let name = name_of(&command);
-        clap_mangen::generate_to(command.name(name), &self.folder).map_err(failed)?;
-        crate::note(&format!("wrote manual pages to {}", self.folder.display()));
+        clap_mangen::generate_to(command.name(name), &self.directory).map_err(failed)?;
+        crate::note(&format!("wrote manual pages to {}", self.directory.display()));
         Ok(Verdict::Holds)
     }
 }

@@ -14,11 +14,11 @@ pub fn word<'a>(written: &str, known: impl IntoIterator<Item = &'a str>) -> Stri
 
 /// Like [`word`], for the files in the same directory. Returns an empty string if `written` exists.
 pub fn file(written: &Path) -> String {
-    let folder = match written.parent() {
-        Some(folder) if folder != Path::new("") => folder,
+    let directory = match written.parent() {
+        Some(directory) if directory != Path::new("") => directory,
         _ => Path::new("."),
     };
-    let entries = match std::fs::read_dir(folder) {
+    let entries = match std::fs::read_dir(directory) {
         Ok(entries) if !written.exists() => entries.filter_map(Result::ok),
         _ => return String::new(),
     };
@@ -43,10 +43,10 @@ mod tests {
 
     #[test]
     fn a_file_is_looked_for_where_it_should_be() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("monday.toml"), "").unwrap();
-        let suggestion = file(&folder.path().join("mondy.toml"));
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("monday.toml"), "").unwrap();
+        let suggestion = file(&directory.path().join("mondy.toml"));
         assert!(suggestion.ends_with("monday.toml?)"), "{suggestion}");
-        assert_eq!(file(&folder.path().join("monday.toml")), "");
+        assert_eq!(file(&directory.path().join("monday.toml")), "");
     }
 }

@@ -40,11 +40,11 @@ pub(crate) fn is_quiet() -> bool {
 
 /// Prints a result. If that fails, [`end`](crate::end) reports it, unless the reader closed its pipe.
 pub fn say(text: &str) {
-    let _ = try_say(text);
+    let _ = try_print(text);
 }
 
 /// Like [`say`], for a command that stops when its output is closed.
-pub(crate) fn try_say(text: &str) -> io::Result<()> {
+pub(crate) fn try_print(text: &str) -> io::Result<()> {
     if is_quiet() {
         return Ok(());
     }

@@ -131,7 +131,7 @@ pub fn run(
     }
     let pictures = arguments.pictures.draw(&of_run, &shown, &arguments.against, system);
     let receipts =
-        arguments.receipts.as_ref().map_or(Ok(()), |folder| write_receipts(folder, &shown));
+        arguments.receipts.as_ref().map_or(Ok(()), |directory| write_receipts(directory, &shown));
     let replayed = [Replayed { file: file.unwrap_or(Path::new(target)).to_owned(), shown }];
     let update = if arguments.update { replayed[0].update(&of_run) } else { Ok(false) };
     if matches!(update, Ok(true)) {
@@ -148,11 +148,11 @@ pub fn run(
     Ok(if holds(&replayed[0]) { Verdict::Holds } else { Verdict::Found })
 }
 
-fn write_receipts(folder: &Path, shown: &Shown) -> Result<(), Problem> {
-    let failed = |error| format!("{}: {error}", folder.display());
-    std::fs::create_dir_all(folder).map_err(failed)?;
+fn write_receipts(directory: &Path, shown: &Shown) -> Result<(), Problem> {
+    let failed = |error| format!("{}: {error}", directory.display());
+    std::fs::create_dir_all(directory).map_err(failed)?;
     for (host, lines) in receipts::of(&shown.run.records) {
-        picture::write(&folder.join(format!("{host}.jsonl")), &lines)?;
+        picture::write(&directory.join(format!("{host}.jsonl")), &lines)?;
     }
     Ok(())
 }
@@ -163,15 +163,15 @@ fn announce(what: &str) {
 
 fn replay_all(
     arguments: &Arguments,
-    folder: &Path,
+    directory: &Path,
     system: SystemOf<'_>,
 ) -> Result<Verdict, Problem> {
-    let corpus = Corpus::load(folder)?;
+    let corpus = Corpus::load(directory)?;
     if corpus.plans().is_empty() {
-        return Err(format!("{}: no saved plans found", folder.display()).into());
+        return Err(format!("{}: no saved plans found", directory.display()).into());
     }
-    announce(&format!("directory={} plans={}", folder.display(), corpus.plans().len()));
-    let of_plan = |saved: &SavedPlan| system(&folder.display().to_string(), saved);
+    announce(&format!("directory={} plans={}", directory.display(), corpus.plans().len()));
+    let of_plan = |saved: &SavedPlan| system(&directory.display().to_string(), saved);
     let (stop, watch, of) = (interrupt::flag()?, Watch::counting(), corpus.plans().len());
     watch.count("plans", 0, of as u64, String::new());
     let table = Table {

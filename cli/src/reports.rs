@@ -75,9 +75,9 @@ fn replay_command(file: &Path) -> String {
     )
 }
 
-/// Checks that plans can be saved in `folder`, so that a long sweep can fail before it starts.
-pub(crate) fn check_folder(folder: &Path) -> Result<(), Problem> {
-    let mut existing = folder;
+/// Checks that plans can be saved in `directory`, so that a long sweep can fail before it starts.
+pub(crate) fn check_directory(directory: &Path) -> Result<(), Problem> {
+    let mut existing = directory;
     while !existing.exists() {
         existing = match existing.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => parent,
@@ -90,5 +90,5 @@ pub(crate) fn check_folder(folder: &Path) -> Result<(), Problem> {
         Ok(_) => return Ok(()),
         Err(error) => error.to_string(),
     };
-    Err(format!("--save {}: {} {problem}", folder.display(), existing.display()).into())
+    Err(format!("--save {}: {} {problem}", directory.display(), existing.display()).into())
 }

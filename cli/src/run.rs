@@ -60,7 +60,7 @@ enum Message {
 /// Returns an error if a fault is invalid for the system, or the plan cannot be saved.
 pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem> {
     if let Some(target) = &arguments.save {
-        reports::check_folder(folder_of(target))?;
+        reports::check_directory(directory_of(target))?;
     }
     let (stop, name, arguments) = (interrupt::flag()?, system.name(), arguments.clone());
     let (sender, messages) = mpsc::channel();
@@ -77,7 +77,7 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
         match messages.try_recv() {
             Ok(Message::Header(header)) => note(header.trim_end()),
             Ok(Message::Line(line)) => {
-                if output::try_say(&line).is_err() {
+                if output::try_print(&line).is_err() {
                     return Ok(Verdict::Found);
                 }
             }
@@ -120,7 +120,7 @@ fn is_file(target: &Path) -> bool {
     target.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
 }
 
-fn folder_of(target: &Path) -> &Path {
+fn directory_of(target: &Path) -> &Path {
     target.parent().filter(|_| is_file(target)).unwrap_or(target)
 }
 
@@ -133,6 +133,6 @@ fn save(saved: &SavedPlan, target: &Path) -> Result<PathBuf, Problem> {
     if target.exists() && fs::read(target).ok() != Some(saved.to_toml().into_bytes()) {
         return Err(failed(&"a different file exists; delete it or choose another name").into());
     }
-    fs::create_dir_all(folder_of(target)).map_err(|error| failed(&error))?;
+    fs::create_dir_all(directory_of(target)).map_err(|error| failed(&error))?;
     reports::saved_or_printed(saved, saved.save_again(target).map(|()| target.to_owned()))
 }

@@ -189,7 +189,7 @@ impl Arguments {
     }
 
     fn start_draft(&self, system: &str) -> Result<Pending<Draft>, Problem> {
-        reports::check_folder(&self.save)?;
+        reports::check_directory(&self.save)?;
         self.reports.cases.check()?;
         Draft::start(system, &self.save, &self.reports)
     }

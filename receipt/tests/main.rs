@@ -32,8 +32,8 @@ fn numbers(path: &Path) -> Vec<Option<u64>> {
 
 #[test]
 fn only_receipts_are_written_with_all_their_fields() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("receipts.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("receipts.jsonl");
     let receipts = ReceiptFile::of("a\"1").open(&path).unwrap();
     let subscriber = tracing_subscriber::registry().with(receipts.layer());
     tracing::subscriber::with_default(subscriber, || {
@@ -62,8 +62,8 @@ fn only_receipts_are_written_with_all_their_fields() {
 
 #[test]
 fn numbering_continues_after_a_restart_and_a_torn_line() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("receipts.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("receipts.jsonl");
     let mut expected = Vec::new();
     // The last line is intact, or cut in its fields, in its number, or after its first byte.
     for (kept, is_cut) in [(usize::MAX, false), (40, true), (24, true), (1, true)] {
@@ -82,8 +82,8 @@ fn numbering_continues_after_a_restart_and_a_torn_line() {
 
 #[test]
 fn rotation_loses_no_receipt() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("receipts.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("receipts.jsonl");
     let open =
         || ReceiptFile::of("a").rotated_at_bytes(20_000).queue_bytes_max(1).open(&path).unwrap();
     let (first, second) = (open(), 500);
@@ -96,12 +96,12 @@ fn rotation_loses_no_receipt() {
     drop(first);
     // Numbering continues even if only rotated files remain.
     if path.exists() {
-        let _ = fs::rename(&path, folder.path().join("receipts.00000000000000002000.jsonl"));
+        let _ = fs::rename(&path, directory.path().join("receipts.00000000000000002000.jsonl"));
     }
     log(&open(), [2_000]);
 
     let mut files: Vec<_> =
-        fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path()).collect();
+        fs::read_dir(directory.path()).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     assert!(files.len() > 10, "{files:?}");
     let lines: Vec<_> = files.iter().flat_map(|file| lines(file)).collect();
@@ -118,13 +118,13 @@ fn rotation_loses_no_receipt() {
 
 #[test]
 fn a_locked_or_foreign_file_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("receipts.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("receipts.jsonl");
     let _first = ReceiptFile::of("a").open(&path).unwrap();
     let error = ReceiptFile::of("b").open(&path).err().unwrap();
     assert!(error.to_string().ends_with("another process writes to it: use one file per process"));
 
-    let path = folder.path().join("notes.txt");
+    let path = directory.path().join("notes.txt");
     fs::write(&path, "buy bread\n").unwrap();
     let error = ReceiptFile::of("a").open(&path).err().unwrap();
     assert_eq!(error.kind(), ErrorKind::InvalidData);

@@ -67,9 +67,9 @@ fn find(path: &Path, files: &mut Vec<PathBuf>) -> Result<(), (PathBuf, io::Error
 
 /// Lists a directory by name, without hidden files, and without pipes and sockets, which may never
 /// end.
-fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
+fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut entries = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let path = entry.path();
         let is_hidden = entry.file_name().to_string_lossy().starts_with('.');

@@ -66,11 +66,11 @@ impl Followed {
 
     /// The files of the same log that were begun after this one: it may have been rotated more than once.
     fn later_files(&self) -> Option<Vec<PathBuf>> {
-        let folder = match self.path.parent() {
-            Some(folder) if folder != Path::new("") => folder,
+        let directory = match self.path.parent() {
+            Some(directory) if directory != Path::new("") => directory,
             _ => Path::new("."),
         };
-        let entries = folder.read_dir().ok()?;
+        let entries = directory.read_dir().ok()?;
         let files =
             entries.filter_map(|entry| Some(self.path.with_file_name(entry.ok()?.file_name())));
         let files: Vec<_> = files.filter(|file| file.is_file()).collect();

@@ -10,14 +10,14 @@
 //! use holdover_audit::{Audit, Step};
 //! use holdover_model::design::Design;
 //!
-//! let folder = tempfile::tempdir()?;
+//! let directory = tempfile::tempdir()?;
 //! let line = |epoch| {
 //!     format!(r#"{{"event":"takeover-complete","resource":"routes","worker":"B","epoch":{epoch}}}"#)
 //! };
-//! fs::write(folder.path().join("worker.jsonl.1"), line(41) + "\nsomething else\n")?;
-//! fs::write(folder.path().join("worker.jsonl"), line(42) + "\n{\"event\":\"takeo")?;
+//! fs::write(directory.path().join("worker.jsonl.1"), line(41) + "\nsomething else\n")?;
+//! fs::write(directory.path().join("worker.jsonl"), line(42) + "\n{\"event\":\"takeo")?;
 //!
-//! let Logs { logs, notes, .. } = Logs::open(&[folder.path().into()], false)?;
+//! let Logs { logs, notes, .. } = Logs::open(&[directory.path().into()], false)?;
 //! let mut audit = Audit::new(&Design::default(), logs);
 //! while !matches!(audit.step(), Step::Done) {}
 //! assert_eq!(audit.finish().counts.lines, 2);

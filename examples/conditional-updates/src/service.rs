@@ -54,8 +54,8 @@ pub struct Refused {
 type Shared = Arc<Mutex<Store>>;
 
 /// Serves the bill stored in a directory.
-pub async fn serve(folder: &Path, form: Form) -> Infallible {
-    let served = match Store::open(folder, form) {
+pub async fn serve(directory: &Path, form: Form) -> Infallible {
+    let served = match Store::open(directory, form) {
         Ok(store) => accept(store).await,
         Err(error) => Err(error),
     };

@@ -57,10 +57,10 @@ impl Store {
     /// # Errors
     ///
     /// Fails on a disk error or a malformed log.
-    pub fn open(folder: &Path, form: Form) -> io::Result<Self> {
-        let path = folder.join("bill.log");
+    pub fn open(directory: &Path, form: Form) -> io::Result<Self> {
+        let path = directory.join("bill.log");
         let log = OpenOptions::new().create(true).append(true).open(&path)?;
-        fs::sync_dir(folder)?;
+        fs::sync_dir(directory)?;
         let mut text = fs::read(&path)?;
         // Sectors that did not reach the disk read as zeros.
         let written = text.split(|byte| *byte == 0).next().unwrap_or_default();

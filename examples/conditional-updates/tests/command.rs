@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 /// Runs `examples/billing.rs`, which `cargo test` builds along with the tests.
-fn billing(folder: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, String) {
+fn billing(directory: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, String) {
     let tests = std::env::current_exe().unwrap();
     let program = tests.parent().unwrap().parent().unwrap().join("examples/billing");
     let mut command = Command::new(program);
@@ -12,14 +12,14 @@ fn billing(folder: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, S
         command.env("FIXED", "1");
     }
     let Output { status, stdout, stderr } =
-        command.args(arguments).current_dir(folder).output().expect("`cargo test` builds it");
+        command.args(arguments).current_dir(directory).output().expect("`cargo test` builds it");
     (status.code(), String::from_utf8([stdout, stderr].concat()).unwrap())
 }
 
 #[test]
 fn a_custom_system_gets_its_own_command_line() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = |arguments: &[&str], is_fixed| billing(folder.path(), arguments, is_fixed);
+    let directory = tempfile::tempdir().unwrap();
+    let run = |arguments: &[&str], is_fixed| billing(directory.path(), arguments, is_fixed);
     let (code, printed) = run(&["sweep", "--seeds", "60"], false);
     assert_eq!(code, Some(1), "{printed}");
     let again = printed.lines().find_map(|line| line.strip_prefix("replay with: billing "));

@@ -16,8 +16,8 @@ pub(crate) struct Journal<E> {
 
 impl<E: Serialize + DeserializeOwned> Journal<E> {
     /// Opens or creates the journal in a directory, and returns its entries.
-    pub(crate) fn open(folder: &Path) -> io::Result<(Self, Vec<E>)> {
-        let path = folder.join("journal");
+    pub(crate) fn open(directory: &Path) -> io::Result<(Self, Vec<E>)> {
+        let path = directory.join("journal");
         let file = OpenOptions::new().append(true).create(true).open(&path)?;
         let text = fs::read(&path)?;
         // A crash may have torn the last line. It was never acknowledged, so drop it.
@@ -26,7 +26,7 @@ impl<E: Serialize + DeserializeOwned> Journal<E> {
         let whole = written.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
         file.set_len(whole as u64)?;
         file.sync_all()?;
-        fs::sync_dir(folder)?;
+        fs::sync_dir(directory)?;
         let lines = text[..whole].split_inclusive(|byte| *byte == b'\n');
         let entries = lines.map(serde_json::from_slice).collect::<Result<_, _>>()?;
         Ok((Self { file, entries: PhantomData }, entries))

@@ -126,8 +126,8 @@ struct Entry {
 /// # Errors
 ///
 /// Fails if it cannot listen.
-pub async fn run(form: Form, port: u16, folder: &Path, provider: &str) -> io::Result<()> {
-    let queue = match Queue::open(form, folder) {
+pub async fn run(form: Form, port: u16, directory: &Path, provider: &str) -> io::Result<()> {
+    let queue = match Queue::open(form, directory) {
         Ok(queue) => Arc::new(Mutex::new(queue)),
         Err(_) => match fail_stop(RESTARTS_AFTER).await {},
     };
@@ -154,8 +154,8 @@ async fn send_mails(queue: Arc<Mutex<Queue>>, provider: String) {
 }
 
 impl Queue {
-    fn open(form: Form, folder: &Path) -> io::Result<Self> {
-        let (journal, changes) = Journal::open(folder)?;
+    fn open(form: Form, directory: &Path) -> io::Result<Self> {
+        let (journal, changes) = Journal::open(directory)?;
         let (jobs, outbox, has_mail) = Default::default();
         let mut queue = Self { form, journal, jobs, outbox, mails: 0, has_mail };
         for change in changes {

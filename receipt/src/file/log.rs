@@ -60,8 +60,9 @@ impl Log {
         self.file.sync_data().map_err(|error| self.named(&error))?;
         // Platforms that cannot sync a directory do not need to.
         if cfg!(unix) && !self.is_listed {
-            let folder = File::open(folder(&self.path)).and_then(|folder| folder.sync_all());
-            folder.map_err(|error| self.named(&error))?;
+            let directory =
+                File::open(directory(&self.path)).and_then(|directory| directory.sync_all());
+            directory.map_err(|error| self.named(&error))?;
             self.is_listed = true;
         }
         Ok(())
@@ -110,9 +111,9 @@ fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     }
 }
 
-fn folder(path: &Path) -> &Path {
+fn directory(path: &Path) -> &Path {
     match path.parent() {
-        Some(folder) if !folder.as_os_str().is_empty() => folder,
+        Some(directory) if !directory.as_os_str().is_empty() => directory,
         _ => Path::new("."),
     }
 }
@@ -126,7 +127,7 @@ fn rotated(path: &Path, last_number: u64) -> PathBuf {
 /// Returns the highest number in any rotated file, or 0.
 fn last_rotated(path: &Path) -> io::Result<u64> {
     let mut last_number = 0;
-    for entry in fs::read_dir(folder(path))? {
+    for entry in fs::read_dir(directory(path))? {
         let name = entry?.file_name();
         let mut parts = Path::new(&name).file_stem().unwrap_or_default().to_string_lossy();
         let parts = parts.to_mut().rsplit_once('.').map(|(_, number)| number.parse::<u64>());

@@ -8,8 +8,8 @@
 //! use holdover_receipts::receipt;
 //! use tracing_subscriber::layer::SubscriberExt as _;
 //!
-//! # let folder = tempfile::tempdir()?;
-//! # let path = folder.path().join("receipts.jsonl");
+//! # let directory = tempfile::tempdir()?;
+//! # let path = directory.path().join("receipts.jsonl");
 //! let receipts = ReceiptFile::of("payments-1").open(&path)?;
 //! let subscriber = tracing_subscriber::registry().with(receipts.layer());
 //! tracing::subscriber::with_default(subscriber, || {

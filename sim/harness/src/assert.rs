@@ -124,7 +124,7 @@ impl Sweep {
         let other_systems = sweep.other_systems_in(shard).unwrap_or_else(|error| fail(error));
         let mut execution = Execution::new(&sweep, shard);
         let identity = shard.map(|_| Identity::of(&execution, ""));
-        let mut unshrunk = UnshrunkPlans::new(&sweep.plan_folder());
+        let mut unshrunk = UnshrunkPlans::new(&sweep.plan_directory());
         let mut save_new = |status: &Status<'_>| {
             let lines = unshrunk.save_new(&sweep.system, status);
             for line in lines {
@@ -224,7 +224,7 @@ impl Sweep {
             outcome.examples(Some(shrink_effort(&outcome.sweep)), &mut |_| ()).first()
         {
             let saved = &example.shown.saved;
-            let (_, again) = instructions(saved, saved.save(&sweep.plan_folder()));
+            let (_, again) = instructions(saved, saved.save(&sweep.plan_directory()));
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
         }
         println!("{summary}");
@@ -239,9 +239,9 @@ impl Sweep {
         let target = executable.file_stem().unwrap_or_default().to_string_lossy();
         let test =
             format!("{target}.{}.{}", thread::current().name().unwrap_or_default(), SWEEPS.get());
-        let folder = root.join(report_name(&test, &self.system.name()));
-        let file = folder.join(shard.file_name());
-        let created = fs::create_dir_all(&folder).and_then(|()| fs::write(&file, ""));
+        let directory = root.join(report_name(&test, &self.system.name()));
+        let file = directory.join(shard.file_name());
+        let created = fs::create_dir_all(&directory).and_then(|()| fs::write(&file, ""));
         created
             .unwrap_or_else(|error| fail(format!("{SHARD_RESULTS}: {}: {error}", file.display())));
         file
@@ -299,39 +299,39 @@ impl Sweep {
 
     /// Writes the HTML timeline if requested, and returns a line with its path.
     fn write_timeline(&self, shown: &Shown) -> String {
-        let Some(folder) = std::env::var_os(HTML) else { return String::new() };
+        let Some(directory) = std::env::var_os(HTML) else { return String::new() };
         let trace = match explanation::trace(self, shown) {
             Ok(trace) => trace,
             Err(error) => return printable(&format!("no timeline: {error}\n")),
         };
-        match html::save(Path::new(&folder), &trace) {
+        match html::save(Path::new(&directory), &trace) {
             Ok(file) => format!("timeline: {}\n", file.display()),
             Err(error) => {
-                format!("no timeline: {HTML}={}: {error}\n", Path::new(&folder).display())
+                format!("no timeline: {HTML}={}: {error}\n", Path::new(&directory).display())
             }
         }
     }
 
     /// Writes JUnit XML and GitHub annotations if requested.
     fn record(&self, cases: impl FnOnce() -> Vec<Case>) {
-        let folder = std::env::var_os(JUNIT).map(PathBuf::from);
-        if folder.is_none() && !annotation::are_wanted() {
+        let directory = std::env::var_os(JUNIT).map(PathBuf::from);
+        if directory.is_none() && !annotation::are_wanted() {
             return; // Explaining a failure costs extra runs.
         }
         let cases = cases();
         if annotation::are_wanted() {
             print!("{}", annotation::lines(&cases));
         }
-        let Some(folder) = folder else { return };
+        let Some(directory) = directory else { return };
         let name =
             report_name(thread::current().name().unwrap_or_default(), &self.system.name()) + ".xml";
-        let written = fs::create_dir_all(&folder)
-            .and_then(|()| atomic::write(&folder.join(&name), &junit::xml(&cases)));
-        written.unwrap_or_else(|error| panic!("{JUNIT}: {}: {error}", folder.display()));
+        let written = fs::create_dir_all(&directory)
+            .and_then(|()| atomic::write(&directory.join(&name), &junit::xml(&cases)));
+        written.unwrap_or_else(|error| panic!("{JUNIT}: {}: {error}", directory.display()));
     }
 
     /// The directory in which failing plans are saved.
-    fn plan_folder(&self) -> PathBuf {
+    fn plan_directory(&self) -> PathBuf {
         self.corpus.clone().unwrap_or_else(|| cargo::target_directory().join("holdover"))
     }
 }

@@ -185,7 +185,7 @@ fn each_sweep_of_a_sharded_test_writes_results_that_merge() {
             format!("{variables} cargo -- --ignored --exact fixture::fails_in_its_second_sweep");
         assert!(shell(directory.path(), &command).contains("PARTIAL bank"));
     }
-    let entries = |folder: &Path| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let entries = |parent: &Path| fs::read_dir(parent).unwrap().map(|entry| entry.unwrap().path());
     let summaries: String = entries(&directory.path().join("out"))
         .map(|sweep| {
             entries(&sweep).map(|file| (String::new(), ShardFile::parse(&fs::read(file).unwrap())))

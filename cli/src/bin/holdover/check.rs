@@ -153,7 +153,7 @@ fn replay(
     watch.finish();
     let in_world = InWorld::new(design, found);
     match &arguments.save {
-        Some(folder) => Ok(in_world.save(folder)?),
+        Some(directory) => Ok(in_world.save(directory)?),
         None => Ok(in_world),
     }
 }

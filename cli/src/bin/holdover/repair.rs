@@ -155,12 +155,12 @@ fn worth_writing<'a>(
 
 /// Validates the output path, so that a long search can fail before it starts.
 fn check_writable(file: &Path, may_exist: bool) -> Result<(), Problem> {
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let problem = match (file.metadata(), folder) {
+    let directory = file.parent().filter(|directory| !directory.as_os_str().is_empty());
+    let problem = match (file.metadata(), directory) {
         (Ok(metadata), _) if metadata.is_dir() => "is a directory".to_owned(),
         (Ok(_), _) if !may_exist => "already exists; use --force to overwrite it".to_owned(),
-        (Err(_), Some(folder)) if !folder.is_dir() => {
-            format!("directory {} does not exist", folder.display())
+        (Err(_), Some(directory)) if !directory.is_dir() => {
+            format!("directory {} does not exist", directory.display())
         }
         _ => return Ok(()),
     };

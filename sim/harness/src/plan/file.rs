@@ -34,8 +34,12 @@ pub(super) fn overwrite(path: &Path, text: &str) -> Result<(), PlanError> {
 }
 
 /// The path `STEM.toml` for number 1, `STEM-2.toml` for number 2, and so on.
-fn numbered(folder: &Path, stem: &str, number: u64) -> PathBuf {
-    folder.join(if number == 1 { format!("{stem}.toml") } else { format!("{stem}-{number}.toml") })
+fn numbered(directory: &Path, stem: &str, number: u64) -> PathBuf {
+    directory.join(if number == 1 {
+        format!("{stem}.toml")
+    } else {
+        format!("{stem}-{number}.toml")
+    })
 }
 
 fn contains(path: &Path, text: &str) -> bool {
@@ -43,13 +47,13 @@ fn contains(path: &Path, text: &str) -> bool {
 }
 
 /// Writes `text` to the first numbered path that is free or identical.
-pub(super) fn create(folder: &Path, stem: &str, text: &str) -> Result<PathBuf, PlanError> {
+pub(super) fn create(directory: &Path, stem: &str, text: &str) -> Result<PathBuf, PlanError> {
     let mut number = 1;
     // A file that cannot be loaded would block every later sweep of this corpus.
-    check_size(text.len()).map_err(at(&numbered(folder, stem, number)))?;
-    fs::create_dir_all(folder).map_err(at(folder))?;
+    check_size(text.len()).map_err(at(&numbered(directory, stem, number)))?;
+    fs::create_dir_all(directory).map_err(at(directory))?;
     loop {
-        let path = numbered(folder, stem, number);
+        let path = numbered(directory, stem, number);
         match atomic::create(&path, text) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(at(&path)(error)),
             Err(_) if !contains(&path, text) => number += 1,
@@ -60,17 +64,17 @@ pub(super) fn create(folder: &Path, stem: &str, text: &str) -> Result<PathBuf, P
 
 /// Like [`create`], but takes the place of the file `old` if that still contains `old_text`.
 ///
-/// Other sweeps may share the folder and print its paths, so no other file is moved or removed.
+/// Other sweeps may share the directory and print its paths, so no other file is moved or removed.
 pub(super) fn supersede(
     (old, old_text): (&Path, &str),
-    folder: &Path,
+    directory: &Path,
     stem: &str,
     text: &str,
 ) -> Result<PathBuf, PlanError> {
     if !contains(old, old_text) {
-        return create(folder, stem, text);
+        return create(directory, stem, text);
     }
-    let paths = (1..).map(|number| numbered(folder, stem, number));
+    let paths = (1..).map(|number| numbered(directory, stem, number));
     if let Some(same) = paths.take_while(|path| path.exists()).find(|path| contains(path, text)) {
         if same != old {
             // A leftover plan does no harm.
@@ -91,18 +95,18 @@ mod tests {
 
     /// Three sweeps save the same unshrunk plan, and then replace it one after another.
     #[test]
-    fn sweeps_that_share_a_folder_keep_each_others_plans() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = folder.path();
-        let unshrunk = create(folder, "shop", "long").unwrap();
+    fn sweeps_that_share_a_directory_keep_each_others_plans() {
+        let directory = tempfile::tempdir().unwrap();
+        let directory = directory.path();
+        let unshrunk = create(directory, "shop", "long").unwrap();
         let finals = ["short", "short", "other"];
         let paths =
-            finals.map(|text| supersede((&unshrunk, "long"), folder, "shop", text).unwrap());
+            finals.map(|text| supersede((&unshrunk, "long"), directory, "shop", text).unwrap());
         assert_eq!(paths.each_ref().map(|path| read(path).unwrap()), finals);
         assert_eq!((&paths[0], &paths[1]), (&unshrunk, &unshrunk));
 
-        let repeated = create(folder, "shop", "long").unwrap();
-        assert_eq!(supersede((&repeated, "long"), folder, "shop", "short").unwrap(), unshrunk);
-        assert_eq!(fs::read_dir(folder).unwrap().count(), 2);
+        let repeated = create(directory, "shop", "long").unwrap();
+        assert_eq!(supersede((&repeated, "long"), directory, "shop", "short").unwrap(), unshrunk);
+        assert_eq!(fs::read_dir(directory).unwrap().count(), 2);
     }
 }

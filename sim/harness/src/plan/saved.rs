@@ -153,7 +153,7 @@ impl SavedPlan {
         file::overwrite(path, &self.to_toml())
     }
 
-    /// Writes the plan to `SYSTEM-FINDING-SEED.toml` in `folder`, creating the directory if needed.
+    /// Writes the plan to `SYSTEM-FINDING-SEED.toml` in `directory`, creating the directory if needed.
     ///
     /// Names are shortened and reduced to portable characters. An existing file is never
     /// overwritten: an identical one is reused, and otherwise the name gets a numeric suffix.
@@ -161,17 +161,17 @@ impl SavedPlan {
     /// # Errors
     ///
     /// Fails if the file cannot be written or would be too large to load.
-    pub fn save(&self, folder: &Path) -> Result<PathBuf, PlanError> {
-        file::create(folder, &self.stem(), &self.to_toml())
+    pub fn save(&self, directory: &Path) -> Result<PathBuf, PlanError> {
+        file::create(directory, &self.stem(), &self.to_toml())
     }
 
     /// Like [`save`](Self::save), but takes the place of an `old` file if it still has its text.
     pub(crate) fn supersede(
         &self,
         old: (&Path, &str),
-        folder: &Path,
+        directory: &Path,
     ) -> Result<PathBuf, PlanError> {
-        file::supersede(old, folder, &self.stem(), &self.to_toml())
+        file::supersede(old, directory, &self.stem(), &self.to_toml())
     }
 
     fn stem(&self) -> String {
@@ -360,11 +360,11 @@ mod tests {
 
     #[test]
     fn any_name_gives_a_short_file_name_in_the_directory() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for name in ["a/../b", "-rf", "a\nb\0", "", "é", &"x".repeat(5_000)] {
             let saved = saved(name, json!(1));
-            let file = saved.save(folder.path()).unwrap();
-            assert_eq!(file.parent(), Some(folder.path()));
+            let file = saved.save(directory.path()).unwrap();
+            assert_eq!(file.parent(), Some(directory.path()));
             let stem = file.file_stem().unwrap().to_str().unwrap();
             assert!(stem.len() < 200 && !stem.starts_with('-'), "{stem}");
             assert!(stem.chars().all(|c| c.is_ascii_alphanumeric() || c == '-'), "{stem}");
@@ -379,10 +379,10 @@ mod tests {
         assert_eq!(SavedPlan::from_toml("", &text).unwrap().system, "shop");
         assert!(error_of(&(text + " ")).contains("4 MiB"));
 
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let large = saved("shop", "x".repeat(PLAN_BYTES_MAX).into());
-        assert!(large.save(folder.path()).unwrap_err().to_string().contains("4 MiB"));
-        assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+        assert!(large.save(directory.path()).unwrap_err().to_string().contains("4 MiB"));
+        assert_eq!(directory.path().read_dir().unwrap().count(), 0);
 
         let file = tempfile::NamedTempFile::new().unwrap();
         file.as_file().set_len(50 << 20).unwrap();

@@ -71,7 +71,7 @@ impl Analysis {
 
 /// The indices, in the run's records, of the events that are evidence for the finding.
 pub fn grounds(system: &AnySystem, shown: &Shown) -> Vec<usize> {
-    shown.run.grounds(system, &shown.saved.plan.work)
+    shown.run.evidence(system, &shown.saved.plan.work)
 }
 
 /// The facts of a failure.
@@ -100,22 +100,22 @@ impl<'a> Explanation<'a> {
         system: &'a AnySystem,
         shown: &'a Shown,
         transcript: &'a Transcript,
-        grounds: &[usize],
+        evidence: &[usize],
     ) -> Option<Self> {
         let (plan, run) = (&shown.saved.plan, &shown.run);
         let finding = run.finding.as_ref()?;
-        let events = if grounds.is_empty() {
+        let events = if evidence.is_empty() {
             let by_host =
                 |record: &&Record| finding.host().is_none_or(|host| *record.host == *host);
             run.records.iter().rfind(by_host).into_iter().collect()
         } else {
-            let mut places = grounds.to_vec();
-            places.extend(grounds.iter().filter_map(|place| grant_before(&run.records, *place)));
+            let mut places = evidence.to_vec();
+            places.extend(evidence.iter().filter_map(|place| grant_before(&run.records, *place)));
             places.sort_unstable();
             places.dedup();
             places.into_iter().map(|place| &run.records[place]).collect()
         };
-        let mut faults = nearest_faults(run, grounds, &transcript.fault_ends_ns);
+        let mut faults = nearest_faults(run, evidence, &transcript.fault_ends_ns);
         faults.truncate(EPISODES_MAX);
         faults.sort_unstable();
         Some(Self { system, plan, run, transcript, finding, events, faults })

@@ -29,7 +29,7 @@ pub(super) enum Ink {
     /// An injected fault.
     Fault,
     /// An event that is evidence for the finding.
-    Ground,
+    Evidence,
     /// Timestamps and legends.
     Frame,
 }
@@ -68,7 +68,7 @@ impl Page {
         let style = match ink {
             Ink::Finding => AnsiColor::Red.on_default().bold(),
             Ink::Fault => AnsiColor::Yellow.on_default(),
-            Ink::Ground => Style::new().bold(),
+            Ink::Evidence => Style::new().bold(),
             Ink::Frame => Style::new().dimmed(),
         };
         format!("{style}{text}{style:#}")

@@ -226,13 +226,13 @@ fn plan_by_relevance(
     system: &AnySystem,
     shown: &Shown,
     transcript: &Transcript,
-    grounds: &[usize],
+    evidence: &[usize],
 ) -> String {
     let (plan, run) = (&shown.saved.plan, &shown.run);
     if plan.faults.len() <= EPISODES_MAX || run.finding.is_none() {
         return indented(&system.describe(plan, &transcript.labels));
     }
-    let nearest = nearest_faults(run, grounds, &transcript.fault_ends_ns);
+    let nearest = nearest_faults(run, evidence, &transcript.fault_ends_ns);
     let mut order: Vec<_> = (0..plan.faults.len()).collect();
     order.sort_by_key(|index| {
         let place =

@@ -29,17 +29,17 @@ pub(super) struct Transcript {
 }
 
 impl Transcript {
-    /// Empty if the run cannot be reproduced. `grounds` are the indices of the evidence.
-    pub(super) fn of(system: &AnySystem, shown: &Shown, grounds: &[usize]) -> Self {
+    /// Empty if the run cannot be reproduced. `evidence` holds indices of the run's events.
+    pub(super) fn of(system: &AnySystem, shown: &Shown, evidence: &[usize]) -> Self {
         if shown.divergence.is_some() || matches!(shown.run.finding, Some(Finding::Hang { .. })) {
             return Self::default();
         }
-        Self::record(system, &shown.saved.plan, &shown.run, grounds).unwrap_or_default()
+        Self::record(system, &shown.saved.plan, &shown.run, evidence).unwrap_or_default()
     }
 
-    fn record(system: &AnySystem, plan: &Plan, run: &Run, grounds: &[usize]) -> Option<Self> {
+    fn record(system: &AnySystem, plan: &Plan, run: &Run, evidence: &[usize]) -> Option<Self> {
         let open_rules = run.open_rules(system, &plan.work);
-        let (own_plan, grounds) = (plan.clone(), grounds.to_vec());
+        let (own_plan, evidence) = (plan.clone(), evidence.to_vec());
         let observed = watchdog::observe(system, plan, watchdog::HANG_AFTER, move |world| {
             let recorder = Recorder::default();
             recorder.attach(world);
@@ -50,7 +50,7 @@ impl Transcript {
                 let history = recorder.take_history(run, &labels);
                 let (fault_ends_ns, has_content) =
                     (history.fault_ends_ns.clone(), history.has_content());
-                let conversation = Conversation::new(history, &own_plan, run, &grounds, &labels);
+                let conversation = Conversation::new(history, &own_plan, run, &evidence, &labels);
                 let locations = world.fault_locations();
                 let sender = |index: &usize| {
                     let call = call_of(run.records.get(*index)?, &conversation.calls)?;
@@ -59,7 +59,7 @@ impl Transcript {
                         world.request_line(call.connection.0, call.sent_ns)?,
                     ))
                 };
-                let senders = grounds.iter().map(sender).collect();
+                let senders = evidence.iter().map(sender).collect();
                 let stuck = open_rules.map(|open_rules| {
                     Standstill::inspect(world, &conversation).describe(run, &open_rules)
                 });

@@ -8,15 +8,15 @@ use super::fields_of;
 use crate::world::Record;
 
 /// The most events of the evidence that every report shows.
-const GROUNDS_MAX: usize = 5;
+const EVIDENCE_MAX: usize = 5;
 
 /// The values of the evidence, such as a job's id.
 pub(crate) struct Clues(BTreeSet<String>);
 
 impl Clues {
-    pub(crate) fn of(records: &[Record], grounds: &[usize]) -> Self {
+    pub(crate) fn of(records: &[Record], evidence: &[usize]) -> Self {
         let mut values = BTreeSet::new();
-        for index in essential(grounds) {
+        for index in essential(evidence) {
             let Value::Object(fields) = fields_of(&records[index]) else { continue };
             values.extend(fields.iter().filter(|(name, _)| *name != "event").filter_map(
                 |(_, value)| {
@@ -51,7 +51,7 @@ impl Clues {
 }
 
 /// The first and the last events of the evidence.
-pub(crate) fn essential(grounds: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
-    let skipped = grounds.len().saturating_sub(GROUNDS_MAX);
-    grounds.iter().take(1).chain(grounds.iter().skip(1 + skipped)).copied()
+pub(crate) fn essential(evidence: &[usize]) -> impl DoubleEndedIterator<Item = usize> {
+    let skipped = evidence.len().saturating_sub(EVIDENCE_MAX);
+    evidence.iter().take(1).chain(evidence.iter().skip(1 + skipped)).copied()
 }

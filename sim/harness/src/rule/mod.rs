@@ -25,8 +25,8 @@
 mod addendum;
 pub(crate) mod clues;
 pub(crate) mod comparison;
+mod evidence;
 mod fields;
-mod ground;
 mod invariants;
 mod known;
 mod subscription;
@@ -43,9 +43,9 @@ use serde::de::DeserializeOwned;
 
 #[doc(hidden)]
 pub use comparison::Reference;
-pub use fields::fields_of;
 #[cfg(feature = "model")]
-pub(crate) use ground::minimize;
+pub(crate) use evidence::minimize;
+pub use fields::fields_of;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
 pub(crate) use subscription::is_subscription_of;
@@ -302,12 +302,13 @@ impl Rules {
         is_write
             || is_named
             || record.event.known().is_some()
-            || ground::quietly(reacts).unwrap_or(true)
+            || evidence::quietly(reacts).unwrap_or(true)
     }
 
     /// Whether these events break a rule. The rules must have seen no other.
     pub(crate) fn reject(mut self, records: &[&Record]) -> bool {
-        ground::quietly(|| records.iter().any(|record| self.sees(record).is_err())).unwrap_or(false)
+        evidence::quietly(|| records.iter().any(|record| self.sees(record).is_err()))
+            .unwrap_or(false)
     }
 
     /// Groups of rules. A sweep must check at least one rule of each.

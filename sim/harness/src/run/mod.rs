@@ -106,7 +106,7 @@ pub struct Run {
 
 impl Run {
     /// The indices of the records that are evidence for the finding.
-    pub(crate) fn grounds(&self, system: &AnySystem, work: &Value) -> Vec<usize> {
+    pub(crate) fn evidence(&self, system: &AnySystem, work: &Value) -> Vec<usize> {
         let Some(Finding::Broken(broken)) = &self.finding else { return Vec::new() };
         // An invalid workload could not have run.
         let rules = || system.rules(work).unwrap_or_default();

@@ -43,7 +43,7 @@ impl Triage {
     /// The site of a run's failure, if events are its evidence.
     pub(super) fn offender(&self, run: &Run, system: &AnySystem, work: &Value) -> Option<Offender> {
         let capture = self.capture.as_ref()?;
-        Some(Offender::of(&run.records[*run.grounds(system, work).last()?], capture))
+        Some(Offender::of(&run.records[*run.evidence(system, work).last()?], capture))
     }
 
     pub(super) fn calls(&self) -> Vec<Call> {
@@ -117,8 +117,8 @@ impl Judge for Lenient {
         if all.peek().is_none() {
             return self.sift(first.clone(), None);
         }
-        all.try_for_each(|(broken, grounds)| {
-            self.sift(broken, grounds.last().map(|index| &self.records[*index]))
+        all.try_for_each(|(broken, evidence)| {
+            self.sift(broken, evidence.last().map(|index| &self.records[*index]))
         })
     }
 

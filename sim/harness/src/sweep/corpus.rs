@@ -50,17 +50,17 @@ pub enum Standing {
 }
 
 impl Corpus {
-    /// Reads every `.toml` file in `folder`. A missing directory is an empty corpus.
+    /// Reads every `.toml` file in `directory`. A missing directory is an empty corpus.
     ///
     /// # Errors
     ///
     /// Fails if any file is unreadable or not a saved plan: skipping it would silently drop a
     /// regression test.
-    pub fn load(folder: &Path) -> Result<Self, PlanError> {
-        let failed = |error| PlanError::File { file: folder.display().to_string(), error };
+    pub fn load(directory: &Path) -> Result<Self, PlanError> {
+        let failed = |error| PlanError::File { file: directory.display().to_string(), error };
         let mut files = Vec::new();
-        if folder.try_exists().map_err(failed)? {
-            for entry in fs::read_dir(folder).map_err(failed)? {
+        if directory.try_exists().map_err(failed)? {
+            for entry in fs::read_dir(directory).map_err(failed)? {
                 files.push(entry.map_err(failed)?.path());
             }
         }

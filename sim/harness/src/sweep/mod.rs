@@ -380,8 +380,8 @@ impl Sweep {
     /// Sets the directory for failing plans. [`assert_holds`](Self::assert_holds) first replays
     /// those saved for a system of the same name, as regression tests.
     #[must_use]
-    pub fn corpus(self, folder: impl Into<PathBuf>) -> Self {
-        Self { corpus: Some(folder.into()), ..self }
+    pub fn corpus(self, directory: impl Into<PathBuf>) -> Self {
+        Self { corpus: Some(directory.into()), ..self }
     }
 
     /// Stops starting runs and shrinking once `stop` is set. A stopped sweep reports partial
@@ -410,8 +410,8 @@ impl Sweep {
     ///
     /// Fails if a file is unreadable, is not a saved plan, or names an unknown host.
     pub fn replay_corpus(&self) -> Result<Vec<Replayed>, PlanError> {
-        let Some(folder) = &self.corpus else { return Ok(Vec::new()) };
-        let corpus = Corpus::load(folder)?.of(&self.system);
+        let Some(directory) = &self.corpus else { return Ok(Vec::new()) };
+        let corpus = Corpus::load(directory)?.of(&self.system);
         let cached = self.system.cached_for_one_seed();
         let system = |_: &_| Ok(cached.clone());
         corpus.replay_in_jobs(&system, self.hosts, self.hang_after, Some(self.jobs))
@@ -432,10 +432,10 @@ impl Sweep {
         &self,
         shard: Option<search::Shard>,
     ) -> Result<BTreeMap<String, u64>, PlanError> {
-        let Some(folder) = self.corpus.as_ref().filter(|_| is_first(shard)) else {
+        let Some(directory) = self.corpus.as_ref().filter(|_| is_first(shard)) else {
             return Ok(BTreeMap::new());
         };
-        Ok(Corpus::load(folder)?.other_systems(&self.system))
+        Ok(Corpus::load(directory)?.other_systems(&self.system))
     }
 
     /// Generates the plan of a random seed.

@@ -17,7 +17,7 @@ use crate::system::AnySystem;
 /// The first failing plan of each finding and site, until a shrunk one replaces it.
 #[non_exhaustive]
 pub struct UnshrunkPlans {
-    folder: PathBuf,
+    directory: PathBuf,
     /// The files from before the sweep, which are never removed.
     earlier_files: BTreeSet<PathBuf>,
     saved_count: usize,
@@ -25,11 +25,11 @@ pub struct UnshrunkPlans {
 }
 
 impl UnshrunkPlans {
-    /// Prepares to save plans in `folder`.
-    pub fn new(folder: &Path) -> Self {
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    /// Prepares to save plans in `directory`.
+    pub fn new(directory: &Path) -> Self {
+        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
         let earlier_files = entries.map(|entry| entry.path()).collect();
-        Self { folder: folder.into(), earlier_files, saved_count: 0, remaining: Vec::new() }
+        Self { directory: directory.into(), earlier_files, saved_count: 0, remaining: Vec::new() }
     }
 
     /// Saves the failures that are new, and returns a line for each.
@@ -38,7 +38,7 @@ impl UnshrunkPlans {
         let mut lines = Vec::new();
         for (failure, site) in &failures[self.saved_count..] {
             let saved = save(system, &failure.plan, Some(&failure.finding), failure.digest);
-            let file = saved.save(&self.folder);
+            let file = saved.save(&self.directory);
             let place = match &file {
                 Ok(file) => format!("saved as {}", file.display()),
                 Err(error) => format!("not saved: {error}"),
@@ -67,13 +67,13 @@ impl UnshrunkPlans {
             one.class.finding == saved.expected.finding && own.as_ref() == site
         };
         let Some(index) = self.remaining.iter().position(is_same) else {
-            return saved.save(&self.folder);
+            return saved.save(&self.directory);
         };
         let ClassRecord { file, plan, .. } = &self.remaining[index].0;
         let file = match file.as_ref().filter(|file| !self.earlier_files.contains(*file)) {
             // The path that was printed stays valid, unless another sweep has saved the same plan.
-            Some(unshrunk) => saved.supersede((unshrunk, plan), &self.folder)?,
-            None => saved.save(&self.folder)?,
+            Some(unshrunk) => saved.supersede((unshrunk, plan), &self.directory)?,
+            None => saved.save(&self.directory)?,
         };
         self.remaining.remove(index);
         Ok(file)

@@ -126,14 +126,14 @@ fn found(design: &Design, violation: &Violation, known: &[PlacedState<'_>], plac
                 && violation.explanation.starts_with(&again.explanation)
         })
     };
-    let grounds = minimize(known.len(), is_enough).unwrap_or_default();
+    let evidence = minimize(known.len(), is_enough).unwrap_or_default();
     Found {
         rule: violation.invariant.as_str().into(),
         statement: Some(violation.invariant.holds_when().into()),
         explanation: violation.explanation.clone(),
         host: None,
         place,
-        rests_on: grounds.into_iter().map(|place| known[place].2).collect(),
+        rests_on: evidence.into_iter().map(|place| known[place].2).collect(),
     }
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::annotation::annotate;
 use super::conversation::Conversation;
 use super::event::Event;
+use super::evidence;
 use super::fault_span::injections;
-use super::grounds;
 use super::identity::{Finder, Intents};
 
 use super::journal::{Journal, Note};
@@ -117,11 +117,11 @@ impl Trace {
             faults: injections.into_iter().map(|injection| injection.span).collect(),
         };
         if history.has_content() {
-            let grounds = run.grounds(system, &plan.work);
+            let evidence = run.evidence(system, &plan.work);
             annotate(
                 &mut trace,
                 packets,
-                &Conversation::new(history, plan, run, &grounds, &labels),
+                &Conversation::new(history, plan, run, &evidence, &labels),
             );
         }
         trace
@@ -157,7 +157,7 @@ fn found(system: &AnySystem, plan: &Plan, run: &Run, place: Place) -> Option<Fou
         explanation: finding.explanation(),
         host: finding.host().map(str::to_owned),
         place,
-        rests_on: grounds::of_run(system, plan, run),
+        rests_on: evidence::of_run(system, plan, run),
     })
 }
 

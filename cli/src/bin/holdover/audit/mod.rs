@@ -238,7 +238,7 @@ fn follow(
     let (mut troubles, mut pause) = (0, Pause::default());
     let mut printed_counts: BTreeMap<_, u64> = BTreeMap::new();
     let of = |finding: &Finding| (finding.invariant, finding.verdict == Certainty::Broken);
-    let say = |finding: &Finding, citations: &Citations| {
+    let print = |finding: &Finding, citations: &Citations| {
         let cited = Cited { notes, citations };
         if as_json {
             crate::say(&data::finding(finding, cited).to_string());
@@ -255,7 +255,7 @@ fn follow(
         match news {
             Step::Found(finding) => {
                 *printed_counts.entry(of(&finding)).or_default() += 1;
-                say(&finding, audit.citations());
+                print(&finding, audit.citations());
             }
             Step::Refused(place, error) => {
                 holdover_cli::note(&one_line(&format!("{}: {error}", notes.file_line(place))));
@@ -270,7 +270,7 @@ fn follow(
     for finding in &conclusion.report.findings {
         match printed_counts.get_mut(&of(finding)) {
             Some(count @ 1..) => *count -= 1,
-            _ => say(finding, &conclusion.citations),
+            _ => print(finding, &conclusion.citations),
         }
     }
     conclusion

@@ -90,18 +90,18 @@ pub fn timeline(trace: &Trace) -> String {
     page(trace, &[Run::new(trace, None, None)])
 }
 
-/// Writes a timeline into `folder`, creating it if needed. The file is named after the system, the
+/// Writes a timeline into `directory`, creating it if needed. The file is named after the system, the
 /// finding and the seed.
 ///
 /// # Errors
 ///
 /// Fails if the directory or the file cannot be written.
-pub fn save(folder: &Path, trace: &Trace) -> io::Result<PathBuf> {
+pub fn save(directory: &Path, trace: &Trace) -> io::Result<PathBuf> {
     let found = trace.found.as_ref().map_or("holds", |found| &found.rule);
     let seed = trace.plan.as_ref().map_or(0, |plan| plan.seed.0);
     let name = format!("{}-{}-{seed}", file_stem(&trace.system), file_stem(found));
-    std::fs::create_dir_all(folder)?;
-    let file = folder.join(name + ".html");
+    std::fs::create_dir_all(directory)?;
+    let file = directory.join(name + ".html");
     crate::plan::atomic::write(&file, &timeline(trace))?;
     Ok(file)
 }
@@ -164,9 +164,9 @@ mod tests {
     fn the_file_is_named_after_the_run() -> Result<(), std::io::Error> {
         let shop =
             crate::system("shop", |world| world.client("buyer", || async { Err("no money") }));
-        let folder = tempfile::tempdir()?;
+        let directory = tempfile::tempdir()?;
         let trace = Trace::of(&shop.into(), &crate::search::quiet(().into())).unwrap();
-        let file = html::save(folder.path(), &trace)?;
+        let file = html::save(directory.path(), &trace)?;
         assert!(file.ends_with("shop-client-succeeds-0.html"));
         Ok(())
     }

@@ -16,7 +16,7 @@ use crate::run::{Finding, Run};
 use crate::world::nanoseconds;
 
 /// The most entries shown. The last ones are kept, because they lead to the failure.
-const MOMENTS_MAX: usize = 60;
+const ROWS_MAX: usize = 60;
 
 /// The symbol of a line of output.
 const OUTPUT: char = '>';
@@ -33,23 +33,23 @@ const TIME_MIN: usize = 10;
 /// Longer host names are truncated.
 const NAME_MAX: usize = 14;
 
-/// Formats the events relevant to the finding, or all events if the run passed. `grounds` are the
+/// Formats the events relevant to the finding, or all events if the run passed. `evidence` holds the
 /// indices of the events to mark as [evidence](crate::rule::Rules::grounds).
-pub fn of(run: &Run, grounds: &[usize], page: Page) -> String {
+pub fn of(run: &Run, evidence: &[usize], page: Page) -> String {
     let transcript = Transcript::default();
-    latest(run, Rows { run, grounds, transcript: &transcript }.all(Finding::explanation), page)
+    latest(run, Rows { run, evidence, transcript: &transcript }.all(Finding::explanation), page)
 }
 
 /// Like [`of`], for a report that states the finding elsewhere: the last line names only the rule. A timeline
 /// with requests or output takes about `lines_max` lines.
 pub(super) fn in_report(
     run: &Run,
-    grounds: &[usize],
+    evidence: &[usize],
     transcript: &Transcript,
     page: Page,
     lines_max: usize,
 ) -> String {
-    let rows = Rows { run, grounds, transcript };
+    let rows = Rows { run, evidence, transcript };
     match &transcript.conversation {
         Some(conversation) => selection::fitted(&rows, conversation, page, lines_max),
         None => latest(run, rows.all(rule_name), page),
@@ -60,28 +60,28 @@ fn rule_name(finding: &Finding) -> String {
     one_line(finding.class())
 }
 
-fn latest(run: &Run, mut moments: Vec<Row<'_>>, page: Page) -> String {
-    let hidden = moments.drain(..moments.len().saturating_sub(MOMENTS_MAX)).count();
+fn latest(run: &Run, mut rows: Vec<Row<'_>>, page: Page) -> String {
+    let hidden = rows.drain(..rows.len().saturating_sub(ROWS_MAX)).count();
     let note = if hidden > 0 { format!("  ... {hidden} earlier entries\n") } else { String::new() };
-    render(run, &moments, &note, page)
+    render(run, &rows, &note, page)
 }
 
 /// `note` follows the legend.
 fn render(run: &Run, shown: &[Row<'_>], note: &str, page: Page) -> String {
     let lanes = Lanes::of(run, shown);
-    let names = shown.iter().map(|moment| one_line(moment.name).chars().count().min(NAME_MAX));
-    let last = shown.last().map_or(0, |moment| format!("{:.3}", milliseconds(moment.at_ns)).len());
+    let names = shown.iter().map(|row| one_line(row.name).chars().count().min(NAME_MAX));
+    let last = shown.last().map_or(0, |row| format!("{:.3}", milliseconds(row.at_ns)).len());
     let layout =
         Layout { page, lanes: &lanes, time: last.max(TIME_MIN), name: names.max().unwrap_or(0) };
 
     let mut text = lanes.legend(shown, page) + note;
     let mut previous = None;
-    for moment in shown {
+    for row in shown {
         // Omit the name on consecutive entries of one host.
-        let is_same = previous == Some(moment.name) && moment.ink != Some(Ink::Fault);
-        let name = if is_same { "" } else { moment.name };
-        text.push_str(&layout.row(moment, name));
-        previous = Some(moment.name);
+        let is_same = previous == Some(row.name) && row.ink != Some(Ink::Fault);
+        let name = if is_same { "" } else { row.name };
+        text.push_str(&layout.row(row, name));
+        previous = Some(row.name);
     }
     text
 }
@@ -102,7 +102,7 @@ struct Row<'a> {
 /// Turns the events and faults of a run into lines.
 struct Rows<'a> {
     run: &'a Run,
-    grounds: &'a [usize],
+    evidence: &'a [usize],
     transcript: &'a Transcript,
 }
 
@@ -114,18 +114,18 @@ impl<'a> Rows<'a> {
             // Only built-in events have a known subject.
             let known = self.run.records[*index].event.known();
             subject.zip(known).is_none_or(|(subject, event)| subject.concerns(event))
-                || self.grounds.contains(index)
+                || self.evidence.contains(index)
         });
         let faults = (0..self.run.faults_fired.len()).map(|index| self.fault(index));
         // The sort is stable, so a fault stays before the event that followed it.
-        let mut moments: Vec<_> = faults.chain(events.map(|index| self.event(index))).collect();
-        moments.sort_by_key(|moment| (moment.at_ns, moment.after_events));
-        moments.extend(self.finding(label));
-        moments
+        let mut rows: Vec<_> = faults.chain(events.map(|index| self.event(index))).collect();
+        rows.sort_by_key(|row| (row.at_ns, row.after_events));
+        rows.extend(self.finding(label));
+        rows
     }
 
     fn event(&self, index: usize) -> Row<'a> {
-        let (record, is_ground) = (&self.run.records[index], self.grounds.contains(&index));
+        let (record, is_evidence) = (&self.run.records[index], self.evidence.contains(&index));
         let subject = self.run.finding.as_ref().and_then(Finding::subject);
         // A timeline about one resource abbreviates its name.
         let about = subject.and_then(|subject| subject.resource.as_ref()).map(ResourceId::as_str);
@@ -134,12 +134,12 @@ impl<'a> Rows<'a> {
             after_events: record.sequence,
             name: &record.host,
             hosts: vec![&*record.host],
-            mark: if is_ground { '*' } else { 'o' },
+            mark: if is_evidence { '*' } else { 'o' },
             what: match about.filter(|_| record.event.known().is_some()) {
                 Some(about) => shortened(&record.event.to_string(), about),
                 None => record.event.to_string(),
             },
-            ink: is_ground.then_some(Ink::Ground),
+            ink: is_evidence.then_some(Ink::Evidence),
         }
     }
 
@@ -193,7 +193,7 @@ struct Lanes<'a> {
 
 impl<'a> Lanes<'a> {
     fn of(run: &'a Run, shown: &[Row<'a>]) -> Self {
-        let has_part = |name: &str| shown.iter().any(|moment| moment.hosts.contains(&name));
+        let has_part = |name: &str| shown.iter().any(|row| row.hosts.contains(&name));
         let hosts: Vec<_> = run.hosts.iter().map(|host| &*host.name).collect();
         let mut hosts: Vec<_> = hosts.into_iter().filter(|name| has_part(name)).collect();
         if hosts.len() > LANES_MAX {
@@ -212,7 +212,7 @@ impl<'a> Lanes<'a> {
         if self.hosts.len() < 2 {
             return String::new();
         }
-        let drawn: String = shown.iter().map(|moment| self.at(moment)).collect();
+        let drawn: String = shown.iter().map(|row| self.at(row)).collect();
         let marks = [
             ('*', "evidence"),
             ('x', "fault"),
@@ -233,13 +233,13 @@ impl<'a> Lanes<'a> {
     }
 
     /// The symbols of one line.
-    fn at(&self, moment: &Row<'_>) -> String {
+    fn at(&self, row: &Row<'_>) -> String {
         let mark = |host: &&str| {
-            if moment.hosts.contains(host) {
-                return moment.mark;
+            if row.hosts.contains(host) {
+                return row.mark;
             }
             let mut spans = self.spans.iter().filter(|(target, from_ns, until_ns, _)| {
-                target == host && (*from_ns..*until_ns).contains(&moment.at_ns)
+                target == host && (*from_ns..*until_ns).contains(&row.at_ns)
             });
             spans.next().map_or('.', |(.., mark)| *mark)
         };
@@ -275,16 +275,16 @@ struct Layout<'a> {
 }
 
 impl Layout<'_> {
-    fn row(&self, moment: &Row<'_>, name: &str) -> String {
+    fn row(&self, row: &Row<'_>, name: &str) -> String {
         let Self { page, lanes, time, name: width } = self;
-        let time = format!("  {:>time$.3} ms  ", milliseconds(moment.at_ns));
-        let drawn = lanes.at(moment);
+        let time = format!("  {:>time$.3} ms  ", milliseconds(row.at_ns));
+        let drawn = lanes.at(row);
         let gap = if drawn.is_empty() { "" } else { "  " };
         let name: String = one_line(name).chars().take(NAME_MAX).collect();
         let before = time.len() + lanes.hosts.len() + gap.len() + width + 2;
         let columns = page.columns.saturating_sub(before).max(20);
-        let what = Page { columns, ..*page }.paragraph("", &moment.what);
-        let ink = |text: &str| match moment.ink {
+        let what = Page { columns, ..*page }.paragraph("", &row.what);
+        let ink = |text: &str| match row.ink {
             Some(ink) if !text.is_empty() => page.ink(ink, text),
             _ => text.to_owned(),
         };

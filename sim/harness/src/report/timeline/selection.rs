@@ -19,7 +19,7 @@ pub(super) fn fitted(
 ) -> String {
     let with = |count: usize| {
         let (shown, hidden) = conversation.ranked.split_at(count);
-        let mut text = render(rows.run, &moments(rows, conversation, shown), "", page);
+        let mut text = render(rows.run, &shown_rows(rows, conversation, shown), "", page);
         if !hidden.is_empty() {
             let note = "Less relevant entries are omitted; the HTML timeline has them.";
             let _ = writeln!(text, "  {}", page.ink(Ink::Frame, note));
@@ -34,7 +34,11 @@ pub(super) fn fitted(
     with(counts[fitting.saturating_sub(1)])
 }
 
-fn moments<'a>(rows: &Rows<'a>, conversation: &'a Conversation, shown: &[Ranked]) -> Vec<Row<'a>> {
+fn shown_rows<'a>(
+    rows: &Rows<'a>,
+    conversation: &'a Conversation,
+    shown: &[Ranked],
+) -> Vec<Row<'a>> {
     let all_calls = conversation.calls_with_context(shown);
     let numbers = connection_numbers(conversation, &all_calls);
     let others = shown.iter().filter(|ranked| !matches!(ranked.entry, Entry::Call(_)));
@@ -42,7 +46,7 @@ fn moments<'a>(rows: &Rows<'a>, conversation: &'a Conversation, shown: &[Ranked]
         .iter()
         .map(|index| (Entry::Call(*index), None))
         .chain(others.map(|ranked| (ranked.entry, ranked.count)));
-    let moment = |(entry, count): (Entry, Option<(usize, u64)>)| {
+    let row_of = |(entry, count): (Entry, Option<(usize, u64)>)| {
         let plain = |at_ns, name: &'a str, what: &str| Row {
             at_ns,
             after_events: u64::MAX,
@@ -52,20 +56,20 @@ fn moments<'a>(rows: &Rows<'a>, conversation: &'a Conversation, shown: &[Ranked]
             what: what.into(),
             ink: Some(Ink::Frame),
         };
-        let mut moment = match entry {
+        let mut row = match entry {
             Entry::Call(index) => {
                 let call = &conversation.calls[placed_with(conversation, index, &all_calls)];
                 // A request precedes the events that it causes at the same instant.
                 let after_events = if call.arrived_ns.is_some() { 0 } else { u64::MAX };
-                let moment = plain(effect_ns(call), &call.client, "");
-                Row { after_events, mark: REQUEST, ink: None, ..moment }
+                let row = plain(effect_ns(call), &call.client, "");
+                Row { after_events, mark: REQUEST, ink: None, ..row }
             }
             Entry::Fault(index) => rows.fault(index),
             Entry::Event(index) => rows.event(index),
             Entry::Output(index) => {
                 let line = &conversation.output[index];
-                let moment = plain(line.at_ns, &line.host, &line.shortened(OUTPUT_CHARS_MAX));
-                Row { after_events: line.after_events, mark: OUTPUT, ..moment }
+                let row = plain(line.at_ns, &line.host, &line.shortened(OUTPUT_CHARS_MAX));
+                Row { after_events: line.after_events, mark: OUTPUT, ..row }
             }
             Entry::Exit(index) => {
                 let outage = &conversation.outages[index];
@@ -84,26 +88,26 @@ fn moments<'a>(rows: &Rows<'a>, conversation: &'a Conversation, shown: &[Ranked]
             }
         };
         if let Some(count) = count {
-            let _ = write!(moment.what, " ({})", repetition(moment.at_ns, count));
+            let _ = write!(row.what, " ({})", repetition(row.at_ns, count));
         }
-        (entry, moment)
+        (entry, row)
     };
-    let mut entries: Vec<_> = entries.map(moment).collect();
-    entries.sort_by_key(|(entry, moment)| (moment.at_ns, moment.after_events, *entry));
-    let mut moments = Vec::new();
+    let mut entries: Vec<_> = entries.map(row_of).collect();
+    entries.sort_by_key(|(entry, row)| (row.at_ns, row.after_events, *entry));
+    let mut result = Vec::new();
     while !entries.is_empty() {
         let length = row_length(conversation, &entries);
-        let (row, mut merged): (Vec<_>, Vec<_>) = entries.drain(..length).unzip();
-        let calls: Vec<_> = row.iter().filter_map(|entry| entry.call()).collect();
+        let (members, mut merged): (Vec<_>, Vec<_>) = entries.drain(..length).unzip();
+        let calls: Vec<_> = members.iter().filter_map(|entry| entry.call()).collect();
         let main = calls.iter().position(|index| !conversation.calls[*index].request.is_boundary());
-        let mut moment = merged.swap_remove(main.unwrap_or(0));
+        let mut row = merged.swap_remove(main.unwrap_or(0));
         if let Some(main) = calls.get(main.unwrap_or(0)) {
-            moment.what = describe(conversation, &calls, *main, &all_calls, &numbers);
+            row.what = describe(conversation, &calls, *main, &all_calls, &numbers);
         }
-        moments.push(moment);
+        result.push(row);
     }
-    moments.extend(rows.finding(rule_name));
-    moments
+    result.extend(rows.finding(rule_name));
+    result
 }
 
 fn is_plain_boundary(conversation: &Conversation, index: usize) -> bool {

@@ -50,8 +50,8 @@ impl Episode {
 
 /// The indices of the injected faults, ordered by their distance in time from the evidence. `ends_ns` are
 /// their ends, where known.
-pub(crate) fn nearest_faults(run: &Run, grounds: &[usize], ends_ns: &[u64]) -> Vec<usize> {
-    let evidence: Vec<_> = grounds.iter().map(|index| &run.records[*index]).collect();
+pub(crate) fn nearest_faults(run: &Run, evidence: &[usize], ends_ns: &[u64]) -> Vec<usize> {
+    let records: Vec<_> = evidence.iter().map(|index| &run.records[*index]).collect();
     let mut faults: Vec<_> = (0..run.faults_fired.len()).collect();
     faults.sort_by_key(|index| {
         let FiredFault { at_ns, fault, .. } = &run.faults_fired[*index];
@@ -60,10 +60,10 @@ pub(crate) fn nearest_faults(run: &Run, grounds: &[usize], ends_ns: &[u64]) -> V
         let has_ended = *period_ns.end() < nanoseconds(run.simulated);
         let until_ns = if has_ended { *period_ns.end() } else { *at_ns };
         let to_edge_ns = |time_ns: u64| time_ns.abs_diff(*at_ns).min(time_ns.abs_diff(until_ns));
-        let to_evidence_ns = evidence.iter().map(|record| to_edge_ns(record.at_ns)).min();
+        let to_evidence_ns = records.iter().map(|record| to_edge_ns(record.at_ns)).min();
         let distance_ns =
             to_evidence_ns.unwrap_or_else(|| distance_ns(&period_ns, nanoseconds(run.simulated)));
-        let mut hosts = evidence
+        let mut hosts = records
             .iter()
             .map(|record| &*record.host)
             .chain(run.finding.iter().filter_map(|finding| finding.host()));

@@ -49,12 +49,12 @@ pub(crate) struct Conversation {
 }
 
 impl Conversation {
-    /// `grounds` are the indices of the events that are evidence for the run's finding.
+    /// `evidence` holds the indices of the events that lead to the run's finding.
     pub(crate) fn new(
         history: History,
         plan: &Plan,
         run: &Run,
-        grounds: &[usize],
+        evidence: &[usize],
         labels: &Labels,
     ) -> Self {
         let History { calls, output, outages, fault_ends_ns, servers, .. } = history;
@@ -69,8 +69,8 @@ impl Conversation {
             latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
             end_ns: nanoseconds(run.simulated),
         };
-        let clues = clues::Clues::of(&run.records, grounds);
-        let nearest = nearest_faults(run, grounds, &fault_ends_ns);
+        let clues = clues::Clues::of(&run.records, evidence);
+        let nearest = nearest_faults(run, evidence, &fault_ends_ns);
         let episode = |index: &usize| {
             let fired = &run.faults_fired[*index];
             let planned = fired.plan_index.and_then(|index| plan.faults.get(index));
@@ -78,9 +78,9 @@ impl Conversation {
             conversation.episode(*index, fired, packet.as_ref(), fault_ends_ns[*index], &clues)
         };
         conversation.episodes = nearest.iter().take(EPISODES_MAX).map(episode).collect();
-        let evidence = clues::essential(grounds).map(|index| &run.records[index]);
-        conversation.causes = conversation.causes_of(evidence, &clues);
-        conversation.ranked = conversation.rank(run, grounds, &nearest, &clues, &servers);
+        let records = clues::essential(evidence).map(|index| &run.records[index]);
+        conversation.causes = conversation.causes_of(records, &clues);
+        conversation.ranked = conversation.rank(run, evidence, &nearest, &clues, &servers);
         conversation
     }
 

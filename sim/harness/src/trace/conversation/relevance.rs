@@ -106,7 +106,7 @@ impl Conversation {
     pub(super) fn rank(
         &self,
         run: &Run,
-        grounds: &[usize],
+        evidence: &[usize],
         faults: &[usize],
         clues: &Clues,
         servers: &[String],
@@ -114,16 +114,16 @@ impl Conversation {
         let mut anchors_ns: Vec<_> =
             self.episodes.iter().map(|episode| episode.period_ns.clone()).collect();
         anchors_ns.extend(
-            essential(grounds).map(|index| run.records[index].at_ns).map(|at_ns| at_ns..=at_ns),
+            essential(evidence).map(|index| run.records[index].at_ns).map(|at_ns| at_ns..=at_ns),
         );
-        if grounds.is_empty() {
+        if evidence.is_empty() {
             anchors_ns.push(self.end_ns..=self.end_ns);
         }
         let mut ranking =
             Ranking { conversation: self, run, clues, anchors_ns, entries: BTreeMap::new() };
         ranking.add_faults(faults);
-        ranking.add_events(grounds);
-        ranking.add_calls(grounds);
+        ranking.add_events(evidence);
+        ranking.add_calls(evidence);
         ranking.add_output(servers);
         ranking.add_outages();
         let mut entries: Vec<_> = ranking.entries.into_iter().collect();
@@ -172,21 +172,21 @@ impl Ranking<'_> {
         }
     }
 
-    fn add_events(&mut self, grounds: &[usize]) {
+    fn add_events(&mut self, evidence: &[usize]) {
         let subject = self.run.finding.as_ref().and_then(Finding::subject);
-        let essential: Vec<_> = essential(grounds).collect();
+        let essential: Vec<_> = essential(evidence).collect();
         let mut by_host = BTreeMap::<_, Vec<_>>::new();
         for (index, record) in self.run.records.iter().enumerate() {
             let text = record.event.to_string();
-            let is_ground = grounds.binary_search(&index).is_ok();
+            let is_evidence = evidence.binary_search(&index).is_ok();
             let known = record.event.known();
             let points = if essential.contains(&index) {
                 ESSENTIAL
-            } else if !is_ground
+            } else if !is_evidence
                 && subject.zip(known).is_some_and(|(subject, event)| !subject.concerns(event))
             {
                 continue;
-            } else if is_ground || self.clues.is_empty() || self.clues.occur_in(text.as_bytes()) {
+            } else if is_evidence || self.clues.is_empty() || self.clues.occur_in(text.as_bytes()) {
                 9
             } else {
                 5
@@ -195,7 +195,7 @@ impl Ranking<'_> {
                 entry: Entry::Event(index),
                 at_ns: record.at_ns,
                 points,
-                text: (!is_ground).then_some(text),
+                text: (!is_evidence).then_some(text),
             };
             by_host.entry(&record.host).or_default().push(line);
         }
@@ -218,7 +218,7 @@ impl Ranking<'_> {
         }
     }
 
-    fn add_calls(&mut self, grounds: &[usize]) {
+    fn add_calls(&mut self, evidence: &[usize]) {
         let conversation = self.conversation;
         let (calls, episodes) = (&conversation.calls, &conversation.episodes);
         let targets = conversation.targets(episodes.iter().flat_map(super::Episode::calls));
@@ -230,7 +230,7 @@ impl Ranking<'_> {
             let is_notable =
                 (conversation.has_failed(index) && !is_probe) || conversation.is_disturbed(call);
             // The requests of a rule's command matter only if that command has failed.
-            let points = if is_inspector(&call.client) && !grounds.is_empty() { -4 } else { 0 };
+            let points = if is_inspector(&call.client) && !evidence.is_empty() { -4 } else { 0 };
             if conversation.first_of_series(index) == index
                 && (call.request.is_work() || is_notable)
                 && !conversation.is_routine_wait(index)

@@ -27,12 +27,12 @@ impl Rules {
         // An accepted violation may precede this one.
         let later = || {
             let mut all = Self::violations(rules, records, &broken.rule).take(EARLIER_MAX);
-            all.find(|(found, _)| is_same(found, broken)).map(|(_, grounds)| grounds)
+            all.find(|(found, _)| is_same(found, broken)).map(|(_, evidence)| evidence)
         };
-        Self::grounds_among(rules, records, &all, broken).or_else(later).unwrap_or_default()
+        Self::evidence_among(rules, records, &all, broken).or_else(later).unwrap_or_default()
     }
 
-    fn grounds_among(
+    fn evidence_among(
         rules: &dyn Fn() -> Self,
         records: &[Record],
         among: &[usize],
@@ -62,12 +62,12 @@ impl Rules {
         std::iter::from_fn(move || {
             let mut kept = remaining.take()?;
             let broken = quietly(|| rules().only(rule).check_subset(records, &kept))??;
-            let grounds = Self::grounds_among(rules, records, &kept, &broken).unwrap_or_default();
-            remaining = grounds.last().map(|last| {
+            let evidence = Self::evidence_among(rules, records, &kept, &broken).unwrap_or_default();
+            remaining = evidence.last().map(|last| {
                 kept.retain(|index| index != last);
                 kept
             });
-            Some((broken, grounds))
+            Some((broken, evidence))
         })
     }
 
