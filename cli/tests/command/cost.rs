@@ -41,3 +41,19 @@ fn the_reports_of_a_failure_share_their_runs() {
     // Only the timeline needs another.
     assert_eq!(starts(&["--junit", "out.xml", "--html", "out.html"]), "4 of 5 starts restored");
 }
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn only_a_host_that_polls_rapidly_gets_a_hint() {
+    // Bash's `read` waits without starting a process.
+    let system = "clients.till.command = ['/bin/echo', 'event=paid']
+        hosts.eager.command = ['bash', '-c', 'sleep infinity | while :; do read -t 0.05; done']
+        hosts.calm.command = ['bash', '-c', 'sleep infinity | while :; do read -t 1; done']
+        faults.longest = '1s'";
+    let project = project(system, &[]);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_holdover"));
+    command.args("sweep holdover.toml --seeds 1 -j1".split(' ')).current_dir(project.path());
+    let report = text(&command.output().unwrap().stderr);
+    assert!(report.contains("hint: eager wakes several times per simulated second"), "{report}");
+    assert!(!report.contains("hint: calm"), "{report}");
+}

@@ -41,6 +41,9 @@ impl Meter {
         let phase = match self.phase() {
             None | Some(Phase::Preparation) => return,
             Some(Phase::Start | Phase::Restart) if !is_ready || supervisor.is_starting() => return,
+            Some(_) if is_due && supervisor.has_pending_server() => Phase::Start,
+            // The world has only caught up with the start-up.
+            Some(Phase::Start | Phase::Restart) => Phase::Work,
             Some(_) if is_due && waited_ns >= SLEEP_NS_MIN => {
                 self.cost.sleeps += 1;
                 self.cost.short_sleeps += u64::from(waited_ns <= SHORT_SLEEP_NS_MAX);

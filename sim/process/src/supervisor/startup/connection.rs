@@ -13,13 +13,19 @@ use rand_core::Rng as _;
 use super::{Beginning, Checkpoint, Stage, Startup, Supervisor};
 use crate::image::fork_sibling;
 use crate::machine::journal;
-use crate::machine::task::{Serial, State};
+use crate::machine::task::{Serial, State, Thread};
 use crate::sandbox::SYS_START_SERVER;
 
 /// Each start-up draws a block of ids, above those of main processes and below Linux's default limit.
 const FIRST_ID: i32 = 10_240;
 const BLOCK_IDS: i32 = 256;
 const BLOCKS: i32 = 88;
+
+fn awaits_server(thread: &Thread) -> bool {
+    thread.tracee.number() == SYS_START_SERVER
+        && thread.wait.progress == 0
+        && thread.wait.deadline.is_some()
+}
 
 impl Supervisor {
     /// The first process that may run.
@@ -34,13 +40,16 @@ impl Supervisor {
         matches!(self.startup, Some(Startup { stage: Stage::Connection { .. }, .. }))
     }
 
+    /// Whether a connection waits for the start of its server.
+    pub(crate) fn has_pending_server(&self) -> bool {
+        self.serves_stdio && self.eligible().any(awaits_server)
+    }
+
     /// Starts the servers whose time has come. Returns whether there were any.
     pub(in crate::supervisor) fn start_servers(&mut self, kernel: &Kernel) -> bool {
         let relays = self.eligible().filter(|thread| {
             let is_due = |deadline| self.machine.clock.remaining_ns(deadline) == 0;
-            thread.tracee.number() == SYS_START_SERVER
-                && thread.wait.progress == 0
-                && thread.wait.deadline.is_some_and(is_due)
+            awaits_server(thread) && thread.wait.deadline.is_some_and(is_due)
         });
         let relays: Vec<_> = relays.map(|thread| thread.serial).collect();
         for &relay in &relays {
