@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
-use std::io::{self, Read as _};
+use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
+use nix::sys::uio::pread;
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
@@ -131,11 +132,15 @@ impl Procfs {
     }
 }
 
-/// These files claim to be empty, so `read_to_string` alone would start with tiny reads.
+/// Reads a file that the kernel writes in one piece. An idle Redis does that ten times a second.
 fn read_real(file: &OwnedFd) -> io::Result<String> {
-    let mut text = String::with_capacity(4096);
-    reopen(file)?.take(u64::MAX).read_to_string(&mut text)?;
-    Ok(text)
+    let mut bytes = [0; 4096];
+    match pread(file, &mut bytes, 0) {
+        Ok(length) if length < bytes.len() => {
+            String::from_utf8(bytes[..length].into()).map_err(io::Error::other)
+        }
+        _ => io::read_to_string(reopen(file)?),
+    }
 }
 
 /// Process 1 is a fork of holdover, whose arguments differ between a sweep and a replay.
@@ -146,15 +151,19 @@ fn is_own_command_line(file: &OwnedFd) -> bool {
 /// Clears the counters of `/proc/PID/stat`. Fields are numbered as in `proc_pid_stat(5)`.
 fn process_stat(real: &str, start: u64) -> Option<String> {
     let (name, rest) = real.rsplit_once(')')?;
-    let fields = rest.split_whitespace().zip(3..).map(|(field, number)| match number {
-        3 if field != "Z" => "S".into(),
-        3..=6 | 20 | 25..=28 | 45.. => field.into(),
-        22 => start.to_string(),
-        23 => (RESIDENT_PAGES * arch::page_bytes()).to_string(),
-        24 => RESIDENT_PAGES.to_string(),
-        _ => "0".into(),
-    });
-    Some(format!("{name}) {}\n", fields.collect::<Vec<String>>().join(" ")))
+    let mut text = format!("{name})");
+    for (field, number) in rest.split_ascii_whitespace().zip(3..) {
+        text.push(' ');
+        match number {
+            3 if field != "Z" => text.push('S'),
+            3..=6 | 20 | 25..=28 | 45.. => text.push_str(field),
+            22 => text.push_str(&start.to_string()),
+            23 => text.push_str(&(RESIDENT_PAGES * arch::page_bytes()).to_string()),
+            24 => text.push_str(&RESIDENT_PAGES.to_string()),
+            _ => text.push('0'),
+        }
+    }
+    Some(text + "\n")
 }
 
 /// Keeps the lines of `/proc/PID/status` that are the same in every run, and adds fixed ones.

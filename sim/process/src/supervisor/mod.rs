@@ -70,6 +70,8 @@ pub(crate) struct Supervisor {
     /// The thread or process that each active fault has frozen.
     frozen: BTreeMap<u64, (ExecutionUnit, Option<Serial>)>,
     calls: u64,
+    /// For each main process, the latest turns after which it handled its stop signal.
+    handled_turns: BTreeMap<Serial, u32>,
     write_back_ns: u64,
     images: Option<Images>,
     /// Whether a process may have the filter of `syscall::lookups`.
@@ -151,6 +153,7 @@ impl Supervisor {
             last: (0, 0),
             frozen: BTreeMap::new(),
             calls: 0,
+            handled_turns: BTreeMap::new(),
             write_back_ns: 0,
             serves_stdio: boot.stdio_port.is_some(),
             server_ids: BTreeSet::new(),

@@ -84,10 +84,12 @@ fn directory(call: &Call<'_>, descriptor: u64) -> Option<PathBuf> {
 /// Records each link on the way and the end, which need not exist. A link may lead into or out of
 /// a mount, so the real machine cannot resolve the path.
 fn follow(call: &Call<'_>, reads: &Reads, path: &Path) {
-    if !path.components().any(|part| part == Component::ParentDir)
-        && call.machine.disk.view.lacks_links(path)
+    // The empty name of an `fstat` leaves a slash after the path of its file.
+    let plain: PathBuf = path.components().collect();
+    if !plain.components().any(|part| part == Component::ParentDir)
+        && call.machine.disk.view.lacks_links(&plain)
     {
-        return reads.add(&path.components().collect::<PathBuf>(), false);
+        return reads.add(&plain, false);
     }
     let (mut reached, mut rest, mut links) = (PathBuf::new(), path.to_owned(), 0);
     while let Some(part) = rest.components().next() {

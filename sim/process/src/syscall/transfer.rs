@@ -104,7 +104,7 @@ fn read(call: &mut Call<'_>) -> Outcome {
         Kind::Channel => {
             return channel::transfer(
                 call,
-                descriptor.file,
+                descriptor,
                 PollFlags::POLLIN,
                 &request.buffers,
                 request.flags,
@@ -157,7 +157,7 @@ fn write(call: &mut Call<'_>) -> Outcome {
         Kind::Socket { .. } | Kind::Output { .. } if call.is_ahead() => Ok(Step::CatchUp),
         Kind::Socket { socket, .. } => send(call, descriptor, socket, &request),
         Kind::Channel => {
-            channel::transfer(call, descriptor.file, PollFlags::POLLOUT, buffers, request.flags)
+            channel::transfer(call, descriptor, PollFlags::POLLOUT, buffers, request.flags)
         }
         _ if matches!(call.number, libc::SYS_sendto | libc::SYS_sendmsg) => Err(Errno::ENOTSOCK),
         Kind::Output { stream } => {
@@ -192,7 +192,7 @@ fn use_terminal(
     events: PollFlags,
     request: &Request,
 ) -> Outcome {
-    match channel::transfer(call, descriptor.file, events, &request.buffers, request.flags) {
+    match channel::transfer(call, descriptor, events, &request.buffers, request.flags) {
         Err(Errno::EINTR) => Ok(Step::Interrupt),
         outcome => outcome,
     }
