@@ -8,7 +8,7 @@
 //! in every run of a seed. This covers `std`, tokio and the crates built on them: axum, hyper, tonic, reqwest, redis,
 //! tokio-postgres and `SQLite` are among those tested.
 //!
-//! The crate needs x86-64 Linux with glibc, and is empty on other operating systems and C libraries. All hosts share
+//! The crate needs x86-64 Linux with glibc. Elsewhere it fails every run that has an in-process host. All hosts share
 //! one process, including its statics. `docs/limitations.md` lists the consequences and the unsupported calls.
 //!
 //! # Interposition
@@ -51,35 +51,36 @@
 //! * `HOLDOVER_TRAPS=off` turns off the traps for raw system calls and `rdtsc`, for tools such as Valgrind. In GDB, use
 //!   `handle SIGSYS SIGSEGV nostop noprint` instead.
 
-#![cfg(all(target_os = "linux", target_env = "gnu"))]
-
-#[cfg(not(target_arch = "x86_64"))]
-compile_error!("on Linux, holdover-unchanged supports x86-64 only");
-
-mod address;
-mod block;
-mod call;
-mod clock;
-mod contention;
-mod count;
-mod descriptor;
-mod file;
-mod futex;
-mod guard;
-mod lock;
-mod name;
-mod option;
-mod parking;
-mod process;
-mod processor;
-mod random;
-mod real;
-mod runnable;
-mod setup;
-mod signal;
-mod socket;
-mod stand_in;
-mod syscall;
-mod thread;
-mod trap;
-mod wait;
+cfg_if::cfg_if! {
+    if #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))] {
+        mod address;
+        mod block;
+        mod call;
+        mod clock;
+        mod contention;
+        mod count;
+        mod descriptor;
+        mod file;
+        mod futex;
+        mod guard;
+        mod lock;
+        mod name;
+        mod option;
+        mod parking;
+        mod process;
+        mod processor;
+        mod random;
+        mod real;
+        mod runnable;
+        mod setup;
+        mod signal;
+        mod socket;
+        mod stand_in;
+        mod syscall;
+        mod thread;
+        mod trap;
+        mod wait;
+    } else {
+        mod unsupported;
+    }
+}

@@ -34,7 +34,7 @@ use super::{context, interposer, nanoseconds, request};
 #[doc(hidden)]
 pub use super::{
     context::{natively, on_host_flag},
-    interposer::is_active as is_interposed,
+    interposer::{is_active as is_interposed, miss_interposer},
     listener::is_logging,
     orphans::orphan_waker,
 };

@@ -46,7 +46,7 @@
 //! and axum. Task, timer and packet order, ports, addresses and latencies are deterministic. Hosts
 //! that share memory can wake each other; that takes no simulated time and no fault affects it.
 //!
-//! On Linux, `use holdover_unchanged as _;` also simulates the sockets, files, clocks, randomness
+//! On x86-64 Linux, `use holdover_unchanged as _;` also simulates the sockets, files, clocks, randomness
 //! and threads of unmodified code. Threads then run one at a time in a seeded order, sleep in
 //! simulated time, and pause and crash with their host.
 //!

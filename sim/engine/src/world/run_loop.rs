@@ -52,6 +52,15 @@ impl World {
         core.borrow_mut().thread_reports.listener = Some(listener);
         core.borrow_mut().start();
         core.borrow_mut().ending.stopped = false;
+        if let Some(reason) = super::interposer::refusal()
+            && let Some(host) = self.first_in_process_host()
+        {
+            return RunEnd::Broken {
+                host,
+                rule: "all-is-simulated".into(),
+                explanation: reason.into(),
+            };
+        }
         loop {
             if let Some(end) = self.settle() {
                 return end;

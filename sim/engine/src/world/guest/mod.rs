@@ -93,7 +93,7 @@ pub trait Guest {
 /// A command that can be a host. `Marker` lets another crate implement this for types of `std`.
 #[diagnostic::on_unimplemented(
     message = "expected a `holdover::process::Program`, a `std::process::Command` or an array of `&str`",
-    note = "programs run only on x86-64 Linux"
+    note = "programs run only on x86-64 or aarch64 Linux"
 )]
 pub trait IntoGuest<Marker> {
     /// Creates the host, without starting it.
@@ -264,7 +264,13 @@ impl World {
     /// Whether any of the user's code runs inside this process.
     #[doc(hidden)]
     pub fn has_in_process_hosts(&self) -> bool {
-        self.core.borrow().hosts.iter().any(|host| !host.is_guest && !host.lifecycle.is_built_in)
+        self.first_in_process_host().is_some()
+    }
+
+    pub(super) fn first_in_process_host(&self) -> Option<String> {
+        let hosts = &self.core.borrow().hosts;
+        let first = hosts.iter().find(|host| !host.is_guest && !host.lifecycle.is_built_in);
+        first.map(|host| host.name.to_string())
     }
 
     fn guests_where(&self, is_wanted: fn(&dyn Guest) -> bool) -> Vec<String> {
