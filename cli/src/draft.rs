@@ -40,7 +40,11 @@ impl Draft {
     /// Prints the failures that have not been reported yet, then writes all reports.
     pub(crate) fn publish(self) -> Result<Verdict, Problem> {
         let Self { mut results, unshrunk, part, journal, reports } = self;
-        #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+        #[cfg(all(
+            target_os = "linux",
+            target_env = "gnu",
+            any(target_arch = "x86_64", target_arch = "aarch64")
+        ))]
         for line in crate::cost::lines(reports.verbose) {
             crate::note(&line);
         }

@@ -20,7 +20,11 @@
 
 pub mod accept;
 pub mod cases;
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#[cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 mod cost;
 mod default_limit;
 mod draft;
@@ -46,7 +50,11 @@ pub mod situations;
 mod store;
 pub mod sweep;
 #[cfg_attr(
-    not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")),
+    not(all(
+        target_os = "linux",
+        target_env = "gnu",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    )),
     path = "system_file/unsupported.rs"
 )]
 pub mod system_file;

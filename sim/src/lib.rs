@@ -58,7 +58,7 @@
 //!
 //! # Running programs
 //!
-//! On x86-64 Linux, a host can also run an unmodified program in any language, or a real PostgreSQL
+//! On Linux, a host can also run an unmodified program in any language, or a real PostgreSQL
 //! or Redis server. Pass a `holdover::process::Program` to `World::program`. To test programs without
 //! writing Rust, describe them in a system file, which `holdover init` creates.
 //!

@@ -6,7 +6,7 @@ use holdover::sweep::Sweep;
 
 use crate::Problem;
 
-const UNSUPPORTED: &str = "system files and `holdover mcp` need x86-64 Linux with glibc";
+const UNSUPPORTED: &str = "system files and `holdover mcp` need x86-64 or aarch64 Linux with glibc";
 
 /// Returns the sweep of a system file.
 ///

@@ -351,8 +351,8 @@ fn a_damaged_or_foreign_image_is_refused() {
         Project::with_image(&image, CLIENT).assert_refused(parts);
     };
     refuse(
-        &|image| image.config["architecture"] = "arm64".into(),
-        &["linux/arm64", "--platform linux/amd64"],
+        &|image| image.config["architecture"] = "riscv64".into(),
+        &["linux/riscv64", &format!("--platform linux/{}", builder::ARCHITECTURE)],
     );
     refuse(&|image| image.layers[0][0] ^= 1, &["layer 1 of 1", "corrupt"]);
     refuse(&|image| image.layers[0].truncate(1000), &["layer 1 of 1", "corrupt"]);

@@ -1,5 +1,6 @@
 //! Checks whether this machine can run programs, by running one.
 
+use std::env::consts::ARCH;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -55,12 +56,24 @@ const IN_CONTAINER: &str = "A container must allow user namespaces and mounts. D
     --security-opt apparmor=unconfined --security-opt systempaths=unconfined`. Kubernetes and GitLab runners: a privileged \
     container. gVisor is not supported.";
 
+const REAL_COUNTER: &str = "This kernel cannot trap the processor's counter; on aarch64, that needs Linux 6.12. Ordinary \
+    clocks are still simulated. Code that reads the counter itself sees real time, so its timeouts may never expire and \
+    its runs may not replay. Upgrade the kernel, or the application that provides your virtual machine.";
+
 /// Runs a small program that forks and writes a file.
 ///
 /// # Errors
 ///
 /// Fails if the program cannot run.
 pub fn check_machine() -> Result<(), Diagnosis> {
+    if let Some(platform) = emulating_platform() {
+        let problem = format!("it emulates {ARCH}, and an emulated process cannot trace others");
+        let remedy = format!(
+            "Use a native container, with `--platform {platform}`, and install holdover's build for that platform. \
+             Check `DOCKER_DEFAULT_PLATFORM`, and `platform` in Compose files."
+        );
+        return Err(Diagnosis { problem, remedies: vec![remedy] });
+    }
     let mut world = World::new(Seed(0), WorldConfig::default());
     world.program_client(
         "doctor",
@@ -74,15 +87,40 @@ pub fn check_machine() -> Result<(), Diagnosis> {
     Err(Diagnosis { problem, remedies: remedies() })
 }
 
+/// Describes what the simulation lacks on this machine, even if it can run programs.
+pub fn machine_warnings() -> Vec<String> {
+    let mut mode = 0_i32;
+    // SAFETY: the pointer is valid for writes.
+    let traps_counter = unsafe { libc::prctl(libc::PR_GET_TSC, &raw mut mode) } == 0;
+    if traps_counter { Vec::new() } else { vec![REAL_COUNTER.into()] }
+}
+
+fn read(path: &str) -> String {
+    fs::read_to_string(Path::new("/proc").join(path)).unwrap_or_default()
+}
+
+/// The machine's platform in Docker's terms, if an emulator such as Rosetta or QEMU runs this process.
+fn emulating_platform() -> Option<&'static str> {
+    // Emulators disguise `uname`, but not this file, which Linux has had since 6.1.
+    let (kernel, processors) = (read("sys/kernel/arch"), read("cpuinfo"));
+    let is_arm = ["VirtualApple", "CPU implementer"].iter().any(|mark| processors.contains(mark));
+    match (ARCH, kernel.trim()) {
+        ("x86_64", kernel) if kernel == "aarch64" || is_arm => Some("linux/arm64"),
+        ("aarch64", "x86_64") => Some("linux/amd64"),
+        _ => None,
+    }
+}
+
 fn remedies() -> Vec<String> {
-    let read = |path: &str| fs::read_to_string(Path::new("/proc").join(path)).unwrap_or_default();
     let blocking = SETTINGS
         .iter()
         .filter(|(name, values, _)| values.contains(&read(&format!("sys/{name}")).trim()));
     let mut remedies: Vec<_> = blocking.map(|(.., remedy)| *remedy).collect();
     let version: Vec<u32> =
         read("sys/kernel/osrelease").split('.').map_while(|part| part.parse().ok()).collect();
-    if version[..] < [5, 12][..] {
+    if ARCH == "aarch64" && version[..] < [5, 13][..] {
+        remedies.push("Upgrade to Linux 5.13 or later, or better to 6.12.");
+    } else if version[..] < [5, 12][..] {
         remedies.push("Upgrade to Linux 5.12 or later.");
     }
     if !read("self/status").contains("TracerPid:\t0\n") {
@@ -90,9 +128,6 @@ fn remedies() -> Vec<String> {
     }
     if !read("filesystems").contains("overlay") {
         remedies.push("The overlay file system is not loaded. Run `sudo modprobe overlay`.");
-    }
-    if read("cpuinfo").contains("VirtualApple") {
-        remedies.push("Rosetta cannot trace programs. Use an x86-64 machine, or a virtual machine that emulates a whole one.");
     }
     let capabilities = read("self/status")
         .split_once("CapEff:")

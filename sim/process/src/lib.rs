@@ -55,7 +55,7 @@ pub use cache::BootCache;
 pub use cost::{HostCost, Phase};
 pub use cpu_time::CpuTime;
 pub use data::{FirstBootObserver, OutputReceiver};
-pub use doctor::{Diagnosis, check_machine};
+pub use doctor::{Diagnosis, check_machine, machine_warnings};
 pub use events::{Assertion, AssertionKind, EventPattern, PatternError};
 pub use expand::ExpandError;
 pub use holdover_engine::world::guest::OutputLine;

@@ -5,6 +5,7 @@ use holdover_process::Program;
 use crate::support::{Scene, compile_c, require};
 
 #[test]
+#[cfg(target_arch = "x86_64")]
 fn the_time_stamp_counter_has_seeded_jitter() {
     require!("cc");
     // Jitter entropy rejects a sample whose first, second or third difference is zero.
@@ -34,6 +35,7 @@ fn the_time_stamp_counter_has_seeded_jitter() {
 }
 
 #[test]
+#[cfg(target_arch = "x86_64")]
 fn time_passes_faster_only_for_a_thread_that_spins_on_the_time_stamp_counter() {
     require!("cc");
     // The first loop counts only on the stack, as AWS-LC does. The second is that of OpenBLAS.

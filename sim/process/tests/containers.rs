@@ -39,7 +39,7 @@ fn save_image(directory: &Path) {
     let layer = archive(&[("bin/show", &fs::read(directory.join("a.out")).unwrap())]);
     let config = json!({
         "os": "linux",
-        "architecture": "amd64",
+        "architecture": if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" },
         "config": { "Entrypoint": ["show"], "Cmd": ["default"], "Env": ["MODE=image"], "WorkingDir": "/app" },
         "rootfs": { "diff_ids": [format!("sha256:{}", hex::encode(Sha256::digest(&layer)))] },
     });

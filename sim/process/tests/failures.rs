@@ -76,11 +76,16 @@ fn a_spin_is_rescued_unless_it_counts() {
         #include <pthread.h>
         #include <stdio.h>
         #include <unistd.h>
+        #ifdef __aarch64__
+        #define COUNT "ldr x9, %0; add x9, x9, 1; str x9, %0; mov x9, 0" : "+m"(count) :: "x9"
+        #else
+        #define COUNT "incq %0; cmp %%eax, %%eax" : "+m"(count) :: "cc"
+        #endif
         volatile int done; long count;
         void *finish(void *none) { usleep(3000); done = 1; return none; }
         int main(int arguments, char **_) {
             pthread_t thread; pthread_create(&thread, 0, finish, 0);
-            while (!done) if (arguments > 1) __asm__ volatile("incq %0; cmp %%eax, %%eax" : "+m"(count) :: "cc");
+            while (!done) if (arguments > 1) __asm__ volatile(COUNT);
             puts("done");
         }"#;
     let program = Program::new(compile_c(directory.path(), source));

@@ -1,7 +1,9 @@
 //! Real programs in simulated worlds.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+#[cfg(target_arch = "aarch64")]
+mod aarch64;
 mod assertions;
 mod bytecode;
 mod calls;
@@ -17,6 +19,7 @@ mod images;
 mod launchers;
 mod layouts;
 mod linux;
+#[cfg(target_arch = "x86_64")]
 mod rdrand;
 mod runtimes;
 mod sockets;

@@ -124,6 +124,10 @@ fn node() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn go() {
+    // Compiling Go's standard library would take too long on an emulated machine.
+    if let Some(built) = std::env::var_os("HOLDOVER_GO_PAIR") {
+        return assert_eq!(assert_pair_repeats(Program::new(built)), BOTH);
+    }
     require!("go");
     let program = concat!(env!("CARGO_TARGET_TMPDIR"), "/go-pair");
     let built = Command::new("go")

@@ -1,6 +1,6 @@
 //! holdover's API on isolated hosts, without `holdover-unchanged`.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::collections::{BTreeMap, HashSet};
 use std::process::{Command, ExitCode};

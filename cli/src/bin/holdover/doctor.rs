@@ -7,10 +7,17 @@ use holdover_cli::{Verdict, say};
 #[command(after_help = "Examples:\n  holdover doctor")]
 pub(crate) struct Arguments {}
 
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#[cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 pub(crate) fn run() -> Verdict {
     let Err(diagnosis) = holdover::process::check_machine() else {
         say("This machine can run programs and isolated hosts.");
+        for warning in holdover::process::machine_warnings() {
+            say(&format!("warning: {warning}"));
+        }
         return Verdict::Holds;
     };
     say(&format!("This machine cannot run programs: {}", diagnosis.problem));
@@ -20,10 +27,14 @@ pub(crate) fn run() -> Verdict {
     Verdict::Found
 }
 
-#[cfg(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")))]
+#[cfg(not(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+)))]
 pub(crate) fn run() -> Verdict {
     say(
-        "Programs and isolated hosts need x86-64 Linux with glibc. Use a virtual machine, or in-process hosts.",
+        "Programs and isolated hosts need x86-64 or aarch64 Linux with glibc. Use a virtual machine, or in-process hosts.",
     );
     Verdict::Found
 }

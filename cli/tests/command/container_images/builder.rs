@@ -15,6 +15,8 @@ use tempfile::TempDir;
 use crate::command::host_keys::project;
 use crate::command::text;
 
+pub(crate) const ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
+
 #[derive(Default)]
 pub(super) struct Layer(pub(super) Vec<u8>);
 
@@ -99,8 +101,7 @@ impl Image {
             layers.into_iter().map(|layer| [layer.0, vec![0; 1024]].concat()).collect();
         let ids: Vec<_> = layers.iter().map(|layer| format!("sha256:{}", digest(layer))).collect();
         let rootfs = json!({ "type": "layers", "diff_ids": ids });
-        let config =
-            json!({ "architecture": "amd64", "os": "linux", "config": process, "rootfs": rootfs });
+        let config = json!({ "architecture": ARCHITECTURE, "os": "linux", "config": process, "rootfs": rootfs });
         Self { config, layers }
     }
 

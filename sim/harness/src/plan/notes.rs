@@ -6,6 +6,9 @@
 /// A kind of note.
 #[derive(Clone, Copy)]
 pub(crate) enum Note {
+    /// The architecture on which programs or isolated hosts ran. It comes first, because released versions
+    /// read no note before an unknown one.
+    Architecture,
     /// The hash of a program with which the plan was saved.
     Program,
     /// The number of a fault whose trigger did not occur in the saved run.
@@ -17,11 +20,18 @@ pub(crate) enum Note {
 }
 
 impl Note {
-    const ALL: [Self; 5] =
-        [Self::Program, Self::NotInjected, Self::ChangedProgram, Self::Retimed, Self::Examined];
+    const ALL: [Self; 6] = [
+        Self::Architecture,
+        Self::Program,
+        Self::NotInjected,
+        Self::ChangedProgram,
+        Self::Retimed,
+        Self::Examined,
+    ];
 
     pub(super) fn prefix(self) -> &'static str {
         match self {
+            Self::Architecture => "architecture: ",
             Self::Program => "program: ",
             Self::NotInjected => "not injected: fault ",
             Self::ChangedProgram => "changed program: ",

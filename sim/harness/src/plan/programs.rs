@@ -1,6 +1,7 @@
-//! The hashes of the programs with which a plan was saved.
+//! The architecture and the hashes of the programs with which a plan was saved.
 
 use std::collections::BTreeSet;
+use std::env::consts::ARCH;
 
 use holdover_events::text::one_line;
 
@@ -18,6 +19,8 @@ impl SavedPlan {
     }
 
     pub(crate) fn record_programs(&mut self, world: &World) {
+        let has_processes = !world.guests().is_empty();
+        Note::Architecture.write(&mut self.told, has_processes.then(|| ARCH.into()));
         Note::Program.write(&mut self.told, entries(world));
     }
 
@@ -33,11 +36,23 @@ impl SavedPlan {
         Note::ChangedProgram.write(&mut self.told, changed);
     }
 
-    /// A warning for reports, if any program has changed.
+    /// The architecture on which the plan's processes ran, unless it is that of this machine.
+    pub(crate) fn other_architecture(&self) -> Option<&str> {
+        // Versions without the note ran programs only there.
+        let implied = self.records_programs().then_some("x86_64");
+        Note::Architecture.read(&self.told).last().or(implied).filter(|saved| *saved != ARCH)
+    }
+
+    /// A warning for reports, if any program has changed or the plan is from another architecture.
     pub fn program_warning(&self) -> Option<String> {
+        let moved = self.other_architecture().map(|saved| {
+            format!("the plan was saved on {saved}, so other executables and another digest are normal on {ARCH}")
+        });
         let changed = self.changed_programs().join(", ");
-        (!changed.is_empty())
-            .then(|| one_line(&format!("programs differ from the saved plan: {changed}")))
+        let changed = (!changed.is_empty())
+            .then(|| format!("programs differ from the saved plan: {changed}"));
+        let clauses: Vec<_> = moved.into_iter().chain(changed).collect();
+        (!clauses.is_empty()).then(|| one_line(&clauses.join("; ")))
     }
 }
 

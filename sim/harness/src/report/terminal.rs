@@ -374,7 +374,9 @@ pub fn corpus(replayed: &[Replayed]) -> String {
     if let now @ 1.. = count(Standing::HoldsNow) {
         let _ = write!(text, "; {now} hold now");
     }
-    match count(Standing::StaleDigest) {
+    // Refreshing a plan from another architecture would only make it stale there.
+    let native = saved.clone().filter(|one| one.shown.saved.other_architecture().is_none());
+    match native.filter(|one| one.standing() == Standing::StaleDigest).count() {
         0 => {}
         stale => {
             let _ = write!(

@@ -146,6 +146,9 @@ impl Examiner<'_> {
         } else {
             let mut clauses = horizon.warnings();
             clauses.insert(0, format!("{}, and {nearby_runs} nearby runs hold", reach.summary()));
+            clauses.extend(saved.other_architecture().map(|other| {
+                format!("threads interleave differently on {other}, so also replay the plan there")
+            }));
             (PlanStatus::Fixed, clauses.join("; "))
         };
         (Examination { status, nearby_runs, reason }, None)

@@ -82,7 +82,11 @@ struct Seen {
 }
 
 impl RemarkWatch {
-    #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+    #[cfg(all(
+        target_os = "linux",
+        target_env = "gnu",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    ))]
     pub(super) fn attach(&self, world: &mut World) {
         use holdover_process::Remark;
 
@@ -119,7 +123,11 @@ impl RemarkWatch {
         });
     }
 
-    #[cfg(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")))]
+    #[cfg(not(all(
+        target_os = "linux",
+        target_env = "gnu",
+        any(target_arch = "x86_64", target_arch = "aarch64")
+    )))]
     #[allow(clippy::unused_self, reason = "other platforms run no programs")]
     pub(super) fn attach(&self, _: &mut World) {}
 

@@ -11,9 +11,17 @@ use super::memo::Memo;
 use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::world::World;
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#[cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 use holdover_process::BootCache;
-#[cfg(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")))]
+#[cfg(not(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+)))]
 use unsupported::BootCache;
 
 /// The number of consecutive seeds that share a boot seed. Each block boots every program again.
@@ -123,7 +131,11 @@ impl Boots {
 }
 
 /// Other platforms run no programs.
-#[cfg(not(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64")))]
+#[cfg(not(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+)))]
 #[allow(clippy::unused_self, reason = "it mirrors `holdover_process::BootCache`")]
 mod unsupported {
     #[derive(Clone, Default)]

@@ -86,7 +86,7 @@ impl Closure {
     /// closure captures, so **an `Arc<Mutex<_>>` is not shared** with other hosts or with the test.
     /// Report results as [events](Self::event) instead.
     ///
-    /// This needs x86-64 Linux with glibc. Elsewhere, running the system panics.
+    /// This needs x86-64 or aarch64 Linux with glibc. Elsewhere, running the system panics.
     #[must_use]
     pub fn isolated(mut self) -> Self {
         self.preparations.push(isolation::isolate);

@@ -3,10 +3,10 @@
 //! CPU time is that of the whole machine, to include the kernel's background work, so the machine
 //! must be idle. Arguments select workloads by name.
 
-#[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod linux;
 
 fn main() {
-    #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
     linux::main();
 }

@@ -8,10 +8,13 @@ use crate::machine::clock::SECOND_NS;
 use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS};
 use crate::tracee::Buffers;
 
+/// `libc` lacks it on aarch64.
+const SYS_FCHMODAT2: i64 = syscalls::Sysno::fchmodat2 as i64;
+
 /// Newer calls, for which runtimes have a fallback.
 #[rustfmt::skip]
 pub(super) const ABSENT: &[i64] = &[
-    libc::SYS_clone3, libc::SYS_copy_file_range, libc::SYS_fchmodat2, libc::SYS_futex_waitv, libc::SYS_get_mempolicy,
+    libc::SYS_clone3, libc::SYS_copy_file_range, SYS_FCHMODAT2, libc::SYS_futex_waitv, libc::SYS_get_mempolicy,
     libc::SYS_io_setup, libc::SYS_io_uring_setup, libc::SYS_landlock_create_ruleset, libc::SYS_mbind, libc::SYS_mseal,
     libc::SYS_openat2, libc::SYS_perf_event_open, libc::SYS_pkey_alloc, libc::SYS_rseq, libc::SYS_sched_getattr,
     libc::SYS_set_mempolicy, libc::SYS_userfaultfd,

@@ -40,6 +40,10 @@ def verdict(f, *a, **k):
     return r if isinstance(r, str) and r.startswith("E") and r.isupper() else "ok"
 
 
+IS_ARM = os.uname().machine == "aarch64"
+SYS_SENDMMSG, SYS_RENAMEAT2 = (269, 276) if IS_ARM else (307, 316)
+
+
 def system_call(n, *a):
     r = libc.syscall(n, *[ctypes.c_long(x) if isinstance(x, int) else x for x in a])
     return errno.errorcode[ctypes.get_errno()] if r < 0 else "ok"
@@ -460,7 +464,7 @@ def sendfile_whole():
 @case
 def sendmmsg_unix():
     a, _b = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
-    return system_call(307, a.fileno(), ctypes.create_string_buffer(64), 1, 0)
+    return system_call(SYS_SENDMMSG, a.fileno(), ctypes.create_string_buffer(64), 1, 0)
 
 
 # UDP and names
@@ -584,14 +588,14 @@ def fallocate_then_size():
 def rename_exchange():
     put("a")
     put("b")
-    return system_call(316, -100, b"a", -100, b"b", 2)
+    return system_call(SYS_RENAMEAT2, -100, b"a", -100, b"b", 2)
 
 
 @case
 def rename_noreplace():
     put("a")
     put("b")
-    return system_call(316, -100, b"a", -100, b"b", 1)
+    return system_call(SYS_RENAMEAT2, -100, b"a", -100, b"b", 1)
 
 
 @case
@@ -864,7 +868,8 @@ def empty_proc_files():
 @case
 def cpuinfo_fields():
     text = open("/proc/cpuinfo").read()
-    return [k for k in ("flags", "physical id", "core id", "cpu cores") if k not in text]
+    fields = ("Features", "CPU part") if IS_ARM else ("flags", "physical id", "core id", "cpu cores")
+    return [k for k in fields if k not in text]
 
 
 @case

@@ -1,6 +1,6 @@
 //! The PostgreSQL and Redis presets, and saved plans of programs.
 
-#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod cache;
 mod postgres;

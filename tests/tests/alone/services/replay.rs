@@ -86,3 +86,21 @@ fn a_changed_executable_is_reported_until_the_plan_is_updated() {
     let without_hashes = SavedPlan { told: String::new(), ..saved };
     assert!(replay(&sweep.system, without_hashes).unwrap().saved.changed_programs().is_empty());
 }
+
+#[test]
+fn a_plan_from_another_architecture_may_have_another_digest() {
+    if is_skipped() {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let sweep = system("job", |world| world.program_client("a", Program::new("false"))).sweep();
+    let mut saved = Shown::of_seed(&sweep, Seed(0)).saved;
+    assert_eq!(saved.program_warning(), None);
+    saved.told = saved.told.replace(std::env::consts::ARCH, "riscv64");
+    saved.expected.digest = "0".repeat(64);
+    saved.save(directory.path()).unwrap();
+
+    let report = terminal::corpus(&sweep.corpus(directory.path()).replay_corpus().unwrap());
+    assert!(report.contains("the plan was saved on riscv64"), "{report}");
+    assert!(report.ends_with("1 of 1 plans reproduce their verdict"), "{report}");
+}
