@@ -10,11 +10,15 @@ use crate::body::{Format, Input};
 use crate::words::{self, has_any, is_among, is_id, is_plural};
 
 /// Verbs that start the name of a procedure.
-const READS: &str = "get list describe search query scan find fetch lookup retrieve count validate \
-    receive preview estimate calculate assume encrypt decrypt";
+const READS: &str = "get list describe search query find fetch lookup retrieve count validate \
+    preview estimate calculate encrypt decrypt";
 const UPDATES: &str = "update set edit upsert rename modify";
 const REMOVALS: &str = "delete remove destroy";
 const CREATIONS: &str = "create send post add publish insert append";
+
+/// Reads whose verbs change the state elsewhere, as in `receivePayment` and `scanTicket`.
+const AWS_READS: &str =
+    "ReceiveMessage Scan AssumeRole AssumeRoleWithSAML AssumeRoleWithWebIdentity";
 
 /// Last segments that only read. `list` could also be a noun.
 const SEARCHES: &str = "search msearch mget query lookup find validate preview introspect";
@@ -184,6 +188,8 @@ fn batch_verb(input: &Input<'_>) -> Option<Action> {
     match input.segment_from_end(0) {
         _ if !is_batch(input) => None,
         "read" => Some(Action::Search),
+        // A shop lists its items, and a warehouse counts them.
+        "list" | "count" => None,
         name => verb(name, Style::Procedure),
     }
 }
@@ -231,6 +237,7 @@ fn verb(name: &str, style: Style) -> Option<Action> {
         _ if has(REMOVALS) => Action::Delete,
         _ if has(TRANSITIONS) || name == "ChangeMessageVisibility" => Action::Transition,
         Style::GraphQl => return None,
+        Style::Named if is_among(name, AWS_READS) => Action::Search,
         _ if has(READS) || name.starts_with("search.") => Action::Search,
         _ if name.contains('.') && has(DOTTED_READS) => Action::Search,
         _ => return None,

@@ -132,6 +132,11 @@ fn conventions_decide_what_is_an_effect() {
         ("GET /bot1:a/sendMessage?text=a", ""),
         ("POST /folder/7/list", ""),
         ("POST /list_items", ""),
+        ("POST /stock/bulk/receive", ""),
+        ("POST /stock/bulk/count", ""),
+        ("POST /parcels/batch/scan", ""),
+        ("POST /api/receivePayment", ""),
+        ("POST /", "Action=ScanTicket"),
         ("POST /contacts/batch/create", r#"{"inputs": [{}]}"#),
         ("POST /transfers/batch/create", r#"{"inputs": [{"from": 1, "to": 2}]}"#),
         ("POST /v1/associations", r#"{"name": "Chess"}"#),
@@ -177,6 +182,9 @@ fn conventions_decide_what_is_an_effect() {
         ("POST /v1/messages", r#"{"model": "a"}"#),
         ("POST /v1beta/models/a-2:generateContent", "{}"),
         ("POST /|X-Amz-Target: Db.BatchGetItem", "{}"),
+        ("POST /|X-Amz-Target: Db.Scan", "{}"),
+        ("POST /", "Action=ReceiveMessage"),
+        ("POST /", "Action=AssumeRole"),
         ("POST /rpc", r#"{"jsonrpc": "2.0", "method": "getBalance"}"#),
     ];
     let reads = [("GET /send_jobs", ""), ("GET /orders/7/cancel", ""), ("GET /post", "")];
