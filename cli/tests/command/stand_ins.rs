@@ -117,6 +117,15 @@ fn a_failure_after_a_guess_names_the_route_and_a_description_mends_it() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn an_error_that_only_a_fault_causes_is_not_blamed_on_an_effect() {
+    let script = format!("t = time.time()\n{CHARGE}\nif time.time() > t + 1: print('TypeError')");
+    let report = lose_response(shop(&script, "idempotency = { header = 'Key' }").path());
+    assert_has(&report, &["TypeError", "effect-once: holds"]);
+    assert!(!report.contains("guessed response"), "{report}");
+}
+
+#[test]
 fn mistakes_are_refused_at_their_line() {
     let route = |rest: &str| format!("[[hosts.pay.routes]]\nrequest = 'POST /a/{{b}}'\n{rest}");
     for (keys, problem) in [

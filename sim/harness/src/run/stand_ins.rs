@@ -51,6 +51,8 @@ impl StandIns {
             }
         } else if finding.is_some() && world.faults_fired().is_empty() {
             facts.blame_latest_guess();
+        } else if finding.is_none() && !world.faults_fired().is_empty() {
+            facts.excuse_effects();
         }
         facts.finish(world, &repeated_ns)
     }

@@ -135,6 +135,12 @@ impl FactWatch {
         }
     }
 
+    /// In a run that passes despite its faults, an error after an effect probably comes from them. An
+    /// unusable response to a read stays suspect, because it may have ended a recovery that has a bug.
+    pub(crate) fn excuse_effects(&mut self) {
+        self.guesses.retain(|_, guess| guess.role != Role::Effect);
+    }
+
     /// The facts without secrets. `repeated_ns` is the time between an effect and its repetition.
     pub(crate) fn finish(&self, world: &World, repeated_ns: &std::ops::Range<u64>) -> Facts {
         let secrets = world.secrets();
