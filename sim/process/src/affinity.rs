@@ -13,11 +13,14 @@ use nix::unistd::Pid;
 
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
-static WORLDS_PER_CORE: Mutex<BTreeMap<usize, usize>> = Mutex::new(BTreeMap::new());
+static CORES: Mutex<BTreeMap<usize, Core>> = Mutex::new(BTreeMap::new());
 
-/// The cores that a thread had before it was bound to each core. The threads that it starts inherit only
-/// that one, but their own worlds may use them all.
-static ALLOWED_BEFORE: Mutex<BTreeMap<usize, CpuSet>> = Mutex::new(BTreeMap::new());
+struct Core {
+    worlds: usize,
+    /// The cores that a thread had before it was bound to this one. The threads that it starts inherit
+    /// only this one, but their own worlds may use them all.
+    allowed_before: CpuSet,
+}
 
 thread_local! {
     static CURRENT: RefCell<Weak<Pin>> = const { RefCell::new(Weak::new()) };
@@ -37,16 +40,16 @@ impl Pin {
         }
         let allowed = sched_getaffinity(THIS_THREAD).ok()?;
         let current = sched_getcpu().ok()?;
-        let mut worlds = WORLDS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut before = ALLOWED_BEFORE.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_inherited = allowed == only(current)? && worlds.get(&current) > Some(&0);
-        let usable = *before.get(&current).filter(|_| is_inherited).unwrap_or(&allowed);
+        let mut cores = CORES.lock().unwrap_or_else(PoisonError::into_inner);
+        let worlds = |core: usize| cores.get(&core).map_or(0, |one| one.worlds);
+        let is_inherited = allowed == only(current)? && worlds(current) > 0;
+        let usable = if is_inherited { cores[&current].allowed_before } else { allowed };
         let core = (0..CpuSet::count())
             .filter(|core| usable.is_set(*core) == Ok(true))
-            .min_by_key(|core| (worlds.get(core).copied().unwrap_or(0), *core != current))?;
+            .min_by_key(|core| (worlds(*core), *core != current))?;
         sched_setaffinity(THIS_THREAD, &only(core)?).ok()?;
-        before.insert(core, usable);
-        *worlds.entry(core).or_default() += 1;
+        let worlds = worlds(core) + 1;
+        cores.insert(core, Core { worlds, allowed_before: usable });
         let pin = Rc::new(Self { core, allowed });
         CURRENT.set(Rc::downgrade(&pin));
         Some(pin)
@@ -61,8 +64,8 @@ fn only(core: usize) -> Option<CpuSet> {
 
 impl Drop for Pin {
     fn drop(&mut self) {
-        let mut worlds = WORLDS_PER_CORE.lock().unwrap_or_else(PoisonError::into_inner);
-        *worlds.entry(self.core).or_insert(1) -= 1;
+        let mut cores = CORES.lock().unwrap_or_else(PoisonError::into_inner);
+        cores.entry(self.core).and_modify(|core| core.worlds -= 1);
         let _ = sched_setaffinity(THIS_THREAD, &self.allowed);
     }
 }

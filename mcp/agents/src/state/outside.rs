@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover::rule::{Absence, Broken, Demand, Judge};
-use holdover::stand_in::Fate;
+use holdover::stand_in::{DefaultRule, Fate};
 use holdover::time::sleep;
 use holdover::world::{Record, World};
 use serde_json::Value;
@@ -23,8 +23,8 @@ use crate::survey::traffic::OutsideWrite;
 use crate::tool::Tool;
 use crate::{advice, words};
 
-const NO_STALE_OVERWRITE: &str = "no-stale-overwrite";
-const ONE_INTENT_PER_KEY: &str = "one-intent-per-key";
+const NO_STALE_OVERWRITE: &str = DefaultRule::NoStaleOverwrite.name();
+const ONE_INTENT_PER_KEY: &str = DefaultRule::OneIntentPerKey.name();
 
 /// The number of leading words in which two responses of the same kind agree.
 const OPENING_WORDS: usize = 2;
@@ -273,7 +273,8 @@ impl Judge for OutsideCheck {
         });
         self.compared = writers.map(|(entry, _)| entry.exchange.call.tool.clone()).collect();
         let mut overwrites = Overwrite::all(&self.landed, &pairs);
-        overwrites.retain(|one| one.has_order() && self.survey.overwriter().is_some());
+        let has_overwriter = self.survey.overwriter().is_some();
+        overwrites.retain(|one| has_overwriter && one.has_order());
         self.has_ordered_updates = !overwrites.is_empty();
         let stale = overwrites.iter().find(|one| one.is_stale());
         let stale = stale.map(|one| broken(NO_STALE_OVERWRITE, one.explanation()));

@@ -27,9 +27,10 @@ pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
     if usages.iter().all(|usage| usage.overlay.is_some()) {
         usages.sort_by_key(|usage| (usage.role != Role::Deleter, usage.repeat));
     }
+    let overwriter = survey.overwriter();
     let calls = usages.into_iter().flat_map(|usage| {
         // A late write does harm only if there is a newer one.
-        let second = survey.overwriter().filter(|call| **call == usage.call).cloned();
+        let second = overwriter.filter(|call| **call == usage.call).cloned();
         survey.with_sources(&usage.call).into_iter().chain(second)
     });
     survey.setup.iter().cloned().chain(calls).collect()

@@ -20,7 +20,7 @@ pub enum DefaultRule {
 impl DefaultRule {
     pub const ALL: [Self; 3] = [Self::EffectOnce, Self::OneIntentPerKey, Self::NoStaleOverwrite];
 
-    pub fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::EffectOnce => "effect-once",
             Self::OneIntentPerKey => "one-intent-per-key",
