@@ -27,7 +27,7 @@ async def tool():
             return emit("tool_ended", status="ok")
         async with refreshing:
             if tokens is used:
-                tokens = (await post("/token", used["refresh"]))[1]
+                tokens = (await post("/token", [used["refresh"], os.urandom(8).hex()]))[1]
     emit("tool_ended", status="signed-out")
 
 
