@@ -88,6 +88,8 @@ impl Call {
 struct Traffic<'a> {
     /// Those that each side has sent, with their numbers, and received, in the order in which it saw them.
     seen: [Vec<(u64, &'a SentPacket)>; 2],
+    /// Whether a reset has reached each side, which then discards the rest of a message.
+    is_reset: [bool; 2],
     /// The first end that reached the client.
     end: Option<(u64, StreamEnd)>,
 }
@@ -111,9 +113,11 @@ pub(super) fn of(
     for (_, observer, (nth, packet), end) in sightings {
         let Some(connection) = packet.connection.filter(|_| is_wanted(packet)) else { continue };
         let traffic = connections.entry(connection).or_default();
-        if !packet.data.is_empty() {
+        let is_discarded = traffic.is_reset[observer] && observer != sender(packet);
+        if !packet.data.is_empty() && !is_discarded {
             traffic.seen[observer].push((nth, packet));
         }
+        traffic.is_reset[observer] |= end == Some(StreamEnd::Reset);
         if observer == Side::Client {
             traffic.end = traffic.end.or(end.map(|end| (packet.at_ns, end)));
         }

@@ -4,8 +4,8 @@ use super::*;
 use crate::random::{Seed, between};
 use crate::wire::tests::{STARTUP, TLS_REQUEST, message, ready};
 
-/// The name and response of each call on a connection. Parts that start with `>` are the client's.
-fn calls(parts: &[&[u8]]) -> Vec<String> {
+/// The packets of a connection, as sent and as they arrive. Parts that start with `>` are the client's.
+fn traffic(parts: &[&[u8]]) -> (Vec<SentPacket>, Vec<(usize, ArrivedPacket)>) {
     let address = ([10, 0, 0, 1], 80).into();
     let packets = (0..).zip(parts).map(|(at_ns, part)| {
         let request = part.strip_prefix(b">");
@@ -25,6 +25,12 @@ fn calls(parts: &[&[u8]]) -> Vec<String> {
     let arrivals: Vec<_> = (1..)
         .zip(packets.iter().map(|packet| ArrivedPacket { packet: packet.clone(), end: None }))
         .collect();
+    (packets, arrivals)
+}
+
+/// The name and response of each call.
+fn calls(parts: &[&[u8]]) -> Vec<String> {
+    let (packets, arrivals) = traffic(parts);
     let describe = |call: Call| {
         assert_eq!(call.response.is_some(), call.received.is_some());
         let title = call.title.map_or(String::new(), |title| format!(" ({title})"));
@@ -35,6 +41,20 @@ fn calls(parts: &[&[u8]]) -> Vec<String> {
         )
     };
     of(&packets, &arrivals, &Labels::default(), |_| true).into_iter().map(describe).collect()
+}
+
+#[test]
+fn a_body_that_follows_a_reset_is_not_received() {
+    let (packets, mut arrivals) = traffic(&[
+        b">POST /a HTTP/1.1\r\n\r\n",
+        b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n",
+        b"{}",
+    ]);
+    let head = &mut arrivals[1].1;
+    (head.packet.data, head.end) = (Bytes::new(), Some(StreamEnd::Reset));
+    let call = of(&packets, &arrivals, &Labels::default(), |_| true).remove(0);
+    assert!(call.response.is_some() && call.received.is_none(), "{call:?}");
+    assert_eq!(call.end, Some((1, StreamEnd::Reset)));
 }
 
 #[test]
