@@ -11,6 +11,7 @@ mod fingerprint {
 mod container {
     mod account;
     mod bundle;
+    mod compression;
     mod config;
     mod layer;
     mod manifest;
