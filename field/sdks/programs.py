@@ -104,7 +104,14 @@ def two_writers():
 def queued_message():
     sqs, errors = aws("sqs")
     message = {"QueueUrl": "https://sqs.eu-west-1.amazonaws.com/1/orders.fifo", "MessageBody": "order 7"}
-    retry(errors, lambda: sqs.send_message(**message, MessageDeduplicationId=str(uuid.uuid4() if BUG else 7)))
+    # SQS forgets an id after five minutes, and a request may be under way for some of that time.
+    deadline = time.monotonic() + 90
+
+    def send():
+        if time.monotonic() < deadline:
+            sqs.send_message(**message, MessageDeduplicationId=str(uuid.uuid4() if BUG else 7))
+
+    retry(errors, send)
 
 
 def written_mail():
