@@ -190,7 +190,7 @@ impl Supervisor {
                     thread.tracee.memory().write(bytes, random)?;
                 }
                 [libc::AT_SYSINFO_EHDR, vdso] => {
-                    clock::install_in_program(&mut thread.tracee, vdso)?
+                    clock::install_in_program(&mut thread.tracee, vdso)?;
                 }
                 _ => {}
             }
