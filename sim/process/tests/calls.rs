@@ -21,6 +21,9 @@ const DIFFERENCES: &[(&str, &str, &str)] = &[
     ("cpu_clock_of_idle_thread", "[False]", "all threads share one CPU clock"),
     ("cpu_clock_advances_by_computing", "False", "computing takes no time"),
     ("affinity_and_niceness", "(2, False)", "scheduling requests are ignored"),
+    #[cfg(target_arch = "aarch64")]
+    ("empty_proc_files", "['net/tcp', 'net/route']", "they would differ between runs"),
+    #[cfg(target_arch = "x86_64")]
     ("empty_proc_files", "['self/smaps', 'net/tcp', 'net/route']", "they would differ between runs"),
     ("listing_follows_creation", "mixed", "the real order depends on the file system"),
     ("dirent_inode", "True", "a real overlay may list other numbers"),

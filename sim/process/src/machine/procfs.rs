@@ -17,6 +17,7 @@ use rand_core::Rng as _;
 
 use super::clock::{Clock, SECOND_NS};
 use crate::arch;
+use crate::quirks::dirty_pages;
 use crate::sandbox::identity::{MEMORY_BYTES, PROCESSORS, USER_ID};
 use crate::sandbox::{View, link_to, reopen};
 
@@ -74,6 +75,7 @@ impl Procfs {
             (_, "loadavg") => text.push_str("0.00 0.00 0.00 1/1 1\n"),
             (_, "mounts") => text.push_str("/dev/root / ext4 rw 0 0\n"),
             (_, "mountinfo") => text.push_str("1 1 0:1 / / rw - ext4 /dev/root rw\n"),
+            (_, "smaps") => text.push_str(dirty_pages::SMAPS),
             (_, "statm") => text = format!("{RESIDENT_PAGES} {RESIDENT_PAGES} 0 0 0 0 0\n"),
             (_, "meminfo") => {
                 let total_kb = MEMORY_BYTES >> 10;
