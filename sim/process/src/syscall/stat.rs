@@ -147,7 +147,7 @@ fn extend(status: &FileStat) -> libc::statx {
     // SAFETY: the structure consists of integers.
     let mut extended: libc::statx = unsafe { std::mem::zeroed() };
     extended.stx_mask = libc::STATX_BASIC_STATS;
-    (extended.stx_mode, extended.stx_nlink) = (status.st_mode as u16, status.st_nlink as u32);
+    (extended.stx_mode, extended.stx_nlink) = (status.st_mode as u16, status.st_nlink as _);
     (extended.stx_uid, extended.stx_gid) = (status.st_uid, status.st_gid);
     (extended.stx_ino, extended.stx_dev_minor) = (status.st_ino, libc::minor(status.st_dev));
     (extended.stx_rdev_major, extended.stx_rdev_minor) =

@@ -22,7 +22,6 @@ pub(crate) struct Registers {
     number: i32,
 }
 
-#[expect(clippy::large_types_passed_by_value, reason = "these methods return a changed copy")]
 impl Registers {
     pub(crate) fn zeroed() -> Self {
         Self { general: user_regs_struct { regs: [0; 31], sp: 0, pc: 0, pstate: 0 }, number: 0 }
