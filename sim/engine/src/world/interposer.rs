@@ -18,9 +18,9 @@ pub fn is_asked_from_now_on() {
     IS_ACTIVE.store(true, Ordering::Relaxed);
 }
 
-/// Declares that the test relies on interposition, which this platform lacks.
+/// Declares that the test relies on interposition, which this platform lacks. This affects the whole process.
 ///
-/// ```
+/// ```standalone_crate
 /// holdover::world::machine::miss_interposer();
 /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
 /// let outcome = shop.sweep().runs(1).run();
