@@ -442,6 +442,36 @@ def sigpipe_kills():
 
 
 @case
+def pipe_without_reader():
+    reader, writer = os.pipe()
+    os.close(reader)
+
+    def write_with_default_action():
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+        os.write(writer, b"x")
+
+    results = [attempt(os.write, writer, data) for data in (b"", b"x")]
+    return results, exit_code(fork(write_with_default_action))
+
+
+@case
+def pipe_reader_leaves_during_write():
+    reader, writer = os.pipe()
+    os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+    threading.Timer(0.05, os.close, [reader]).start()
+    return attempt(os.write, writer, b"x")
+
+
+@case
+def pipe_wrong_end_and_end_of_file():
+    reader, writer = os.pipe2(os.O_NONBLOCK)
+    errors = [attempt(os.read, end, 1) for end in (reader, writer)], attempt(os.write, reader, b"x")
+    os.write(writer, b"abc")
+    os.close(writer)
+    return errors, [os.read(reader, 2) for _ in range(3)]
+
+
+@case
 def sendfile_tcp():
     put("f", b"abc")
     c, _s = pair()
