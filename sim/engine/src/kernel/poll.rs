@@ -12,24 +12,32 @@ use libc::{EEXIST, ENOENT};
 use super::error;
 use super::socket::Ready;
 
-/// The event bits of `epoll` and `poll`.
+/// The event bits of `epoll` and `poll`. `libc` has them only on Linux, and the engine also builds on macOS.
 pub(crate) mod events {
     /// Reported even if not requested.
     pub(crate) const ALWAYS: u32 = ERROR | HANGUP;
-    pub(crate) const READABLE: u32 = bits(libc::EPOLLIN | libc::EPOLLRDNORM);
-    pub(crate) const WRITABLE: u32 = bits(libc::EPOLLOUT | libc::EPOLLWRNORM);
-    pub(crate) const ERROR: u32 = bits(libc::EPOLLERR);
-    pub(crate) const HANGUP: u32 = bits(libc::EPOLLHUP);
-    pub(crate) const READ_HANGUP: u32 = bits(libc::EPOLLRDHUP);
-    pub(super) const EDGE_TRIGGERED: u32 = bits(libc::EPOLLET);
-    pub(super) const ONE_SHOT: u32 = bits(libc::EPOLLONESHOT);
+    pub(crate) const READABLE: u32 = 0x41;
+    pub(crate) const WRITABLE: u32 = 0x104;
+    pub(crate) const ERROR: u32 = 0x8;
+    pub(crate) const HANGUP: u32 = 0x10;
+    pub(crate) const READ_HANGUP: u32 = 0x2000;
+    pub(super) const EDGE_TRIGGERED: u32 = 1 << 31;
+    pub(super) const ONE_SHOT: u32 = 1 << 30;
     /// The bits that select a reporting mode rather than an event.
-    pub(super) const MODE: u32 =
-        EDGE_TRIGGERED | ONE_SHOT | bits(libc::EPOLLWAKEUP | libc::EPOLLEXCLUSIVE);
+    pub(super) const MODE: u32 = 0xf << 28;
 
-    const fn bits(flags: i32) -> u32 {
-        flags.cast_unsigned()
-    }
+    #[cfg(target_os = "linux")]
+    const _: () = {
+        assert!(READABLE.cast_signed() == libc::EPOLLIN | libc::EPOLLRDNORM);
+        assert!(WRITABLE.cast_signed() == libc::EPOLLOUT | libc::EPOLLWRNORM);
+        assert!(ERROR.cast_signed() == libc::EPOLLERR);
+        assert!(HANGUP.cast_signed() == libc::EPOLLHUP);
+        assert!(READ_HANGUP.cast_signed() == libc::EPOLLRDHUP);
+        assert!(EDGE_TRIGGERED.cast_signed() == libc::EPOLLET);
+        assert!(ONE_SHOT.cast_signed() == libc::EPOLLONESHOT);
+        let other_modes = MODE ^ EDGE_TRIGGERED ^ ONE_SHOT;
+        assert!(other_modes.cast_signed() == libc::EPOLLWAKEUP | libc::EPOLLEXCLUSIVE);
+    };
 }
 
 impl Ready {
