@@ -11,6 +11,7 @@ use super::{folder, holdover, json, text};
 
 /// The charge lands, and the worker sees an error.
 const ERROR_AFTER: &str = "replace a response store -> worker with HTTP 500 at POST /charge";
+const ERROR_AT_STAND_IN: &str = "replace a response store -> worker with HTTP 500 at POST /charges";
 /// The worker has claimed the job, and never charges.
 const LOST_CLAIM: &str = "kill worker, restart after 1s after POST /claim";
 
@@ -19,6 +20,10 @@ const EVENTUALLY: &str = "eventually = { event = 'submitted', then = 'charged' }
 const EXACTLY_ONE: &str = "command = ['python3', '-S', 'jobs.py', 'exactly_one']";
 const AT_MOST_ONE: &str = "command = ['python3', '-S', 'jobs.py', 'at_most_one']";
 const SAME_RESULT: &str = "same-result = ['python3', '-S', 'jobs.py', 'dump']";
+const NO_BANNER: &str = "command = ['python3', '-S', 'jobs.py', 'no_banner']";
+const SAME_BANNER: &str = "same-result = ['python3', '-S', 'jobs.py', 'banner']";
+const UNIQUE_BY_JOB: &str = "unique = { event = 'charged', by = 'job' }";
+const SAME_WITH_REPORTS: &str = "same-result = ['python3', '-S', 'jobs.py', 'dump_with_reports']";
 const ONE_REPORT: &str = "unique = { event = 'reported' }\nallow-absent = true";
 const ONE_LEADER: &str = "never = { event = 'deposed' }";
 
@@ -41,6 +46,25 @@ impl Jobs {
         let folder = folder();
         fs::write(folder.path().join("holdover.toml"), file).unwrap();
         fs::write(folder.path().join("jobs.py"), include_str!("horizon/jobs.py")).unwrap();
+        Self(folder)
+    }
+
+    /// A program that calls a stand-in, as a `job` or an MCP `adapter`.
+    fn biller(role: &str, settings: &str) -> Self {
+        let settings = settings.replace(' ', "', '");
+        let client = match role {
+            "adapter" => "mcp.url = 'http://worker/mcp'",
+            _ => "command = ['sleep', '2']",
+        };
+        let file = format!(
+            "name = 'biller'\n[hosts.store]\nservice = 'http'\naliases = ['pay']\n\
+             idempotency.header = 'Idempotency-Key'\n\
+             [hosts.worker]\ncommand = ['python3', '-S', 'biller.py', '{role}', '{settings}']\n\
+             [clients.app]\n{client}\n"
+        );
+        let folder = folder();
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        fs::write(folder.path().join("biller.py"), include_str!("horizon/biller.py")).unwrap();
         Self(folder)
     }
 
@@ -151,6 +175,61 @@ fn a_sweep_says_how_far_it_looked() {
     let parts =
         ["runs with faults looked 24 h ahead", "warning: rule-2 breaks even without faults"];
     jobs.expect(&["sweep", "--seeds", "4"], 0, &parts);
+}
+
+/// The retry is due after 20 minutes, and a run that skips meets it after 33.
+#[test]
+fn damage_that_expires_is_confirmed_after_its_cause() {
+    for rule in [NO_BANNER, SAME_BANNER] {
+        let found = ["FAILED rule-1", "to 34 min, and confirmed without skipping"];
+        Jobs::new("sleep=1200 banner=120", &[rule]).run(ERROR_AFTER, 1, &found);
+    }
+    let fixed = Jobs::new("sleep=1200 banner=120 dedupe=inf", &[NO_BANNER]);
+    fixed.run(ERROR_AFTER, 0, &["looked 24 h ahead"]);
+}
+
+#[test]
+fn a_late_duplicate_counts_unless_it_is_refunded_within_the_settle_timeout() {
+    Jobs::biller("job", "retry=1200 refund=600").run(ERROR_AT_STAND_IN, 1, &["FAILED effect-once"]);
+    let doubt = ["effect-once broke when time skipped to 34 min, but held"];
+    Jobs::biller("job", "retry=1200 refund=120").run(ERROR_AT_STAND_IN, 0, &doubt);
+}
+
+#[test]
+fn the_rules_of_mcp_agents_see_a_late_retry() {
+    let found = ["FAILED done-once", "2 times instead of 1", "found by skipping"];
+    Jobs::biller("adapter", "retry=1200").run(ERROR_AT_STAND_IN, 1, &found);
+    Jobs::biller("adapter", "retry=1200 keyed=1").run(ERROR_AT_STAND_IN, 0, &["looked 24 h ahead"]);
+}
+
+#[test]
+fn a_periodic_request_to_a_stand_in_hides_no_late_retry() {
+    for path in ["/reports", "/charges"] {
+        let settings = format!("retry=21600 hourly={path}");
+        Jobs::biller("job", &settings).run(
+            ERROR_AT_STAND_IN,
+            1,
+            &["FAILED effect-once", "order=book"],
+        );
+        Jobs::biller("job", &(settings + " keyed=1")).run(
+            ERROR_AT_STAND_IN,
+            0,
+            &["looked 24 h ahead"],
+        );
+    }
+}
+
+#[test]
+fn the_events_and_rows_of_a_periodic_job_hide_no_late_retry() {
+    for (rule, damage) in [(UNIQUE_BY_JOB, "job=1 occurred"), (SAME_WITH_REPORTS, "+ charges: 2")] {
+        Jobs::new("sleep=16000 reports=1", &[rule]).run(ERROR_AFTER, 1, &["FAILED rule-1", damage]);
+    }
+    let fixed = Jobs::new("sleep=16000 reports=1 dedupe=inf", &[UNIQUE_BY_JOB, SAME_WITH_REPORTS]);
+    fixed.run(
+        ERROR_AFTER,
+        0,
+        &["rule-1 breaks even", "rule-2 breaks even", "only violations unlike"],
+    );
 }
 
 #[test]

@@ -9,8 +9,8 @@ NEVER = float("inf")
 USUAL = None
 
 
-def emit(event):
-    print(f"event={event} job=1")
+def emit(event, job=1):
+    print(f"event={event} job={job}")
 
 
 def ask(path):
@@ -30,7 +30,7 @@ def ask(path):
 
 class Store:
     def __init__(self):
-        self.due, self.charges = None, []
+        self.due, self.charges, self.reports = None, [], 0
 
     def count(self, within):
         return sum(time.time() - at < within for at in self.charges)
@@ -52,6 +52,14 @@ class Store:
             self.due = NEVER
         elif path == "/ledger":
             return f"charges: {self.count(SETTINGS.get('ttl', NEVER))}"
+        elif path == "/report":
+            self.reports += 1
+            emit("charged", "report")
+        elif path == "/reports":
+            return f"reports: {self.reports}"
+        elif path == "/banner":
+            is_shown = len(self.charges) > 1 and self.count(SETTINGS["banner"])
+            return "charged again" if is_shown else "all is well"
         return ""
 
 
@@ -95,6 +103,8 @@ def cron():
             emit("deposed")
         if time.time() // 3600 > renewed // 3600:
             emit("reported")
+            if "reports" in SETTINGS:
+                ask("/report")
         renewed = time.time()
 
 
@@ -113,6 +123,18 @@ def draw():
 
 def dump():
     print(ask("/ledger"))
+
+
+def dump_with_reports():
+    print(ask("/ledger"), ask("/reports"), sep="\n")
+
+
+def banner():
+    print(ask("/banner"))
+
+
+def no_banner():
+    assert ask("/banner") == "all is well"
 
 
 def exactly_one():

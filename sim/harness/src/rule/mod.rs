@@ -229,6 +229,11 @@ impl Rules {
         Self(self.0.into_iter().map(wrap).collect())
     }
 
+    /// A set for each judge, because a set reports only its first violation.
+    pub(crate) fn separate(self) -> impl Iterator<Item = Self> {
+        self.0.into_iter().map(|judge| Self(vec![judge]))
+    }
+
     pub(crate) fn sees(&mut self, record: &Record) -> Result<(), Broken> {
         self.0.iter_mut().try_for_each(|judge| judge.sees(record))
     }
@@ -239,9 +244,18 @@ impl Rules {
         record: &Record,
         is_muted: impl Fn(&str) -> bool,
     ) -> Result<(), Broken> {
-        let violations = self.0.iter_mut().filter_map(|judge| judge.sees(record).err());
-        let counted = violations.filter(|broken| !is_muted(&broken.rule));
-        counted.reduce(|first, _| first).map_or(Ok(()), Err)
+        let mut violations = self.all_see(record).into_iter();
+        violations.find(|broken| !is_muted(&broken.rule)).map_or(Ok(()), Err)
+    }
+
+    /// Gives an event to every rule, and returns all violations.
+    pub(crate) fn all_see(&mut self, record: &Record) -> Vec<Broken> {
+        self.0.iter_mut().filter_map(|judge| judge.sees(record).err()).collect()
+    }
+
+    /// Whether a judge may report a violation of this rule.
+    pub(crate) fn can_break(&mut self, rule: &str) -> bool {
+        self.0.iter_mut().any(|judge| judge.can_break(rule))
     }
 
     pub(crate) fn end(&mut self) -> Result<(), Broken> {

@@ -42,8 +42,13 @@ impl Triage {
 
     /// The site of a run's failure, if events are its evidence.
     pub(super) fn offender(&self, run: &Run, system: &AnySystem, work: &Value) -> Option<Offender> {
-        let capture = self.capture.as_ref()?;
-        Some(Offender::of(&run.records[*run.evidence(system, work).last()?], capture))
+        self.capture.as_ref()?;
+        self.site_of(&run.records[*run.evidence(system, work).last()?])
+    }
+
+    /// The site of a violation whose evidence ends with this event.
+    pub(super) fn site_of(&self, event: &Record) -> Option<Offender> {
+        Some(Offender::of(event, self.capture.as_ref()?))
     }
 
     pub(super) fn calls(&self) -> Vec<Call> {

@@ -29,6 +29,9 @@ use value::Kind;
 const DIFF_LINES_MAX: usize = 24;
 const LINE_CHARS_MAX: usize = 240;
 
+/// The end of a difference that has more lines.
+const CUT: &str = "\n    ...";
+
 /// Finding the shortest diff is quadratic, so it covers this many rows from the first difference.
 const DIFF_ROWS_MAX: usize = 2_000;
 
@@ -348,7 +351,13 @@ fn diff(before: &[String], after: &[String]) -> String {
         let _ = write!(text, "\n  {sign} {line:.LINE_CHARS_MAX$}{cut}");
     }
     if lines.next().is_some() {
-        text.push_str("\n    ...");
+        text.push_str(CUT);
     }
     text
+}
+
+/// Reads the missing and the added rows back from a description that ends with a [`diff`]. `None` if that is cut.
+pub(crate) fn changed_rows(description: &str) -> Option<[Vec<&str>; 2]> {
+    let rows = |sign| description.lines().filter_map(|line| line.strip_prefix(sign)).collect();
+    (!description.ends_with(CUT)).then(|| ["  - ", "  + "].map(rows))
 }

@@ -1,32 +1,32 @@
 //! The runs that show whether a late violation is due to the faults, to time alone or to a skip.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::pacer::{Pacer, Search};
 use super::schedule::{self, HORIZON};
-use super::skipper::{Skipper, Stop};
+use super::skipper::{Inspections, Skipper, Stop};
+use super::violation::{Source, Violation};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::run::same_result::Purpose;
 use crate::run::{Course, watchdog};
 use crate::system::AnySystem;
-use crate::system::horizon::{Control, Rerun};
+use crate::system::horizon::{Action, Control, Rerun, Symptom};
 use crate::world::{Order, Pulse};
 
-/// The most steps that a rerun takes without skipping.
-const UNSKIPPED_STEPS_MAX: u64 = 30_000;
-
-/// A rerun starts to skip after this time, if its pace shows that those steps will not suffice.
-const PACE_KNOWN_AFTER: Duration = Duration::from_secs(120);
-
-/// Each skip is this share of the time so far.
-const SKIP_SHARE: u32 = 32;
-
-/// A skip wakes all pollers at once. Without it, they may take this much longer.
-const POLL_MARGIN: Duration = Duration::from_secs(60);
-
-/// The number of checks of the state while a rerun waits for a late poller.
-const LATE_CHECKS: u32 = 4;
+/// A late violation, and how a run came to see it.
+pub(super) struct Sighting {
+    pub(super) symptom: Symptom,
+    pub(super) source: Source,
+    /// Whether the run has checked the state. A check is traffic too, and may itself break a rule.
+    pub(super) has_checked_state: bool,
+    /// The time of the previous check of the state.
+    pub(super) since: Duration,
+    /// The work that came just before it.
+    pub(super) work: BTreeSet<Action>,
+}
 
 /// The fault-free run of a workload. Jobs that outlast their clients get a quarter of a minute.
 fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
@@ -53,13 +53,6 @@ fn continue_run<T: Send>(
     })
 }
 
-/// Whether a rerun that has taken `steps` in the time `waited` can afford the time that is `left`.
-fn can_wait(steps: u64, waited: Duration, left: Duration) -> bool {
-    let expected =
-        if waited < PACE_KNOWN_AFTER { 0 } else { steps * left.as_secs() / waited.as_secs() };
-    steps + expected < UNSKIPPED_STEPS_MAX
-}
-
 impl Skipper<'_> {
     /// The same workload without faults, taken past any run's horizon.
     pub(super) fn control(&self, checks_state: bool) -> Arc<Control> {
@@ -80,7 +73,8 @@ impl Skipper<'_> {
         control.work = self.routine.borrow_mut().forget_workload(self.now());
         for (index, stop) in stops.iter().copied().enumerate() {
             // Commands are expensive, and a rerun finds the exact time.
-            let is_checked = checks_state && (index % 4 == 1 || index + 3 >= stops.len());
+            let is_due = index % 4 == 1 || index + 3 >= stops.len();
+            let is_checked = |has_news| checks_state && (has_news || is_due);
             if self.control_step(stop, is_checked, &mut control).is_err() {
                 break;
             }
@@ -96,22 +90,24 @@ impl Skipper<'_> {
     fn control_step(
         &mut self,
         stop: Duration,
-        is_checked: bool,
+        is_checked: impl Fn(bool) -> bool,
         control: &mut Control,
     ) -> Result<(), Stop> {
         loop {
-            let result = self.advance(stop);
-            let result =
-                result.and_then(|_| if is_checked { self.check_state() } else { Ok(Vec::new()) });
-            let (violations, is_done) = match result {
-                Err(Stop::Broken(broken)) => (vec![broken], false),
-                other => (other?, true),
-            };
-            for broken in violations {
-                self.mute(&broken.rule);
-                if control.broken_at.insert(broken.rule, self.now()).is_some() {
-                    return Err(Stop::Exhausted);
+            let result = self.advance(stop).and_then(|has_news| {
+                if is_checked(has_news) {
+                    self.check_state(Inspections::Repeated)
+                } else {
+                    Ok(Vec::new())
                 }
+            });
+            let (of_state, of_events) = self.with_events(result)?;
+            let is_done = of_state.is_some();
+            for Violation { symptom, .. } in of_state.into_iter().flatten().chain(of_events) {
+                if symptom.site.is_none() && symptom.details.is_empty() {
+                    self.drop_rule(&symptom.rule);
+                }
+                control.add(symptom, self.now());
             }
             if is_done {
                 return Ok(());
@@ -119,122 +115,64 @@ impl Skipper<'_> {
         }
     }
 
-    /// Whether this run's plan breaks `rule` by now if less time is skipped. `digest` is the run's before
+    /// Whether this run's plan has the violation by now if less time is skipped. `digest` is the run's before
     /// its first skip.
-    pub(super) fn rerun(&self, rule: &str, digest: [u8; 32], checks_state: bool) -> Rerun {
-        let (world, until) = (&self.course.world, self.now());
+    pub(super) fn rerun(&self, sighting: &Sighting, digest: [u8; 32]) -> Rerun {
+        let Sighting { symptom, source, since, work: suspects, .. } = sighting;
+        let world = &self.course.world;
+        let until = self.now();
         let Plan { seed, link, order, work, .. } = self.plan;
+        let control = self.control(sighting.has_checked_state);
+        let expiry = |symptom: &Symptom| control.broken_at(symptom).unwrap_or(Duration::MAX);
         // A poller that acts on every tenth tick is in another phase there, and may need all ten.
-        let expiry = self.control(checks_state).broken_at.get(rule).map(|at| *at / 2);
-        let latest = (until + until / 2).min(expiry.unwrap_or(Duration::MAX)).max(until);
+        let latest = (until + until / 2).min(expiry(symptom) / 2).max(until);
+        // What time alone does earlier, as a periodic job, confirms nothing.
+        let is_wanted = &|other: &Symptom| expiry(other) >= expiry(symptom);
+        let search = Search {
+            rule: &symptom.rule,
+            source: *source,
+            is_wanted,
+            since: *since,
+            until,
+            latest,
+        };
         let key = format!(
-            "{rule} {until:?} {latest:?} {seed} {link:?} {order} {work} {:?}",
+            "{symptom:?} {until:?} {latest:?} {seed} {link:?} {order} {work} {:?}",
             world.digest()
         );
         *self.system.horizon().reruns.get(key, &world.pulse(), |pulse| {
             let result = continue_run((self.system, self.plan), pulse, |skipper| {
+                skipper.routine.borrow_mut().suspects.clone_from(suspects);
                 // The caller may have changed its world in a way that the plan does not record.
-                (skipper.course.world.digest() == digest)
-                    .then(|| skipper.into_rerun(rule, until, latest))
+                (skipper.course.world.digest() == digest).then(|| Pacer::run(skipper, &search))
             });
             result.flatten().unwrap_or(Rerun::Inconclusive)
         })
     }
 
-    /// Whether the workload breaks `rule` by `until` without faults.
-    pub(super) fn rerun_without_faults(&self, rule: &str, until: Duration) -> Rerun {
-        let (system, plan) = (self.system, &fault_free(self.system, self.plan));
+    /// Whether the workload has the violation by `until` without faults.
+    pub(super) fn rerun_without_faults(&self, sighting: &Sighting, until: Duration) -> Rerun {
+        let Sighting { symptom, source, .. } = sighting;
+        let system = self.system;
+        let plan = &fault_free(system, self.plan);
         let until = Duration::from_secs((until.as_secs() + 5).next_multiple_of(30));
-        let key = format!("{rule} {until:?} {}", system.calibration_key(plan.work.clone()));
+        let control = self.control(sighting.has_checked_state);
+        let expiry = |symptom: &Symptom| control.broken_at(symptom).unwrap_or(Duration::MAX);
+        let Symptom { rule, site, .. } = symptom;
+        let is_wanted = &|other: &Symptom| other.site == *site && expiry(other) >= expiry(symptom);
+        let search = Search {
+            rule,
+            source: *source,
+            is_wanted,
+            since: Duration::ZERO,
+            until,
+            latest: until,
+        };
+        let workload = system.calibration_key(plan.work.clone());
+        let key = format!("{rule} {site:?} {source:?} {:?} {until:?} {workload}", expiry(symptom));
         *system.horizon().reruns.get(key, &self.course.world.pulse(), |pulse| {
-            continue_run((system, plan), pulse, |skipper| skipper.into_rerun(rule, until, until))
+            continue_run((system, plan), pulse, |skipper| Pacer::run(skipper, &search))
                 .unwrap_or(Rerun::Inconclusive)
         })
-    }
-
-    /// Checks the rule at `until` and just after it, and then for as long as it can up to `latest`.
-    fn into_rerun(mut self, rule: &str, until: Duration, latest: Duration) -> Rerun {
-        let names = self.rules().demands().into_iter().map(|demand| demand.name);
-        for other in names.filter(|name| name != rule) {
-            self.mute(&other);
-        }
-        let (began, first_step) = (self.now(), self.course.world.steps());
-        self.steps_max += 2 * UNSKIPPED_STEPS_MAX;
-        let mut pacer = Pacer { skipper: self, began, first_step, has_skipped: false };
-        let (result, otherwise) = match pacer.check_at(until) {
-            Ok(()) => (pacer.linger(latest + POLL_MARGIN), Rerun::Holds),
-            stopped => (stopped, Rerun::Inconclusive),
-        };
-        let breaks = Rerun::Breaks { has_skipped: pacer.has_skipped };
-        match result {
-            Err(Stop::Broken(broken)) if broken.rule == rule => breaks,
-            Err(Stop::Failed(finding)) if finding.class() == rule => breaks,
-            _ => otherwise,
-        }
-    }
-}
-
-/// Takes a rerun through time, and skips only if waiting would be too expensive.
-struct Pacer<'a> {
-    skipper: Skipper<'a>,
-    began: Duration,
-    first_step: u64,
-    has_skipped: bool,
-}
-
-impl Pacer<'_> {
-    fn check_at(&mut self, time: Duration) -> Result<(), Stop> {
-        for time in [time, time + POLL_MARGIN] {
-            self.wait_towards(time)?;
-            self.skip_to(time)?;
-            self.check_state()?;
-        }
-        Ok(())
-    }
-
-    /// Gives a late poller until `latest`. The checks are spread out, because evidence may expire.
-    fn linger(&mut self, latest: Duration) -> Result<(), Stop> {
-        let interval = (latest.saturating_sub(self.skipper.now()) / LATE_CHECKS).max(POLL_MARGIN);
-        loop {
-            let from = self.skipper.now();
-            let to = latest.min(from + interval);
-            // A skip must not spoil a run that has held without one.
-            if self.has_skipped { self.skip_to(to) } else { self.wait_towards(to) }?;
-            if self.skipper.now() == from {
-                return Ok(());
-            }
-            self.check_state()?;
-        }
-    }
-
-    /// Waits for as long as `time` seems affordable.
-    fn wait_towards(&mut self, time: Duration) -> Result<(), Stop> {
-        while self.skipper.now() < time && !self.has_skipped {
-            let (now, steps) = (self.skipper.now(), self.skipper.course.world.steps());
-            let left = time.saturating_sub(now);
-            if !can_wait(steps - self.first_step, now.saturating_sub(self.began), left) {
-                break;
-            }
-            self.skipper.run(|world| world.wait_for(left.min(Duration::from_secs(10))))?;
-        }
-        Ok(())
-    }
-
-    fn skip_to(&mut self, time: Duration) -> Result<(), Stop> {
-        while self.skipper.now() < time {
-            let now = self.skipper.now();
-            if !std::mem::replace(&mut self.has_skipped, true) {
-                self.skipper.routine.borrow_mut().forget_workload(now);
-            }
-            self.skipper.advance(time.min(now + now / SKIP_SHARE))?;
-        }
-        Ok(())
-    }
-
-    fn check_state(&mut self) -> Result<(), Stop> {
-        if !self.skipper.course.world.busy_clients().is_empty() {
-            return Ok(());
-        }
-        self.skipper.check_state()?.pop().map_or(Ok(()), |broken| Err(Stop::Broken(broken)))
     }
 }

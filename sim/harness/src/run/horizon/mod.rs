@@ -6,24 +6,29 @@
 //! If looking ahead does not change the verdict, the run is reported without it and keeps its digest.
 
 mod cross_check;
+mod pacer;
 mod reach;
 mod routine;
 mod schedule;
 mod skipper;
+mod violation;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub(crate) use reach::Reach;
 pub(super) use routine::Routine;
 
-use super::{Course, EVERYTHING_SETTLES, Finding, Run, run_with, watchdog};
+use super::{Course, EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with, watchdog};
 use crate::fault::Fault;
 use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::system::AnySystem;
-use crate::system::horizon::{LookAhead, Rerun};
+use crate::system::horizon::{LookAhead, Rerun, Symptom};
+use cross_check::Sighting;
 use schedule::{HORIZON, HOUR, RECOVERY_MAX};
-use skipper::{Skipper, Stop};
+use skipper::{Inspections, Skipper, Stop};
+use violation::{Source, Violation};
 
 /// The reason for a failure that a late retry may still mend.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,6 +62,7 @@ impl Course {
             digest,
             overdue,
             has_checked_state: false,
+            checked_at: began,
             reached: began,
             is_distorted: false,
             reach,
@@ -103,6 +109,8 @@ struct Scout<'a> {
     digest: [u8; 32],
     overdue: Option<Overdue>,
     has_checked_state: bool,
+    /// The time of the last check of the state that has found nothing.
+    checked_at: Duration,
     /// The time up to which the rules were checked.
     reached: Duration,
     /// Whether a skip has broken a rule, which is then no longer checked.
@@ -128,16 +136,15 @@ impl Scout<'_> {
             {
                 continue;
             }
-            while let Err(stop) = self.step(*stop, stops.last() == Some(stop)) {
-                match stop {
-                    Stop::Broken(broken) if self.dismiss(&broken.rule) => continue,
-                    Stop::Broken(broken) => self.report(Finding::Broken(broken)),
-                    Stop::Failed(finding) if self.is_due_to_time(finding.class()) => {}
-                    Stop::Failed(finding) => self.report(finding),
-                    Stop::Halted(halt) => *self.run = self.skipper.course.result(Some(halt)),
-                    Stop::Exhausted => {}
+            match self.reach_stop(*stop, stops.last() == Some(stop)) {
+                Ok(None) => {}
+                Ok(Some(violation)) => return self.report_violation(violation),
+                Err(Stop::Failed(finding)) => return self.report_failure(finding),
+                Err(Stop::Halted(halt)) => {
+                    *self.run = self.skipper.course.result(Some(halt));
+                    return;
                 }
-                return;
+                Err(Stop::Broken(_) | Stop::Exhausted) => return,
             }
             if !self.is_distorted {
                 self.reached = self.skipper.now();
@@ -145,24 +152,44 @@ impl Scout<'_> {
         }
     }
 
-    fn step(&mut self, to: Duration, is_last: bool) -> Result<(), Stop> {
-        let from = self.skipper.now();
-        let has_news = self.skipper.advance(to)?;
-        match self.overdue {
-            Some(overdue) if self.may_have_recovered(overdue, from) => self.check_recovery(),
-            // The state is checked right after any work, because the evidence may expire.
-            None if has_news || is_last => {
-                self.check_state()?.map_or(Ok(()), |broken| Err(Stop::Broken(broken)))
+    /// Returns the first violation that counts.
+    fn reach_stop(&mut self, to: Duration, is_last: bool) -> Result<Option<Violation>, Stop> {
+        loop {
+            let result = self.step(to, is_last);
+            let (of_state, of_events) = self.skipper.with_events(result)?;
+            let of_event = self.first_counted(of_events);
+            if of_event.is_some() || of_state.is_some() {
+                return Ok(of_event.or(of_state.flatten()));
             }
-            _ => Ok(()),
         }
     }
 
-    /// Returns the first violation that counts.
-    fn check_state(&mut self) -> Result<Option<Broken>, Stop> {
+    fn step(&mut self, to: Duration, is_last: bool) -> Result<Option<Violation>, Stop> {
+        let from = self.skipper.now();
+        let has_news = self.skipper.advance(to)?;
+        match self.overdue {
+            Some(overdue) if self.may_have_recovered(overdue, from) => {
+                self.check_recovery().map(|()| None)
+            }
+            // The state is checked right after any work, because the evidence may expire.
+            None if has_news => self.check_state(Inspections::Repeated),
+            None if is_last => self.check_state(Inspections::Omitted),
+            _ => Ok(None),
+        }
+    }
+
+    fn check_state(&mut self, inspections: Inspections) -> Result<Option<Violation>, Stop> {
         self.has_checked_state = true;
-        let violations = self.skipper.check_state()?;
-        Ok(violations.into_iter().find(|broken| !self.dismiss(&broken.rule)))
+        let violations = self.skipper.check_state(inspections)?;
+        let counted = self.first_counted(violations);
+        if counted.is_none() {
+            self.checked_at = self.skipper.now();
+        }
+        Ok(counted)
+    }
+
+    fn first_counted(&mut self, violations: Vec<Violation>) -> Option<Violation> {
+        violations.into_iter().find(|violation| !self.dismiss(violation))
     }
 
     fn may_have_recovered(&self, overdue: Overdue, since: Duration) -> bool {
@@ -179,38 +206,61 @@ impl Scout<'_> {
 
     fn check_recovery(&mut self) -> Result<(), Stop> {
         let now = self.skipper.now();
-        let violation = self.check_state()?;
+        let violation = self.check_state(Inspections::Repeated)?;
         let Some(rule) = self.run.finding.as_ref().map(Finding::class) else { return Ok(()) };
-        if violation.as_ref().is_some_and(|broken| broken.rule == rule) {
+        if violation.as_ref().is_some_and(|violation| violation.broken.rule == rule) {
             return Ok(());
         }
         self.reach.recovered_at_s.insert(rule.into(), now.as_secs());
         self.overdue = violation.is_some().then_some(Overdue::State);
         match violation {
-            Some(broken) => self.report(Finding::Broken(broken)),
+            Some(violation) => self.report_violation(violation),
             None => *self.run = self.skipper.course.result(None),
         }
         Ok(())
     }
 
-    /// Stops checking a rule that time alone or a skip has broken. Returns whether it did.
-    fn dismiss(&mut self, rule: &str) -> bool {
-        let was_broken = self.run.finding.as_ref().is_some_and(|known| known.class() == rule);
-        if was_broken || self.skipper.is_muted(rule) {
+    fn sighting(&self, symptom: Symptom, source: Source) -> Sighting {
+        Sighting {
+            symptom,
+            source,
+            has_checked_state: self.has_checked_state,
+            since: self.checked_at,
+            work: self.skipper.followed.clone(),
+        }
+    }
+
+    /// Whether time alone or a skip has caused a violation. Its rule is dropped, unless its other violations
+    /// can be told from this one.
+    fn dismiss(&mut self, Violation { symptom, source, .. }: &Violation) -> bool {
+        let rule = &symptom.rule;
+        if self.run.finding.as_ref().is_some_and(|known| known.class() == rule) {
             return false;
         }
-        if self.is_due_to_time(rule) {
-            self.reach.expired_at_s.insert(rule.into(), self.skipper.now().as_secs());
-        } else if self.skipper.rerun(rule, self.digest, self.has_checked_state) == Rerun::Holds {
+        if self.skipper.is_dropped(rule) {
+            return true;
+        }
+        let sighting = self.sighting(symptom.clone(), *source);
+        let now_s = self.skipper.now().as_secs();
+        if self.is_due_to_time(&sighting) {
+            if self.skipper.control(self.has_checked_state).is_distinctive(symptom) {
+                let site = symptom.site.iter().map(|site| format!(" at {site}"));
+                let name = rule.clone() + &site.collect::<String>();
+                self.reach.excused_at_s.entry(name).or_insert(now_s);
+                return true;
+            }
+            self.reach.expired_at_s.insert(rule.clone(), now_s);
+        } else if self.skipper.rerun(&sighting, self.digest) == Rerun::Holds {
             self.is_distorted = true;
+            self.reach.unconfirmed_at_s.insert(rule.clone(), now_s);
         } else {
             return false;
         }
-        self.skipper.mute(rule);
+        self.skipper.drop_rule(rule);
         true
     }
 
-    fn is_due_to_time(&self, rule: &str) -> bool {
+    fn is_due_to_time(&self, sighting: &Sighting) -> bool {
         // A clock that was set brings an expiry forward, on its own host or on the others.
         let steps = self.run.faults_fired.iter().map(|fired| match fired.fault {
             Fault::ClockStep { by_us, .. } => Duration::from_micros(by_us.unsigned_abs()),
@@ -218,21 +268,39 @@ impl Scout<'_> {
         });
         let latest = self.skipper.now() + steps.sum::<Duration>().min(HORIZON);
         let control = self.skipper.control(self.has_checked_state);
-        match control.broken_at.get(rule) {
-            Some(at) if *at <= latest => true,
+        match control.broken_at(&sighting.symptom) {
+            Some(at) if at <= latest => true,
             None if control.reached >= latest => false,
-            _ => matches!(self.skipper.rerun_without_faults(rule, latest), Rerun::Breaks { .. }),
+            _ => {
+                matches!(self.skipper.rerun_without_faults(sighting, latest), Rerun::Breaks { .. })
+            }
+        }
+    }
+
+    fn report_violation(&mut self, Violation { broken, source, symptom }: Violation) {
+        self.report(Finding::Broken(broken), &self.sighting(symptom, source));
+    }
+
+    /// Reports a failed assertion or a panic. The world cannot continue after it.
+    fn report_failure(&mut self, finding: Finding) {
+        let symptom =
+            Symptom { rule: finding.class().into(), site: None, details: BTreeSet::new() };
+        // The program that has failed may be that of a check.
+        let is_in_check = finding.host().is_some_and(is_inspector);
+        let sighting =
+            self.sighting(symptom, if is_in_check { Source::State } else { Source::Event });
+        if !self.is_due_to_time(&sighting) {
+            self.report(finding, &sighting);
         }
     }
 
     /// Makes a violation the run's result, unless the skips have caused it.
-    fn report(&mut self, finding: Finding) {
-        let is_confirmed =
-            match self.skipper.rerun(finding.class(), self.digest, self.has_checked_state) {
-                Rerun::Holds => return,
-                Rerun::Breaks { has_skipped } => !has_skipped,
-                Rerun::Inconclusive => false,
-            };
+    fn report(&mut self, finding: Finding, sighting: &Sighting) {
+        let is_confirmed = match self.skipper.rerun(sighting, self.digest) {
+            Rerun::Holds => return,
+            Rerun::Breaks { has_skipped } => !has_skipped,
+            Rerun::Inconclusive => false,
+        };
         let remark = reach::remark(self.skipper.now(), is_confirmed);
         let finding = match finding {
             Finding::Broken(broken) => Finding::Broken(broken.after_skip(&remark)),

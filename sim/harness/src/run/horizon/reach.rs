@@ -18,6 +18,12 @@ pub(crate) struct Reach {
     pub(super) shortest_s: Option<u64>,
     /// The rules that time alone breaks, and the earliest time at which a run dropped each.
     pub(super) expired_at_s: BTreeMap<String, u64>,
+    /// Likewise for the rules, with a site if there is one, whose other violations still counted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) excused_at_s: BTreeMap<String, u64>,
+    /// Likewise for the rules that broke only in skipped time.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) unconfirmed_at_s: BTreeMap<String, u64>,
     /// The rules that were met only after the settle timeout, and the latest time for each.
     pub(super) recovered_at_s: BTreeMap<String, u64>,
 }
@@ -31,8 +37,14 @@ impl Reach {
         self.runs += other.runs;
         self.short_runs += other.short_runs;
         self.shortest_s = self.shortest_s.into_iter().chain(other.shortest_s).min();
-        for (rule, at_s) in other.expired_at_s {
-            self.expired_at_s.entry(rule).and_modify(|own| *own = at_s.min(*own)).or_insert(at_s);
+        for (earliest, others) in [
+            (&mut self.expired_at_s, other.expired_at_s),
+            (&mut self.excused_at_s, other.excused_at_s),
+            (&mut self.unconfirmed_at_s, other.unconfirmed_at_s),
+        ] {
+            for (rule, at_s) in others {
+                earliest.entry(rule).and_modify(|own| *own = at_s.min(*own)).or_insert(at_s);
+            }
         }
         for (rule, at_s) in other.recovered_at_s {
             self.recovered_at_s.entry(rule).and_modify(|own| *own = at_s.max(*own)).or_insert(at_s);
@@ -64,6 +76,20 @@ impl Reach {
                 rounded(*at_s)
             )
         });
+        let excused = self.excused_at_s.iter().map(|(rule, at_s)| {
+            format!(
+                "{rule} breaks even without faults when time skips to {}, as after an expiry or a periodic \
+                 job. From then on, only violations unlike those counted",
+                rounded(*at_s)
+            )
+        });
+        let unconfirmed = self.unconfirmed_at_s.iter().map(|(rule, at_s)| {
+            format!(
+                "{rule} broke when time skipped to {}, but held in a second run that skipped less. To be \
+                 sure, shorten the delay of the work that was due then",
+                rounded(*at_s)
+            )
+        });
         let recovered = self.recovered_at_s.iter().map(|(rule, at_s)| {
             format!(
                 "after some faults, {rule} was met only after up to {}. If that is too late, set \
@@ -71,7 +97,13 @@ impl Reach {
                 rounded(*at_s)
             )
         });
-        short.into_iter().chain(expired).chain(recovered).collect()
+        short
+            .into_iter()
+            .chain(expired)
+            .chain(excused)
+            .chain(unconfirmed)
+            .chain(recovered)
+            .collect()
     }
 }
 

@@ -30,8 +30,10 @@ pub(in crate::run) struct Routine {
     callers: BTreeSet<String>,
     /// The time of the latest request to each host.
     called_at: BTreeMap<String, Duration>,
-    /// Set by an action that is not routine.
-    pub(super) has_news: bool,
+    /// The actions that were not routine, since the news was last taken.
+    pub(super) news: BTreeSet<Action>,
+    /// The actions that are never routine, because another run has seen a violation after them.
+    pub(super) suspects: BTreeSet<Action>,
     pub(super) restarts: u32,
 }
 
@@ -90,11 +92,19 @@ impl Routine {
 
     fn add(&mut self, at_ns: u64, action: Action) {
         let at = Duration::from_nanos(at_ns);
-        let seen = self.seen.entry(action).or_insert(Occurrences { count: 1, first: at, last: at });
+        let first = Occurrences { count: 1, first: at, last: at };
+        let seen = self.seen.entry(action.clone()).or_insert(first);
         if at >= seen.last + BURST {
             (seen.count, seen.last) = (seen.count + 1, at);
         }
-        self.has_news |= seen.count < ROUTINE_FROM;
+        if seen.count < ROUTINE_FROM || self.suspects.contains(&action) {
+            self.news.insert(action);
+        }
+    }
+
+    /// Whether there was work since the last call.
+    pub(super) fn take_news(&mut self) -> bool {
+        !std::mem::take(&mut self.news).is_empty()
     }
 
     /// Forgets the actions that have stopped recurring, so that another job is news again. Returns them.
@@ -104,7 +114,9 @@ impl Routine {
                 let period = || seen.last.saturating_sub(seen.first) / (seen.count - 1);
                 seen.count >= ROUTINE_FROM && now <= seen.last + 2 * period()
             });
-        (self.seen, self.has_news, self.restarts) = (recurring, false, 0);
+        self.seen = recurring;
+        self.news.clear();
+        self.restarts = 0;
         ended.into_keys().collect()
     }
 
@@ -177,8 +189,11 @@ mod tests {
         }
         routine.forget_workload(Duration::from_secs(45));
         add(&mut routine, "poller", 90);
-        assert!(!routine.has_news);
+        assert!(!routine.take_news());
         add(&mut routine, "worker", 90);
-        assert!(routine.has_news);
+        assert!(routine.take_news());
+        routine.suspects.insert(Action::Syncs { host: "poller".into() });
+        add(&mut routine, "poller", 100);
+        assert!(routine.take_news());
     }
 }

@@ -1,19 +1,24 @@
 //! Takes a world through skipped time, and checks its rules on the way.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use super::routine::Routine;
+use super::violation::Violation;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
 use crate::run::{Course, Finding};
 use crate::system::AnySystem;
+use crate::system::horizon::Action;
 use crate::world::{CLIENT_SUCCEEDS, RunEnd, World};
 
 /// The skips after unusual activity, in seconds. They are short, so that a job keeps its lease.
 const SHORT_SKIPS_S: [u64; 9] = [1, 2, 2, 5, 5, 5, 5, 10, 25];
+
+/// The sum of those skips. The state is checked this long after work has begun.
+pub(super) const FOLLOWED_FOR: Duration = Duration::from_secs(60);
 
 /// The most series of short skips. Some systems never repeat a message.
 const SERIES_MAX: u32 = 10;
@@ -34,7 +39,7 @@ const OBSTACLES: [&str; 5] =
 
 /// The reason why a world has not reached its target.
 pub(super) enum Stop {
-    /// A rule is broken. The world can continue once that is [muted](Skipper::mute).
+    /// A rule is broken. The world can continue [without it](Skipper::with_events).
     Broken(Broken),
     /// An assertion has failed or a task has panicked.
     Failed(Finding),
@@ -59,6 +64,13 @@ impl From<Finding> for Stop {
     }
 }
 
+/// Whether a check of the state includes the inspections. Those of MCP agents may start a server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Inspections {
+    Repeated,
+    Omitted,
+}
+
 pub(super) struct Skipper<'a> {
     pub(super) course: &'a mut Course,
     pub(super) system: &'a AnySystem,
@@ -66,7 +78,15 @@ pub(super) struct Skipper<'a> {
     pub(super) routine: Rc<RefCell<Routine>>,
     /// The number of series of short skips so far.
     pub(super) series: u32,
+    /// The actions that the latest series has followed.
+    pub(super) followed: BTreeSet<Action>,
     pub(super) steps_max: u64,
+    /// The rules that are no longer checked.
+    dropped: BTreeSet<String>,
+    /// The number of records before the first skip.
+    workload_records: usize,
+    /// The number of records whose violations have been dealt with.
+    judged_records: usize,
 }
 
 impl<'a> Skipper<'a> {
@@ -74,7 +94,19 @@ impl<'a> Skipper<'a> {
     pub(super) fn new(course: &'a mut Course, system: &'a AnySystem, plan: &'a Plan) -> Self {
         let routine = Rc::clone(&course.routine);
         let steps_max = course.world.steps() + STEPS_MAX;
-        let skipper = Self { course, system, plan, routine, series: 0, steps_max };
+        let judged_records = course.world.records().len();
+        let skipper = Self {
+            course,
+            system,
+            plan,
+            routine,
+            series: 0,
+            followed: BTreeSet::new(),
+            steps_max,
+            dropped: BTreeSet::new(),
+            workload_records: judged_records,
+            judged_records,
+        };
         // Rules that have ended must receive no more events.
         skipper.course.runner.rules.replace(skipper.replayed_rules());
         skipper.course.runner.muted.replace(Some(BTreeSet::new()));
@@ -94,19 +126,57 @@ impl<'a> Skipper<'a> {
         let mut rules = self.rules();
         for record in self.course.world.records().iter() {
             // Earlier violations have been dealt with.
-            let _ = rules.sees_except(record, |_| true);
+            rules.all_see(record);
         }
         rules
     }
 
     /// Stops checking a rule.
-    pub(super) fn mute(&self, rule: &str) {
-        self.course.runner.muted.borrow_mut().get_or_insert_default().insert(rule.into());
-        self.course.runner.broken.borrow_mut().take_if(|broken| broken.rule == rule);
+    pub(super) fn drop_rule(&mut self, rule: &str) {
+        self.mute(rule);
+        self.dropped.insert(rule.into());
     }
 
-    pub(super) fn is_muted(&self, rule: &str) -> bool {
-        self.course.runner.muted.borrow().as_ref().is_some_and(|muted| muted.contains(rule))
+    pub(super) fn is_dropped(&self, rule: &str) -> bool {
+        self.dropped.contains(rule)
+    }
+
+    /// Lets the world continue after a rule's violations. Returns whether they have stopped it until now.
+    fn mute(&self, rule: &str) -> bool {
+        self.course.runner.broken.borrow_mut().take_if(|broken| broken.rule == rule);
+        self.course.runner.muted.borrow_mut().get_or_insert_default().insert(rule.into())
+    }
+
+    /// Adds the violations by events since the last call to the result of a step.
+    ///
+    /// The first one of each rule cuts its step short, which then has no value. Later ones do not, so that a
+    /// periodic job cannot keep a run from following other work.
+    pub(super) fn with_events<T>(
+        &mut self,
+        result: Result<T, Stop>,
+    ) -> Result<(Option<T>, Vec<Violation>), Stop> {
+        let (value, first) = match result {
+            Err(Stop::Broken(broken)) if self.mute(&broken.rule) => (None, Some(broken)),
+            Err(Stop::Broken(_)) => return Err(Stop::Exhausted),
+            other => (Some(other?), None),
+        };
+        let mut all = Vec::from_iter(first);
+        let muted = self.course.runner.muted.borrow().clone().unwrap_or_default();
+        let watched = &muted - &self.dropped;
+        let records = self.course.world.records();
+        if !watched.is_empty() && records.len() > self.judged_records {
+            let mut rules = self.rules();
+            for (index, record) in records.iter().enumerate() {
+                let violations = rules.all_see(record);
+                if index >= self.judged_records {
+                    all.extend(violations.into_iter().filter(|new| watched.contains(&new.rule)));
+                }
+            }
+            all.dedup();
+        }
+        self.judged_records = records.len();
+        let hosts = self.course.world.hosts();
+        Ok((value, all.into_iter().map(|broken| Violation::of_event(broken, &hosts)).collect()))
     }
 
     pub(super) fn run(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Stop> {
@@ -121,13 +191,13 @@ impl<'a> Skipper<'a> {
     /// Skips to a time, and follows any work that starts there. Returns whether there was some.
     pub(super) fn advance(&mut self, to: Duration) -> Result<bool, Stop> {
         self.skip(to)?;
-        let has_news = self.routine.borrow().has_news && self.series < SERIES_MAX;
+        let has_news = !self.routine.borrow().news.is_empty() && self.series < SERIES_MAX;
         if has_news {
             self.series += 1;
             for seconds in SHORT_SKIPS_S {
                 self.skip(self.now() + Duration::from_secs(seconds))?;
             }
-            self.routine.borrow_mut().has_news = false;
+            self.followed = std::mem::take(&mut self.routine.borrow_mut().news);
         }
         Ok(has_news)
     }
@@ -150,34 +220,116 @@ impl<'a> Skipper<'a> {
         Ok(())
     }
 
-    /// Repeats the final checks of the rules that are not muted, and returns the violations.
-    pub(super) fn check_state(&mut self) -> Result<Vec<Broken>, Stop> {
-        let (mut rules, within) = (self.replayed_rules(), self.course.settles_within);
-        let mut violations = self.course.stand_in_violations(self.system, self.plan);
-        violations.retain(|broken| !self.is_muted(&broken.rule));
-        // A periodic job may always have a goal open. An inspection cannot be repeated.
-        if rules.are_settled() && !rules.want_inspection() {
-            violations.extend(rules.end().err().filter(|broken| !self.is_muted(&broken.rule)));
-        }
-        let mut add = |rule: &str, result: Result<(), Finding>| match result {
-            Err(Finding::Broken(broken)) if broken.rule == rule => {
-                violations.push(broken);
-                Ok(())
-            }
-            other => other,
-        };
-        for (rule, program) in rules.final_programs() {
-            if !self.is_muted(&rule) {
-                add(&rule, self.course.run_final_programs(vec![(rule.clone(), program)], within))?;
+    /// Repeats the final checks of the rules that are not dropped, and returns the violations.
+    pub(super) fn check_state(&mut self, inspections: Inspections) -> Result<Vec<Violation>, Stop> {
+        let mut violations = self.check_writes();
+        let mut rules = self.replayed_rules();
+        let programs = rules.final_programs();
+        let commands = rules.result_commands();
+        violations
+            .extend(self.check_ends(rules, inspections)?.into_iter().map(Violation::of_state));
+        let within = self.course.settles_within;
+        for (rule, program) in programs {
+            if !self.dropped.contains(&rule) {
+                let result = self.course.run_final_programs(vec![(rule.clone(), program)], within);
+                violations.extend(violation_of(&rule, result)?.map(Violation::of_state));
             }
         }
-        let (commands, run) = (rules.result_commands(), (self.system, self.plan));
+        let run = (self.system, self.plan);
         for (index, (rule, _)) in commands.iter().enumerate() {
             // After a failed client, a correct system has another result.
-            if !self.is_muted(rule) && !self.course.world.has_failed_client() {
-                add(rule, self.course.compare_result(&commands, index, run, within, &[]))?;
+            if !self.dropped.contains(rule) && !self.course.world.has_failed_client() {
+                let result = self.course.compare_result(&commands, index, run, within, &[]);
+                let hosts = self.course.world.hosts();
+                let broken = violation_of(rule, result)?;
+                violations.extend(broken.map(|broken| Violation::of_result(broken, &hosts)));
             }
         }
+        violations.retain(|violation| !self.dropped.contains(&violation.broken.rule));
         Ok(violations)
+    }
+
+    fn check_writes(&mut self) -> Vec<Violation> {
+        let all = self.course.stand_in_violations(self.system, self.plan);
+        let Course { world, triage, .. } = &*self.course;
+        let records = world.records();
+        let hosts = world.hosts();
+        let is_control = world.faults_fired().is_empty();
+        let describe = |broken| {
+            let mut evidence =
+                crate::stand_in::rules::evidence(&broken, &records).unwrap_or_default();
+            let site = evidence.last().and_then(|last| triage.site_of(&records[*last]));
+            // A periodic job may send other values after faults, so only those of the workload are compared.
+            if !is_control {
+                evidence.retain(|index| *index < self.workload_records);
+            }
+            let writes = evidence.iter().map(|index| &records[*index]);
+            Violation::of_writes(broken, site.map(|site| site.to_string()), writes, &hosts)
+        };
+        all.into_iter().map(describe).collect()
+    }
+
+    /// Checks what rules in Rust check at the end: their inspections, and their own state.
+    fn check_ends(&mut self, all: Rules, inspections: Inspections) -> Result<Vec<Broken>, Stop> {
+        let mut names = all.demands();
+        names.retain(|demand| !self.dropped.contains(&demand.name));
+        let mut violations = Vec::new();
+        // A periodic job may always have a goal open.
+        for mut rules in all.separate().filter(Rules::are_settled) {
+            if rules.want_inspection() {
+                let is_checked = names.iter().any(|demand| rules.can_break(&demand.name));
+                if inspections == Inspections::Omitted || !is_checked {
+                    continue;
+                }
+                if let Some(broken) = self.inspect(&mut rules)? {
+                    violations.push(broken);
+                    continue;
+                }
+            }
+            violations.extend(rules.end().err());
+        }
+        Ok(violations)
+    }
+
+    /// Runs the inspection of one judge on a new host.
+    fn inspect(&mut self, rules: &mut Rules) -> Result<Option<Broken>, Stop> {
+        let Some((rule, inspection)) = rules.inspections().pop() else { return Ok(None) };
+        let pending = Cell::new(Some(inspection));
+        let complaint = Rc::new(Cell::new(None));
+        let outcome = Rc::clone(&complaint);
+        let host = self.course.next_rule_host();
+        self.course.world.client(&host, move || {
+            let inspection = pending.take();
+            let outcome = Rc::clone(&outcome);
+            async move {
+                if let Some(inspection) = inspection {
+                    outcome.set(inspection.await.err());
+                }
+            }
+        });
+        let first_step = self.course.world.steps();
+        let result = self.course.finish_command(&rule, self.course.settles_within);
+        // Its waits take a step for each tick, and must not shorten the horizon.
+        self.steps_max += self.course.world.steps() - first_step;
+        if let Some(broken) = violation_of(&rule, result)? {
+            return Ok(Some(broken));
+        }
+        // Its server's start and exit are no work that would call for another inspection.
+        self.come_to_rest()?;
+        self.routine.borrow_mut().take_news();
+        Ok(match complaint.take() {
+            Some(explanation) => {
+                Some(Broken { rule, host: None, explanation, subject: Box::default() })
+            }
+            None => rules.review(&self.course.world).err(),
+        })
+    }
+}
+
+/// Separates a violation of the rule that was checked from whatever else has stopped the world.
+fn violation_of(rule: &str, result: Result<(), Finding>) -> Result<Option<Broken>, Stop> {
+    match result {
+        Err(Finding::Broken(broken)) if broken.rule == rule => Ok(Some(broken)),
+        other => Ok(other.map(|()| None)?),
     }
 }
