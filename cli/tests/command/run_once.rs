@@ -186,6 +186,30 @@ fn a_fault_without_an_effect_prevents_a_pass() {
 }
 
 #[test]
+fn a_fault_that_meets_nothing_to_act_on_prevents_a_pass() {
+    let faults = [
+        "abort a transaction anna -> store with a deadlock at 0s",
+        "lose a request store -> anna at 0s",
+        "forget a connection anna -> bert at 0s",
+        "partition anna | bert for 1s at 0s",
+        "fail up to 3 attempts store -> anna with errors for 1s at 0s",
+        // It has an effect.
+        "partition anna | store for 1ms before PUT /seat (anna -> store)",
+    ];
+    has(
+        &run(shop().path(), &faults, &[], 1),
+        &[
+            "no later request from anna to store could have had this error",
+            "it was still waiting when faults ended",
+            "anna had no connection to bert",
+            "no traffic met it while it lasted",
+            "no later request from store to anna could take it",
+            "INCOMPLETE shop: 5 faults did not take effect",
+        ],
+    );
+}
+
+#[test]
 fn a_rule_without_its_events_is_not_checked() {
     let unique = rule("unique = { event = 'paid', by = ['order'] }");
     has(&run(system(&unique, "paid order=1").path(), &[], &[], 0), &["rule mine: holds HOLDS"]);

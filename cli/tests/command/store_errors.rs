@@ -22,7 +22,9 @@ const MARIADB: &str = concat!(
     "/../examples/servers/mariadb/config' }"
 );
 
-const DEADLOCK: &str = "abort a transaction app -> db with a deadlock at UPDATE b";
+const DEADLOCK: &str = "abort a transaction app -> db with a deadlock";
+const CONFLICT: &str = "abort a transaction app -> db with a serialization failure";
+const TIMEOUT: &str = "refuse a statement app -> db with a lock timeout";
 
 pub(super) fn is_installed<T>(server: Result<T, impl std::fmt::Display>) -> bool {
     let Err(reason) = server else { return true };
@@ -32,9 +34,11 @@ pub(super) fn is_installed<T>(server: Result<T, impl std::fmt::Display>) -> bool
     false
 }
 
-/// Runs `refusals.py` with the real event, and with the fault.
+/// Runs `refusals.py` with the real events, and with the faults. Each case has a scenario, a fault and an error.
 #[track_caller]
-fn compare(server: &str, arguments: &str, fault: &str, error: &str) {
+fn compare(server: &str, store: &str, cases: &[[&str; 3]]) {
+    let scenarios: Vec<_> = cases.iter().map(|[scenario, ..]| *scenario).collect();
+    let arguments = format!("{store} {}", scenarios.join(","));
     let folder = folder();
     fs::write(folder.path().join("app.py"), include_str!("../stores/refusals.py")).unwrap();
     let observe = |mode: &str, options: &[&str]| {
@@ -51,44 +55,67 @@ fn compare(server: &str, arguments: &str, fault: &str, error: &str) {
             .collect::<Vec<_>>()
     };
     let real = observe("real", &[]);
-    assert!(real[0].contains(error), "{arguments}: {real:?}");
-    assert_eq!(observe("", &["--fault", fault]), real, "{arguments}");
+    for [scenario, _, error] in cases {
+        let is_error = |line: &String| line.starts_with(scenario) && line.contains(error);
+        assert!(real.iter().any(is_error), "{scenario}: {real:?}");
+    }
+    let faults: Vec<_> = cases.iter().flat_map(|[_, fault, _]| ["--fault", fault]).collect();
+    assert_eq!(observe("", &faults), real, "{arguments}");
+}
+
+/// Each scenario has one such statement, and a prepared one has the same label.
+fn at_update(fault: &str, occurrence: usize) -> String {
+    format!("{fault} at UPDATE b (occurrence {occurrence})")
 }
 
 #[test]
 fn redis_refuses_like_a_replica_and_a_loading_server() {
     if is_installed(Redis::new().locate()) {
         let failover = "refuse the writes of a connection app -> db with READONLY after MSET";
-        compare(REDIS, "redis readonly", failover, "-READONLY");
-        compare(
-            REDIS,
-            "redis loading",
-            "refuse a command app -> db with LOADING after MSET",
-            "-LOADING",
-        );
+        compare(REDIS, "redis", &[["readonly", failover, "-READONLY"]]);
+        let loading = "refuse a command app -> db with LOADING after MSET";
+        compare(REDIS, "redis", &[["loading", loading, "-LOADING"]]);
+    }
+}
+
+#[test]
+fn postgres_aborts_a_first_statement_and_a_prepared_commit() {
+    if is_installed(Postgres::new().locate()) {
+        let cases = [
+            ["prepared-commit", &*format!("{CONFLICT} after UPDATE a (occurrence 1)"), "40001"],
+            ["autocommit", &at_update(DEADLOCK, 1), "40P01"],
+        ];
+        compare(POSTGRES, "postgres", &cases);
     }
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn postgres_aborts_as_in_the_real_events() {
-    let conflict =
-        |at| format!("abort a transaction app -> db with a serialization failure at {at}");
     if is_installed(Postgres::new().locate()) {
-        compare(POSTGRES, "postgres deadlock", DEADLOCK, "40P01");
-        compare(POSTGRES, "postgres prepared-deadlock", DEADLOCK, "40P01");
-        compare(POSTGRES, "postgres repeatable", &conflict("UPDATE b"), "40001");
-        compare(POSTGRES, "postgres commit", &conflict("COMMIT"), "40001");
-        let shutdown = "end a session app -> db with a shutdown at UPDATE b";
-        compare(POSTGRES, "postgres shutdown", shutdown, "57P01");
+        let cases = [
+            ["commit", &*format!("{CONFLICT} after UPDATE a (occurrence 1)"), "40001"],
+            ["deadlock", &at_update(DEADLOCK, 1), "40P01"],
+            ["prepared-deadlock", &at_update(DEADLOCK, 2), "40P01"],
+            ["repeatable", &at_update(CONFLICT, 3), "40001"],
+            ["shutdown", &at_update("end a session app -> db with a shutdown", 4), "57P01"],
+        ];
+        compare(POSTGRES, "postgres", &cases);
     }
 }
 
 #[test]
-#[ignore = "slow: run by `.ci/slow`"]
-fn mariadb_rolls_back_as_in_a_real_deadlock() {
+fn mariadb_undoes_as_much_as_in_the_real_conflicts() {
     if is_installed(Command::new("mariadbd").arg("--version").output()) {
-        compare(MARIADB, "mysql deadlock", DEADLOCK, "Deadlock found");
-        compare(MARIADB, "mysql prepared-deadlock", DEADLOCK, "Deadlock found");
+        let cases = [
+            ["deadlock", &*at_update(DEADLOCK, 1), "Deadlock found"],
+            ["prepared-deadlock", &at_update(DEADLOCK, 2), "Deadlock found"],
+            ["autocommit", &at_update(DEADLOCK, 3), "Deadlock found"],
+            ["prepared-autocommit", &at_update(DEADLOCK, 4), "Deadlock found"],
+            ["snapshot", &at_update(CONFLICT, 5), "Record has changed"],
+            ["timeout", &at_update(TIMEOUT, 6), "Lock wait timeout"],
+            ["prepared-timeout", &at_update(TIMEOUT, 7), "Lock wait timeout"],
+        ];
+        compare(MARIADB, "mysql", &cases);
     }
 }

@@ -1,6 +1,6 @@
 """Meets an error of a store, and prints the error and what the connection does afterwards.
 
-`refusals.py STORE SCENARIO real` causes the real event. Without `real`, a fault must be injected.
+`refusals.py STORE SCENARIO,... real` causes the real events. Without `real`, faults must be injected.
 The protocols are spoken directly, because drivers hide a part of each response.
 """
 
@@ -113,34 +113,51 @@ def show(*values):
 
 def sql():
     store = {"postgres": Postgres, "mysql": MySql}[STORE]
-    victim, rival = store("prepared" in SCENARIO), store()
+    for scenario in SCENARIO.split(","):
+        conflict(scenario, store("prepared" in scenario), store())
+
+
+def conflict(scenario, victim, rival):
     for table in "abc":
-        rival.ask(f"CREATE TABLE {table} (n int)", f"INSERT INTO {table} VALUES (0)")
+        rival.ask(f"DROP TABLE IF EXISTS {table}", f"CREATE TABLE {table} (n int)")
+        rival.ask(f"INSERT INTO {table} VALUES (0)")
+    event = scenario.removeprefix("prepared-")
     levels = {"repeatable": "REPEATABLE READ", "commit": "SERIALIZABLE"}
-    begin = f"BEGIN ISOLATION LEVEL {levels[SCENARIO]}" if SCENARIO in levels else "BEGIN"
-    victim.ask(begin, "SELECT n FROM c", "UPDATE a SET n = 1")
-    if IS_REAL and "deadlock" in SCENARIO:
-        # PostgreSQL aborts the transaction that has waited longer, and InnoDB the smaller one.
-        rival.ask("BEGIN", "INSERT INTO c VALUES (1), (2), (3), (4)", "DELETE FROM b")
-    elif IS_REAL and SCENARIO == "repeatable":
-        rival.ask("UPDATE b SET n = 0")
-    elif IS_REAL and SCENARIO == "commit":
+    begin = f"BEGIN ISOLATION LEVEL {levels[event]}" if event in levels else "BEGIN"
+    statement = "COMMIT" if event == "commit" else "UPDATE b SET n = 1"
+    if event == "snapshot":
+        victim.ask("SET innodb_snapshot_isolation = ON")
+    elif event == "timeout":
+        victim.ask("SET innodb_lock_wait_timeout = 1")
+    if event == "autocommit":
+        rival.ask("DROP TABLE b", "CREATE TABLE b (id int PRIMARY KEY, n int)")
+        rival.ask("INSERT INTO b VALUES (1, 0), (2, 0)")
+    else:
+        victim.ask(begin, "SELECT n FROM c", "UPDATE a SET n = 1")
+    if IS_REAL and event in ("repeatable", "snapshot"):
+        rival.ask("UPDATE b SET n = 5", "UPDATE b SET n = 0")
+    elif IS_REAL and event == "commit":
         rival.ask(begin, "SELECT n FROM a", "UPDATE c SET n = 1", "COMMIT")
     elif IS_REAL:
-        rival.ask("BEGIN", "DELETE FROM b")
-    victim.send("COMMIT" if SCENARIO == "commit" else "UPDATE b SET n = 1")
+        # In a deadlock, PostgreSQL aborts the transaction that has waited longer, and InnoDB the smaller one.
+        rival.ask("BEGIN", "INSERT INTO c VALUES (1), (2), (3), (4)")
+        rival.ask("DELETE FROM b WHERE id = 2" if event == "autocommit" else "DELETE FROM b")
+    victim.send(statement)
     time.sleep(0.1)
-    if IS_REAL and "deadlock" in SCENARIO:
+    if IS_REAL and event == "deadlock":
         rival.ask("DELETE FROM a", "ROLLBACK")
-    elif IS_REAL and SCENARIO == "shutdown":
+    elif IS_REAL and event == "autocommit":
+        rival.ask("DELETE FROM b WHERE id = 1", "ROLLBACK")
+    elif IS_REAL and event == "shutdown":
         # A fast shutdown sends each backend the same signal.
-        rival.ask(
-            "SELECT pg_terminate_backend(pid, 900) FROM pg_locks WHERE NOT granted", "ROLLBACK"
-        )
-    show(victim.receive())
-    show(rival.ask("SELECT n FROM a FOR UPDATE NOWAIT"))
-    if SCENARIO != "shutdown":
-        show(victim.ask("UPDATE b SET n = 2"), victim.ask("COMMIT"))
+        rival.ask("SELECT pg_terminate_backend(pid, 900) FROM pg_locks WHERE NOT granted")
+    show(scenario, victim.receive())
+    rival.ask("ROLLBACK")
+    if event != "timeout":
+        show(rival.ask("SELECT n FROM a FOR UPDATE NOWAIT"))
+    if event != "shutdown":
+        show(victim.ask("SELECT n FROM b"), victim.ask("INSERT INTO a VALUES (2)"))
+        show(victim.ask("COMMIT"))
     show(rival.ask("SELECT a.n, b.n FROM a, b"))
 
 
@@ -154,8 +171,11 @@ def redis():
         operator.ask("CONFIG SET loading-process-events-interval-bytes 1024")
         operator.send("DEBUG RELOAD")
         time.sleep(0.3)
-    show(victim.ask("INCR a; GET a; PING; PUBLISH c m; MULTI; INCR a; GET a; EXEC"))
+    show(SCENARIO, victim.ask("INCR a; GET a; PING; PUBLISH c m; MULTI; INCR a; GET a; EXEC"))
     time.sleep(3)
+    # The proxy must ask the server about these. Redis 7 lacks the last two.
+    show(victim.ask("MULTI; STRLEN a; FUNCTION FLUSH; EXEC; FUNCTION LIST"))
+    show(victim.ask("HTTL h FIELDS 1 f; MSETEX 1 b 2"))
     for command in ["get", "incr"]:
         script = f"EVAL return(redis.call('{command}','a')) 0"
         show(victim.ask(script, f"{script}; MULTI; {script}; EXEC"))

@@ -58,6 +58,16 @@ impl RequestFault {
         Self::Outage(Outage::typical(OutageKind::TimeoutsAfter)),
     ];
 
+    /// A gRPC client cannot tell 502 from 504, or 429 from 503. Their places go to `INTERNAL` after the work, and
+    /// to `UNKNOWN` before it.
+    pub(crate) fn for_grpc(self) -> Self {
+        match self {
+            Self::Replace(502) => Self::Replace(400),
+            Self::Reject(429) => Self::Reject(500),
+            _ => self,
+        }
+    }
+
     /// The early ends of a response that its client could notice. A stream loses its second half or its last event.
     pub(crate) fn of_response(Extent { is_framed, events }: Extent) -> Vec<Self> {
         let mut faults = Vec::from_iter(is_framed.then_some(Self::Cut));
@@ -69,7 +79,7 @@ impl RequestFault {
     /// What a relay does to one attempt during an outage. `None` if the attempt reaches no relay.
     pub fn of_attempt(outage: Outage, is_first: bool) -> Option<Self> {
         Some(match outage.kind {
-            // Unlike 500 and 504, this is also an error that gRPC clients retry.
+            // Unlike 500, this is also an error that gRPC clients retry.
             OutageKind::ErrorsAfter if is_first => Self::Replace(502),
             OutageKind::Errors | OutageKind::ErrorsAfter => Self::Reject(503),
             OutageKind::TimeoutsAfter if is_first => Self::Outage(outage),

@@ -12,6 +12,9 @@ pub trait Interceptor: Send {
     /// Sets the faults that wait for a request. Those that find one are [reported](Intercepted::taken).
     fn arm(&mut self, _faults: &[RequestFault]) {}
 
+    /// Sets the armed faults that were planned for the client's next bytes in particular.
+    fn aim(&mut self, _faults: &[RequestFault]) {}
+
     /// The stream of the first request that starts in the client's next `bytes`.
     fn next_request(&self, _bytes: &[u8]) -> Option<StreamId> {
         None
@@ -23,7 +26,7 @@ pub trait Interceptor: Send {
     /// Reads bytes of the client's connection.
     fn feed(&mut self, from: Side, bytes: &[u8]);
 
-    /// Reads the server's bytes on the connection that repeats `stream`. `is_last` if that has ended.
+    /// Reads the server's bytes on the [further connection](Intercepted::to_retries) for `stream`. `is_last` if that has ended.
     fn feed_retry(&mut self, _stream: StreamId, _bytes: &[u8], _is_last: bool) {}
 
     /// Ends a response that is [being discarded](Intercepted::discarding).
@@ -41,7 +44,8 @@ pub trait Interceptor: Send {
 pub struct Intercepted {
     /// The bytes for each side of the client's connection.
     pub to: [Vec<u8>; 2],
-    /// The bytes for each further connection to the server that should be open, by the stream that it repeats.
+    /// The bytes for each further connection to the server that should be open, by the stream that it
+    /// repeats or asks about.
     pub to_retries: BTreeMap<StreamId, Vec<u8>>,
     /// The streams on which the server is still sending a response that the client will not receive.
     pub discarding: Vec<StreamId>,

@@ -9,7 +9,7 @@ use holdover_events::text::one_line;
 use sha2::{Digest as _, Sha256};
 
 use crate::response::Fingerprint;
-use crate::store_error::StoreError;
+use crate::store_error::Refusal;
 
 /// The most characters in a label.
 const CHARS_MAX: usize = 64;
@@ -51,7 +51,8 @@ pub(crate) struct Aside {
     released: Option<Arc<Request>>,
     pub(crate) address: Option<Arc<Address>>,
     pub(crate) parameters: Option<Arc<Parameters>>,
-    refusals: Vec<StoreError>,
+    refusals: Vec<Refusal>,
+    pub(crate) is_grpc: bool,
 }
 
 /// The path or key with which a request's shape starts. Other requests may show that a part is a value.
@@ -153,11 +154,11 @@ impl Request {
     }
 
     /// The errors with which a real store could answer it at its place in the session.
-    pub(crate) fn refusals(&self) -> &[StoreError] {
+    pub(crate) fn refusals(&self) -> &[Refusal] {
         &self.aside.refusals
     }
 
-    pub(crate) fn with_refusals(mut self, refusals: Vec<StoreError>) -> Self {
+    pub(crate) fn with_refusals(mut self, refusals: Vec<Refusal>) -> Self {
         self.aside.refusals = refusals;
         self
     }

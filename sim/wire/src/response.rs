@@ -30,19 +30,30 @@ pub struct Response {
     /// Whether a transaction is open afterwards, if the server says so.
     pub in_transaction: Option<bool>,
     pub(crate) extent: Extent,
+    /// The rows that PostgreSQL has returned or changed.
+    pub(crate) row_count: u64,
 }
 
 impl Response {
     pub(crate) fn new(kind: impl Into<String>, class: ResponseClass, content: &[u8]) -> Self {
         let content = Sha256::digest(content).into();
-        Self { kind: kind.into(), class, content, in_transaction: None, extent: Extent::default() }
+        Self {
+            kind: kind.into(),
+            class,
+            content,
+            in_transaction: None,
+            extent: Extent::default(),
+            row_count: 0,
+        }
     }
 
     /// Combines the responses to a pipeline. Its class is empty if no command had a result.
     pub(crate) fn pipeline<'a>(parts: impl IntoIterator<Item = &'a Self>) -> Self {
         let (mut kinds, mut contents) = (Vec::new(), Vec::new());
         let (mut class, mut in_transaction) = (None, None);
+        let mut row_count = 0_u64;
         for part in parts {
+            row_count = row_count.saturating_add(part.row_count);
             contents.extend(part.content);
             in_transaction = part.in_transaction.or(in_transaction);
             if !part.kind.is_empty() {
@@ -55,7 +66,7 @@ impl Response {
             }
         }
         let class = class.cloned().unwrap_or(ResponseClass::Success);
-        Self { in_transaction, ..Self::new(list(&kinds), class, &contents) }
+        Self { in_transaction, row_count, ..Self::new(list(&kinds), class, &contents) }
     }
 }
 

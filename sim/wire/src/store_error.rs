@@ -13,12 +13,50 @@ pub enum StoreError {
     Loading,
     /// The connection's server has become a replica, and refuses every write from now on.
     ReadOnly,
+    /// A statement has waited too long for a lock. Its transaction continues.
+    LockTimeout,
+}
+
+/// An error with which a request can be answered.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Refusal {
+    pub(crate) error: StoreError,
+    pub(crate) occasion: Occasion,
+}
+
+/// When a request gets an error.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Occasion {
+    /// A search tries it, and any fault that waits for a request takes this one.
+    Usual,
+    /// A fault takes the request, but a search does not try it.
+    Asked,
+    /// It needs several rows, which the statement suggests. A search tries it if the response has shown them.
+    LikelyRows,
+    /// The same, for a statement that suggests one row. A proxy must decide before the response, so only a fault
+    /// that is aimed at this request takes it.
+    UnlikelyRows,
 }
 
 impl StoreError {
     /// Every error.
-    pub const ALL: [Self; 5] =
-        [Self::Deadlock, Self::SerializationFailure, Self::Shutdown, Self::Loading, Self::ReadOnly];
+    pub const ALL: [Self; 6] = [
+        Self::Deadlock,
+        Self::SerializationFailure,
+        Self::Shutdown,
+        Self::Loading,
+        Self::ReadOnly,
+        Self::LockTimeout,
+    ];
+
+    /// Whether another transaction causes it. It then concerns a single statement.
+    pub fn is_conflict(self) -> bool {
+        matches!(self, Self::Deadlock | Self::SerializationFailure | Self::LockTimeout)
+    }
+
+    pub(crate) fn on(self, occasion: Occasion) -> Refusal {
+        Refusal { error: self, occasion }
+    }
 
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -27,6 +65,7 @@ impl StoreError {
             Self::Shutdown => "sql-shutdown",
             Self::Loading => "redis-loading",
             Self::ReadOnly => "redis-readonly",
+            Self::LockTimeout => "sql-lock-timeout",
         }
     }
 
@@ -34,6 +73,7 @@ impl StoreError {
     pub(crate) fn rank(self) -> usize {
         match self {
             Self::Deadlock | Self::SerializationFailure | Self::ReadOnly => 4,
+            Self::LockTimeout => 5,
             Self::Shutdown | Self::Loading => 7,
         }
     }
@@ -45,6 +85,7 @@ impl StoreError {
             Self::Shutdown => ("end a session", "a shutdown"),
             Self::Loading => ("refuse a command", "LOADING"),
             Self::ReadOnly => ("refuse the writes of a connection", "READONLY"),
+            Self::LockTimeout => ("refuse a statement", "a lock timeout"),
         };
         format!("{action} {client} -> {server} with {error}")
     }
@@ -59,6 +100,9 @@ impl StoreError {
             }
             Self::Shutdown => format!("{server} ended the session of {client} with a shutdown"),
             Self::Loading => format!("{server} refused the command of {client} with LOADING"),
+            Self::LockTimeout => {
+                format!("{server} refused the statement of {client} with a lock timeout")
+            }
             Self::ReadOnly => {
                 format!("{server} failed over, and a connection of {client} became read-only")
             }

@@ -14,6 +14,7 @@ use crate::fault::RequestFault;
 use crate::protocols::Protocol;
 use crate::request::Request;
 use crate::response::{Response, ResponseClass};
+use crate::store_error::{Occasion, StoreError};
 use crate::transaction::{Session, TransactionFacts};
 use crate::vocabulary::Vocabulary;
 
@@ -293,20 +294,20 @@ impl Transcript {
         self.indices.get(id).map(|index| &self.messages[*index])
     }
 
-    /// The faults that a proxy can inject into one of its turns.
+    /// The faults that a search should inject into one of its turns.
     pub fn faults(&self, turn: &Turn) -> Vec<RequestFault> {
         let messages = || turn.messages.iter().filter_map(|id| self.message(id));
         let is_possible = |fault: &RequestFault| {
-            fault
-                .store_error()
-                .is_none_or(|error| messages().any(|one| one.request.refusals().contains(&error)))
+            fault.store_error().is_none_or(|error| messages().any(|one| one.invites(error)))
         };
+        let is_grpc = messages().next().is_some_and(|first| first.request.aside.is_grpc);
+        let adapted = |fault: RequestFault| if is_grpc { fault.for_grpc() } else { fault };
         let protocol = self.protocol.filter(|_| turn.request.is_some() && turn.expects_response);
         let faults = protocol.iter().flat_map(|protocol| protocol.faults).copied();
         let answer = messages().next().and_then(|first| first.answers.last());
         let cuts =
             answer.into_iter().flat_map(|one| RequestFault::of_response(one.response.extent));
-        faults.filter(is_possible).chain(cuts).collect()
+        faults.filter(is_possible).map(adapted).chain(cuts).collect()
     }
 
     /// The bytes of one of its turns.
@@ -365,6 +366,20 @@ impl Transcript {
         let kind = format!("{} bytes", self.offsets(last).end - self.offsets(first).start);
         let response = Response::new(&kind, ResponseClass::Success, kind.as_bytes());
         Some(Answer { response, at_ns: self.segments[first].at_ns, segments: first..=last })
+    }
+}
+
+impl Message {
+    /// Whether a search should try this error.
+    fn invites(&self, error: StoreError) -> bool {
+        let refusal = self.request.refusals().iter().find(|refusal| refusal.error == error);
+        refusal.is_some_and(|refusal| match refusal.occasion {
+            Occasion::Usual => true,
+            Occasion::Asked => false,
+            Occasion::LikelyRows | Occasion::UnlikelyRows => {
+                self.answers.iter().any(|one| one.response.row_count > 1)
+            }
+        })
     }
 }
 

@@ -169,7 +169,7 @@ fn grpc_calls_get_statuses_from_the_first_one_on() {
             client.clone().post("grpc", 5).await;
         }
     });
-    assert_eq!(with_prefix(&notes, "got 200 grpc-status="), ["14", "8", "13", "4"]);
+    assert_eq!(with_prefix(&notes, "got 200 grpc-status="), ["14", "14", "2", "14"]);
     assert_eq!(with_prefix(&notes, "served ").len(), 2);
 }
 

@@ -138,6 +138,7 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::SqlDeadlock => SQL_DEADLOCK,
         ProxyFaultKind::SqlSerializationFailure => SQL_SERIALIZATION_FAILURE,
         ProxyFaultKind::SqlShutdown => SQL_SHUTDOWN,
+        ProxyFaultKind::SqlLockTimeout => SQL_LOCK_TIMEOUT,
         ProxyFaultKind::RedisLoading => REDIS_LOADING,
         ProxyFaultKind::RedisReadOnly => REDIS_READ_ONLY,
         ProxyFaultKind::ConcurrentRequest => CONCURRENT_REQUEST,
@@ -533,15 +534,21 @@ const DUPLICATE_REQUEST: Entry = Entry {
 };
 
 const SQL_DEADLOCK: Entry = Entry {
-    meaning: "PostgreSQL or MySQL aborts a transaction that holds locks, as the victim of a deadlock.",
+    meaning: "PostgreSQL or MySQL aborts a transaction that waits for a lock, as the victim of a deadlock.",
     ranges: &[],
     real_case: "Another transaction, a report or a migration that locks the same rows in another order.",
 };
 
 const SQL_SERIALIZATION_FAILURE: Entry = Entry {
-    meaning: "PostgreSQL aborts a transaction whose isolation level allows a serialization failure.",
+    meaning: "PostgreSQL or MariaDB aborts a transaction whose isolation level allows a serialization failure.",
     ranges: &[],
     real_case: "A concurrent change of the same rows under `REPEATABLE READ` or `SERIALIZABLE`.",
+};
+
+const SQL_LOCK_TIMEOUT: Entry = Entry {
+    meaning: "MySQL refuses a statement that waits for a lock. Its transaction stays open.",
+    ranges: &[],
+    real_case: "Another transaction that holds a lock for longer than `innodb_lock_wait_timeout`.",
 };
 
 const SQL_SHUTDOWN: Entry = Entry {

@@ -46,9 +46,9 @@ pub enum ProxyFaultKind {
     /// With a trigger other than a packet of the client to the server, every established
     /// connection between the two hosts is dropped at once.
     ForgetConnection,
-    /// PostgreSQL or MySQL aborts a transaction that holds locks, as the victim of a deadlock.
+    /// PostgreSQL or MySQL aborts a transaction that waits for a lock, as the victim of a deadlock.
     SqlDeadlock,
-    /// PostgreSQL aborts a transaction whose isolation level allows a serialization failure.
+    /// PostgreSQL or MariaDB aborts a transaction whose isolation level allows a serialization failure.
     SqlSerializationFailure,
     /// PostgreSQL or MySQL answers with its shutdown error, rolls back and closes the connection.
     SqlShutdown,
@@ -68,6 +68,8 @@ pub enum ProxyFaultKind {
     CutResponse,
     /// A stream of events ends cleanly after this many. Any other HTTP response is cut.
     EndStream(u16),
+    /// MySQL refuses a statement that waits for a lock. Its transaction stays open.
+    SqlLockTimeout,
 }
 
 impl ProxyFaultKind {
@@ -89,6 +91,7 @@ impl ProxyFaultKind {
         Self::Outage(Outage::typical(OutageKind::ErrorsAfter)),
         Self::CutResponse,
         Self::EndStream(1),
+        Self::SqlLockTimeout,
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -111,6 +114,7 @@ impl ProxyFaultKind {
                 Some(RequestFault::Refuse(StoreError::SerializationFailure))
             }
             Self::SqlShutdown => Some(RequestFault::Refuse(StoreError::Shutdown)),
+            Self::SqlLockTimeout => Some(RequestFault::Refuse(StoreError::LockTimeout)),
             Self::RedisLoading => Some(RequestFault::Refuse(StoreError::Loading)),
             Self::RedisReadOnly => Some(RequestFault::Refuse(StoreError::ReadOnly)),
             Self::ForgetConnection
@@ -133,6 +137,7 @@ impl ProxyFaultKind {
             RequestFault::Refuse(StoreError::Deadlock) => Self::SqlDeadlock,
             RequestFault::Refuse(StoreError::SerializationFailure) => Self::SqlSerializationFailure,
             RequestFault::Refuse(StoreError::Shutdown) => Self::SqlShutdown,
+            RequestFault::Refuse(StoreError::LockTimeout) => Self::SqlLockTimeout,
             RequestFault::Refuse(StoreError::Loading) => Self::RedisLoading,
             RequestFault::Refuse(StoreError::ReadOnly) => Self::RedisReadOnly,
         }

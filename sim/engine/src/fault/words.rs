@@ -118,6 +118,7 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::SqlDeadlock,
         ProxyFaultKind::SqlSerializationFailure,
         ProxyFaultKind::SqlShutdown,
+        ProxyFaultKind::SqlLockTimeout,
         ProxyFaultKind::RedisLoading,
         ProxyFaultKind::RedisReadOnly,
         ProxyFaultKind::ConcurrentRequest,

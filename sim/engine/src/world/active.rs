@@ -1,5 +1,6 @@
 //! The state of faults that are in effect, or armed and waiting for a target.
 
+use std::collections::BTreeMap;
 use std::task::Waker;
 use std::time::Duration;
 
@@ -13,6 +14,8 @@ pub(super) struct Faults {
     pub(super) healed_ns: Option<u64>,
     /// The latest retry that an exponential backoff may make after a fault that has ended.
     pub(super) retried_by_ns: u64,
+    /// For each active fault of a link, a name server or a disk, by its id, the traffic there before it began.
+    pub(super) earlier_traffic: BTreeMap<u64, u64>,
     next_id: u64,
     stalls: Vec<ArmedStall>,
     messages: Vec<MessageFault>,
@@ -63,6 +66,7 @@ impl Faults {
     pub(super) fn take_delivery(&mut self, is_match: impl Fn(&MessageFault) -> bool) -> Delivery {
         let Some(index) = self.messages.iter().position(is_match) else { return Delivery::Once };
         let fault = &mut self.messages[index];
+        fault.unused = None;
         fault.left -= 1;
         if fault.left == 0 { self.messages.remove(index).delivery } else { fault.delivery }
     }
@@ -70,6 +74,12 @@ impl Faults {
     /// Whether no fault is active or armed.
     pub(super) fn is_empty(&self) -> bool {
         self.active.is_empty() && self.stalls.is_empty() && self.messages.is_empty()
+    }
+
+    /// The armed faults that have met no failpoint or message.
+    pub(super) fn unused(&self) -> impl Iterator<Item = &Fault> {
+        let messages = self.messages.iter().filter_map(|message| message.unused.as_ref());
+        self.stalls.iter().map(|stall| &stall.fault).chain(messages)
     }
 
     /// Cancels the armed faults, as part of a heal.
@@ -124,6 +134,8 @@ pub(super) struct MessageFault {
     pub(super) kind: String,
     /// The number of messages still to be affected.
     pub(super) left: u32,
+    /// The fault, until it has affected one.
+    pub(super) unused: Option<Fault>,
     pub(super) delivery: Delivery,
 }
 

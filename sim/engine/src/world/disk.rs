@@ -42,6 +42,8 @@ pub(super) struct Disk {
     pub(super) is_external: bool,
     /// The files of the initial image.
     image: Vec<(String, Vec<u8>)>,
+    /// Grows with each use, so that a fault can tell whether it has met any.
+    pub(super) use_count: u64,
     /// The number of faults that fail writes and syncs.
     failing: u32,
     /// The number of faults that make syncs drop dirty pages.
@@ -249,7 +251,8 @@ impl Disk {
         }
     }
 
-    fn check_writable(&self) -> io::Result<()> {
+    fn check_writable(&mut self) -> io::Result<()> {
+        self.use_count += 1;
         if self.failing > 0 { Err(error(EIO)) } else { Ok(()) }
     }
 }

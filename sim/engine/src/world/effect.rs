@@ -14,6 +14,7 @@ mod stall;
 mod stop;
 mod suspend;
 mod throttle;
+mod unused;
 
 use super::active::{Active, Cause, State};
 use super::clock::capped_ns;
@@ -29,6 +30,7 @@ use crate::kernel::packet::Packet;
 pub(crate) use stall::StallId;
 pub(super) use stop::SIGTERM_ADDRESS;
 pub use stop::{ProcessExit, SigtermHandled};
+pub use unused::UnusedFault;
 
 /// The duration of a fault. `None` if it is instantaneous, waits for a target or never ends.
 fn lasts_us(fault: &Fault) -> Option<u64> {
@@ -95,11 +97,13 @@ impl Core {
         self.history.fired.push(fired);
         self.locate_fault(&fault, plan_index);
         self.halt_after_fault();
+        let traffic = self.traffic_under(&fault);
         if self.begin(&fault, cause) {
             self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &fault });
             if let Some(lasts_us) = lasts_us(&fault) {
                 let is_manual = plan_index.is_some_and(|index| self.plans.is_by_hand(index));
                 let id = self.faults.activate(fault, State::Plain, cause, self.now_ns);
+                self.faults.earlier_traffic.extend(traffic.map(|count| (id, count)));
                 self.schedule_end(id, lasts_us, is_manual);
             }
         }
@@ -147,10 +151,12 @@ impl Core {
             self.flush();
         }
         self.plans.cancel_all();
+        self.show_armed_as_unused();
         self.faults.disarm(self.now_ns);
         self.network.losses.clear();
         self.network.late.clear();
         self.network.proxies.armed.clear();
+        self.network.proxies.aimed.clear();
         self.heal_terminations();
         let active = std::mem::take(&mut self.faults.active).into_iter();
         let (kept, ended): (Vec<_>, Vec<_>) =
@@ -220,7 +226,11 @@ impl Core {
                 let (from, to) = (self.host_of(from), self.host_of(to));
                 self.network.late.push((from, to, capped_ns(*extra_us)));
             }
-            Fault::Reset { a, b } => self.reset_connections(self.host_of(a), self.host_of(b)),
+            Fault::Reset { a, b } => {
+                if !self.reset_connections(self.host_of(a), self.host_of(b)) {
+                    self.show_unused(fault.clone());
+                }
+            }
             Fault::SlowLink { from, to, bytes_per_s, .. } => {
                 self.link_between(from, to).bytes_per_s.push(*bytes_per_s);
             }
@@ -264,6 +274,7 @@ impl Core {
     }
 
     fn end(&mut self, active: &Active) {
+        self.show_if_unused(active);
         match &active.fault {
             Fault::Freeze { host, .. } => self.thaw(self.host_of(host)),
             Fault::Crash { host, .. } => self.restart(self.host_of(host)),

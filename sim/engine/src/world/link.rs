@@ -18,6 +18,9 @@ pub(super) struct Link {
     last_arrival_ns: u64,
     /// The latest arrival of a packet that a fault has delayed.
     delayed_until_ns: u64,
+    /// The packets that have met it, whatever their fate, and the datagrams among them.
+    pub(super) packet_count: u64,
+    pub(super) datagram_count: u64,
     /// The number of partitions that cut it.
     pub(super) cuts: u32,
     /// The number of those that also hold datagrams.

@@ -178,7 +178,7 @@ pub use config::{HostOptions, RunEnd, WorldConfig};
 pub use disk::{SYNC, WRITE};
 pub(crate) use effect::StallId;
 #[doc(hidden)]
-pub use effect::{ProcessExit, SigtermHandled};
+pub use effect::{ProcessExit, SigtermHandled, UnusedFault};
 pub use error::UnknownHost;
 #[doc(hidden)]
 pub use failed_exits::FailingServer;

@@ -87,6 +87,7 @@ impl Core {
         let own = &*self.hosts[host].name;
         // The two local names come from `/etc/hosts`.
         let applies = |host: &str| host == own && name != own && name != "localhost";
+        *self.network.lookup_counts.entry(host).or_default() += u64::from(applies(own));
         let (mut delay, mut fails) = (Duration::ZERO, false);
         for active in &self.faults.active {
             match &active.fault {

@@ -49,6 +49,8 @@ pub(super) struct Network {
     pub(super) aliases: BTreeMap<String, Alias>,
     /// Each host with a name that it has looked up in vain, in order.
     pub(super) unknown_names: Vec<(usize, String)>,
+    /// The number of names that each host has asked a name server for.
+    pub(super) lookup_counts: BTreeMap<usize, u64>,
     /// The hosts that accept TLS.
     pub(super) terminators: BTreeMap<usize, Arc<dyn TlsTerminator>>,
     /// Whether a client has sent data to such a host, as opposed to only shaking hands.
@@ -124,6 +126,7 @@ impl Network {
             held_up: BTreeMap::new(),
             aliases: BTreeMap::new(),
             unknown_names: Vec::new(),
+            lookup_counts: BTreeMap::new(),
             terminators: BTreeMap::new(),
             tls_use: BTreeMap::new(),
             proxies: Proxies::default(),
@@ -212,6 +215,8 @@ impl Network {
         let Self { seed, profile, order, links, late, held_up, .. } = self;
         let link = &mut **links[from].entry(to).or_default();
         let can_be_lost = packet.can_be_lost();
+        link.packet_count += 1;
+        link.datagram_count += u64::from(can_be_lost);
         if link.cuts > 0 {
             return Fate::Stopped;
         }

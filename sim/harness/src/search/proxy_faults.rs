@@ -4,7 +4,7 @@
 use super::census::{Census, Moment};
 use super::swarm::Draw;
 use crate::fault::ProxyFaultKind::{
-    CutResponse, EndStream, ForgetConnection, HttpErrorAfter, HttpErrorBefore, Outage,
+    CutResponse, EndStream, ForgetConnection, HttpErrorAfter, HttpErrorBefore, Outage, RedisLoading,
 };
 use crate::fault::catalogue::{STATUSES_AFTER, STATUSES_BEFORE};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
@@ -77,7 +77,8 @@ impl Draw<'_> {
                 let trigger = self.trigger(&from, &to);
                 (from, to, trigger)
             };
-            if self.is_uniform() {
+            // At an arbitrary time, `LOADING` would meet a connection that has already worked.
+            if self.is_uniform() && kind != RedisLoading {
                 trigger = Trigger::At { at_us: self.between(0, self.profile.heal_at_us()) };
             }
             let fault = ProxyFault::new(from, to, kind).into();

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::fault::{Fault, GoneFault, Microseconds, PlannedFault, Trigger};
+use crate::fault::{
+    Fault, GoneFault, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind, Trigger,
+};
 use crate::plan::Plan;
 use crate::run::{Finding, Run};
-use crate::wire::{Capture, KnownSites, Site};
-use crate::world::SightKind::{Leaves, Point, Sends, Struck, Syncs};
-use crate::world::{FiredFault, Record, SYNC, Sight, Watches, World};
+use crate::wire::{Capture, KnownSites, RequestFault, Site};
+use crate::world::SightKind::{Leaves, Point, Sends, Shown, Struck, Syncs};
+use crate::world::{FiredFault, Record, SYNC, Sight, UnusedFault, Watches, World};
 
 /// The observations of one run.
 #[derive(Clone, Default)]
@@ -21,6 +23,8 @@ pub(super) struct Injections {
 struct Seen {
     /// The faults that found a target, with their times.
     injected: BTreeSet<(u64, Fault)>,
+    /// The faults that then met nothing to act on.
+    unused: Vec<Fault>,
     /// The last time of each step for which a fault can wait.
     latest_ns: BTreeMap<Step, u64>,
 }
@@ -36,11 +40,17 @@ impl Injections {
     pub(super) fn attach(&self, world: &mut World) {
         self.capture.attach(world);
         let injections = self.clone();
-        let kinds = [Struck, Leaves, Point, Syncs, Sends];
+        let kinds = [Struck, Leaves, Point, Syncs, Sends, Shown];
         world.watch_only(Watches::of(&kinds), move |sight| {
             let (at_ns, step) = match *sight {
                 Sight::Struck { at_ns, fault } => {
                     injections.seen().injected.insert((at_ns, fault.clone()));
+                    return;
+                }
+                Sight::Shown { what, .. } => {
+                    if let Some(UnusedFault(fault)) = what.downcast_ref() {
+                        injections.seen().unused.push(fault.clone());
+                    }
                     return;
                 }
                 Sight::Leaves { at_ns, host, to, .. } => {
@@ -73,7 +83,7 @@ impl Injections {
         }
         let missed = |(index, planned): (usize, &PlannedFault)| {
             let reason = match run.faults_fired.iter().find(|one| one.plan_index == Some(index)) {
-                Some(fired) => format!("had no effect, because {}", self.futility(fired)?),
+                Some(fired) => format!("had no effect, because {}", self.futility(fired, run)?),
                 None if run.finding.is_some() => "did not occur before the failure".into(),
                 None => format!("was never injected, because {}", self.absence(planned, plan, run)),
             };
@@ -83,17 +93,29 @@ impl Injections {
     }
 
     /// The reason why a fault whose trigger occurred did nothing, if so.
-    fn futility(&self, FiredFault { at_ns, fault, .. }: &FiredFault) -> Option<String> {
+    fn futility(&self, fired: &FiredFault, run: &Run) -> Option<String> {
+        let FiredFault { at_ns, fault, .. } = fired;
         let seen = self.seen();
         if !seen.injected.contains(&(*at_ns, fault.clone())) {
             return Some(format!("its target was not running at {}", Microseconds(at_ns / 1_000)));
         }
-        let step = awaited_step(fault)?;
-        (seen.latest_ns.get(&step) < Some(at_ns)).then(|| match step {
-            Step::Packet { from, to } => format!("{from} sent nothing more to {to}"),
-            Step::Point { host, name } => format!("{host} did not reach the point {name} after it"),
-            Step::Message { from, to, kind } => format!("{from} sent no more {kind} to {to}"),
-        })
+        if let Some(step) = awaited_step(fault)
+            && seen.latest_ns.get(&step) < Some(at_ns)
+        {
+            return Some(match step {
+                Step::Packet { from, to } => format!("{from} sent nothing more to {to}"),
+                Step::Point { host, name } => {
+                    format!("{host} did not reach the point {name} after it")
+                }
+                Step::Message { from, to, kind } => format!("{from} sent no more {kind} to {to}"),
+            });
+        }
+        // Equal faults are used in order, so the last ones are left.
+        let later =
+            run.faults_fired.iter().rev().take_while(|other| other.plan_index != fired.plan_index);
+        let later_count = later.filter(|other| other.fault == *fault).count();
+        let unused_count = seen.unused.iter().filter(|unused| *unused == fault).count();
+        (later_count < unused_count).then(|| lack(fault))
     }
 
     /// The reason why a trigger did not occur.
@@ -145,6 +167,30 @@ impl Injections {
                 )
             }
         }
+    }
+}
+
+/// What an unused fault has not met.
+fn lack(fault: &Fault) -> String {
+    if let Some(ProxyFault { from, to, kind, .. }) = fault.as_proxy() {
+        return match kind.request_fault() {
+            _ if kind == ProxyFaultKind::ForgetConnection => {
+                format!("{from} had no connection to {to}")
+            }
+            Some(RequestFault::Refuse(_)) => format!(
+                "no later request from {from} to {to} could have had this error from a real server"
+            ),
+            _ => format!("no later request from {from} to {to} could take it"),
+        };
+    }
+    match fault {
+        Fault::Reset { a, b } => format!("{a} had no connection to {b}"),
+        Fault::DnsFailure { host, .. } | Fault::DnsDelay { host, .. } => {
+            format!("{host} looked up no name while it lasted")
+        }
+        Fault::Disk(fault) => format!("{} did not use its disk while it lasted", fault.host()),
+        _ if awaited_step(fault).is_some() => "it was still waiting when faults ended".into(),
+        _ => "no traffic met it while it lasted".into(),
     }
 }
 

@@ -9,6 +9,15 @@ pub(super) const VALUE: &str = "?";
 /// Splits a query into words and punctuation, without comments and with `?` for each literal. A qualified
 /// name is one word.
 pub(super) fn words(query: &str) -> Vec<String> {
+    split(query, |_| VALUE)
+}
+
+/// Like [`words`], but with each literal as it is written. These words must never reach a label.
+pub(super) fn words_with_values(query: &str) -> Vec<String> {
+    split(query, |literal| literal)
+}
+
+fn split(query: &str, word_for_literal: fn(&str) -> &str) -> Vec<String> {
     let (mut rest, mut words) = (query, Vec::<String>::new());
     // A string continues in the next one after a line break, with its own treatment of backslashes.
     let mut continues_escapes = false;
@@ -22,7 +31,7 @@ pub(super) fn words(query: &str) -> Vec<String> {
             || (continues_escapes && first == '\'');
         continues_escapes = has_escapes;
         let (length, word) = match literal_length(rest, has_escapes) {
-            Some(length) => (length, VALUE.to_owned()),
+            Some(length) => (length, word_for_literal(&rest[..length]).to_owned()),
             None if first == '"' || first == '$' || is_name_start(first) => name(rest),
             None => {
                 let length = rest.find(|c| !"+*/<>=~!@#%^&|:".contains(c)).unwrap_or(rest.len());

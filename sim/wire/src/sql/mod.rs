@@ -1,7 +1,9 @@
 //! SQL statements, labelled by verb and table.
 
 pub(crate) mod conflicts;
+pub(crate) mod isolation;
 mod lexer;
+mod locks;
 pub(crate) mod mysql;
 #[cfg(test)]
 mod tests;

@@ -6,4 +6,5 @@ mod messages;
 mod properties;
 mod recordings;
 mod splitting;
+mod stores;
 mod transcripts;

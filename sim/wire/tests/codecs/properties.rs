@@ -27,6 +27,7 @@ pub(crate) fn check(protocol: &Protocol, chunks: &[Chunk<'_>], pieces: &[Chunk<'
             active.take(stream, faults[data.len() % faults.len()]);
         }
         active.arm(&protocol.faults[data.len() % protocol.faults.len()..]);
+        active.aim(protocol.faults);
         active.feed(*from, data);
         for stream in active.flush().to_retries.into_keys() {
             active.feed_retry(stream, data, false);

@@ -110,6 +110,7 @@ impl Core {
         let now_ns = self.wall_clock(host).unix_ns;
         let disk = &mut self.hosts[host].disk;
         (disk.files.now_ns, disk.files.world_ns) = (now_ns, self.now_ns);
+        disk.use_count += 1;
         disk.files.metadata_fault = disk.metadata_fault();
         &mut disk.files
     }

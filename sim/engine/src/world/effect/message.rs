@@ -21,7 +21,8 @@ impl Core {
         let (from, to) = (self.host_of(from), self.host_of(to));
         if left > 0 {
             let kind = kind.clone();
-            self.faults.arm_message(MessageFault { from, to, kind, left, delivery });
+            let unused = Some(fault.clone());
+            self.faults.arm_message(MessageFault { from, to, kind, left, unused, delivery });
         }
     }
 

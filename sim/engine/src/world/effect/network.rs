@@ -23,7 +23,9 @@ impl Core {
         for (_, packet) in self.take_in_flight(from, to) {
             self.schedule_connect_timeout(from, packet.connect_timeout());
             self.acknowledge((from, to), &packet);
-            self.network.link(from, to).stop(packet);
+            let link = self.network.link(from, to);
+            link.packet_count += 1;
+            link.stop(packet);
         }
         if !self.hosts[from].has_power() {
             self.stop_retransmitting(from);
@@ -70,7 +72,7 @@ impl Core {
     }
 
     /// Every ordered pair of hosts of different groups.
-    fn pairs_across(&self, groups: &[Vec<String>]) -> Vec<(usize, usize)> {
+    pub(super) fn pairs_across(&self, groups: &[Vec<String>]) -> Vec<(usize, usize)> {
         let mut pairs = Vec::new();
         for (index, group) in groups.iter().enumerate() {
             for other in &groups[index + 1..] {
@@ -83,8 +85,9 @@ impl Core {
     }
 
     /// Resets every established connection between two hosts, as a middlebox does that has lost its
-    /// state.
-    pub(super) fn reset_connections(&mut self, a: usize, b: usize) {
+    /// state. Returns whether there was one.
+    pub(super) fn reset_connections(&mut self, a: usize, b: usize) -> bool {
+        let mut has_reset = false;
         let mut connections: Vec<_> = self.hosts[a].sockets.open_connections().collect();
         connections.sort_unstable(); // Saved plans depend on the order by address.
         for (source, target, connection, is_from_opener) in connections {
@@ -93,8 +96,10 @@ impl Core {
             let to_b = Packet { source, target, payload: Payload::Segment(segment) };
             if self.network.targets(a, &to_b) == (b..b + 1) {
                 self.reset_connection((a, b), &to_b);
+                has_reset = true;
             }
         }
+        has_reset
     }
 
     /// Sends a reset to both ends of a packet's connection.

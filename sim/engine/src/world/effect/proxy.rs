@@ -34,13 +34,15 @@ impl Core {
                 self.activate_derived(hold);
             }
         } else if fault.kind == ProxyFaultKind::ForgetConnection && !is_at_request {
-            self.forget_connections(link);
-            self.forget_connections((link.1, link.0));
+            if self.forget_connections(link) + self.forget_connections((link.1, link.0)) == 0 {
+                self.show_unused(fault.clone().into());
+            }
         } else if fault.kind != ProxyFaultKind::ConcurrentRequest
             || is_at_request
             || !self.copy_request(link)
         {
             self.network.proxies.armed.push((link, fault.kind));
+            self.network.proxies.aimed.extend(is_at_request.then_some((link, fault.kind)));
         }
     }
 
@@ -58,15 +60,18 @@ impl Core {
         self.ending.fail(RunEnd::Broken { host, rule, explanation });
     }
 
-    /// Forgets the connections to `peer` that `host` considers established.
-    fn forget_connections(&mut self, (host, peer): (usize, usize)) {
+    /// Forgets the connections to `peer` that `host` considers established. Returns their number.
+    fn forget_connections(&mut self, (host, peer): (usize, usize)) -> usize {
+        let mut count = 0;
         let addresses = self.hosts[peer].sockets.addresses();
         for (own, other, serial, is_client) in self.hosts[host].sockets.open_connections() {
             if addresses.contains(&other.ip()) {
                 let hosts = if is_client { (host, peer) } else { (peer, host) };
                 self.network.proxies.forget(Flow::new(own, other, serial, is_client), hosts);
+                count += 1;
             }
         }
+        count
     }
 
     /// Sends a packet that has left its host, or the packets with which a proxy replaces it.

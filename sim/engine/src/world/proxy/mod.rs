@@ -36,6 +36,8 @@ pub(super) struct Proxies {
     links: BTreeSet<(usize, usize)>,
     /// The faults that wait for a request from one host to another.
     pub(super) armed: Vec<((usize, usize), ProxyFaultKind)>,
+    /// Those that were planned for the client's next segment in particular.
+    pub(super) aimed: Vec<((usize, usize), ProxyFaultKind)>,
     /// By the client's connection.
     relays: BTreeMap<Flow, Relay>,
     /// These replace the relay of a connection whose protocol turns out to have an interceptor.
@@ -169,7 +171,10 @@ impl Proxies {
             relay.offer(packet.data(), || self.take_request_fault(now_ns, hosts));
         }
         let armed = self.armed.iter().filter(|(link, _)| *link == hosts);
-        relay.arm(&armed.filter_map(|(_, kind)| kind.request_fault()).collect::<Vec<_>>());
+        let armed: Vec<_> = armed.filter_map(|(_, kind)| kind.request_fault()).collect();
+        let is_request = segment.is_from_opener && packet.has_data();
+        let aimed = self.aimed.extract_if(.., |(link, _)| is_request && *link == hosts);
+        relay.arm(&armed, &aimed.filter_map(|(_, kind)| kind.request_fault()).collect::<Vec<_>>());
         let packets = relay.receive(now_ns, (flow, from), &segment.signal, || {
             let spare = self.spare(client_flow);
             self.opened.insert(spare, client_flow);

@@ -58,6 +58,11 @@ impl Outages {
         self.active.remove(&id).map(|active| (active.link, active.failed))
     }
 
+    /// Whether an outage is in effect, and has yet to fail an attempt.
+    pub(in crate::world) fn is_unused(&self, id: u64) -> bool {
+        self.active.get(&id).is_some_and(|active| active.failed.is_empty())
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.active.is_empty()
     }

@@ -25,7 +25,7 @@ pub(super) struct SharedRelay {
     pub(super) taken: Vec<RequestFault>,
 }
 
-/// The proxy's own connection for the second delivery of a request.
+/// The proxy's own connection for the second delivery of a request, or for a question about one.
 struct Retry {
     flow: Flow,
     is_accepted: bool,
@@ -46,9 +46,10 @@ impl SharedRelay {
         }
     }
 
-    /// See [`Interceptor::arm`].
-    pub(super) fn arm(&mut self, faults: &[RequestFault]) {
+    /// See [`Interceptor::arm`] and [`Interceptor::aim`].
+    pub(super) fn arm(&mut self, faults: &[RequestFault], aimed: &[RequestFault]) {
         self.interceptor.arm(faults);
+        self.interceptor.aim(aimed);
     }
 
     /// If these bytes of the client start a request, applies the fault that `armed` may give.

@@ -36,6 +36,9 @@ impl Core {
             let at_ns = self.now_ns.saturating_add(SUSPENDED_RETRY_NS);
             return self.queue.push(at_ns, ScheduledEvent::SocketTimer { host, socket });
         }
+        for peer in self.network.targets(host, &probe).filter(|peer| *peer != host) {
+            self.network.link(host, peer).packet_count += 1;
+        }
         let peer = self.network.targets(host, &probe).find(|peer| self.is_reachable(host, *peer));
         match (self.sockets(host).fire_timer(socket, peer.is_some()), peer) {
             (Expiry::Probe, Some(peer)) => self.answer_probe((host, peer), &probe),

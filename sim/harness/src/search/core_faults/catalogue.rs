@@ -124,6 +124,7 @@ impl CoreFault {
             Self::PowerLoss => "power loss",
             Self::HeldWrite => "write held back",
             Self::Refusal(StoreError::Deadlock) => "deadlock",
+            Self::Refusal(StoreError::LockTimeout) => "lock timeout",
             Self::Refusal(StoreError::SerializationFailure) => "serialization failure",
             Self::Refusal(StoreError::Shutdown | StoreError::Loading) => "store unavailable",
             Self::Refusal(StoreError::ReadOnly) => "failover",
@@ -337,11 +338,8 @@ impl Catalogue {
                 RequestFault::EndStream(_) => CoreFault::EndStream(index),
                 RequestFault::Refuse(error) => CoreFault::Refusal(error),
             };
-            // A conflict undoes the earlier writes of its transaction too.
-            let is_conflict = matches!(
-                fault.store_error(),
-                Some(StoreError::Deadlock | StoreError::SerializationFailure)
-            );
+            // A conflict concerns the earlier writes of its transaction too.
+            let is_conflict = fault.store_error().is_some_and(StoreError::is_conflict);
             let effect = if is_conflict { 0 } else { effect };
             cells.add(
                 kind,

@@ -45,7 +45,8 @@ pub(super) fn request(path: &str, suffix: &str) -> Request {
     let (service, method) = path.rsplit_once('/').unwrap_or(("", path));
     let short_service = service.rsplit('.').next().unwrap_or_default();
     let (text, shape) = (format!("{short_service}/{method}{suffix}"), format!("{path}{suffix}"));
-    let request = Request::new(text, false).with_longer_text(&shape);
+    let mut request = Request::new(text, false).with_longer_text(&shape);
+    request.aside.is_grpc = true;
     // The package `grpc` has health checks and reflection.
     let writes = !(service.starts_with("grpc.") || is_read(method));
     Request { shape, target: service.into(), writes, ..request }
@@ -68,21 +69,14 @@ pub(super) fn response(trailers: &Fields) -> Option<Response> {
     Some(Response::new(name, class, &[]))
 }
 
-/// The response that stands for an HTTP error, by the mapping of `google.rpc.Code`. That lacks 502, which
-/// gRPC's clients treat as `UNAVAILABLE`.
+/// The response that stands for an HTTP error. It has the status that gRPC's clients derive from a proxy's response.
 pub(super) fn error(http_status: u16) -> Fields {
     let name = match http_status {
-        400 => "INVALID_ARGUMENT",
+        400 => "INTERNAL",
         401 => "UNAUTHENTICATED",
         403 => "PERMISSION_DENIED",
-        404 => "NOT_FOUND",
-        409 => "ABORTED",
-        429 => "RESOURCE_EXHAUSTED",
-        499 => "CANCELLED",
-        500 => "INTERNAL",
-        501 => "UNIMPLEMENTED",
-        502 | 503 => "UNAVAILABLE",
-        504 => "DEADLINE_EXCEEDED",
+        404 => "UNIMPLEMENTED",
+        429 | 502..=504 => "UNAVAILABLE",
         _ => "UNKNOWN",
     };
     let code = STATUSES.iter().position(|status| *status == name).expect("the name is listed");

@@ -99,6 +99,12 @@ impl Commands {
         })
     }
 
+    /// The text of a command, if it is a query.
+    pub(super) fn query<'a>(&self, payload: &'a [u8]) -> Option<&'a [u8]> {
+        let rest = payload.strip_prefix(&[QUERY])?;
+        if self.has_attributes { after_attributes(rest) } else { Some(rest) }
+    }
+
     /// Records the id that the server has given to a statement.
     pub(super) fn name(&mut self, number: u64, id: u32) {
         self.numbers.insert(id, number, 0);

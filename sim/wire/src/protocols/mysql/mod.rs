@@ -18,19 +18,23 @@ use super::Protocol;
 use crate::codec::{Detection, Frame, FrameKind, Side};
 use crate::fault::RequestFault::Refuse;
 use crate::length_prefixed::{LengthPrefixed, Messages};
-use crate::request::Request;
+use crate::request::{Boundary, Request};
 use crate::response::ResponseClass;
 use crate::sql::conflicts::Conflicts;
-use crate::store_error::StoreError;
-use crate::store_proxy::{Store, StoreProxy, Treatment};
+use crate::store_error::{Occasion, StoreError};
+use crate::store_proxy::{Refused, Store, StoreProxy, Treatment};
 
 pub(super) const PROTOCOL: Protocol = Protocol {
     name: "MySQL",
     is_store: true,
     has_statements: true,
     is_multiplexed: false,
-    // InnoDB reports a conflict at any isolation level as a deadlock.
-    faults: &[Refuse(StoreError::Deadlock), Refuse(StoreError::Shutdown)],
+    faults: &[
+        Refuse(StoreError::Deadlock),
+        Refuse(StoreError::Shutdown),
+        Refuse(StoreError::SerializationFailure),
+        Refuse(StoreError::LockTimeout),
+    ],
     // The server greets with a short packet: the protocol's version, and then its own.
     detect: |client, server| match server {
         [_, 0, 0, 0, 10, b'0'..=b'9', ..] => Detection::Yes,
@@ -43,6 +47,9 @@ pub(super) const PROTOCOL: Protocol = Protocol {
 
 /// A payload of this length continues in the next packet.
 const PAYLOAD_BYTES_MAX: usize = 0xff_ffff;
+
+/// From this version on, MariaDB has `innodb_snapshot_isolation` on by default.
+const SNAPSHOT_ISOLATION_SINCE: [u32; 3] = [11, 6, 2];
 
 const COMPRESS: u32 = 1 << 5;
 const PROTOCOL_41: u32 = 1 << 9;
@@ -59,6 +66,8 @@ enum Phase {
     Commands,
     /// The client sends a file for `LOAD DATA LOCAL`, up to an empty packet.
     Upload,
+    /// The proxy's own query has started the request of the next command.
+    Announced,
     /// Encrypted or compressed.
     Opaque,
 }
@@ -115,11 +124,12 @@ impl Messages for MySql {
 
 impl Store for LengthPrefixed<MySql> {
     fn refuse(&self, error: StoreError, message: &[u8]) -> Treatment {
-        refusal::treat(error, message, self.messages.commands.has_attributes)
+        let MySql { commands, conflicts, .. } = &self.messages;
+        refusal::treat(error, message, commands.has_attributes, conflicts.is_open())
     }
 
-    fn reword(_: StoreError, _: &[u8], _: &[u8]) -> Vec<u8> {
-        refusal::deadlock()
+    fn reword(refused: &Refused, response: &[u8]) -> Vec<u8> {
+        refusal::reword(refused, response)
     }
 }
 
@@ -128,12 +138,16 @@ impl MySql {
     fn execute(&mut self, request: Request, is_full: bool) -> Request {
         self.uses_xa |= request.text.starts_with("XA ");
         let mut refusals = self.conflicts.advance(&request);
+        // These are the commands that reset a session.
+        if request.is_setup && request.boundary == Some(Boundary::Rollback) {
+            self.conflicts.reset();
+        }
         if self.uses_xa {
             refusals.clear();
         }
         refusals.extend(
             (self.pending.is_empty() && !request.is_setup && !self.is_mariadb)
-                .then_some(StoreError::Shutdown),
+                .then_some(StoreError::Shutdown.on(Occasion::Usual)),
         );
         if is_full { request } else { request.with_refusals(refusals) }
     }
@@ -158,14 +172,27 @@ impl MySql {
                 self.phase = if is_readable { Phase::Commands } else { Phase::Opaque };
                 (Request::new("connect", true), is_readable.then_some(Expected::Login))
             }
-            // The proxy's own rollback belongs to the statement before it, so both ends count alike.
-            Phase::Commands if !self.pending.is_empty() && payload.ends_with(refusal::ROLLBACK) => {
+            // The proxy's own queries are one request with the statement between them, so both ends count alike.
+            Phase::Commands if refusal::precedes_refused(payload) => {
+                self.phase = Phase::Announced;
+                (Request::new("EXECUTE", false), Some(Expected::Results { counts_rows: false }))
+            }
+            Phase::Announced => {
+                self.phase = Phase::Commands;
+                self.pending.push_back(self.commands.read(payload)?.1?);
+                return Some(FrameKind::Prompt);
+            }
+            Phase::Commands if !self.pending.is_empty() && refusal::follows_refused(payload) => {
                 self.pending.push_back(Expected::Results { counts_rows: false });
                 return Some(FrameKind::Prompt);
             }
             Phase::Commands if sequence == 0 => {
                 let (request, expected) = self.commands.read(payload)?;
-                (self.execute(request, is_full), expected)
+                let request = self.execute(request, is_full);
+                if let Some(query) = self.commands.query(payload) {
+                    self.conflicts.read_settings(query, &[]);
+                }
+                (request, expected)
             }
             Phase::Commands | Phase::Upload => {
                 if payload.is_empty() {
@@ -181,6 +208,8 @@ impl MySql {
     fn read_server(&mut self, payload: &[u8], is_full: bool) -> Option<FrameKind> {
         if self.phase == Phase::Greeting {
             self.is_mariadb = String::from_utf8_lossy(payload).contains("MariaDB");
+            let is_recent = server_version(payload) >= Some(SNAPSHOT_ISOLATION_SINCE);
+            self.conflicts = Conflicts::of_innodb(self.is_mariadb && is_recent);
             (self.capabilities, self.phase) = (server_capabilities(payload)?, Phase::Handshake);
             return Some(FrameKind::Noise);
         }
@@ -212,6 +241,14 @@ impl MySql {
         }
         Some(FrameKind::Response(response))
     }
+}
+
+fn server_version(greeting: &[u8]) -> Option<[u32; 3]> {
+    let text = String::from_utf8_lossy(greeting.get(1..)?);
+    // MariaDB may put this before its version, for old clients.
+    let mut numbers = text.trim_start_matches("5.5.5-").split(['.', '-', '\0']);
+    let mut next = || numbers.next()?.parse().ok();
+    Some([next()?, next()?, next()?])
 }
 
 fn server_capabilities(greeting: &[u8]) -> Option<u32> {

@@ -16,7 +16,9 @@ const MORE_RESULTS: u16 = 0x0008;
 const CURSOR_EXISTS: u16 = 0x0040;
 pub(super) const NO_BACKSLASH_ESCAPES: u16 = 0x0200;
 
+pub(super) const RECORD_CHANGED: u16 = 1020;
 pub(super) const SHUTDOWN: u16 = 1053;
+pub(super) const LOCK_TIMEOUT: u16 = 1205;
 pub(super) const DEADLOCK: u16 = 1213;
 
 /// MariaDB reports the progress of a long statement as this error.
@@ -198,10 +200,10 @@ fn rows(count: u64, suffix: &str) -> Response {
 /// The server's message may quote values, so the errors that faults cause have names here.
 fn error(code: u16) -> Response {
     let name = match code {
-        1020 => " (record changed)",
+        RECORD_CHANGED => " (record changed)",
         SHUTDOWN => " (shutdown)",
         1062 => " (duplicate key)",
-        1205 => " (lock wait timeout)",
+        LOCK_TIMEOUT => " (lock wait timeout)",
         DEADLOCK => " (deadlock)",
         1317 => " (interrupted)",
         1451 | 1452 => " (foreign key)",
@@ -209,6 +211,6 @@ fn error(code: u16) -> Response {
     };
     let class = ResponseClass::Error(code.to_string());
     // An error has no status flags. Most undo only their statement.
-    let in_transaction = (code == DEADLOCK).then_some(false);
+    let in_transaction = [DEADLOCK, RECORD_CHANGED].contains(&code).then_some(false);
     Response { in_transaction, ..Response::new(format!("error {code}{name}"), class, &[]) }
 }

@@ -9,16 +9,18 @@ mod results;
 
 use std::collections::BTreeMap;
 
+use bytes::Buf as _;
+
 pub use self::client::{is_ready, query, rows};
 use self::results::{Awaited, Results};
 use super::Protocol;
 use crate::buffer::{Buffer, KEPT_BYTES_MAX};
 use crate::codec::{Codec, Detection, Frame, FrameKind, Side};
 use crate::fault::RequestFault::Refuse;
-use crate::request::Request;
-use crate::sql::{self, conflicts::Conflicts};
-use crate::store_error::StoreError;
-use crate::store_proxy::{Store, StoreProxy, Treatment};
+use crate::request::{Boundary, Request};
+use crate::sql::{self, conflicts::Conflicts, isolation::may_change_settings};
+use crate::store_error::{Occasion, StoreError};
+use crate::store_proxy::{Refused, Store, StoreProxy, Treatment};
 
 const MAJOR_VERSION: u16 = 3;
 
@@ -56,14 +58,22 @@ struct Postgres {
     has_started: bool,
     /// The requests for encryption that await their answer, which is a single byte.
     negotiations: usize,
-    prepared: BTreeMap<Vec<u8>, Request>,
+    prepared: BTreeMap<Vec<u8>, Statement>,
     prepared_bytes: usize,
     /// The portal that the latest request has bound.
     portal: Option<Vec<u8>>,
+    has_bound_commit: bool,
     results: Results,
     conflicts: Conflicts,
     /// Whether the transaction has failed, so that the server ignores its statements.
     has_failed: bool,
+}
+
+#[derive(Clone)]
+struct Statement {
+    request: Request,
+    /// Its text with its literals, if it may change the isolation level. Otherwise it is empty.
+    query: Vec<u8>,
 }
 
 /// The major version in a startup message, which has no tag. The first byte of its length is zero.
@@ -124,32 +134,36 @@ impl Codec for Postgres {
 
 impl Store for Postgres {
     fn refuse(&self, error: StoreError, message: &[u8]) -> Treatment {
-        refusal::treat(error, message)
+        refusal::treat(error, message, self.has_bound_commit)
     }
 
-    fn reword(error: StoreError, message: &[u8], response: &[u8]) -> Vec<u8> {
-        refusal::reword(error, message, response)
+    fn trim(response: &[u8]) -> Vec<u8> {
+        refusal::trim(response)
+    }
+
+    fn reword(refused: &Refused, response: &[u8]) -> Vec<u8> {
+        refusal::reword(refused, response)
     }
 }
 
 impl Postgres {
-    /// Adds the errors that a statement can have. `query` is its text, unless it was prepared.
-    fn execute(&mut self, request: Request, query: Option<&[u8]>) -> Request {
+    /// Adds the errors that a statement can have, and reads the settings in its `query`.
+    fn execute(&mut self, request: Request, query: &[u8], parameters: &[&[u8]]) -> Request {
         let mut refusals = self.conflicts.advance(&request);
-        self.conflicts.read_settings(query.unwrap_or(request.shape.as_bytes()));
-        // No substitute for a prepared `COMMIT` both fails and ends the transaction.
-        if self.has_failed || (query.is_none() && request.boundary.is_some()) {
+        self.conflicts.read_settings(query, parameters);
+        if self.has_failed {
             refusals.clear();
         }
         // A real server would answer the earlier statements of a pipeline first.
-        refusals
-            .extend((self.results.is_idle() && !request.is_setup).then_some(StoreError::Shutdown));
+        if self.results.is_idle() && !request.is_setup {
+            refusals.push(StoreError::Shutdown.on(Occasion::Usual));
+        }
         request.with_refusals(refusals)
     }
 
     fn startup(&mut self, message: &[u8]) -> Option<FrameKind> {
         self.has_started = is_startup(message);
-        self.conflicts.read_parameters(message);
+        self.conflicts = Conflicts::of_postgres(message);
         match version(message)? {
             MAJOR_VERSION => self.results.expect(Awaited::Ready)?,
             NEGOTIATION => self.negotiations += 1,
@@ -162,15 +176,26 @@ impl Postgres {
         let mut strings = body.split(|byte| *byte == 0);
         let [first, second] = std::array::from_fn(|_| strings.next().unwrap_or_default());
         let request = match tag {
+            // The proxy's own rollback belongs to the statement before it, so both ends count alike.
+            b'P' | b'B' | b'C' if first.ends_with(refusal::ROLLBACK.as_bytes()) => {
+                return Some(FrameKind::More);
+            }
             b'Q' => {
-                let request = self.execute(sql::request(first), Some(first));
+                let request = self.execute(sql::request(first), first, &[]);
+                self.conflicts.end_implicit();
                 self.results.expect(Awaited::Ready)?;
                 request
             }
-            b'P' => self.prepare(first, sql::request(second)),
+            b'P' => self.prepare(first, second),
             b'B' => {
-                let known = self.prepared.get(second).cloned();
-                self.execute(known.unwrap_or_else(|| Request::new("EXECUTE", false)), None)
+                let unknown =
+                    || Statement { request: Request::new("EXECUTE", false), query: Vec::new() };
+                let Statement { request, query } =
+                    self.prepared.get(second).cloned().unwrap_or_else(unknown);
+                self.has_bound_commit = request.boundary == Some(Boundary::Commit);
+                let values = body.get(first.len() + second.len() + 2..).unwrap_or_default();
+                let parameters = if query.is_empty() { None } else { parameters(values) };
+                self.execute(request, &query, &parameters.unwrap_or_default())
             }
             b'C' => {
                 if let Some(name) = first.strip_prefix(b"S") {
@@ -191,6 +216,7 @@ impl Postgres {
                 return Some(FrameKind::Prompt);
             }
             b'S' | b'F' => {
+                self.conflicts.end_implicit();
                 self.results.expect(Awaited::Ready)?;
                 return Some(FrameKind::Prompt);
             }
@@ -200,8 +226,10 @@ impl Postgres {
         Some(FrameKind::request(request, tag == b'Q'))
     }
 
-    fn prepare(&mut self, name: &[u8], statement: Request) -> Request {
-        let request = Request::new(format!("PREPARE {}", statement.text), true);
+    fn prepare(&mut self, name: &[u8], query: &[u8]) -> Request {
+        let kept = if may_change_settings(query) { query } else { &[] };
+        let statement = Statement { request: sql::request(query), query: kept.to_vec() };
+        let request = Request::new(format!("PREPARE {}", statement.request.text), true);
         self.forget(name);
         if self.prepared_bytes > PREPARED_BYTES_MAX {
             (self.prepared, self.prepared_bytes) = Default::default();
@@ -218,6 +246,18 @@ impl Postgres {
     }
 }
 
-fn size_bytes(name: &[u8], statement: &Request) -> usize {
-    size_of::<Request>() + name.len() + statement.shape.len()
+fn size_bytes(name: &[u8], statement: &Statement) -> usize {
+    size_of::<Statement>() + name.len() + statement.request.shape.len() + statement.query.len()
+}
+
+/// The values in the part of a `Bind` that follows its two names. A null is empty.
+fn parameters(mut rest: &[u8]) -> Option<Vec<&[u8]>> {
+    let format_count = usize::from(rest.try_get_u16().ok()?);
+    rest.split_off(..format_count * size_of::<u16>())?;
+    let count = rest.try_get_u16().ok()?;
+    let value = |_| {
+        let length = usize::try_from(rest.try_get_i32().ok()?).unwrap_or(0);
+        rest.split_off(..length)
+    };
+    (0..count).map(value).collect()
 }

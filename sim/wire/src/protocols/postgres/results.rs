@@ -120,5 +120,5 @@ fn result(tag: &str) -> Option<Response> {
         _ => tag.into(),
     };
     let class = if rows == 0 { ResponseClass::Empty } else { ResponseClass::Success };
-    Some(Response::new(kind, class, &[]))
+    Some(Response { row_count: rows, ..Response::new(kind, class, &[]) })
 }

@@ -65,17 +65,34 @@ pub(super) fn words(command: &Bytes) -> Option<Vec<Bytes>> {
 
 fn is_command(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
-    SETUP.contains(&&*name) || is_read(&name) || WRITES.split(' ').any(|write| write == name)
+    is_setup(&name) || is_read(&name) || WRITES.split(' ').any(|write| write == name)
 }
 
-fn is_read(name: &str) -> bool {
+/// Whether a name is one of the words of a list, in any case.
+pub(super) fn is_among(names: &str, name: &[u8]) -> bool {
+    names.split(' ').any(|known| known.as_bytes().eq_ignore_ascii_case(name))
+}
+
+pub(super) fn encode(words: &[impl AsRef<[u8]>]) -> Vec<u8> {
+    let mut command = format!("*{}\r\n", words.len()).into_bytes();
+    for word in words.iter().map(AsRef::as_ref) {
+        command.extend([format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat());
+    }
+    command
+}
+
+pub(super) fn is_setup(name: &str) -> bool {
+    SETUP.contains(&name)
+}
+
+pub(super) fn is_read(name: &str) -> bool {
     READS.split(' ').any(|read| read == name)
 }
 
 pub(super) fn request(words: &[Bytes]) -> Option<Request> {
     let word = |index: usize| words.get(index).and_then(|word| str::from_utf8(word).ok());
     let (name, first) = (word(0)?.to_ascii_uppercase(), word(1).unwrap_or_default());
-    let is_setup = SETUP.contains(&&*name);
+    let is_setup = is_setup(&name);
     let boundary = match &*name {
         "MULTI" => Some(Boundary::Begin),
         "EXEC" => Some(Boundary::Commit),

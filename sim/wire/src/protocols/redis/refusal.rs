@@ -2,31 +2,19 @@
 
 use bytes::Bytes;
 
-use super::command::words;
+use super::command::{is_among, words};
 use crate::store_error::StoreError;
 use crate::store_proxy::Treatment;
 
-/// The commands with the flag `write` in the reply to `COMMAND`.
-const WRITES: &str = "\
-    APPEND BITFIELD BITOP BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN COPY \
-    DECR DECRBY DEL EXPIRE EXPIREAT FLUSHALL FLUSHDB GEOADD GEORADIUS GEORADIUSBYMEMBER \
-    GEOSEARCHSTORE GETDEL GETEX GETSET HDEL HINCRBY HINCRBYFLOAT HMSET HSET HSETNX INCR INCRBY \
-    INCRBYFLOAT LINSERT LMOVE LMPOP LPOP LPUSH LPUSHX LREM LSET LTRIM MIGRATE MOVE MSET MSETNX \
-    PERSIST PEXPIRE PEXPIREAT PFADD PFMERGE PSETEX RENAME RENAMENX RESTORE RPOP RPOPLPUSH RPUSH \
-    RPUSHX SADD SDIFFSTORE SET SETBIT SETEX SETNX SETRANGE SINTERSTORE SMOVE SORT SPOP SREM \
-    SUNIONSTORE SWAPDB UNLINK XACK XADD XAUTOCLAIM XCLAIM XDEL XGROUP XREADGROUP XSETID XTRIM \
-    ZADD ZDIFFSTORE ZINCRBY ZINTERSTORE ZMPOP ZPOPMAX ZPOPMIN ZRANGESTORE ZREM ZREMRANGEBYLEX \
-    ZREMRANGEBYRANK ZREMRANGEBYSCORE ZUNIONSTORE";
-
-/// Those with the flag `loading`, or with subcommands that have it.
-const WHILE_LOADING: &str = "\
+/// The commands with the flag `loading` in the reply to `COMMAND`, or with subcommands that have it.
+pub(super) const WHILE_LOADING: &str = "\
     ACL AUTH CLIENT COMMAND CONFIG DEBUG DISCARD ECHO EXEC HELLO INFO LASTSAVE LATENCY MONITOR \
     MULTI PSUBSCRIBE PUBLISH PUBSUB PUNSUBSCRIBE QUIT READONLY READWRITE REPLCONF RESET ROLE \
     SELECT SHUTDOWN SLOWLOG SPUBLISH SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE TIME UNSUBSCRIBE UNWATCH \
     WATCH";
 
 /// A replica runs a script up to its first write. So does a primary, with `_RO` after these names.
-const SCRIPTS: &str = "EVAL EVALSHA FCALL";
+pub(super) const SCRIPTS: &str = "EVAL EVALSHA FCALL";
 
 const LOADING: &str = "LOADING Redis is loading the dataset in memory";
 const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
@@ -41,30 +29,20 @@ const SCRIPT_ERRORS: [&str; 2] = [
 const REPLICA_ROLE: &[u8] =
     b"*5\r\n$5\r\nslave\r\n$7\r\nprimary\r\n:6379\r\n$7\r\nconnect\r\n:-1\r\n";
 
-fn is_among(names: &str, name: &[u8]) -> bool {
-    names.split(' ').any(|known| known.as_bytes().eq_ignore_ascii_case(name))
-}
-
-/// The errors that can start at a command.
-pub(super) fn possible(name: &[u8]) -> Vec<StoreError> {
-    let may_write = is_among(WRITES, name) || is_among(SCRIPTS, name);
-    let loading = (!is_among(WHILE_LOADING, name)).then_some(StoreError::Loading);
-    loading.into_iter().chain(may_write.then_some(StoreError::ReadOnly)).collect()
-}
-
-fn name(command: &[u8]) -> Bytes {
+pub(super) fn name(command: &[u8]) -> Bytes {
     words(&Bytes::copy_from_slice(command)).into_iter().flatten().next().unwrap_or_default()
 }
 
-pub(super) fn treat(error: StoreError, command: &[u8]) -> Treatment {
+pub(super) fn treat(error: StoreError, command: &[u8], writes: bool) -> Treatment {
     let (name, is_replica) = (name(command), error == StoreError::ReadOnly);
+    let is_refused = if is_replica { writes } else { !is_among(WHILE_LOADING, &name) };
     Treatment::Substitute(if is_replica && is_among(SCRIPTS, &name) {
         let name = String::from_utf8_lossy(&name);
         let bulk = |name: &str| format!("${}\r\n{name}", name.len());
         replace(command, &bulk(&name), &bulk(&format!("{name}_RO")), 1)
     } else if is_replica && is_among("EXEC INFO ROLE", &name) {
         command.to_vec()
-    } else if possible(&name).contains(&error) {
+    } else if is_refused {
         b"*1\r\n$16\r\nHOLDOVER-REFUSED\r\n".to_vec()
     } else {
         return Treatment::Forward;
