@@ -1,12 +1,15 @@
-//! Several bugs under one rule, and those that a system file accepts.
+//! Sites: those of several bugs under one rule, those that a system file accepts, and those in `--fault`.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 
 use tempfile::TempDir;
 
 use super::depths::{report, system};
+use super::run_once::{has, with_file};
 use super::system_files::output;
 use super::{holdover, is_refused, text};
 
@@ -97,7 +100,104 @@ fn an_entry_that_cannot_work_is_refused() {
 fn an_explanation_follows_the_fault_next_to_the_evidence() {
     let delay = "--fault=delay app -> api by 60ms for 30s before POST /charge";
     let loss = "--fault=lose a response api -> app after POST /refund";
-    let run = holdover(calling("'email', 'charge', 'refund'", "").path(), &["run", delay, loss]);
-    let words = text(&run.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
+    let output = holdover(calling("'email', 'charge', 'refund'", "").path(), &["run", delay, loss]);
+    let words = text(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains("app retried `POST /refund`"), "{words}");
+}
+
+/// The output of a run with these faults, unwrapped.
+#[track_caller]
+fn run(folder: &Path, faults: &[&str], code: i32) -> String {
+    let faults = faults.iter().flat_map(|fault| ["--fault", fault]);
+    let output = holdover(folder, &["run"].into_iter().chain(faults).collect::<Vec<_>>());
+    let all = text(&output.stderr) + &text(&output.stdout);
+    assert_eq!(output.status.code(), Some(code), "{all}");
+    all.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// A client of stand-ins that retries without a key. It logs each job as `queued`, and as `done` if it succeeds.
+fn outside(jobs: &str, rest: &str) -> TempDir {
+    let hosts = ["mail", "sms"].map(|name| format!("hosts.{name}.service = 'http'\n")).concat();
+    let folder = with_file(&format!(
+        "name = 'shop'\n{hosts}clients.app.command = ['python3', '-S', 'app.py', {jobs}]\n{rest}"
+    ));
+    fs::write(folder.path().join("app.py"), include_str!("known_failures/app.py")).unwrap();
+    folder
+}
+
+#[test]
+fn an_entry_that_accepts_two_bugs_is_told_the_exact_ones() {
+    for (jobs, sites) in [
+        (
+            "'mail/rpc?op=email', 'mail/rpc?op=payout'",
+            ["POST /rpc op=email to mail", "POST /rpc op=payout to mail"],
+        ),
+        ("'mail/rpc', 'sms/rpc'", ["POST /rpc to mail", "POST /rpc to sms"]),
+    ] {
+        let faults = sites.map(|site| {
+            let (label, host) = site.rsplit_once(" to ").unwrap();
+            format!("lose a response {host} -> app after {label}")
+        });
+        let faults = faults.each_ref().map(String::as_str);
+        let broad = run(outside(jobs, &known("effect-once", "POST /rpc")).path(), &faults, 0);
+        let entries = sites.map(|site| format!("`site = \"{site}\"`"));
+        has(&broad, &["has accepted failures at 2 sites", &entries[0], &entries[1]]);
+
+        let exact = outside(jobs, &known("effect-once", sites[0]));
+        assert!(!run(exact.path(), &faults[..1], 0).contains("warning"));
+        run(exact.path(), &faults, 1);
+    }
+}
+
+#[test]
+fn an_open_goal_has_the_site_of_its_missing_work() {
+    let system = |entry: &str| {
+        let rule = "settle-timeout = '20s'\nclients.app.env.GIVES_UP = '1'\nfaults.only = ['lose-request']\n\
+                    [[rules]]\nname = 'done'\neventually = { event = 'queued', then = 'done', by = 'job' }\n";
+        outside("'mail/letters', 'sms/texts'", &(rule.to_owned() + entry))
+    };
+    let sweep = report(system("").path(), "sweep --seeds 3 --depth effects --no-shrink");
+    let failures = sweep["failures"].as_array().unwrap().iter();
+    let sites: BTreeSet<_> = failures.filter_map(|failure| failure["site"].as_str()).collect();
+    assert_eq!(sites, BTreeSet::from(["POST /letters", "POST /texts"]), "{sweep:#}");
+
+    let faults =
+        ["lose a request app -> mail at POST /letters", "lose a request app -> sms at POST /texts"];
+    // An earlier release placed the lost text at the last write before it was queued.
+    run(system(&known("done", "POST /letters")).path(), &faults[1..], 0);
+    let exact = system(&known("done", "`POST /letters` to mail (missing)"));
+    run(exact.path(), &faults[..1], 0);
+    has(&run(exact.path(), &faults[1..], 1), &["job=sms/texts was never followed"]);
+}
+
+#[test]
+fn a_fault_accepts_each_listed_site_and_then_its_own_line() {
+    let folder = with_file(
+        "name = 'shop'\n[hosts.store-1]\ncommand = ['python3', '-S', 'sites.py', 'store']\nready.port = 80\n\
+         [clients.app]\ncommand = ['python3', '-S', 'sites.py', 'client']\nafter = 'store-1'\n\
+         [[rules]]\nname = 'orders'\neventually = { event = 'stored', then = 'ordered' }",
+    );
+    fs::write(folder.path().join("sites.py"), include_str!("known_failures/sites.py")).unwrap();
+    let listing = report(folder.path(), "sites");
+    let sites = listing["sites"].as_array().unwrap();
+    for label in ["POST /orders", "undecoded request 2", "event stored", "sync 2 before a response"]
+    {
+        assert!(sites.iter().any(|site| site["label"] == label), "no {label} in {listing:#}");
+    }
+    // The line of a fault, and the one with the time at which it was injected.
+    let inject = |fault: &str| {
+        let output = holdover(folder.path(), &["run", "--fault", fault]);
+        let all = text(&output.stderr) + &text(&output.stdout);
+        assert!(output.status.success(), "{fault}: {all}");
+        let line = |part| all.lines().find(|line| line.contains(part)).expect(&all).to_owned();
+        (line("fault: "), line("FAULT"))
+    };
+    for site in sites {
+        let hosts: Vec<_> =
+            [&site["host"], &site["peer"]].iter().filter_map(|host| host.as_str()).collect();
+        let label = site["label"].as_str().unwrap();
+        let first =
+            inject(&format!("freeze store-1 for 1s after {label} ({})", hosts.join(" -> ")));
+        assert_eq!(inject(&first.0), first);
+    }
 }

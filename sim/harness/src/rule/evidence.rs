@@ -71,6 +71,32 @@ impl Rules {
         })
     }
 
+    /// Whether an event opens a liveness goal of `rule`.
+    pub(crate) fn opens_goal(rules: &dyn Fn() -> Self, rule: &str, event: &Record) -> bool {
+        rules().only(rule).are_settled()
+            && rules().only(rule).is_settled_by(&[event]) == Some(false)
+    }
+
+    /// The index of the event that meets the goal which another has opened. It may have come first.
+    pub(crate) fn closing_event(
+        rules: &dyn Fn() -> Self,
+        rule: &str,
+        records: &[Record],
+        opening: usize,
+    ) -> Option<usize> {
+        (opening + 1..records.len()).chain((0..opening).rev()).find(|other| {
+            let pair = [opening.min(*other), opening.max(*other)].map(|index| &records[index]);
+            rules().only(rule).is_settled_by(&pair) == Some(true)
+        })
+    }
+
+    /// Whether every goal is met after these events. `None` if a rule rejects them.
+    fn is_settled_by(mut self, events: &[&Record]) -> Option<bool> {
+        quietly(|| {
+            events.iter().try_for_each(|event| self.sees(event)).ok().map(|()| self.are_settled())
+        })?
+    }
+
     /// Keeps only the named rule.
     fn only(mut self, rule: &str) -> Self {
         self.0.retain_mut(|judge| judge.can_break(rule));

@@ -32,8 +32,9 @@ impl KnownFailure {
         Self { rule: rule.into(), site: None, reason: reason.into() }
     }
 
-    /// Accepts only the failures that a report places at this site, such as `POST /mail`. To name the
-    /// server too, write `POST /mail to api`. Only the failures of systems with programs or stand-ins have sites.
+    /// Accepts only the failures at this site. Copy the `site:` line of a report, such as `POST /mail to api`.
+    /// A shorter form, such as `POST /mail`, may accept several sites, and the sweep then warns. Only the
+    /// failures of systems with programs or stand-ins have sites.
     #[must_use]
     pub fn at(self, site: &str) -> Self {
         Self { site: Some(site.into()), ..self }
@@ -43,6 +44,6 @@ impl KnownFailure {
 impl fmt::Display for KnownFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.rule)?;
-        self.site.iter().try_for_each(|site| write!(f, " at `{site}`"))
+        self.site.iter().try_for_each(|site| write!(f, " at `{}`", site.replace('`', "")))
     }
 }

@@ -45,6 +45,9 @@ pub(crate) struct Activity {
     /// The number of runs with each known failure, by its index.
     #[serde(default)]
     pub(crate) known_runs: BTreeMap<usize, u64>,
+    /// The sites at which each has occurred.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) known_sites: BTreeMap<usize, BTreeSet<Offender>>,
     /// The site of a single run's failure.
     #[serde(skip)]
     pub(crate) offender: Option<Offender>,
@@ -82,6 +85,18 @@ impl Activity {
         activity
     }
 
+    /// Names the sites of a single run's failures as the listing of the system's sites does.
+    pub(crate) fn name_sites_as_in(&mut self, labels: &[&str]) {
+        self.offender.iter_mut().for_each(|site| site.name_as_in(labels));
+        for sites in self.known_sites.values_mut() {
+            let renamed = std::mem::take(sites).into_iter().map(|mut site| {
+                site.name_as_in(labels);
+                site
+            });
+            sites.extend(renamed);
+        }
+    }
+
     /// Notes that a run from a random seed had this boot seed.
     pub(crate) fn add_boot_seed(&mut self, seed: Seed) {
         self.boot_seeds.insert(seed);
@@ -104,6 +119,9 @@ impl Activity {
         self.offenders.extend(other.offenders);
         for (index, runs) in other.known_runs {
             *self.known_runs.entry(index).or_default() += runs;
+        }
+        for (index, sites) in other.known_sites {
+            self.known_sites.entry(index).or_default().extend(sites);
         }
         self.tolerated_runs += other.tolerated_runs;
         self.aborted_runs += other.aborted_runs;

@@ -19,6 +19,7 @@ mod connection_advice;
 mod crash_loop;
 mod finding;
 mod horizon;
+mod missing_work;
 mod offender;
 mod own_panic;
 mod quiet;
@@ -229,7 +230,8 @@ fn execute(
         activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
     }
     activity.offender = course.triage.offender(&run, system, &plan.work);
-    activity.known_runs = course.triage.matched.borrow().iter().map(|index| (*index, 1)).collect();
+    activity.known_sites = course.triage.matched.borrow().clone();
+    activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
     let Course { mut world, runner, .. } = course;
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
@@ -337,7 +339,7 @@ impl Course {
         }
         let settles_within = settle_time(system, plan, &world);
         system.prepare_boots(&mut world, plan, settles_within);
-        let triage = Triage::attach(system, &mut world);
+        let triage = Triage::attach(system, plan, &mut world);
         let runner = Rc::new(RuleRunner {
             rules: RefCell::new(triage.apply(rules, system, &plan.work)),
             broken: RefCell::default(),

@@ -1,66 +1,128 @@
 //! The request behind a violation, which tells apart the bugs under one rule.
 
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use crate::rule::clues::Clues;
+use crate::wire::listed::names_of;
 use crate::wire::{AFTER_RESPONSE_US, Call, Capture, Handling, ResponseClass, site_role};
 use crate::world::Record;
 
-/// The site of a failure.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+/// Follows the site of work that has not happened.
+const MISSING: &str = " (missing)";
+
+/// The site of a failure. Two are equal if they are the same operation, however their reports abbreviate it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Offender {
-    /// The label of the request or, if no decoded one is behind the event, `event NAME`.
+    /// The name of the request or, if no decoded one is behind the event, `event NAME`.
     pub(crate) label: String,
     /// The role that received the request.
     server: Option<String>,
+    /// Its increasingly exact names, of which `label` is one. The last belongs to no other operation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    names: Vec<String>,
+    /// Whether it is the work that a liveness goal still waits for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_missing: bool,
+    /// The site that release 4821824c gave this failure, which a known failure may name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    released: Option<Box<Self>>,
 }
 
 impl Offender {
-    /// The request that an event's host was handling, or else its own last write. Later traffic does not
-    /// change the result, so a run and its report agree.
+    /// The site of a request. Its label tells it from the other operations among `calls`.
+    pub(crate) fn of_call(call: &Call, calls: &[Call]) -> Self {
+        let own = &call.request;
+        let others = calls.iter().map(|call| &call.request);
+        let others: BTreeSet<_> =
+            others.filter(|other| other.text == own.text && other.shape != own.shape).collect();
+        let taken: BTreeSet<_> = others.into_iter().flat_map(|other| names_of(other)).collect();
+        let names = names_of(own);
+        let label = names.iter().find(|name| !taken.contains(*name)).unwrap_or(&own.text).clone();
+        let server = Some(site_role(&call.server).into());
+        Self { label, server, names, is_missing: false, released: None }
+    }
+
+    /// The request that an event's host was handling, or else its own last write.
     pub(super) fn of(event: &Record, capture: &Capture) -> Self {
-        let calls = capture.calls_of(&event.host);
-        let clues = Clues::of(std::slice::from_ref(event), &[0]);
-        let work = || calls.iter().filter(|call| call.request.is_work());
-        let answered_ns = |call: &Call| call.response.as_ref().map_or(u64::MAX, |one| one.at_ns);
-        let handled = work().filter(|call| {
-            call.server == event.host
-                && call.arrived_ns.is_some_and(|at_ns| at_ns <= event.at_ns)
-                && answered_ns(call).saturating_add(AFTER_RESPONSE_US * 1_000) >= event.at_ns
-        });
-        let handled = handled.max_by_key(|call| {
-            let evidence = Handling {
-                shares_thread: false,
-                shares_value: clues.occur_in(&call.data),
-                is_pending: answered_ns(call) >= event.at_ns,
-                writes: call.request.writes,
-            };
-            (evidence, call.arrived_ns)
-        });
-        let sent = work().filter(|call| {
-            let mut response = call.received.iter().filter(|one| one.at_ns <= event.at_ns);
-            call.client == event.host
-                && call.request.writes
-                && response.any(|one| one.class != ResponseClass::Empty)
-        });
-        let handled = crate::stand_in::log::call_of(event, &calls).or(handled);
-        let call = handled.or_else(|| sent.max_by_key(|call| clues.occur_in(&call.data)));
-        match call.filter(|call| call.protocol.is_some()) {
-            Some(call) => Self {
-                label: call.request.text.clone(),
-                server: Some(site_role(&call.server).into()),
-            },
-            None => Self { label: format!("event {}", event.event.kind()), server: None },
+        let released = Some(Box::new(Self::coarse(event, capture)));
+        Self { released, ..Self::among(event, &capture.operations_of(&event.host)) }
+    }
+
+    /// Like [`of`](Self::of), with only the request's own label. No other traffic affects that.
+    pub(super) fn coarse(event: &Record, capture: &Capture) -> Self {
+        Self::among(event, &capture.calls_of(&event.host)).without_details()
+    }
+
+    pub(super) fn among(event: &Record, calls: &[Call]) -> Self {
+        if let Some(call) = call_behind(event, calls).filter(|call| call.protocol.is_some()) {
+            return Self::of_call(call, calls);
         }
+        let label = format!("event {}", event.event.kind());
+        Self { label, server: None, names: Vec::new(), is_missing: false, released: None }
+    }
+
+    fn without_details(mut self) -> Self {
+        if let Some(shortest) = std::mem::take(&mut self.names).into_iter().next() {
+            self.label = shortest;
+        }
+        self
+    }
+
+    /// This site as the work that is missing after an event at the site `opening`.
+    pub(super) fn missing_after(self, opening: Self) -> Self {
+        Self { is_missing: true, released: opening.released, ..self }
+    }
+
+    /// Adopts its name among the labels of a system's sites, if that is more exact. A run that fails early
+    /// does not show the operations with which it could be confused.
+    pub(crate) fn name_as_in(&mut self, labels: &[&str]) {
+        let listed = self.label_and_longer().filter(|name| labels.contains(&name.as_str())).last();
+        if let Some(name) = listed.cloned() {
+            self.label = name;
+        }
+    }
+
+    fn label_and_longer(&self) -> impl Iterator<Item = &String> {
+        let longer = self.names.iter().skip_while(|name| **name != self.label).skip(1);
+        [&self.label].into_iter().chain(longer)
     }
 
     /// Whether a user's words name this site, with or without its server.
     pub(super) fn is_named(&self, words: &str) -> bool {
-        let rest = words.trim().strip_prefix(&self.label);
-        let server = rest.and_then(|rest| rest.strip_prefix(" to "));
-        rest == Some("") || (server.is_some() && server == self.server.as_deref())
+        let words = words.trim().replace('`', "");
+        match words.strip_suffix(MISSING) {
+            Some(words) => self.is_missing && self.has_name(words),
+            None => self.has_name(&words) || self.released.iter().any(|old| old.has_name(&words)),
+        }
+    }
+
+    fn has_name(&self, words: &str) -> bool {
+        self.names.iter().chain([&self.label]).any(|name| {
+            let rest = words.strip_prefix(&name.replace('`', ""));
+            let server = rest.and_then(|rest| rest.strip_prefix(" to "));
+            rest == Some("") || (server.is_some() && server == self.server.as_deref())
+        })
+    }
+
+    /// The `site` of a known failure that names this site, and none of the others in `all`.
+    pub(crate) fn entry(&self, all: &BTreeSet<Self>) -> String {
+        let words = |name: &String| name.clone() + &self.ending();
+        let is_own = |words: &String| all.iter().all(|site| site == self || !site.is_named(words));
+        let mut entries = self.label_and_longer().map(words);
+        entries.find(is_own).unwrap_or_else(|| words(&self.label))
+    }
+
+    fn ending(&self) -> String {
+        let server = self.server.iter().map(|server| format!(" to {server}"));
+        server.collect::<String>() + if self.is_missing { MISSING } else { "" }
+    }
+
+    fn key(&self) -> (&str, Option<&str>, bool) {
+        (self.names.last().unwrap_or(&self.label), self.server.as_deref(), self.is_missing)
     }
 
     /// The words that follow a rule's name in reports, if its failure has a site.
@@ -69,9 +131,129 @@ impl Offender {
     }
 }
 
+/// Later traffic does not change the result, so a run and its report agree.
+fn call_behind<'a>(event: &Record, calls: &'a [Call]) -> Option<&'a Call> {
+    let clues = Clues::of(std::slice::from_ref(event), &[0]);
+    let work = || calls.iter().filter(|call| call.request.is_work());
+    let handled = work().filter(|call| is_handled_at(call, event)).max_by_key(|call| {
+        let evidence = Handling {
+            shares_thread: false,
+            shares_value: clues.occur_in(&call.data),
+            is_pending: answered_ns(call) >= event.at_ns,
+            writes: call.request.writes,
+        };
+        (evidence, call.arrived_ns)
+    });
+    let sent = work().filter(|call| {
+        let mut response = call.received.iter().filter(|one| one.at_ns <= event.at_ns);
+        call.client == event.host
+            && call.request.writes
+            && response.any(|one| one.class != ResponseClass::Empty)
+    });
+    let handled = crate::stand_in::log::call_of(event, calls).or(handled);
+    handled.or_else(|| sent.max_by_key(|call| clues.occur_in(&call.data)))
+}
+
+/// Whether an event's host was handling a call when it printed the event.
+pub(super) fn is_handled_at(call: &Call, event: &Record) -> bool {
+    call.server == event.host
+        && call.arrived_ns.is_some_and(|at_ns| at_ns <= event.at_ns)
+        && answered_ns(call).saturating_add(AFTER_RESPONSE_US * 1_000) >= event.at_ns
+}
+
+fn answered_ns(call: &Call) -> u64 {
+    call.response.as_ref().map_or(u64::MAX, |response| response.at_ns)
+}
+
+impl PartialEq for Offender {
+    fn eq(&self, other: &Self) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for Offender {}
+
+impl PartialOrd for Offender {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Offender {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.key().cmp(&other.key())
+    }
+}
+
 impl fmt::Display for Offender {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "`{}`", self.label)?;
-        self.server.iter().try_for_each(|server| write!(f, " to {server}"))
+        write!(f, "`{}`{}", self.label, self.ending())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The sites of these requests, each to the host before it.
+    fn sites(requests: &[(&str, &str)]) -> Vec<Offender> {
+        let texts: Vec<_> =
+            requests.iter().map(|(_, start)| format!("{start} HTTP/1.1\r\n\r\n")).collect();
+        let parts = (0..).zip(requests).zip(&texts);
+        let parts =
+            parts.map(|((number, (host, _)), text)| (number, "app", *host, true, text.as_bytes()));
+        let calls = Capture::of_parts(parts).operations_of("app");
+        calls.iter().map(|call| Offender::of_call(call, &calls)).collect()
+    }
+
+    #[test]
+    fn each_operation_has_a_site_and_an_entry_of_its_own() {
+        let sites = sites(&[
+            ("api", "POST /rpc?op=email&to=ann"),
+            ("api", "POST /rpc?op=payout"),
+            ("api", "POST /orders"),
+            ("api", "POST /orders?coupon=1"),
+            ("mail", "POST /messages"),
+            ("sms", "POST /messages"),
+        ]);
+        let all = BTreeSet::from_iter(sites.clone());
+        assert_eq!(all.len(), sites.len());
+        assert_eq!(sites[0].to_string(), "`POST /rpc op=email` to api");
+        assert_eq!(sites[4].to_string(), "`POST /messages` to mail");
+        for site in &sites {
+            for words in [site.to_string(), site.entry(&all)] {
+                let named: Vec<_> = sites.iter().filter(|other| other.is_named(&words)).collect();
+                assert_eq!(named, [site], "{words}");
+            }
+        }
+        let count = |words| sites.iter().filter(|site| site.is_named(words)).count();
+        let coarse =
+            ["POST /rpc", "POST /rpc to api", "POST /messages", "POST /rp", "POST /rpc to sms"];
+        assert_eq!(coarse.map(count), [2, 2, 2, 0, 0]);
+    }
+
+    #[test]
+    fn a_site_is_the_same_whatever_else_its_run_has_sent() {
+        let email = ("api", "POST /rpc?op=email&to=ann");
+        let mut alone = sites(&[email]).remove(0);
+        assert_eq!(alone, sites(&[("api", "POST /rpc?op=payout"), email])[1]);
+        assert_eq!(alone.label, "POST /rpc");
+        alone.name_as_in(&["POST /rpc op=payout", "POST /rpc op=email"]);
+        assert_eq!(alone.label, "POST /rpc op=email");
+    }
+
+    #[test]
+    fn missing_work_keeps_its_released_site_but_has_an_entry_without_it() {
+        let sites = sites(&[("mail", "POST /mail"), ("ship", "POST /shipments")]);
+        let after_mail = Offender {
+            released: Some(Box::new(sites[0].clone().without_details())),
+            ..sites[0].clone()
+        };
+        let [mail, shipment] =
+            [0, 1].map(|index| sites[index].clone().missing_after(after_mail.clone()));
+        assert!(mail.is_named("POST /mail") && shipment.is_named("POST /mail"));
+        let entry = mail.entry(&BTreeSet::from([mail.clone(), shipment.clone()]));
+        assert_eq!(entry, "POST /mail to mail (missing)");
+        assert!(mail.is_named(&entry) && !shipment.is_named(&entry));
     }
 }

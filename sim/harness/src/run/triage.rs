@@ -1,14 +1,16 @@
 //! The sorting of a run's violations: which request is behind each, and whether it is a known failure.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use serde_json::Value;
 
 use super::Run;
 use super::finding::Finding;
+use super::missing_work::MissingWork;
 use super::offender::Offender;
+use crate::plan::Plan;
 use crate::rule::{
     Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
 };
@@ -20,19 +22,21 @@ pub(super) struct Triage {
     known: Vec<KnownFailure>,
     /// The traffic of a run with programs or stand-ins.
     capture: Option<Capture>,
-    /// The indices of the known failures that have occurred.
-    pub(super) matched: RefCell<BTreeSet<usize>>,
+    missing_work: MissingWork,
+    /// The indices of the known failures that have occurred, with the sites at which they did.
+    pub(super) matched: RefCell<BTreeMap<usize, BTreeSet<Offender>>>,
 }
 
 impl Triage {
-    pub(super) fn attach(system: &AnySystem, world: &mut World) -> Rc<Self> {
+    pub(super) fn attach(system: &AnySystem, plan: &Plan, world: &mut World) -> Rc<Self> {
         let has_sites = !world.programs().is_empty() || !system.stand_ins().is_empty();
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);
         }
         let known = system.known_failures();
-        let triage = Rc::new(Self { known, capture, matched: RefCell::default() });
+        let missing_work = MissingWork::new(system, plan, world);
+        let triage = Rc::new(Self { known, capture, missing_work, matched: RefCell::default() });
         if !triage.known.is_empty() {
             let triage = Rc::clone(&triage);
             world.accept_assertions(move |name| triage.accepts(name, None));
@@ -43,12 +47,27 @@ impl Triage {
     /// The site of a run's failure, if events are its evidence.
     pub(super) fn offender(&self, run: &Run, system: &AnySystem, work: &Value) -> Option<Offender> {
         self.capture.as_ref()?;
-        self.site_of(&run.records[*run.evidence(system, work).last()?])
+        let last = *run.evidence(system, work).last()?;
+        self.site_at_end(run.finding.as_ref()?.class(), &run.records[..=last])
     }
 
     /// The site of a violation whose evidence ends with this event.
-    pub(super) fn site_of(&self, event: &Record) -> Option<Offender> {
+    fn site_of(&self, event: &Record) -> Option<Offender> {
         Some(Offender::of(event, self.capture.as_ref()?))
+    }
+
+    /// Like [`site_of`](Self::site_of), for the last of `records`, which may have opened a liveness goal.
+    fn site_at_end(&self, rule: &str, records: &[Record]) -> Option<Offender> {
+        let site = self.site_of(records.last()?)?;
+        Some(match self.missing_work.site(rule, records) {
+            Some(missing) => missing.missing_after(site),
+            None => site,
+        })
+    }
+
+    /// See [`Offender::coarse`].
+    pub(super) fn coarse_site_of(&self, event: &Record) -> Option<Offender> {
+        Some(Offender::coarse(event, self.capture.as_ref()?))
     }
 
     pub(super) fn calls(&self) -> Vec<Call> {
@@ -62,14 +81,20 @@ impl Triage {
     /// Whether a violation is known. `event` is the last of its evidence.
     pub(super) fn accepts(&self, rule: &str, event: Option<&Record>) -> bool {
         let event = event.filter(|_| self.has_entry(rule));
-        let site = event.zip(self.capture.as_ref()).map(|(event, all)| Offender::of(event, all));
-        let is_named = |words: &String| site.as_ref().is_some_and(|site| site.is_named(words));
-        let applies = |index: &usize| {
-            self.known[*index].rule == rule && self.known[*index].site.as_ref().is_none_or(is_named)
-        };
-        let matched: Vec<_> = (0..self.known.len()).filter(applies).collect();
-        self.matched.borrow_mut().extend(&matched);
-        !matched.is_empty()
+        self.accepts_at(rule, event.and_then(|event| self.site_of(event)).as_ref())
+    }
+
+    /// Whether a violation at this site is known.
+    pub(super) fn accepts_at(&self, rule: &str, site: Option<&Offender>) -> bool {
+        let is_named = |words: &String| site.is_some_and(|site| site.is_named(words));
+        let mut is_known = false;
+        for (index, known) in self.known.iter().enumerate() {
+            if known.rule == rule && known.site.as_ref().is_none_or(is_named) {
+                self.matched.borrow_mut().entry(index).or_default().extend(site.cloned());
+                is_known = true;
+            }
+        }
+        is_known
     }
 
     /// Drops the known failure of a rule's command.
@@ -123,7 +148,9 @@ impl Judge for Lenient {
             return self.sift(first.clone(), None);
         }
         all.try_for_each(|(broken, evidence)| {
-            self.sift(broken, evidence.last().map(|index| &self.records[*index]))
+            let records = evidence.last().map(|last| &self.records[..=*last]);
+            let site = records.and_then(|records| self.triage.site_at_end(&broken.rule, records));
+            if self.triage.accepts_at(&broken.rule, site.as_ref()) { Ok(()) } else { Err(broken) }
         })
     }
 

@@ -15,6 +15,7 @@ use crate::policy::Policy;
 use crate::run::{Run, watchdog};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet};
 use crate::system::AnySystem;
+use crate::wire::listed::LocalSteps;
 use crate::wire::{Capture, KnownSites, Miss, When, WrittenFault, WrittenSite};
 use crate::world::nanoseconds;
 
@@ -131,11 +132,14 @@ impl Completer<'_> {
     fn survey(self, plan: &Plan) -> Result<Survey, PlanError> {
         let (capture, hosts, copy) = (Capture::default(), self.hosts, plan.clone());
         let tap = capture.clone();
+        let steps = LocalSteps::default();
+        let watcher = steps.clone();
         let run = watchdog::run(self.system, plan, self.hang_after, move |world| {
             tap.attach(world);
+            watcher.attach(world);
             hosts(world, &copy);
         })?;
-        Ok(Survey { sites: KnownSites::of(&capture), run })
+        Ok(Survey { sites: KnownSites::of(&capture).with_steps(&steps), run })
     }
 }
 

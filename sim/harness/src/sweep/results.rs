@@ -286,6 +286,28 @@ impl Results {
         (0..).zip(&self.definition.known).map(move |(index, one)| (one, runs(index).unwrap_or(0)))
     }
 
+    /// A warning for each known failure that has accepted failures at several sites, with an entry for each.
+    pub(crate) fn broad_known_warnings(&self) -> Vec<String> {
+        /// The most sites that one warning lists.
+        const SITES_MAX: usize = 8;
+        let sites = self.counts.situations.activity().into_iter().flat_map(|all| &all.known_sites);
+        let warning = |(index, sites): (&usize, &BTreeSet<Offender>)| {
+            let known = self.definition.known.get(*index)?;
+            let entry = |site: &Offender| format!("`site = {:?}`", site.entry(sites));
+            let mut entries: Vec<_> = sites.iter().take(SITES_MAX).map(entry).collect();
+            if sites.len() > SITES_MAX {
+                entries.push(format!("{} more", sites.len() - SITES_MAX));
+            }
+            Some(format!(
+                "the known failure {known} has accepted failures at {} sites, which may be different bugs. \
+                 Replace it with an entry for each that you accept: {}",
+                sites.len(),
+                entries.join(", ")
+            ))
+        };
+        sites.filter(|(_, sites)| sites.len() > 1).filter_map(warning).collect()
+    }
+
     /// The known failures that occurred, if `rule` has any, with their reasons.
     pub(crate) fn known_of(&self, rule: &str) -> Option<String> {
         let own = self.known().filter(|(known, runs)| known.rule == rule && *runs > 0);

@@ -12,7 +12,7 @@ use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
-use crate::search::{Origin, Search};
+use crate::search::{Origin, Search, Survey};
 use crate::system::AnySystem;
 use crate::wire::Capture;
 use crate::world::machine;
@@ -156,6 +156,9 @@ impl Shared {
         let (run, reached, mut activity, recording) = watched(&sweep.system, None);
         if let (Origin::Seed(_), Some(boot_seed)) = (origin, sweep.system.boot_seed(&plan)) {
             activity.add_boot_seed(boot_seed);
+        }
+        if let Some(sites) = sweep.guide.survey().map(Survey::sites) {
+            activity.name_sites_as_in(&Vec::from_iter(sites.iter().map(|site| &*site.label)));
         }
         let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
         // A failure must recur without boot images. That run also finds the sites for its report.

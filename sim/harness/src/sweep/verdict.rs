@@ -314,6 +314,7 @@ impl Results {
             warnings.extend(self.counts.situations.remarks.warnings());
         }
         warnings.extend(self.reach().into_iter().flat_map(Reach::warnings));
+        warnings.extend(self.broad_known_warnings());
         // Another shard may meet it, and a single run is not expected to.
         let is_whole_sweep = self.part().is_none() && self.planned_runs > 0;
         warnings.extend(self.known().filter(|(_, runs)| *runs == 0 && is_whole_sweep).map(|(one, _)| {

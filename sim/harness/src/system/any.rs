@@ -12,6 +12,7 @@ use super::boots::RunSettings;
 use super::calibrations::Calibrations;
 use super::horizon::Horizon;
 use super::memo::Memo;
+use super::usual_run::UsualRun;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::interface::Interface;
@@ -37,6 +38,7 @@ pub struct AnySystem {
     pub(super) calibrations: Calibrations,
     /// The writes to stand-ins in each workload's fault-free runs.
     pub(crate) usual_writes: Memo<Reference>,
+    pub(crate) usual_runs: Memo<UsualRun>,
     /// A setting of the sweep, which cannot gain a field.
     pub(crate) scope: Scope,
     pub(super) horizon: Horizon,
@@ -206,6 +208,7 @@ impl<S: System> From<S> for AnySystem {
             settings,
             calibrations: Calibrations::default(),
             usual_writes: Memo::default(),
+            usual_runs: Memo::default(),
             scope: Scope::default(),
             horizon: Horizon::default(),
         }

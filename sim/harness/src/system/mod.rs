@@ -45,6 +45,7 @@ mod probe;
 mod proxy_model;
 mod run_settings;
 mod scope;
+pub(crate) mod usual_run;
 
 use std::fmt::Debug;
 use std::time::Duration;

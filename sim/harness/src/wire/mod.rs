@@ -7,6 +7,7 @@ mod anchor;
 mod call;
 mod exchange;
 mod handling;
+pub(crate) mod listed;
 mod lookup;
 mod role;
 mod site;
@@ -94,6 +95,14 @@ impl Capture {
         self.selected_calls(&Labels::default(), |packet| {
             *packet.from == *host || *packet.to == *host
         })
+    }
+
+    /// Like [`calls_of`](Self::calls_of), with the operations that a host's requests show together.
+    pub(crate) fn operations_of(&self, host: &str) -> Vec<Call> {
+        let is_own = |packet: &SentPacket| *packet.from == *host || *packet.to == *host;
+        let mut packets = self.masked_packets();
+        packets.retain(is_own);
+        self.selected_calls(&Labels::of(&packets), is_own)
     }
 
     fn selected_calls(

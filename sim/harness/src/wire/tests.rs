@@ -5,6 +5,30 @@ use bytes::Bytes;
 use super::*;
 use crate::random::{Seed, between};
 
+impl Capture {
+    /// The traffic of a run in which each part arrives at once. A part has the number of its connection, its
+    /// sender and recipient, and whether the sender is the client.
+    pub(crate) fn of_parts<'a>(
+        parts: impl Iterator<Item = (u32, &'a str, &'a str, bool, &'a [u8])>,
+    ) -> Self {
+        let capture = Self::default();
+        let address = ([10, 0, 0, 1], 80).into();
+        for (count, (connection, from, to, is_from_client, data)) in (1..).zip(parts) {
+            let packet = SentPacket {
+                at_ns: count as u64,
+                from: from.into(),
+                to: to.into(),
+                connection: Some((address, address, connection)),
+                is_from_client,
+                data: Bytes::copy_from_slice(data),
+            };
+            capture.packets.lock().unwrap().push(packet.clone());
+            capture.arrivals.lock().unwrap().push((count, ArrivedPacket { packet, end: None }));
+        }
+        capture
+    }
+}
+
 /// Labels what a client sends, each part at its own time on the connection with that number.
 fn labels(parts: &[(u32, &[u8])]) -> Vec<Option<Label>> {
     let address = ([10, 0, 0, 1], 80).into();

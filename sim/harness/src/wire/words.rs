@@ -1,5 +1,6 @@
 //! Planned faults in the words of reports: the inverse of [`Labels::describe`](super::Labels::describe).
 
+use super::listed::EVENT;
 use crate::fault::{Fault, PlannedFault, Trigger, words};
 
 /// Parsing tries every split of the text.
@@ -39,6 +40,8 @@ pub(crate) struct WrittenSite {
     pub(super) is_continuation: bool,
     /// The sender and receiver of the packet.
     pub(super) link: Option<(String, String)>,
+    /// The host of an event, a sync or a failpoint.
+    pub(super) host: Option<String>,
     pub(super) occurrence: u64,
     /// The packet's number in the run of a report.
     pub(super) packet: Option<u64>,
@@ -52,7 +55,9 @@ impl WrittenFault {
         }
         // A report may have wrapped the line.
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let text = text.strip_prefix("fault: ").unwrap_or(&text);
+        // A saved plan has the same line as a comment.
+        let text = text.strip_prefix("# ").unwrap_or(&text);
+        let text = text.strip_prefix("fault: ").unwrap_or(text);
         let splits = |at: &'static str| {
             text.match_indices(at).map(move |(end, _)| (&text[..end], &text[end + at.len()..]))
         };
@@ -88,11 +93,20 @@ impl When {
             POSITIONS.iter().find_map(|(start, is_response, is_continuation)| {
                 Some((text.strip_prefix(start)?, *is_response, *is_continuation))
             })?;
-        if let Some(trigger) = words::trigger(text) {
+        // An event's name may be any text, so a trigger would take these hosts for a part of it.
+        let is_listed_event = rest.starts_with(EVENT) && rest.ends_with(')');
+        if !is_listed_event && let Some(trigger) = words::trigger(text) {
             return Some(Self::Trigger(trigger));
         }
-        let (label, link, packet) = (String::new(), None, None);
-        let site = WrittenSite { label, is_response, is_continuation, link, occurrence: 1, packet };
+        let site = WrittenSite {
+            label: String::new(),
+            is_response,
+            is_continuation,
+            link: None,
+            host: None,
+            occurrence: 1,
+            packet: None,
+        };
         let suffix = rest.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
         let (label, site) = suffix
             .and_then(|(label, suffix)| Some((label, site.clone().with_suffix(suffix)?)))
@@ -121,9 +135,15 @@ impl WrittenSite {
             }
             ref link => link,
         };
+        // A single word without a count may be the end of a label, which only a run can show.
+        let has_count = link.len() < words.len();
         self.link = match *link {
             [from, "->", to] => Some((from.into(), to.into())),
             [] => None,
+            [host] if has_count => {
+                self.host = Some(host.into());
+                None
+            }
             _ => return None,
         };
         Some(self)
@@ -234,6 +254,7 @@ mod tests {
                 is_response: site.is_response,
                 is_continuation: site.is_continuation,
                 link: Some((site.from.clone(), site.to.clone())),
+                host: None,
                 occurrence: pick(random, &[1, 17]),
                 packet: None,
             };

@@ -29,7 +29,7 @@ pub(super) struct Sighting {
 }
 
 /// The fault-free run of a workload. Jobs that outlast their clients get a quarter of a minute.
-fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
+pub(in crate::run) fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
     let mut work = plan.work.clone();
     system.set_boot_seed(&mut work, None);
     system.set_boot_seed(&mut work, Some(Seed(0)));

@@ -16,6 +16,7 @@ mod violation;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub(super) use cross_check::fault_free;
 pub(crate) use reach::Reach;
 pub(super) use routine::Routine;
 

@@ -258,7 +258,7 @@ impl<'a> Skipper<'a> {
         let describe = |broken| {
             let mut evidence =
                 crate::stand_in::rules::evidence(&broken, &records).unwrap_or_default();
-            let site = evidence.last().and_then(|last| triage.site_of(&records[*last]));
+            let site = evidence.last().and_then(|last| triage.coarse_site_of(&records[*last]));
             // A periodic job may send other values after faults, so only those of the workload are compared.
             if !is_control {
                 evidence.retain(|index| *index < self.workload_records);

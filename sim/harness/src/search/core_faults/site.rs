@@ -8,13 +8,9 @@ use super::relation::{EarlyWrite, Part, Relation};
 use crate::search::census::{Census, Likeness, Moment};
 use crate::search::sites::{self, RankedMoment};
 use crate::system::Depth;
+use crate::wire::listed::{self, COMMITS_MAX, EVENT, POSITION_MAX};
 use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord, site_role};
-
-/// The requests of an undecoded connection from this position on are one site.
-const POSITION_MAX: usize = 16;
-
-/// A server's syncs further than this before its response are one site.
-const COMMITS_MAX: usize = 6;
+use crate::world::SYNC;
 
 /// A request without a response for this long is a blocking call.
 const BLOCKING_US: u64 = 500_000;
@@ -58,17 +54,11 @@ impl SiteKey {
     /// The words for this site in reports.
     pub(super) fn label(&self, names: &Names) -> String {
         match &self.step {
-            Step::Request(request, commits) => match &commits[..] {
-                [] => names.get(request).into(),
-                [only] => format!("{} of {}", request.text, names.get(only)),
-                [first, rest @ ..] => {
-                    format!("{} of {} and {} more", request.text, first.text, rest.len())
-                }
-            },
-            Step::Setup => "set-up of a connection or schema".into(),
-            Step::Undecoded { position } => format!("undecoded request {}", position + 1),
-            Step::Sync(None) => "sync".into(),
-            Step::Sync(Some(count)) => format!("sync {count} before a response"),
+            Step::Request(request, commits) => listed::request(request, commits, names),
+            Step::Setup => listed::SETUP.into(),
+            Step::Undecoded { position } => listed::undecoded(*position),
+            Step::Sync(None) => SYNC.into(),
+            Step::Sync(Some(count)) => listed::sync_before_response(*count),
             Step::Named(name) => name.clone(),
         }
     }
@@ -119,7 +109,7 @@ impl<'a> Occurrence<'a> {
             (Likeness::Sync(_), _) => {
                 Step::Sync(site.is_commit.then_some(site.rank.min(COMMITS_MAX)))
             }
-            (Likeness::Event(kind), _) => Step::Named(format!("event {kind}")),
+            (Likeness::Event(kind), _) => Step::Named(format!("{EVENT}{kind}")),
             (Likeness::Point(_, name) | Likeness::Message(.., name), _) => Step::Named(name.into()),
         };
         let peer = moment.hosts().get(1).map(|host| site_role(host).to_owned());

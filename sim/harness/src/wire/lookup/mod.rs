@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use holdover_wire::SHAPE_MARK;
 
+use super::listed::{self, LocalStep, LocalSteps, is_called};
 use super::words::WrittenSite;
-use super::{Anchors, Capture, Label, Labels, Names, Request, Site, role_of};
+use super::{Anchors, Capture, Label, Labels, Names, Request, Site, numbered, role_of, site_role};
 use crate::fault::{Fault, Trigger};
 
 /// The most sites in a message.
@@ -23,6 +24,16 @@ pub(crate) struct KnownSites {
     reported: Index,
     /// As new plans name them.
     anchored: Index,
+    /// The packets that only the listing of sites has these labels for, in order on each link.
+    listed: Vec<ListedPacket>,
+    steps: Vec<LocalStep>,
+}
+
+struct ListedPacket {
+    /// It has the usual label.
+    site: Site,
+    nth: u64,
+    labels: Vec<String>,
 }
 
 /// The decoded packets of a run, under one way to name them.
@@ -79,7 +90,13 @@ impl KnownSites {
             ((&**from, &**to, *nth), Label { is_continuation, ..label.clone() })
         });
         let reported = Index::new(anchored.names.clone(), reported);
-        Self { anchors, labels, released, reported, anchored }
+        let listed = listed_packets(capture, &labels, &anchored.names);
+        Self { anchors, labels, released, reported, anchored, listed, steps: Vec::new() }
+    }
+
+    /// Adds the sites that are no packets.
+    pub(crate) fn with_steps(self, steps: &LocalSteps) -> Self {
+        Self { steps: steps.take(), ..self }
     }
 
     /// The trigger of the numbered packet, if it is the named request in this run too.
@@ -99,8 +116,131 @@ impl KnownSites {
 
     /// Whether these words are resolved by counting this run's packets, which other faults may shift.
     pub(crate) fn depends_on_run(&self, written: &WrittenSite, fault: &Fault) -> bool {
+        let written = &self.with_actual_hosts(written, fault);
         self.released.select(written, fault).is_err()
-            && self.reported.select(written, fault).is_ok()
+            && (self.reported.select(written, fault).is_ok() || self.is_listed(written, fault))
+    }
+
+    fn is_listed(&self, written: &WrittenSite, fault: &Fault) -> bool {
+        !self.listed_packets(written, fault).is_empty()
+            || !self.local_steps(written, fault).is_empty()
+    }
+
+    fn knows(&self, written: &WrittenSite, fault: &Fault) -> bool {
+        let indices = [&self.released, &self.anchored, &self.reported];
+        indices.iter().any(|index| !matches!(index.select(written, fault), Err(Miss::Unknown(_))))
+            || self.is_listed(written, fault)
+    }
+
+    /// Replaces the hosts as a listing has them, by their roles and in the direction of the request, with the
+    /// sender and recipient of a packet. Among replicas, those of the fault are preferred.
+    fn with_actual_hosts(&self, written: &WrittenSite, fault: &Fault) -> WrittenSite {
+        let Some((from, to)) = &written.link else { return written.clone() };
+        if written.packet.is_some() || self.knows(written, fault) {
+            return written.clone();
+        }
+        let is_meant = |site: &&Site| {
+            let is_link = |from, to| is_called(&site.from, from) && is_called(&site.to, to);
+            site.is_response == written.is_response
+                && (is_link(from, to) || site.is_response && is_link(to, from))
+        };
+        let all =
+            self.reported.distinct.iter().chain(self.listed.iter().map(|packet| &packet.site));
+        let links: BTreeSet<_> = all
+            .filter(is_meant)
+            .filter_map(|site| Some((Reverse(relevance(site, fault)?), link(site))))
+            .collect();
+        let mut readings = links.into_iter().map(|(_, (from, to))| WrittenSite {
+            link: Some((from.clone(), to.clone())),
+            ..written.clone()
+        });
+        readings.find(|reading| self.knows(reading, fault)).unwrap_or_else(|| written.clone())
+    }
+
+    fn listed_packets(&self, written: &WrittenSite, fault: &Fault) -> Vec<&ListedPacket> {
+        let mut packets: Vec<_> = self.listed.iter().collect();
+        packets.retain(|ListedPacket { site, labels, .. }| {
+            has_place(site, written) && labels.iter().any(|label| is_same(label, &written.label))
+        });
+        let is_exact = |packet: &&ListedPacket| is_same(&packet.site.request, &written.label);
+        if packets.iter().any(is_exact) {
+            packets.retain(is_exact);
+        }
+        if written.link.is_none() {
+            let best = packets.iter().filter_map(|packet| relevance(&packet.site, fault)).max();
+            packets.retain(|packet| best.is_some() && relevance(&packet.site, fault) == best);
+        }
+        packets
+    }
+
+    fn local_steps(&self, written: &WrittenSite, fault: &Fault) -> Vec<&LocalStep> {
+        let with_label = |words: &str, host: Option<&str>| -> Vec<_> {
+            let words = words.trim_matches('`');
+            let fits = |step: &&LocalStep| {
+                step.labels.iter().any(|label| is_same(label, words))
+                    && host.is_none_or(|name| is_called(&step.host, name))
+            };
+            self.steps.iter().filter(fits).collect()
+        };
+        let sender = written.link.as_ref().map(|(from, _)| from);
+        let mut steps =
+            with_label(&written.label, written.host.as_ref().or(sender).map(String::as_str));
+        let suffix = written.label.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
+        if let Some((label, host)) = suffix.filter(|_| steps.is_empty()) {
+            steps = with_label(label, Some(host));
+        }
+        let is_target = |step: &&LocalStep| fault.hosts().contains(&&*step.host);
+        if steps.iter().any(is_target) {
+            steps.retain(is_target);
+        }
+        steps
+    }
+
+    /// Finds a site by a label that only the listing has. `None` if the words are no such label.
+    fn find_listed(
+        &self,
+        written: &WrittenSite,
+        fault: &Fault,
+    ) -> Option<Result<(Trigger, Option<String>), Miss>> {
+        let packets = self.listed_packets(written, fault).into_iter().map(
+            |ListedPacket { site, nth, .. }| {
+                (
+                    format!("`{}` ({} -> {})", site.request, site.from, site.to),
+                    self.packet_trigger(site, *nth),
+                )
+            },
+        );
+        let mut moments: Vec<_> = packets.collect();
+        if moments.is_empty() {
+            let steps = self.local_steps(written, fault);
+            let first = steps.first()?;
+            // A listing has one line for all replicas.
+            let is_other_replica = |step: &LocalStep| {
+                step.host != first.host && site_role(&step.host) == site_role(&first.host)
+            };
+            let steps = steps.iter().filter(|step| !is_other_replica(step));
+            moments.extend(steps.map(|step| {
+                (format!("`{}` ({})", step.labels[0], step.host), step.trigger.clone())
+            }));
+        }
+        let label = &written.label;
+        let choices: BTreeSet<_> = moments.iter().map(|(words, _)| &**words).collect();
+        if choices.len() > 1 {
+            let choices = Vec::from_iter(choices.into_iter().take(LISTED_MAX)).join(" or ");
+            return Some(Err(Miss::Ambiguous(format!("`{label}` is ambiguous; write {choices}"))));
+        }
+        let found = moments.iter().zip(1..).find(|(_, count)| *count == written.occurrence);
+        Some(
+            found
+                .map(|((_, trigger), _)| (trigger.clone(), timing_note(trigger, written)))
+                .ok_or_else(|| {
+                    let WrittenSite { occurrence, .. } = written;
+                    Miss::Unknown(format!(
+                        "`{label}` has no occurrence {occurrence}; expected 1 to {}",
+                        moments.len()
+                    ))
+                }),
+        )
     }
 
     /// Finds the site at which `fault` is meant to be injected. A packet number of another run selects
@@ -110,7 +250,22 @@ impl KnownSites {
         written: &WrittenSite,
         fault: &Fault,
     ) -> Result<(Trigger, Option<String>), Miss> {
-        let is_counted = self.depends_on_run(written, fault);
+        let written = &self.with_actual_hosts(written, fault);
+        match self.find_request(written, fault) {
+            Err(Miss::Unknown(problem)) => {
+                self.find_listed(written, fault).unwrap_or(Err(Miss::Unknown(problem)))
+            }
+            found => found,
+        }
+    }
+
+    fn find_request(
+        &self,
+        written: &WrittenSite,
+        fault: &Fault,
+    ) -> Result<(Trigger, Option<String>), Miss> {
+        let is_counted = self.released.select(written, fault).is_err()
+            && self.reported.select(written, fault).is_ok();
         let index = if is_counted {
             &self.reported
         } else {
@@ -171,7 +326,7 @@ impl Index {
 
     /// Whether a user's words name a site: as reports do, or by any of its labels, with or without its hash.
     fn is_named(&self, site: &Site, words: &str) -> bool {
-        let is_reported = |request: &Request| self.names.get(request).eq_ignore_ascii_case(words);
+        let is_reported = |request: &Request| is_same(self.names.get(request), words);
         if let Some(own) = self.request(site)
             && self.requests.values().any(|request| is_reported(request))
         {
@@ -182,13 +337,11 @@ impl Index {
             _ => words,
         };
         let longer = self.request(site).into_iter().flat_map(|request| &request.longer_texts);
-        longer.chain([&site.request]).any(|text| text.eq_ignore_ascii_case(label))
+        longer.chain([&site.request]).any(|text| is_same(text, label))
     }
 
     fn fits(&self, site: &Site, written: &WrittenSite) -> bool {
-        (site.is_response, site.is_continuation) == (written.is_response, written.is_continuation)
-            && written.link.as_ref().is_none_or(|(from, to)| (from, to) == link(site))
-            && self.is_named(site, &written.label)
+        has_place(site, written) && self.is_named(site, &written.label)
     }
 
     fn select(&self, written: &WrittenSite, fault: &Fault) -> Result<Selection<'_>, Miss> {
@@ -292,6 +445,65 @@ impl Index {
     }
 }
 
+/// The requests and responses that have labels of their own in a listing.
+fn listed_packets(capture: &Capture, labels: &Labels, names: &Names) -> Vec<ListedPacket> {
+    let mut packets = Vec::new();
+    let mut add = |from: &str, to: &str, nth: u64, is_response: bool, labels: &[String]| {
+        if let Some(request) = labels.first().cloned() {
+            let site = Site {
+                from: from.into(),
+                to: to.into(),
+                request,
+                shape: None,
+                is_response,
+                is_continuation: false,
+            };
+            packets.push(ListedPacket { site, nth, labels: labels.into() });
+        }
+    };
+    for ((from, to, nth), exchange) in &labels.exchanges {
+        let own = listed::of_exchange(exchange, labels.get(from, to, *nth), names);
+        add(from, to, *nth, false, &own);
+        if let Some(first) = exchange.response_nths.first() {
+            add(to, from, *first, true, &own);
+        }
+    }
+    // Datagrams have no connection, so the host that sends first is taken for the client.
+    let mut askers = BTreeSet::new();
+    let all = capture.masked_packets();
+    for (nth, packet) in numbered(&all).filter(|(_, packet)| packet.connection.is_none()) {
+        let is_response = packet.from != packet.to && askers.contains(&(&packet.to, &packet.from));
+        if !is_response {
+            askers.insert((&packet.from, &packet.to));
+        }
+        add(&packet.from, &packet.to, nth, is_response, &[listed::undecoded(0)]);
+    }
+    packets.sort_by_key(|packet| packet.nth);
+    packets
+}
+
+/// Says so if the fault cannot be on the side of a local step that the words ask for.
+fn timing_note(trigger: &Trigger, written: &WrittenSite) -> Option<String> {
+    let is_before_step = matches!(trigger, Trigger::Point { .. }) && Site::of(trigger).is_none();
+    let label = &written.label;
+    (is_before_step && written.is_response)
+        .then(|| format!("a fault at `{label}` comes just before it"))
+}
+
+/// Whether a site is the written part of an exchange, between the written hosts.
+fn has_place(site: &Site, written: &WrittenSite) -> bool {
+    (site.is_response, site.is_continuation) == (written.is_response, written.is_continuation)
+        && written.link.as_ref().is_none_or(|(from, to)| (from, to) == link(site))
+}
+
+/// Compares a label with words that a report may have wrapped.
+fn is_same(label: &str, words: &str) -> bool {
+    label
+        .split_whitespace()
+        .map(str::to_ascii_lowercase)
+        .eq(words.split_whitespace().map(str::to_ascii_lowercase))
+}
+
 fn link(site: &Site) -> (&String, &String) {
     (&site.from, &site.to)
 }
@@ -316,3 +528,6 @@ fn relevance(site: &Site, fault: &Fault) -> Option<(bool, bool)> {
     };
     (!is_elsewhere).then_some(is_concerned)
 }
+
+#[cfg(test)]
+mod tests;
