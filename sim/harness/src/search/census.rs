@@ -1,6 +1,7 @@
 //! Discovery of the moments in a run at which a fault can be injected.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -160,6 +161,24 @@ impl Moment {
     }
 }
 
+/// A moment with its time in the run that it is from.
+///
+/// A [`Moment`] is only a name, which may mean nothing in another run or in another part of this one. The
+/// search therefore takes a time together with its moment, and never assumes that it can look one up.
+#[derive(Clone, Debug)]
+pub(super) struct TimedMoment {
+    pub(super) moment: Moment,
+    pub(super) at_us: u64,
+}
+
+impl Deref for TimedMoment {
+    type Target = Moment;
+
+    fn deref(&self) -> &Moment {
+        &self.moment
+    }
+}
+
 /// The moments and timer durations observed in a run.
 #[derive(Clone, Default)]
 pub struct Census {
@@ -181,7 +200,7 @@ pub struct Census {
     pub(super) deadlines_us: BTreeSet<(String, u64)>,
     /// The first words of each line that a program printed, without numbers, after its role.
     pub(super) log_messages: BTreeSet<String>,
-    pub(super) times_us: BTreeMap<Moment, u64>,
+    times_us: BTreeMap<Moment, u64>,
     pub(super) clients: BTreeSet<String>,
     /// The hosts that run outside this process, and the programs among them.
     pub(super) guests: BTreeSet<String>,
@@ -219,7 +238,7 @@ pub struct Census {
     /// The moments at which a program was not ready yet.
     booting: BTreeSet<Moment>,
     unready: BTreeSet<String>,
-    /// Set once time is skipped. No fault can be injected that late.
+    /// Set once time is skipped, or the run has ended. No fault can be injected that late.
     is_closed: bool,
     labels: Labels,
     counts: BTreeMap<(String, String), u64>,
@@ -296,22 +315,38 @@ impl Recorder {
         let recorder = Self { census: Arc::new(Mutex::new(census)), capture: Capture::default() };
         recorder.capture.attach(world);
         let (watcher, tap) = (recorder.clone(), recorder.clone());
-        world.watch(move |sight| watcher.census().sees(sight));
+        world.watch(move |sight| watcher.sees(sight));
         world.tap(move |tapped| tap.census().note_wait(tapped));
         recorder
     }
 
-    fn census(&self) -> MutexGuard<'_, Census> {
+    pub(super) fn census(&self) -> MutexGuard<'_, Census> {
         self.census.lock().expect("the lock is never poisoned")
     }
 
+    fn sees(&self, sight: &Sight<'_>) {
+        match sight {
+            Sight::Shown { what, .. } if what.is::<Skip>() => self.close(),
+            _ => self.census().sees(sight),
+        }
+    }
+
+    /// Ends the moments and the traffic together, so that no exchange has a packet that is not a moment.
+    fn close(&self) {
+        let mut census = self.census();
+        if !census.is_closed {
+            census.labels = self.capture.labels();
+            census.is_closed = true;
+        }
+    }
+
     pub(super) fn finish(self) -> Census {
-        let mut census =
-            Census { labels: self.capture.labels(), ..std::mem::take(&mut self.census()) };
+        self.close();
+        let mut census = std::mem::take(&mut *self.census());
         // The inspector is not part of the system.
         let is_inspection = |moment: &Moment| moment.hosts().into_iter().any(is_inspector);
-        let first = census.moments.iter().find(|moment| is_inspection(moment));
-        census.inspected_at_us = first.map(|moment| census.times_us[moment]);
+        let first = census.timeline().find(|(moment, _)| is_inspection(moment));
+        census.inspected_at_us = first.map(|(_, at_us)| at_us);
         census.moments.retain(|moment| !is_inspection(moment));
         census.native_waits_us.retain(|(host, _)| !is_inspector(host));
         census
@@ -321,8 +356,9 @@ impl Recorder {
 impl Census {
     /// Adds the facts that only the finished run has.
     pub(super) fn after(mut self, run: &Run) -> Self {
-        let last_event = self.moments.iter().rfind(|moment| matches!(moment, Moment::Event { .. }));
-        let last_event_us = last_event.map_or(0, |event| self.times_us[event]);
+        let last_event =
+            self.timeline().rfind(|(moment, _)| matches!(moment, Moment::Event { .. }));
+        let last_event_us = last_event.map_or(0, |(_, at_us)| at_us);
         let settled_at_us = nanoseconds(run.settled_at) / 1_000;
         self.busy_until_us = last_event_us.max(settled_at_us);
         self.simulated_us = nanoseconds(run.simulated) / 1_000;
@@ -335,6 +371,21 @@ impl Census {
         };
         (self.steps, self.has_passed) = (run.steps, run.finding.is_none());
         self
+    }
+
+    /// The [`moments`](Self::moments) with their times.
+    pub(super) fn timeline(&self) -> impl DoubleEndedIterator<Item = (&Moment, u64)> {
+        self.moments.iter().filter_map(|moment| Some((moment, self.time_us(moment)?)))
+    }
+
+    /// The time of a moment, if this run has it.
+    pub(super) fn time_us(&self, moment: &Moment) -> Option<u64> {
+        self.times_us.get(moment).copied()
+    }
+
+    /// The times of all moments, those of the final inspection included, in no order.
+    pub(super) fn times_us(&self) -> impl Iterator<Item = &u64> {
+        self.times_us.values()
     }
 
     pub(super) fn policy(&self) -> Policy {
@@ -405,8 +456,8 @@ impl Census {
     }
 
     /// The wait that the sender of a request began right after it, which is probably its timeout.
-    pub(super) fn wait_after_us(&self, request: &Moment) -> Option<u64> {
-        let at = |after_us| (request.host().to_owned(), self.times_us[request] + after_us);
+    pub(super) fn wait_after_us(&self, request: &TimedMoment) -> Option<u64> {
+        let at = |after_us| (request.host().to_owned(), request.at_us + after_us);
         self.timeouts_from_us.range(at(0)..=at(SAME_DEADLINE_US)).map(|(_, us)| *us).next()
     }
 
@@ -435,7 +486,6 @@ impl Census {
     fn sees(&mut self, sight: &Sight<'_>) {
         match *sight {
             _ if self.is_closed => {}
-            Sight::Shown { what, .. } if what.is::<Skip>() => self.is_closed = true,
             Sight::Point { at_ns, host, name } => {
                 let nth = self.count(host, name);
                 let (host, name) = (host.to_owned(), name.to_owned());

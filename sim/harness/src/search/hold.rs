@@ -62,12 +62,11 @@ impl Reactions {
         let start_us = census.first_fault_us?;
         let hold_us = start_us..start_us.saturating_add(for_us);
         let mut by_likeness = BTreeMap::<_, Vec<_>>::new();
-        for moment in &census.moments {
+        for (moment, at_us) in census.timeline() {
             let is_event = matches!(moment, Moment::Event { .. });
             let is_request = census
                 .label(moment)
                 .is_some_and(|label| !label.is_response && !label.request.is_setup);
-            let at_us = census.times_us[moment];
             if (is_event || is_request) && at_us < hold_us.end {
                 by_likeness.entry((is_event, census.likeness(moment))).or_default().push(at_us);
             }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::census::{self, Census, Moment};
+use super::census::{self, Census, Moment, TimedMoment};
 use super::hold::Reactions;
 use super::quiet;
 use super::sites::{self, RankedMoment};
@@ -58,7 +58,7 @@ impl Prober<'_> {
         let batches = std::iter::once(first).chain(rest.chunks(jobs));
         let results = batches
             .flat_map(|batch| census::in_parallel(batch, |moment| self.probe(moment, HOLD_US)));
-        for (moment, probed) in moments.iter().copied().zip(results) {
+        for (moment, probed) in moments.iter().zip(results) {
             *count += 1;
             match probed? {
                 Probed::Recovered(new) => {
@@ -93,7 +93,7 @@ impl Prober<'_> {
     }
 
     /// The moments at which a host most likely holds a lease: next to its events.
-    fn moments(&self) -> Vec<&Moment> {
+    fn moments(&self) -> Vec<TimedMoment> {
         let mut steps = sites::of(self.baseline);
         steps.retain(RankedMoment::is_step);
         let requesters: BTreeSet<_> =
@@ -108,18 +108,19 @@ impl Prober<'_> {
                 // A held request takes effect as soon as it is released.
                 let next =
                     steps[index..].iter().filter(is_same_host).find(|other| other.is_request);
-                moments.extend(
-                    [previous, next.or(Some(step))].into_iter().flatten().map(|site| site.moment),
-                );
+                let around = [previous, next.or(Some(step))].into_iter().flatten();
+                moments.extend(around.map(RankedMoment::timed));
             }
         }
         // The first events often only announce a start.
         moments.reverse();
         steps.sort_by_key(|step| step.rank);
-        moments.extend(steps.iter().map(|step| step.moment));
+        moments.extend(steps.iter().map(RankedMoment::timed));
         moments.sort_by_key(|moment| self.baseline.clients.contains(moment.host()));
         let mut seen = BTreeSet::new();
-        moments.retain(|moment| seen.insert(*moment) && self.hold(moment, HOLD_US).is_some());
+        moments.retain(|timed| {
+            seen.insert(timed.moment.clone()) && self.hold(timed, HOLD_US).is_some()
+        });
         moments
     }
 
@@ -138,9 +139,9 @@ impl Prober<'_> {
             .find_map(|fault| environment.fit(PlannedFault { trigger: moment.trigger(), fault }))
     }
 
-    fn probe(&self, moment: &Moment, for_us: u64) -> Result<Probed, Box<HungPlan>> {
+    fn probe(&self, moment: &TimedMoment, for_us: u64) -> Result<Probed, Box<HungPlan>> {
         let system = &self.observed.system.without_verdict();
-        let heal_at_us = (self.baseline.times_us[moment] + for_us).min(DAY_US);
+        let heal_at_us = (moment.at_us + for_us).min(DAY_US);
         let faults = self.hold(moment, for_us).into_iter().collect();
         let plan = Plan { heal_at_us, faults, ..quiet(system.simplest()) };
         let steps_max = self.baseline.steps + EXTRA_STEPS;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::census::{Census, Likeness, Moment};
+use super::census::{Census, Likeness, Moment, TimedMoment};
 
 /// The penalty for each earlier similar moment.
 const REPEAT: usize = 3;
@@ -30,6 +30,7 @@ pub(super) struct RankedMoment<'a> {
     /// The index of the moment in its run.
     pub(super) scene: usize,
     pub(super) moment: &'a Moment,
+    pub(super) at_us: u64,
     pub(super) is_request: bool,
     /// Whether this is a server's sync before its response to a client.
     pub(super) is_commit: bool,
@@ -39,6 +40,10 @@ pub(super) struct RankedMoment<'a> {
 }
 
 impl RankedMoment<'_> {
+    pub(super) fn timed(&self) -> TimedMoment {
+        TimedMoment { moment: self.moment.clone(), at_us: self.at_us }
+    }
+
     /// The rank if no similar moment had come earlier.
     pub(super) fn rank_as_first(&self) -> usize {
         if self.is_commit { self.rank } else { self.rank.saturating_sub(REPEAT * self.repeats) }
@@ -65,7 +70,7 @@ pub(super) fn of(census: &Census) -> Vec<RankedMoment<'_>> {
 pub(super) fn all(census: &Census) -> Vec<RankedMoment<'_>> {
     let mut counts = BTreeMap::new();
     let mut sites = Vec::new();
-    for (scene, moment) in census.moments.iter().enumerate() {
+    for (scene, (moment, at_us)) in census.timeline().enumerate() {
         let count = counts.entry(census.likeness(moment)).or_insert(0);
         let is_traffic = matches!(moment, Moment::Message { .. } | Moment::Packet { .. });
         let rank = REPEAT * *count + if is_traffic { 0 } else { 2 };
@@ -73,6 +78,7 @@ pub(super) fn all(census: &Census) -> Vec<RankedMoment<'_>> {
         sites.push(RankedMoment {
             scene,
             moment,
+            at_us,
             is_request,
             is_commit: false,
             rank,
@@ -88,7 +94,7 @@ pub(super) fn all(census: &Census) -> Vec<RankedMoment<'_>> {
 }
 
 /// Real programs send hundreds of requests, mostly setup and polls, and a sweep has few runs.
-fn rank_for_programs(sites: &mut [RankedMoment<'_>], census: &Census) {
+fn rank_for_programs<'a>(sites: &mut [RankedMoment<'a>], census: &'a Census) {
     let contexts = contexts(sites, census);
     let is_client = |site: &RankedMoment<'_>| census.clients.contains(site.moment.host());
     let has_workers = sites.iter().any(|site| site.is_request && !is_client(site));
@@ -123,10 +129,9 @@ fn rank_for_programs(sites: &mut [RankedMoment<'_>], census: &Census) {
         } else if let Some((rank, repeats)) = requests.remove(&exchange) {
             (site.rank, site.repeats) = (rank + 1, repeats);
         }
-        let at_us = census.times_us[site.moment];
         if label.is_some_and(|label| label.request.is_setup)
             || census.is_booting(site.moment)
-            || (first_event.is_some() && at_us > census.busy_until_us + TRAILING_US)
+            || (first_event.is_some() && site.at_us > census.busy_until_us + TRAILING_US)
         {
             site.rank += OUTSIDE_WORKLOAD;
         }
@@ -165,7 +170,7 @@ struct Context<'a> {
 }
 
 /// The context of each step, by scene.
-fn contexts<'a>(sites: &[RankedMoment<'_>], census: &'a Census) -> BTreeMap<usize, Context<'a>> {
+fn contexts<'a>(sites: &[RankedMoment<'a>], census: &'a Census) -> BTreeMap<usize, Context<'a>> {
     let mut by_host = BTreeMap::<_, Vec<_>>::new();
     for site in sites.iter().filter(|site| site.is_step()) {
         by_host.entry(site.moment.host()).or_default().push(site);
@@ -177,7 +182,7 @@ fn contexts<'a>(sites: &[RankedMoment<'_>], census: &'a Census) -> BTreeMap<usiz
                 steps[index.saturating_sub(reach)..steps.len().min(index + reach + 1)].iter()
             };
             let context = Context {
-                steps: within(1).map(|step| census.likeness(&census.moments[step.scene])).collect(),
+                steps: within(1).map(|step| census.likeness(step.moment)).collect(),
                 is_near_event: within(NEAR_STEPS).any(|step| step.is_event()),
             };
             contexts.insert(site.scene, context);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::blind_spots::{self, BlindSpot};
-use super::census::{Census, Moment};
+use super::census::{Census, Moment, TimedMoment};
 use super::core_faults::catalogue::Catalogue;
 use super::core_faults::listing::{self, ListedSite};
 use super::core_faults::pauses::{ASSUMED_LEASE_US, Pauses};
@@ -59,7 +59,7 @@ pub struct Survey {
     pub(super) catalogue: Option<Catalogue>,
     pub(super) core: Arc<CoreFaults>,
     /// The moments during a program's workload.
-    busy_moments: Vec<Moment>,
+    busy_moments: Vec<TimedMoment>,
     pub(super) hung: Option<HungPlan>,
     /// The real time of a fault-free run with programs.
     pub(crate) run_time: Duration,
@@ -129,7 +129,7 @@ impl Survey {
             }
             let sites = sites::of(&survey.baseline).into_iter();
             let busy = sites.filter(|site| site.rank < sites::OUTSIDE_WORKLOAD);
-            survey.busy_moments = busy.map(|site| site.moment.clone()).collect();
+            survey.busy_moments = busy.map(|site| site.timed()).collect();
         }
         survey.timeout_us = timeout_us
             .filter(|us| *us > survey.observed.ways().long_us || survey.policy().assumes_lease);
@@ -334,12 +334,12 @@ impl Survey {
     }
 
     /// A trigger like `original` that fires at this moment, if there is one.
-    fn move_to(&self, moment: &Moment, original: &Trigger) -> Option<Trigger> {
+    fn move_to(&self, moment: &TimedMoment, original: &Trigger) -> Option<Trigger> {
         let trigger = moment.trigger();
         let is_alike = match (original, &trigger) {
             (Trigger::At { at_us }, _) => {
-                let is_early = *at_us < self.baseline.times_us[self.busy_moments.first()?];
-                return is_early.then(|| Trigger::At { at_us: self.baseline.times_us[moment] });
+                let is_early = *at_us < self.busy_moments.first()?.at_us;
+                return is_early.then(|| Trigger::At { at_us: moment.at_us });
             }
             (Trigger::BeforePacket { .. }, Trigger::BeforePacket { .. }) => true,
             (Trigger::Point { name, .. }, Trigger::Point { name: other, .. }) => name == other,
@@ -352,10 +352,10 @@ impl Survey {
 /// The time of a fault-free run's last event, sync or new kind of message. The rest is polling.
 fn last_change_us(census: &Census) -> u64 {
     let mut seen = BTreeSet::new();
-    let changes = census.moments.iter().filter(|moment| {
+    let changes = census.timeline().filter(|(moment, _)| {
         seen.insert(census.likeness(moment)) || !matches!(moment, Moment::Packet { .. })
     });
-    changes.map(|moment| census.times_us[moment]).fold(census.busy_until_us, u64::max)
+    changes.map(|(_, at_us)| at_us).fold(census.busy_until_us, u64::max)
 }
 
 /// The longest relevant wait of unmodified code in a fault-free run.

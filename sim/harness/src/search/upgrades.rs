@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::census::Moment;
+use super::census::{Moment, TimedMoment};
 use super::ways::Ways;
 use crate::fault::catalogue::GRACE_US;
 use crate::fault::{Fault, PlannedFault, Trigger};
@@ -54,13 +54,13 @@ pub(super) fn stages(upgradable: &BTreeSet<String>) -> BTreeSet<Vec<PlannedFault
 pub(super) fn random(
     seed: Seed,
     upgradable: &BTreeSet<String>,
-    moments: &[Moment],
+    moments: &[TimedMoment],
 ) -> Vec<PlannedFault> {
     let mut faults = Vec::new();
     for host in upgradable {
         let mut random = seed.stream(&format!("upgrade {host}"));
         let triggers: Vec<_> =
-            [AT_START].into_iter().chain(moments.iter().map(Moment::trigger)).collect();
+            [AT_START].into_iter().chain(moments.iter().map(|moment| moment.trigger())).collect();
         let indices: Vec<_> = (0..triggers.len()).collect();
         let first =
             if between(&mut random, 0, 1) == 0 { 0 } else { *choose(&mut random, &indices) };

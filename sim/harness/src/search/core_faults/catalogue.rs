@@ -11,7 +11,7 @@ use crate::fault::{
     ExecutionUnit, Fault, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind, Trigger,
 };
 use crate::plan::role_of;
-use crate::search::census::{Census, Moment};
+use crate::search::census::{Moment, TimedMoment};
 use crate::search::sites::OUTSIDE_WORKLOAD;
 use crate::search::targets::Targets;
 use crate::search::ways::{Ways, freeze};
@@ -174,25 +174,30 @@ pub(in crate::search) struct Catalogue {
 /// The cells of one occurrence, while they are collected.
 struct Cells<'a> {
     environment: &'a Environment,
-    census: &'a Census,
     occurrence: &'a Occurrence<'a>,
     rank: usize,
     all: Vec<Cell>,
 }
 
 impl Cells<'_> {
-    fn add(&mut self, kind: CoreFault, rank: usize, moment: &Moment, fault: Fault) {
+    fn add(&mut self, kind: CoreFault, rank: usize, moment: &TimedMoment, fault: Fault) {
         self.add_together(kind, rank, moment, vec![fault]);
     }
 
-    fn add_together(&mut self, kind: CoreFault, rank: usize, moment: &Moment, faults: Vec<Fault>) {
+    fn add_together(
+        &mut self,
+        kind: CoreFault,
+        rank: usize,
+        moment: &TimedMoment,
+        faults: Vec<Fault>,
+    ) {
         self.add_each(kind, rank, faults.into_iter().map(|fault| (moment, fault)).collect());
     }
 
     /// Skips faults that the fault model excludes, or clamps to those of another cell.
-    fn add_each(&mut self, kind: CoreFault, rank: usize, faults: Vec<(&Moment, Fault)>) {
-        let at_us = faults.iter().map(|(moment, _)| self.census.times_us[*moment]).max();
-        let fit = |(moment, fault): (&Moment, _)| {
+    fn add_each(&mut self, kind: CoreFault, rank: usize, faults: Vec<(&TimedMoment, Fault)>) {
+        let at_us = faults.iter().map(|(moment, _)| moment.at_us).max();
+        let fit = |(moment, fault): (&TimedMoment, _)| {
             self.environment.fit(PlannedFault { trigger: moment.trigger(), fault })
         };
         if let Some((faults, at_us)) =
@@ -209,10 +214,10 @@ impl Cells<'_> {
                 if leads { HOP_RANKS * hops + usize::from(is_minor) } else { self.rank + rank };
             // No other host takes over the work of the only client.
             let is_unrivalled = matches!(kind, CoreFault::LongPause | CoreFault::PauseAfterCheck)
-                && self.census.clients.iter().eq([self.occurrence.site.moment.host()]);
+                && self.occurrence.census.clients.iter().eq([self.occurrence.site.moment.host()]);
             let rank = rank + if is_unrivalled { HOP_RANKS } else { 0 };
             let only_fails_client = kind != CoreFault::Duplicate
-                && self.census.fallible.contains(self.occurrence.site.moment.host());
+                && self.occurrence.census.fallible.contains(self.occurrence.site.moment.host());
             self.all.push(Cell { kind, rank, faults, at_us, depth, leads, only_fails_client });
         }
     }
@@ -223,7 +228,6 @@ impl Catalogue {
     pub(in crate::search) fn cells(
         &self,
         occurrence: &Occurrence<'_>,
-        census: &Census,
         Place { is_landmark, is_covered }: Place,
     ) -> Vec<Cell> {
         let site = &occurrence.site;
@@ -234,16 +238,16 @@ impl Catalogue {
             _ => site.rank_as_first(),
         };
         let rank = rank + if occurrence.is_idle() { 4 } else { 0 };
-        let mut cells =
-            Cells { environment: &self.environment, census, occurrence, rank, all: Vec::new() };
+        let mut cells = Cells { environment: &self.environment, occurrence, rank, all: Vec::new() };
+        let moment = &site.timed();
         match site.moment {
             Moment::Packet { to, .. } => self.at_request(&mut cells, occurrence, to),
             Moment::Sync { host, .. } => {
                 let crash = Fault::Crash { host: host.clone(), restart_after_us: restart_us() };
-                cells.add(CoreFault::KillBefore, 0, site.moment, kill(host));
-                cells.add(CoreFault::PowerLoss, 3, site.moment, crash);
+                cells.add(CoreFault::KillBefore, 0, moment, kill(host));
+                cells.add(CoreFault::PowerLoss, 3, moment, crash);
             }
-            moment => {
+            _ => {
                 let host = moment.host();
                 if !is_covered {
                     self.pauses_of_host(&mut cells, moment, 1);
@@ -261,13 +265,13 @@ impl Catalogue {
             });
         }
         if is_landmark {
-            self.at_landmark(&mut cells, site.moment);
+            self.at_landmark(&mut cells, moment);
         }
         cells.all
     }
 
     /// Pauses of the acting host, given the rank of the long one.
-    fn pauses_of_host(&self, cells: &mut Cells<'_>, moment: &Moment, long: usize) {
+    fn pauses_of_host(&self, cells: &mut Cells<'_>, moment: &TimedMoment, long: usize) {
         let (host, Pauses { past_timeouts_us, long_us, .. }) = (moment.host(), &self.pauses);
         cells.add(CoreFault::LongPause, long, moment, freeze(host, *long_us));
         for (index, us) in past_timeouts_us.iter().enumerate() {
@@ -276,16 +280,16 @@ impl Catalogue {
         // With one thread or process, these would repeat the pause of the host.
         let one = |unit| Fault::FreezeOne { host: host.into(), unit, nth: None, for_us: *long_us };
         let may_freeze = cells.all.iter().any(|cell| cell.kind == CoreFault::LongPause);
-        if cells.census.threaded.contains(host) || !may_freeze {
+        if cells.occurrence.census.threaded.contains(host) || !may_freeze {
             cells.add(CoreFault::ThreadPause, long + 2, moment, one(ExecutionUnit::Thread));
         }
-        if cells.census.forking.contains(host) {
+        if cells.occurrence.census.forking.contains(host) {
             cells.add(CoreFault::ProcessPause, long + 5, moment, one(ExecutionUnit::Process));
         }
     }
 
     fn at_request(&self, cells: &mut Cells<'_>, occurrence: &Occurrence<'_>, to: &str) {
-        let (request, exchange) = (occurrence.site.moment, occurrence.exchange);
+        let (request, exchange) = (&occurrence.site.timed(), occurrence.exchange);
         let from = request.host();
         let response = occurrence.response();
         let writes = occurrence.writes();
@@ -309,7 +313,7 @@ impl Catalogue {
             cells.add_each(CoreFault::HeldWrite, 4, faults);
         }
         // A signal can interrupt the wait for a response that carries a job.
-        let after = response.as_ref().unwrap_or(request);
+        let after = response.unwrap_or(request);
         cells.add(CoreFault::Terminate, effect + 1, after, self.terminate(from));
         let Some(exchange) = exchange else {
             let (from, to, for_us) = (from.into(), to.into(), 1);
@@ -318,7 +322,7 @@ impl Catalogue {
         };
         let lose = Fault::LoseRequest { from: from.into(), to: to.into() };
         cells.add(CoreFault::LoseRequest, effect + 4, request, lose);
-        if let Some(response) = &response {
+        if let Some(response) = response {
             let lose = Fault::LoseResponse { from: from.into(), to: to.into() };
             cells.add(CoreFault::LoseResponse, effect, response, lose);
             cells.add(CoreFault::KillAfter, effect + 1, response, kill(from));
@@ -352,7 +356,7 @@ impl Catalogue {
 
     /// Short pauses before a request, during which another host may change what the sender has read.
     fn races(&self, cells: &mut Cells<'_>, occurrence: &Occurrence<'_>, to: &str) {
-        let (request, short_us) = (occurrence.site.moment, self.pauses.short_us);
+        let (request, short_us) = (&occurrence.site.timed(), self.pauses.short_us);
         let (from, writes) = (request.host(), occurrence.writes());
         let is_commit = occurrence.exchange.is_some_and(|exchange| !exchange.commits.is_empty());
         let follows_read = occurrence.exchange.is_some_and(|exchange| exchange.follows_read);
@@ -375,8 +379,11 @@ impl Catalogue {
         if writes && self.targets.conversations.iter().any(|(_, server)| server == from) {
             let late = |extra_us| Fault::Late { from: from.into(), to: to.into(), extra_us };
             cells.add(CoreFault::ShortDelay, rank + 1, request, late(short_us));
-            if let Some(us) =
-                cells.census.wait_after_us(request).and_then(|us| self.pauses.within_us(us))
+            if let Some(us) = cells
+                .occurrence
+                .census
+                .wait_after_us(request)
+                .and_then(|us| self.pauses.within_us(us))
             {
                 cells.add(CoreFault::DelayWithinTimeout, rank + 1, request, late(us));
             }
@@ -385,7 +392,7 @@ impl Catalogue {
     }
 
     /// Faults of more than the acting host, while it is in the middle of its work.
-    fn at_landmark(&self, cells: &mut Cells<'_>, moment: &Moment) {
+    fn at_landmark(&self, cells: &mut Cells<'_>, moment: &TimedMoment) {
         let (host, Pauses { past_timeouts_us, long_us, .. }) = (moment.host(), &self.pauses);
         cells.add(CoreFault::Isolate, 3, moment, self.targets.isolate(host, *long_us));
         let links = self.targets.conversations.iter();

@@ -5,19 +5,12 @@
 
 use super::catalogue::{Cell, CoreFault};
 use super::site::Occurrence;
-use crate::search::census::Census;
 
 /// Removes the cell of an occurrence that repeats another, if any, and returns its kind.
-pub(super) fn remove(
-    cells: &mut Vec<Cell>,
-    occurrence: &Occurrence<'_>,
-    census: &Census,
-) -> Option<CoreFault> {
+pub(super) fn remove(cells: &mut Vec<Cell>, occurrence: &Occurrence<'_>) -> Option<CoreFault> {
     let place = |kind| cells.iter().position(|cell| cell.kind == kind);
     // Both are injected at the response, unless the fault model excludes one.
     let termination = place(CoreFault::KillAfter).and(place(CoreFault::Terminate))?;
-    census
-        .to_unhandled_stop
-        .contains(&occurrence.response()?)
-        .then(|| cells.remove(termination).kind)
+    let is_unhandled = occurrence.census.to_unhandled_stop.contains(&occurrence.response()?.moment);
+    is_unhandled.then(|| cells.remove(termination).kind)
 }

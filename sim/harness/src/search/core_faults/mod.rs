@@ -101,7 +101,7 @@ impl CoreFaults {
                 options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
             }
             for other in site::others(&all) {
-                for cell in catalogue.cells_of_other(other, census) {
+                for cell in catalogue.cells_of_other(other) {
                     let all = options.entry((other.1.key.clone(), cell.kind)).or_default();
                     all.push((core.scenarios.len(), cell));
                 }
@@ -120,16 +120,11 @@ impl CoreFaults {
                 let nearest = places.entry(occurrence.key.clone()).or_insert(seen);
                 *nearest = seen.min(*nearest);
                 let is_landmark = landmarks.contains(&occurrence.site.scene);
-                let place =
-                    Place { is_landmark, is_covered: is_covered(occurrence, &distinct, census) };
-                let mut cells = catalogue.cells(occurrence, census, place);
-                let equivalent = equivalence::remove(&mut cells, occurrence, census);
+                let place = Place { is_landmark, is_covered: is_covered(occurrence, &distinct) };
+                let mut cells = catalogue.cells(occurrence, place);
+                let equivalent = equivalence::remove(&mut cells, occurrence);
                 core.equivalent.extend(equivalent.map(|kind| (occurrence.key.clone(), kind)));
-                core.note_excluded(
-                    occurrence,
-                    unlimited.cells(occurrence, census, place),
-                    catalogue,
-                );
+                core.note_excluded(occurrence, unlimited.cells(occurrence, place), catalogue);
                 for cell in cells {
                     let all = options.entry((occurrence.key.clone(), cell.kind)).or_default();
                     all.push((core.scenarios.len(), cell));
@@ -278,12 +273,11 @@ pub(super) fn with_faults(plan: &Plan, faults: &[PlannedFault], at_us: u64) -> P
 }
 
 /// Whether the next step of an event's host is a request among `distinct`, in the same instant.
-fn is_covered(event: &Occurrence<'_>, distinct: &[Occurrence<'_>], census: &Census) -> bool {
-    let (moment, scene) = (event.site.moment, event.site.scene);
-    let later = census.moments.iter().enumerate().skip(scene + 1);
-    let mut at_once =
-        later.take_while(|(_, next)| census.times_us[*next] == census.times_us[moment]);
-    at_once.find(|(_, next)| next.host() == moment.host()).is_some_and(|(next, _)| {
+fn is_covered(event: &Occurrence<'_>, distinct: &[Occurrence<'_>]) -> bool {
+    let (census, site) = (event.census, &event.site);
+    let later = census.moments.iter().enumerate().skip(site.scene + 1);
+    let mut at_once = later.take_while(|(_, next)| census.time_us(next) == Some(site.at_us));
+    at_once.find(|(_, next)| next.host() == site.moment.host()).is_some_and(|(next, _)| {
         distinct.iter().any(|other| other.site.scene == next && other.site.is_request)
     })
 }

@@ -1,6 +1,6 @@
 //! The relation of a step to the effects of its run.
 
-use crate::search::census::Moment;
+use crate::search::census::TimedMoment;
 use crate::system::Depth;
 
 /// The purpose of a step in the job of an effect.
@@ -24,7 +24,7 @@ pub(super) enum Part {
 #[derive(Clone, Debug)]
 pub(super) struct EarlyWrite {
     /// A moment by which the effect has landed.
-    pub(super) landed: Moment,
+    pub(super) landed: TimedMoment,
     /// Whether the caller was seen to continue without the response.
     pub(super) is_unawaited: bool,
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::relation::{EarlyWrite, Part, Relation};
-use crate::search::census::{Census, Likeness, Moment};
+use crate::search::census::{Census, Likeness, Moment, TimedMoment};
 use crate::search::sites::{self, RankedMoment};
 use crate::system::Depth;
 use crate::wire::listed::{self, COMMITS_MAX, EVENT, POSITION_MAX};
@@ -74,9 +74,13 @@ pub(in crate::search) enum Position {
 
 /// One occurrence of a site.
 pub(in crate::search) struct Occurrence<'a> {
+    /// The run that it is from.
+    pub(super) census: &'a Census,
     pub(in crate::search) key: SiteKey,
     pub(in crate::search) site: RankedMoment<'a>,
     pub(super) exchange: Option<&'a Exchange>,
+    /// The packets of the response.
+    pub(super) responses: Vec<TimedMoment>,
     /// Whether the host's previous request was a write to another role.
     pub(super) follows_other_store: bool,
     /// Whether the server kept this request, or another of its site, waiting.
@@ -84,7 +88,7 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) relation: Relation,
     pub(super) early_write: Option<EarlyWrite>,
     /// For an effect, the last response that its sender received before it.
-    pub(super) checked: Option<Moment>,
+    pub(super) checked: Option<TimedMoment>,
     /// The packets of the response that precede the request's effect, such as a session ticket.
     pub(super) interim_packets: usize,
     /// Equal for the occurrences of a request within one job.
@@ -114,35 +118,33 @@ impl<'a> Occurrence<'a> {
         };
         let peer = moment.hosts().get(1).map(|host| site_role(host).to_owned());
         let key = SiteKey { role: site_role(moment.host()).into(), peer, step };
-        let mut one = Self {
+        let responses = responses(moment, census);
+        let may_block =
+            responses.first().is_some_and(|first| first.at_us >= site.at_us + BLOCKING_US);
+        Some(Self {
+            census,
             key,
             site,
             exchange,
+            responses,
             follows_other_store: false,
-            may_block: false,
+            may_block,
             relation: Relation::at(Depth::Workload),
             early_write: None,
             checked: None,
             interim_packets: 0,
             series: None,
-        };
-        let answered_us = one.response().and_then(|response| census.times_us.get(&response));
-        one.may_block = answered_us.is_some_and(|us| us - census.times_us[moment] >= BLOCKING_US);
-        Some(one)
+        })
     }
 
     /// The moment at which the response to this request starts.
-    pub(super) fn response(&self) -> Option<Moment> {
-        self.responses().take(self.interim_packets + 1).last()
+    pub(super) fn response(&self) -> Option<&TimedMoment> {
+        self.responses.get(self.interim_packets).or(self.responses.last())
     }
 
-    /// The moments of the response's packets.
-    pub(super) fn responses(&self) -> impl DoubleEndedIterator<Item = Moment> {
-        let hosts = self.site.moment.hosts();
-        self.exchange.into_iter().flat_map(|exchange| &exchange.response_nths).map(move |nth| {
-            let (from, to) = (hosts[1].into(), hosts[0].into());
-            Moment::Packet { from, to, is_datagram: false, nth: *nth }
-        })
+    /// The time of the response's last packet, or else of the occurrence itself.
+    pub(super) fn end_us(&self) -> u64 {
+        self.responses.last().map_or(self.site.at_us, |last| last.at_us)
     }
 
     /// Whether it is a request that reads or changes data, unlike a handshake or a savepoint.
@@ -194,11 +196,25 @@ impl<'a> Occurrence<'a> {
     }
 }
 
+/// The packets that answer a request.
+fn responses(request: &Moment, census: &Census) -> Vec<TimedMoment> {
+    let (Moment::Packet { from, to, .. }, Some(exchange)) = (request, census.exchange(request))
+    else {
+        return Vec::new();
+    };
+    let timed = |nth: &u64| {
+        let moment =
+            Moment::Packet { from: to.clone(), to: from.clone(), is_datagram: false, nth: *nth };
+        Some(TimedMoment { at_us: census.time_us(&moment)?, moment })
+    };
+    exchange.response_nths.iter().filter_map(timed).collect()
+}
+
 /// Every occurrence at which a fault can be injected, in order.
 pub(in crate::search) fn occurrences(census: &Census) -> impl Iterator<Item = Occurrence<'_>> {
     let mut written = BTreeMap::new();
     let sites = sites::all(census).into_iter();
-    let sites = sites.filter(|site| census.times_us[site.moment] <= census.injectable_until_us);
+    let sites = sites.filter(|site| site.at_us <= census.injectable_until_us);
     sites.filter_map(move |site| {
         let mut one = Occurrence::new(site, census)?;
         if let Some(peer) = &one.key.peer {

@@ -93,16 +93,6 @@ impl<'a> Timing<'a> {
         })
     }
 
-    fn start_us(&self, one: &Occurrence<'_>) -> u64 {
-        self.census.times_us[one.site.moment]
-    }
-
-    fn end_us(&self, request: &Occurrence<'_>) -> u64 {
-        let last = request.responses().next_back();
-        last.and_then(|last| self.census.times_us.get(&last).copied())
-            .unwrap_or(self.start_us(request))
-    }
-
     fn fit(
         &self,
         trigger: Trigger,
@@ -114,7 +104,7 @@ impl<'a> Timing<'a> {
     }
 
     fn add(&mut self, site: &Occurrence<'_>, kind: CoreFault, faults: Vec<PlannedFault>) {
-        let (at_us, depth) = (self.end_us(site), site.relation.depth);
+        let (at_us, depth) = (site.end_us(), site.relation.depth);
         let cell =
             Cell { kind, rank: RANK, faults, at_us, depth, leads: false, only_fails_client: false };
         self.cells.push((site.key.clone(), cell));
@@ -125,11 +115,11 @@ impl<'a> Timing<'a> {
         request.exchange.filter(|exchange| exchange.is_http1)?;
         let ((client, server), trigger) = (link(request), request.site.moment.trigger());
         let copy = self.fit(trigger, (client, server), ProxyFaultKind::ConcurrentRequest)?;
-        let during_us = self.start_us(request)..self.end_us(request);
+        let during_us = request.site.at_us..request.end_us();
         // A transaction's first write locks the second handler out of the later ones.
         let is_unguarded_write = |one: &&Occurrence<'_>| {
             link(one).0 == server
-                && during_us.contains(&self.start_us(one))
+                && during_us.contains(&one.site.at_us)
                 && one.writes()
                 && one.exchange.is_some_and(|exchange| !exchange.follows_write)
         };
@@ -178,7 +168,7 @@ impl<'a> Timing<'a> {
         let requests: Vec<_> = self.requests().filter(|one| link(one).0 == client).collect();
         let (mut idle_from_us, mut has_worked, mut best) = (0, false, None);
         for (index, pair) in requests.windows(2).enumerate() {
-            idle_from_us = self.end_us(pair[0]).max(idle_from_us);
+            idle_from_us = pair[0].end_us().max(idle_from_us);
             has_worked |= pair[0].is_work();
             if has_worked
                 && let Some(trigger) = self.rest(pair[0], idle_from_us, pair[1])
@@ -209,7 +199,7 @@ impl<'a> Timing<'a> {
         idle_from_us: u64,
         next: &Occurrence<'_>,
     ) -> Option<Trigger> {
-        let (client, gap_us) = (link(next).0, self.start_us(next).checked_sub(idle_from_us)?);
+        let (client, gap_us) = (link(next).0, next.site.at_us.checked_sub(idle_from_us)?);
         let may_retry = matches!(previous.exchange?.class, Some(ResponseClass::Error(_)));
         if previous.is_uncommitted() || may_retry {
             return None;
@@ -220,19 +210,18 @@ impl<'a> Timing<'a> {
         let mut between = self.census.moments[previous.site.scene..next.site.scene].iter();
         let event = between.find(|moment| {
             matches!(moment, Moment::Event { host, .. } if host == client)
-                && self.census.times_us[*moment] >= idle_from_us
+                && self.census.time_us(moment) >= Some(idle_from_us)
         });
         // The request's own timeout may expire here, which is harmless only if the client may fail.
-        let response =
-            previous.responses().next_back().filter(|_| self.census.fallible.contains(client));
-        event.or(response.as_ref()).map(Moment::trigger)
+        let response = previous.responses.last().filter(|_| self.census.fallible.contains(client));
+        event.or(response.map(|last| &last.moment)).map(Moment::trigger)
     }
 
     /// The longest quiet period, judged by the run's second half. The shortest is always tried.
     fn affordable_minutes(&self) -> u64 {
         let from_us = (self.census.simulated_us / 2).max(self.census.busy_until_us);
         let timers_us = self.census.deadlines_us.iter().map(|(_, us)| us);
-        let steps_us = self.census.times_us.values().chain(timers_us);
+        let steps_us = self.census.times_us().chain(timers_us);
         let steps =
             steps_us.filter(|us| (from_us..self.census.simulated_us).contains(*us)).count() as u64;
         let idle_us = self.census.simulated_us.saturating_sub(from_us);

@@ -8,6 +8,8 @@
 //! * A request that only the fault caused, such as a retry, gets a core fault.
 
 mod queue;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -113,18 +115,21 @@ impl Parent<'_> {
                 let count = counts.entry(one.key.clone()).or_insert(0);
                 *count += usize::from(!one.is_idle());
                 let is_repeat = |usual: &usize| one.writes() && !one.is_idle() && *count > *usual;
-                let at_us = self.census.times_us[one.site.moment];
                 core.sites.get(&one.key).is_none_or(is_repeat)
-                    && (fault_us + 1..self.plan.heal_at_us).contains(&at_us)
+                    && (fault_us + 1..self.plan.heal_at_us).contains(&one.site.at_us)
             })
             .collect();
-        let is_periodic =
-            |key| core.sites.get(key).is_some_and(|usual| counts[key] > usual + REPEATS_MAX);
+        let is_periodic = |key| {
+            core.sites
+                .get(key)
+                .zip(counts.get(key))
+                .is_some_and(|(usual, count)| *count > usual + REPEATS_MAX)
+        };
         let new = site::distinct(new.into_iter());
         let new =
             new.iter().filter(|one| !is_periodic(&one.key) && !queue.knows(fingerprint(&one.key)));
         let follow_ups = |one: &site::Occurrence<'_>| {
-            let cells = self.catalogue.cells(one, self.census, Place::default()).into_iter();
+            let cells = self.catalogue.cells(one, Place::default()).into_iter();
             let plans = cells.map(|cell| {
                 let rank = self.run + (1 + cell.rank as u64) * SPACING_RUNS;
                 (rank, with_faults(self.plan, &cell.faults, cell.at_us))

@@ -216,7 +216,7 @@ impl Maker<'_> {
             let fault = Fault::Disk(DiskFault::FailSync { host: host.clone(), for_us: short_us });
             let failure =
                 self.environment.fit(PlannedFault { trigger: moment.trigger(), fault })?;
-            let trigger = Trigger::At { at_us: census.times_us.get(moment)? + boot_us };
+            let trigger = Trigger::At { at_us: census.time_us(moment)? + boot_us };
             let fault = Fault::Crash { host: host.clone(), restart_after_us: boot_us };
             let fault = self.environment.fit(PlannedFault { trigger, fault })?;
             let faults = vec![Candidate { scene: 0, rank: FAILED_SYNC_RANK, fault }];

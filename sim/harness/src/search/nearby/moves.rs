@@ -135,7 +135,9 @@ impl Saved<'_> {
         let saved = &self.planned.trigger;
         let nth = match *saved {
             Trigger::At { at_us } | Trigger::After { at_us: Some(at_us) } => {
-                return moments.iter().rposition(|moment| self.census.times_us[*moment] <= at_us);
+                let has_passed =
+                    |moment: &&Moment| self.census.time_us(moment).is_some_and(|us| us <= at_us);
+                return moments.iter().rposition(has_passed);
             }
             Trigger::After { at_us: None } => return None,
             Trigger::Point { nth, .. }

@@ -2,7 +2,6 @@
 
 use super::{Catalogue, Cell, Cells, CoreFault, Place};
 use crate::fault::{Outage, OutageKind, ProxyFault, ProxyFaultKind};
-use crate::search::census::Census;
 use crate::search::core_faults::site::{Occurrence, Position};
 use crate::system::Depth;
 use crate::wire::RequestFault;
@@ -17,7 +16,7 @@ impl Catalogue {
     /// An outage makes a long run, so only errors are tried far from an effect.
     pub(super) fn outages(&self, cells: &mut Cells<'_>, to: &str) {
         let occurrence = cells.occurrence;
-        let request = occurrence.site.moment;
+        let request = &occurrence.site.timed();
         let is_near = occurrence.relation.depth == Depth::Effects;
         let commits = occurrence.is_work() && occurrence.writes() && !occurrence.is_uncommitted();
         for &kind in OutageKind::ALL {
@@ -45,9 +44,8 @@ impl Catalogue {
     pub(in crate::search::core_faults) fn cells_of_other(
         &self,
         (position, occurrence): (Position, &Occurrence<'_>),
-        census: &Census,
     ) -> impl Iterator<Item = Cell> {
-        let mut cells = self.cells(occurrence, census, Place::default());
+        let mut cells = self.cells(occurrence, Place::default());
         // Each list is in order of preference, because the fault model or the protocol may lack a fault.
         let choices: [&[_]; 4] = [
             &[CoreFault::Outage(OutageKind::Errors), CoreFault::ErrorBefore(503)],

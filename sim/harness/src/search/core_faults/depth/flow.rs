@@ -60,7 +60,7 @@ impl Step<'_> {
     /// Whether `later`, a step of this request's recipient, occurs while the request is handled.
     fn spans(&self, later: &Self) -> bool {
         let is_event = later.one.site.is_event();
-        let slack_us = match self.one.responses().next() {
+        let slack_us = match self.one.responses.first() {
             None => BURST_US,
             Some(_) if is_event => AFTER_RESPONSE_US,
             Some(_) => 0,
@@ -100,8 +100,7 @@ pub(super) fn steps<'a>(all: &'a [Occurrence<'a>], census: &'a Census) -> Vec<St
 }
 
 fn step<'a>(one: &'a Occurrence<'a>, census: &Census) -> Step<'a> {
-    let (moment, last) = (one.site.moment, one.responses().next_back());
-    let at_us = census.times_us[moment];
+    let (moment, last) = (one.site.moment, one.responses.last());
     let packets = one.exchange.filter(|exchange| exchange.tls.is_none()).map(|all| &all.data);
     let mut values: Values =
         packets.into_iter().flatten().flat_map(|data| values::of(data)).collect();
@@ -118,9 +117,9 @@ fn step<'a>(one: &'a Occurrence<'a>, census: &Census) -> Step<'a> {
         host,
         peer,
         thread,
-        at_us,
-        end_us: last.as_ref().and_then(|last| census.times_us.get(last)).map_or(at_us, |us| *us),
-        responder: last.and_then(|last| census.threads.get(&last).copied()),
+        at_us: one.site.at_us,
+        end_us: one.end_us(),
+        responder: last.and_then(|last| census.threads.get(&last.moment).copied()),
         rhythm: Rhythm::Occasional,
         values,
         parent: None,
@@ -146,8 +145,8 @@ fn find_rhythms(steps: &mut [Step<'_>], census: &Census) {
         } else {
             let last = &alike[alike.len() - 1];
             last.one.key.request().is_some()
-                && last.one.responses().next().is_none()
-                && alike[0].one.responses().next().is_some()
+                && last.one.responses.is_empty()
+                && !alike[0].one.responses.is_empty()
         };
         for step in alike {
             step.rhythm = match (is_poll, is_periodic) {

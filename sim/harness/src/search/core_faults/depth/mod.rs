@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
 use crate::rule::Rules;
-use crate::search::census::{Census, Moment};
+use crate::search::census::{Census, TimedMoment};
 use crate::search::sites::TRAILING_US;
 use crate::stand_in::Write;
 use crate::system::Depth;
@@ -98,7 +98,7 @@ struct Marks<'a> {
     census: &'a Census,
     relations: Vec<Relation>,
     early_writes: BTreeMap<usize, EarlyWrite>,
-    checks: BTreeMap<usize, Moment>,
+    checks: BTreeMap<usize, TimedMoment>,
     interim_packets: BTreeMap<usize, usize>,
     /// See [`Relation::is_superseded`], for the effect that is being followed.
     is_superseded: bool,
@@ -246,9 +246,9 @@ impl Marks<'_> {
         }
         self.early_write(&job, event, event);
         if let Some(parent) = step.parent {
-            let is_interim = |packet: &_| self.census.times_us.get(packet) < Some(&step.at_us);
-            let interim = steps[parent].one.responses().take_while(is_interim).count();
-            if interim < steps[parent].one.responses().count() {
+            let responses = &steps[parent].one.responses;
+            let interim = responses.iter().take_while(|packet| packet.at_us < step.at_us).count();
+            if interim < responses.len() {
                 self.interim_packets.insert(parent, interim);
             }
             let job = self.request(parent, Part::Effect, hops);
@@ -329,7 +329,7 @@ impl Marks<'_> {
         };
         let check = job.before.iter().chain(&job.claim).find(is_answered);
         let response = check.and_then(|check| self.steps[*check].one.response());
-        self.checks.extend(response.map(|response| (effect, response)));
+        self.checks.extend(response.map(|response| (effect, response.clone())));
     }
 
     /// Marks the writes with which the recipient of a request handles it.
@@ -355,7 +355,8 @@ impl Marks<'_> {
         let (steps, landed) = (self.steps, self.steps[landed].one);
         let Some(landed) = landed
             .response()
-            .or_else(|| landed.site.is_event().then(|| landed.site.moment.clone()))
+            .cloned()
+            .or_else(|| landed.site.is_event().then(|| landed.site.timed()))
         else {
             return;
         };
