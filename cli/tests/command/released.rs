@@ -196,8 +196,8 @@ fn format_1_traces_lose_nothing() {
 
 #[test]
 fn faults_and_triggers_in_words_keep_their_meaning() {
-    let lines = read(sample("84503030/words.jsonl"));
-    assert_eq!(lines.lines().count(), 87);
+    let lines = read(sample("84503030/words.jsonl")) + &read(sample("4821824c/words.jsonl"));
+    assert_eq!(lines.lines().count(), 87 + 15);
     for line in lines.lines() {
         let old: Value = line.parse().unwrap();
         let text = old["words"].as_str().unwrap();
@@ -206,33 +206,40 @@ fn faults_and_triggers_in_words_keep_their_meaning() {
     }
 }
 
-fn merge(folder: &Path, inputs: &[&str]) -> Output {
-    let paths: Vec<_> = inputs.iter().map(|name| sample("84503030/shards").join(name)).collect();
-    let mut arguments = vec!["merge", "--json"];
-    arguments.extend(paths.iter().map(|path| path.to_str().unwrap()));
-    holdover(folder, &arguments)
+fn merge(folder: &Path, shards: &str) -> Output {
+    holdover(folder, &["merge", "--json", sample(shards).to_str().unwrap()])
 }
 
 #[test]
 fn shard_results_merge_to_the_same_report() {
-    for (name, code) in [("passing", 0), ("failing", 1)] {
+    for (name, finding) in [
+        ("84503030/shards/passing", None),
+        ("84503030/shards/failing", Some("one-charge")),
+        ("4821824c/shards/passing", None),
+        ("4821824c/shards/failing", Some("no-stale-overwrite")),
+    ] {
         let folder = folder();
-        let output = merge(folder.path(), &[name]);
-        assert_eq!(output.status.code(), Some(code), "{}", text(&output.stderr));
+        let output = merge(folder.path(), name);
+        let code = finding.is_some().into();
+        assert_eq!(output.status.code(), Some(code), "{name}: {}", text(&output.stderr));
         let new = json_of(&output);
-        let old: Value = read(sample(&format!("84503030/shards/{name}.json"))).parse().unwrap();
+        let old: Value = read(sample(&format!("{name}.json"))).parse().unwrap();
         // The other keys have wording or file names, which may change.
         for key in ["holds", "runs", "events", "core_faults", "rules", "corpus", "saved_plans"] {
             assert_keeps(&new[key], &old[key], key);
         }
+        for key in ["known", "horizon", "tolerated_client_failures"] {
+            old.get(key).inspect(|old| assert_keeps(&new[key], old, key));
+        }
         let failures = |report: &Value| -> Vec<Value> {
-            let facts = |one: &Value| json!([one["finding"], one["run"], one["digest"]]);
+            let facts =
+                |one: &Value| json!([one["finding"], one["run"], one["digest"], one["site"]]);
             report["failures"].as_array().unwrap().iter().map(facts).collect()
         };
         assert_eq!(failures(&new), failures(&old));
-        if code == 1 {
+        if let Some(finding) = finding {
             let file = folder.path().join(new["failures"][0]["saved"].as_str().unwrap());
-            assert_eq!(SavedPlan::load(&file).unwrap().expected.finding, "one-charge");
+            assert_eq!(SavedPlan::load(&file).unwrap().expected.finding, finding);
         }
     }
 }
@@ -240,7 +247,7 @@ fn shard_results_merge_to_the_same_report() {
 /// Only the executable that wrote a checkpoint resumes it, but any later one reads it.
 #[test]
 fn a_checkpoint_keeps_its_progress() {
-    let error = text(&merge(folder().path(), &["unfinished"]).stderr);
+    let error = text(&merge(folder().path(), "84503030/shards/unfinished").stderr);
     assert!(error.contains("1/2 is unfinished after 5 runs, of which 2 failed"), "{error}");
 }
 
@@ -285,7 +292,8 @@ fn released_json_keys_are_printed() {
 #[test]
 fn released_flags_are_accepted() {
     let folder = folder();
-    let lists = ["81bfbd7/flags.txt", "84503030/flags.txt"].map(|list| read(sample(list)));
+    let lists =
+        ["81bfbd7", "84503030", "4821824c"].map(|name| read(sample(name).join("flags.txt")));
     for entry in lists.iter().flat_map(|list| list.split("\n\n")) {
         let (command, flags) = entry.split_once('\n').unwrap();
         let help = holdover(folder.path(), &[command, "-h"]);

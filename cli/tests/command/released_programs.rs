@@ -4,6 +4,7 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+use std::fs;
 use std::io::Write;
 use std::process::Command;
 
@@ -69,14 +70,19 @@ fn system_files_keep_their_keys() {
     assert_replays("81bfbd7/every-key", "stale-write", Some("no-stale-effect"));
 }
 
+fn has_services() -> bool {
+    let Err(reason) = Postgres::new().locate().and(Redis::new().locate()) else { return true };
+    assert!(std::env::var_os("CI").is_none(), "{reason}");
+    // `eprintln!` would be captured.
+    writeln!(std::io::stderr(), "SKIPPED released services: {reason}").unwrap();
+    false
+}
+
 #[test]
 fn system_files_keep_their_services() {
-    if let Err(reason) = Postgres::new().locate().and(Redis::new().locate()) {
-        assert!(std::env::var_os("CI").is_none(), "{reason}");
-        // `eprintln!` would be captured.
-        return writeln!(std::io::stderr(), "SKIPPED released services: {reason}").unwrap();
+    if has_services() {
+        assert_replays("81bfbd7/every-key", "reads", None);
     }
-    assert_replays("81bfbd7/every-key", "reads", None);
 }
 
 #[test]
@@ -147,4 +153,79 @@ fn plans_with_and_without_the_state_check_still_fail() {
 fn json_keys_of_core_faults_saved_plans_and_a_calls_file_are_printed() {
     let folder = copy_of(&["84503030/proxy", "84503030/mcp"]);
     assert_prints_keys(folder.path(), "84503030/json-keys.txt");
+}
+
+#[test]
+fn labels_of_further_protocols_and_operations_find_their_packets() {
+    let report = assert_replays("4821824c/labels", "anchored", Some("anchored-fault-misses"));
+    assert_eq!(report["nearby_runs"], 0);
+}
+
+/// Each fault in words costs a run.
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn names_of_further_protocols_and_operations_find_their_packets() {
+    let folder = copy_of(&["4821824c/labels"]);
+    let output = holdover(folder.path(), &["replay", "seeds/words.toml", "--json"]);
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
+    assert_eq!(json_of(&output)["finding"], "worded-fault-misses");
+}
+
+#[test]
+fn outages_incomplete_responses_and_faults_of_timing_keep_their_effects() {
+    let report = assert_replays("4821824c/faults", "anchored", Some("a-fault-misses"));
+    assert_eq!(report["nearby_runs"], 0);
+}
+
+#[test]
+fn errors_of_stores_keep_their_effects() {
+    if has_services() {
+        let report = assert_replays("4821824c/stores", "anchored", Some("a-fault-misses"));
+        assert_eq!(report["nearby_runs"], 0);
+    }
+}
+
+/// The client checks the responses. Without a fault it must succeed, in spite of `may-fail`.
+#[test]
+fn system_files_keep_the_keys_of_stand_ins_and_routes() {
+    assert_replays("4821824c/stand-ins", "holds", None);
+}
+
+/// The run breaks the rule of each entry, so it passes only if all of them match.
+#[test]
+fn known_failures_of_each_kind_of_rule_keep_their_sites() {
+    let output = holdover(copy_of(&["4821824c/known"]).path(), &["run", "events.toml"]);
+    let all = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(0), "{all}");
+    let report = all.split_whitespace().collect::<Vec<_>>().join(" ");
+    // `run` does not list the seventh, which accepts an assertion.
+    for entry in (1..=10).filter(|entry| *entry != 7) {
+        assert!(report.contains(&format!("Entry {entry} matched.")), "{entry}: {all}");
+    }
+}
+
+#[test]
+fn failures_at_stand_ins_keep_their_verdicts_and_sites() {
+    let folder = copy_of(&["4821824c/known"]);
+    let replay_all = || json_of(&holdover(folder.path(), &["replay", "--all", "--json"]));
+    let known = json!({ "status": "known" });
+    assert_keeps(&replay_all(), &json!([known, known, known]), "with the entries");
+
+    let file = folder.path().join("writes.toml");
+    fs::write(&file, read(&file).split_once("[[known]]").unwrap().0).unwrap();
+    let failures = ["effect-once", "no-stale-overwrite", "one-intent-per-key"]
+        .map(|rule| json!({ "found": rule, "nearby_runs": 0 }));
+    assert_keeps(&replay_all(), &json!(failures), "without the entries");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_plan_of_an_mcp_adapter_keeps_its_stand_in() {
+    assert_replays("4821824c/mcp", "stand-in", Some("safe-to-retry"));
+}
+
+#[test]
+fn json_keys_of_sites_depths_and_known_failures_are_printed() {
+    let folder = copy_of(&["4821824c/known", "4821824c/shards"]);
+    assert_prints_keys(folder.path(), "4821824c/json-keys.txt");
 }
