@@ -1,6 +1,7 @@
 //! The report of a sweep in progress, which can be published at any moment.
 
 use std::path::Path;
+use std::thread;
 
 use holdover::search::Shard;
 use holdover::sweep::shard::{Identity, ShardFile, ShardState};
@@ -40,6 +41,9 @@ impl Draft {
     /// Prints the failures that have not been reported yet, then writes all reports.
     pub(crate) fn publish(self) -> Result<Verdict, Problem> {
         let Self { mut results, unshrunk, part, journal, reports } = self;
+        if thread::panicking() {
+            results.note_panic();
+        }
         #[cfg(all(
             target_os = "linux",
             target_env = "gnu",
@@ -51,33 +55,42 @@ impl Draft {
         for class in unshrunk.into_remaining() {
             if !reports.json {
                 let instructions = class.file.as_deref().map(reports::replay_instructions);
-                say(&results.class_report(&class, &instructions.unwrap_or_default(), page()));
+                let report =
+                    || results.class_report(&class, &instructions.unwrap_or_default(), page());
+                match reports::unless_panicking(report) {
+                    Some(report) => say(&report),
+                    None => results.note_panic(),
+                }
             }
             results.classes.push(class);
         }
-        let shard_json = part.map(|(identity, shard)| {
-            ShardFile::new(identity, shard, ShardState::Finished(results.clone().into())).to_json()
-        });
-        let verdict =
-            reports.write(&results, || shard_json.clone().unwrap_or_else(|| results.to_json()));
+        let json = |results: &Results| match part.clone() {
+            Some((identity, shard)) => {
+                ShardFile::new(identity, shard, ShardState::Finished(results.clone().into()))
+                    .to_json()
+            }
+            None => results.to_json(),
+        };
+        let verdict = reports.write(&mut results, &json);
         if let Some(journal) = journal {
-            journal.close(shard_json.filter(|_| !results.was_interrupted()))?;
+            journal.close((!results.was_interrupted()).then(|| json(&results)))?;
         }
         verdict
     }
 }
 
 /// The work before a sweep exists, such as starting services and probing timeouts. It shows progress,
-/// and writes the reports of an incomplete sweep if it is interrupted.
+/// and writes the reports of an incomplete sweep if it is interrupted or panics.
 #[non_exhaustive]
 pub struct Preparation {
-    draft: Pending<Draft>,
+    // The indicator ends before the draft is published.
     watch: Watch,
+    draft: Pending<Draft>,
 }
 
 impl Preparation {
     pub(crate) fn new(draft: Pending<Draft>) -> Self {
-        Self { draft, watch: Watch::telling() }
+        Self { watch: Watch::telling(), draft }
     }
 
     /// Shows the current step.

@@ -1,5 +1,6 @@
 //! Ctrl-C and SIGTERM: the first signal requests partial results, and the second exits.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -79,8 +80,11 @@ fn watch(received: &AtomicUsize, flag: &AtomicBool) -> ! {
 }
 
 /// A report in the making. If the command is still busy some time after a signal, the report is
-/// published as it is, and the process exits.
-pub(crate) struct Pending<T>(Arc<Mutex<Option<T>>>);
+/// published as it is, and the process exits. It is also published if the command panics.
+pub(crate) struct Pending<T> {
+    report: Arc<Mutex<Option<T>>>,
+    publish: fn(T) -> Result<Verdict, Problem>,
+}
 
 impl<T: Send + 'static> Pending<T> {
     /// Replaces any earlier pending report.
@@ -100,17 +104,28 @@ impl<T: Send + 'static> Pending<T> {
                 process::exit(crate::exit_code(publish(report)).into());
             }
         }));
-        Ok(Self(shared))
+        Ok(Self { report: shared, publish })
     }
 
     /// Changes the report. `change` must be quick, because it delays the publication.
     pub(crate) fn update<R>(&self, change: impl FnOnce(&mut T) -> R) -> R {
-        change(lock(&self.0).as_mut().expect("the process exits with its report"))
+        change(lock(&self.report).as_mut().expect("the process exits with its report"))
     }
 
     /// Takes the report, for the command to publish.
     pub(crate) fn take(self) -> T {
-        lock(&self.0).take().expect("the process exits with its report")
+        lock(&self.report).take().expect("the process exits with its report")
+    }
+}
+
+impl<T> Drop for Pending<T> {
+    fn drop(&mut self) {
+        if thread::panicking()
+            && let Some(report) = lock(&self.report).take()
+        {
+            // The panic decides the exit code, and a second one must not leave this function.
+            let _ = catch_unwind(AssertUnwindSafe(|| crate::exit_code((self.publish)(report))));
+        }
     }
 }
 

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use holdover::plan::SavedPlan;
+use holdover::sweep::Results;
 use holdover::sweep::shard::{ShardFile, merge};
 
 use crate::reports::{self, Reports};
@@ -80,7 +81,7 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         class.file = file.map(|file| file.to_string_lossy().into_owned().into());
         results.classes.push(class);
     }
-    let verdict = arguments.reports.write(&results, || results.to_json());
+    let verdict = arguments.reports.write(&mut results, &Results::to_json);
     verdict.and_then(|verdict| output::all_written(saves).map(|()| verdict))
 }
 

@@ -2,11 +2,13 @@
 
 use std::ffi::OsStr;
 use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
-use holdover::report::{case, html};
+use holdover::report::case::{self, Case};
+use holdover::report::html;
 use holdover::sweep::Results;
 
 use crate::cases::CaseFiles;
@@ -28,28 +30,65 @@ pub(crate) struct Reports {
     pub(crate) cases: CaseFiles,
 }
 
+/// The contents of the requested reports. One that has panicked is missing.
+struct Rendered {
+    printed: Vec<String>,
+    page: Option<String>,
+    cases: Option<Vec<Case>>,
+    has_panicked: bool,
+}
+
 impl Reports {
-    /// Prints the summary or the JSON report, and writes the requested files.
+    /// Prints the summary or the JSON report, and writes the requested files. If one of them panics, the
+    /// others say so, and the sweep does not pass.
     pub(crate) fn write(
         &self,
-        results: &Results,
-        json: impl FnOnce() -> String,
+        results: &mut Results,
+        json: &dyn Fn(&Results) -> String,
     ) -> Result<Verdict, Problem> {
-        if self.json {
-            say(&json());
-        } else {
-            results.divergence_report().inspect(|report| say(report));
-            say(&if self.verbose { results.verbose_summary() } else { results.summary() });
-            if let Some(plan) = results.first_failing_plan() {
-                say(&one_line(&format!("next: {} --html failure.html", replay_command(plan))));
-            }
+        let mut rendered = self.render(results, json);
+        if rendered.has_panicked {
+            results.note_panic();
+            rendered = self.render(results, json);
         }
-        let page = self.html.as_ref().map(|file| picture::write(file, &html::of_results(results)));
-        output::all_written(
-            page.into_iter().chain([self.cases.write(|| case::of_results(results))]),
-        )?;
+        let Rendered { printed, page, cases, .. } = rendered;
+        for text in printed {
+            say(&text);
+        }
+        let page = self.html.as_ref().zip(page).map(|(file, page)| picture::write(file, &page));
+        let cases = cases.map(|cases| self.cases.write(|| cases));
+        output::all_written(page.into_iter().chain(cases))?;
         Ok(if results.holds() { Verdict::Holds } else { Verdict::Found })
     }
+
+    fn render(&self, results: &Results, json: &dyn Fn(&Results) -> String) -> Rendered {
+        let printed =
+            unless_panicking(
+                || if self.json { vec![json(results)] } else { self.summary(results) },
+            );
+        let page = unless_panicking(|| self.html.is_some().then(|| html::of_results(results)));
+        let cases = unless_panicking(|| self.cases.are_wanted().then(|| case::of_results(results)));
+        Rendered {
+            has_panicked: printed.is_none() || page.is_none() || cases.is_none(),
+            printed: printed.unwrap_or_default(),
+            page: page.flatten(),
+            cases: cases.flatten(),
+        }
+    }
+
+    fn summary(&self, results: &Results) -> Vec<String> {
+        let mut parts = Vec::from_iter(results.divergence_report());
+        parts.push(if self.verbose { results.verbose_summary() } else { results.summary() });
+        if let Some(plan) = results.first_failing_plan() {
+            parts.push(one_line(&format!("next: {} --html failure.html", replay_command(plan))));
+        }
+        parts
+    }
+}
+
+/// Makes one report, whose panic must not cost the others. The panic's message has been printed.
+pub(crate) fn unless_panicking<T>(render: impl FnOnce() -> T) -> Option<T> {
+    catch_unwind(AssertUnwindSafe(render)).ok()
 }
 
 /// Checks the result of saving a plan. If that failed, the plan is printed so that it is not lost.
@@ -91,4 +130,45 @@ pub(crate) fn check_directory(directory: &Path) -> Result<(), Problem> {
         Err(error) => error.to_string(),
     };
     Err(format!("--save {}: {} {problem}", directory.display(), existing.display()).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::ControlFlow;
+
+    use clap::Parser;
+    use holdover::sweep::Execution;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Arguments {
+        #[command(flatten)]
+        reports: Reports,
+    }
+
+    #[test]
+    fn after_a_report_panics_the_others_are_written_and_do_not_pass() {
+        let shop = holdover::system("shop", |world| {
+            world.client("buyer", || async {
+                holdover::point("at-the-till").await;
+                holdover::emit("order");
+            });
+        });
+        let sweep = shop.sweep().runs(5);
+        let mut execution = Execution::new(&sweep, None);
+        execution.run(&mut |_| ControlFlow::Continue(()));
+        let (_, mut results) = execution.finish(false);
+        assert!(results.holds());
+
+        let folder = tempfile::tempdir().unwrap();
+        let files = ["page.html", "junit.xml"].map(|name| folder.path().join(name));
+        let [page, junit] = files.each_ref().map(|file| file.to_str().unwrap());
+        let arguments = Arguments::parse_from(["", "--json", "--html", page, "--junit", junit]);
+        let verdict = arguments.reports.write(&mut results, &|_| panic!("a bug in a report"));
+        assert_eq!(verdict.unwrap(), Verdict::Found);
+        for file in files {
+            assert!(fs::read_to_string(file).unwrap().contains("a panic ended the sweep"));
+        }
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -98,6 +99,9 @@ pub struct Arguments {
     /// Limits a sweep that has neither `--seeds` nor `--duration`.
     #[arg(skip)]
     default_limit: Option<DefaultLimit>,
+    /// Whether the fault-free run has shown that nothing can be checked.
+    #[arg(skip)]
+    checks_nothing: bool,
     #[arg(skip = Instant::now())]
     parsed_at: Instant,
 }
@@ -179,6 +183,13 @@ impl Arguments {
         Self { seeds: self.seeds.or(default), ..self }
     }
 
+    /// Ends the sweep after its first run with a fault, unless that run or a flag gives it something to check.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_nothing_to_check(self) -> Self {
+        Self { checks_nothing: true, ..self }
+    }
+
     /// Begins the work that precedes [`run`]. Drop the result before that call.
     ///
     /// # Errors
@@ -218,6 +229,16 @@ impl Arguments {
         self.default_limit.filter(|_| !has_length && !self.choice.is_given())
     }
 
+    fn is_range(&self) -> bool {
+        self.seeds.as_ref().is_some_and(|seeds| seeds.contains(".."))
+    }
+
+    /// A required assertion may be one that only faults reach, and the shards of a sweep must agree on its runs.
+    fn ends_at_once(&self) -> bool {
+        let has_own_check = self.check_determinism || self.require.iter().any(|name| name != "all");
+        self.checks_nothing && !has_own_check && !self.is_range() && self.shard().is_none()
+    }
+
     fn shard(&self) -> Option<Shard> {
         self.shard.or(self.store.as_ref().map(|_| Shard::WHOLE))
     }
@@ -229,7 +250,7 @@ impl Arguments {
 ///
 /// Returns an error if an argument is invalid, or a plan cannot be read or saved.
 pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
-    let is_range = arguments.seeds.as_ref().is_some_and(|seeds| seeds.contains(".."));
+    let is_range = arguments.is_range();
     if is_range && arguments.choice.is_given() {
         return Err("--depth and --focus run no random seeds; use --seeds N, not a range".into());
     }
@@ -290,7 +311,7 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     } else {
         crate::say(&headline);
     }
-    if sweep.mix.matrix > 0 {
+    if sweep.mix.matrix > 0 && !arguments.ends_at_once() {
         for line in sites::estimates(&sweep) {
             crate::note(&line);
         }
@@ -398,7 +419,11 @@ fn run_with_progress(
     if ends_early {
         execution.end_after_failure(PROGRAM_RUNS_AFTER_FAILURE);
     }
+    if arguments.ends_at_once() {
+        execution.end_unless_checked();
+    }
     let mut runs_at_stop = None;
+    let mut drafted_failures = 0;
     let mut record = |status: &Status<'_>, is_last: bool| {
         let Progress { runs, failures } = status.progress;
         match arguments.duration {
@@ -412,7 +437,11 @@ fn run_with_progress(
         }
         // After a signal, the draft may be published before the current runs end.
         let may_be_last = sweep.is_stopped() && runs_at_stop.replace(runs) != Some(runs);
-        let results = may_be_last.then(|| regressions.add_to(status.results()));
+        // After a panic, it may be impossible to make the results again.
+        let has_new_failure = status.distinct_failures() > drafted_failures;
+        drafted_failures = status.distinct_failures();
+        let results =
+            (may_be_last || has_new_failure).then(|| regressions.add_to(status.results()));
         draft.update(|draft| {
             for line in draft.unshrunk.save_new(&sweep.system, status) {
                 watch.note(&line);
@@ -428,7 +457,7 @@ fn run_with_progress(
         });
     };
     record(&execution.status(), false);
-    let is_out_of_time = execution.run(&mut |status| {
+    let mut control = |status: &Status<'_>| {
         record(status, false);
         match arguments
             .duration
@@ -437,17 +466,26 @@ fn run_with_progress(
             Some(budget) if status.elapsed >= budget => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         }
-    });
+    };
+    // The draft needs the runs so far before a panic publishes it.
+    let search = catch_unwind(AssertUnwindSafe(|| execution.run(&mut control)));
+    let is_out_of_time = matches!(search, Ok(true));
     record(&execution.status(), true);
     watch.finish();
     let (outcome, results) = execution.finish(is_out_of_time);
-    if ends_early && is_out_of_time && outcome.runs < total {
+    let is_cut_short = is_out_of_time && outcome.runs < total;
+    if is_cut_short && arguments.ends_at_once() && outcome.found_nothing() && !results.holds() {
+        crate::note(
+            "ending early, because nothing can be checked; a range such as --seeds 0..100 would still \
+             look for crash loops and hangs",
+        );
+    } else if is_cut_short && ends_early {
         crate::note(
             "ending early to report the failures; use --seeds or --duration for a longer sweep",
         );
     }
     draft.update(|draft| draft.results = regressions.add_to(results));
-    outcome
+    search.map_or_else(|panic| resume_unwind(panic), |_| outcome)
 }
 
 fn require(sweep: Sweep, name: &str) -> Result<Sweep, Problem> {

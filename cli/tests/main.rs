@@ -5,6 +5,7 @@ mod checkpoints;
 mod command;
 mod crash_loops;
 mod hostile;
+mod panics;
 mod program_events;
 mod program_search;
 mod system_file;

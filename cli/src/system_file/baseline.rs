@@ -9,7 +9,7 @@ use std::time::Duration;
 use holdover::events::text::{one_line, shell_word};
 use holdover::fault::{PlannedFault, Trigger};
 use holdover::plan::{Plan, PlanError};
-use holdover::process::{Assertion, Launcher, LauncherWatch};
+use holdover::process::{Assertion, Launcher, LauncherWatch, Remark};
 use holdover::rule::Subscription;
 use holdover::run::watchdog;
 use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
@@ -36,6 +36,9 @@ pub(super) struct Baseline {
 struct Seen {
     output: BTreeMap<String, VecDeque<String>>,
     assertions: BTreeMap<String, Assertion>,
+    /// Whether a server has opened the stream for assertions, as their SDKs do when they are loaded.
+    expects_assertions: bool,
+    ignores_client_results: bool,
 }
 
 impl Seen {
@@ -49,6 +52,8 @@ impl Seen {
             tail.push_back(one_line(&format!("{:.LINE_CHARS_MAX$}", line.text)));
         } else if let Some(assertion) = what.downcast_ref::<Assertion>() {
             self.assertions.insert(assertion.message.clone(), assertion.clone());
+        } else if let Some(Remark::AssertionStream { .. }) = what.downcast_ref() {
+            self.expects_assertions = true;
         }
     }
 }
@@ -58,6 +63,9 @@ impl Baseline {
         let seen = Arc::new(Mutex::new(Some((Seen::default(), LauncherWatch::default()))));
         let watcher = Arc::clone(&seen);
         let first = FirstRun::of(&system, hang_after, |world| {
+            if let Some((seen, _)) = &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner) {
+                seen.ignores_client_results = world.ignores_client_results();
+            }
             world.watch(move |sight| {
                 if let Some((seen, watch)) =
                     &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner)
@@ -76,6 +84,28 @@ impl Baseline {
         self.seen.assertions.values()
     }
 
+    /// Whether a program has assertions, even ones that only faults reach.
+    pub(super) fn may_assert(&self) -> bool {
+        self.seen.expects_assertions || !self.seen.assertions.is_empty()
+    }
+
+    /// The names of the rules, if nothing else decides a run with a fault: its clients may fail, and its
+    /// programs have no assertions or built-in events.
+    pub(super) fn only_checks(&self) -> Option<Vec<String>> {
+        let FirstRun { plan, run, .. } = &self.first;
+        let has_built_in_event = run.records.iter().any(|record| record.event.known().is_some());
+        let has_known_failure = !self.system.known_failures().is_empty();
+        if !self.seen.ignores_client_results
+            || self.may_assert()
+            || has_built_in_event
+            || has_known_failure
+        {
+            return None;
+        }
+        let rules = self.system.rules(&plan.work).ok()?;
+        Some(rules.demands().into_iter().map(|rule| rule.name).collect())
+    }
+
     /// Describes the failure with every host's last output, if the run failed.
     pub(super) fn failure(&self) -> Option<String> {
         let rule = one_line(self.first.run.finding.as_ref()?.class());
@@ -87,6 +117,14 @@ impl Baseline {
             }
         }
         Some(text)
+    }
+
+    /// Whether a rule received any of its events.
+    pub(super) fn has_checked(&self, rule: &str) -> bool {
+        self.first.run.heard.iter().any(|(entry, was_received)| {
+            *was_received
+                && matches!(Subscription::decode(entry), Subscription::Event { rule: own } if own == rule)
+        })
     }
 
     /// The subscriptions that received nothing.

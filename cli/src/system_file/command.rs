@@ -8,7 +8,7 @@ use holdover::system::{AnySystem, Boots, System};
 use super::adapter::Discovery;
 use super::baseline::Baseline;
 pub use super::compose::from_compose;
-use super::preflight::{FAILING_RACE, satisfied, sweep_after, warnings};
+use super::preflight::{FAILING_RACE, satisfied, shorten_if_unchecked, sweep_after, warnings};
 pub use super::secrets::conceal;
 use super::system::ProgramSystem;
 use super::{acceptance, agents, error, schema};
@@ -109,7 +109,7 @@ fn sweep_system(
     let system = load(&boots)?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
     preparation.rename(&System::name(&system));
-    let mut arguments = arguments.for_source(&system.source);
+    let arguments = arguments.for_source(&system.source);
     preparation.begin("running the system without faults");
     let baseline = Baseline::run(erase(system.clone()), hang_after)?;
     if let Some(failure) = baseline.failure() {
@@ -124,11 +124,9 @@ fn sweep_system(
         return Ok(Verdict::Found);
     }
     warnings(&baseline, &system).for_each(|warning| preparation.note(&warning));
-    if system.checks_nothing() && baseline.assertions().next().is_none() {
-        preparation.note(
-            "warning: nothing can be checked, because no change of the state can be compared",
-        );
-        arguments = arguments.with_default_runs(1);
+    let (arguments, warning) = shorten_if_unchecked(arguments, &baseline, &system);
+    if let Some(warning) = warning {
+        preparation.note(warning);
     }
     if let Some((work, servers)) = system.race() {
         preparation.begin("running two agents at the same time");

@@ -2,17 +2,67 @@
 
 use holdover::process::{Assertion, AssertionKind};
 use holdover::situation::Situation;
+use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::system::AnySystem;
 use holdover::world::{Sight, SightKind};
+use holdover_mcp_agents::OWN_ANSWER;
 
 use super::agents;
 use super::baseline::Baseline;
 use super::system::ProgramSystem;
 use crate::Problem;
+use crate::sweep::Arguments;
 
 pub(super) const FAILING_RACE: &str = "Two agents that call at the same time break a rule, so no \
     other fault was injected. To test the rest, use one agent (--agents 1).\n";
+
+const ONLY_FALLIBLE_CLIENTS: &str = "warning: nothing can be checked, because the clients may fail and \
+    there is no rule. Add a [[rules]] table, such as one whose `command` checks the data after recovery, or \
+    a stand-in (service = \"http\") for an outside API that the system calls";
+
+const NO_STATE: &str =
+    "warning: nothing can be checked, because no change of the state can be compared";
+
+const ONLY_ANSWERS: &str = "warning: the sweep cannot pass, because no change of the state can be compared. \
+    It makes one run, unless you give it a length. To check only own-answer, use --no-state-check or \
+    `check-state = false`";
+
+const NO_EFFECT: &str = "warning: without faults, no stand-in received an effect, and there is no other \
+    rule. The sweep goes on in case a fault causes one, and otherwise checks nothing. Add a test that \
+    causes an effect, or a [[rules]] table";
+
+/// Shortens a sweep that cannot pass, and says what to add. A rule that the fault-free run did not exercise
+/// is no reason for that, because a fault may exercise it.
+pub(super) fn shorten_if_unchecked(
+    mut arguments: Arguments,
+    baseline: &Baseline,
+    system: &ProgramSystem,
+) -> (Arguments, Option<&'static str>) {
+    let warning = if system.checks_nothing() && !baseline.may_assert() {
+        arguments = arguments.with_default_runs(1);
+        if baseline.has_checked(OWN_ANSWER) {
+            return (arguments, Some(ONLY_ANSWERS));
+        }
+        NO_STATE
+    } else if baseline.only_checks().is_some_and(|rules| rules.is_empty()) {
+        ONLY_FALLIBLE_CLIENTS
+    } else {
+        return (arguments, None);
+    };
+    (arguments.with_nothing_to_check(), Some(warning))
+}
+
+/// Warns if only a fault could give the rules of stand-ins something to check.
+fn effect_warning(baseline: &Baseline) -> Option<String> {
+    let rules = baseline.only_checks()?;
+    let uncompared = baseline.uncompared_rules();
+    let is_idle_default = |rule: &String| {
+        DefaultRule::ALL.iter().any(|default| default.name() == rule)
+            && uncompared.contains(&rule.as_str())
+    };
+    (!rules.is_empty() && rules.iter().all(is_idle_default)).then(|| NO_EFFECT.into())
+}
 
 pub(super) fn warnings(
     baseline: &Baseline,
@@ -24,6 +74,7 @@ pub(super) fn warnings(
         .flat_map(agents::Agents::warnings)
         .chain(baseline.warning())
         .chain(baseline.comparison_warnings())
+        .chain(effect_warning(baseline))
         .chain(baseline.launcher_warnings())
 }
 

@@ -63,6 +63,65 @@ fn a_sweep_with_nothing_else_to_check_does_not_pass() {
 }
 
 #[test]
+fn a_sweep_with_nothing_to_check_stops_at_once_and_says_what_to_add() {
+    let folder = shop("exit", "may-fail = true", true);
+    for length in ["-j 1", "--seeds 120 -j 2", "--depth effects --duration 10m"] {
+        let report = output(folder.path(), &format!("sweep {length}"), 1);
+        for part in ["Add a [[rules]] table", "ending early", " 1 run, ", "FAILS shop: not checked"]
+        {
+            assert!(report.contains(part), "no {part:?} in {report}");
+        }
+    }
+    for length in ["--seeds 0..2", "--seeds 2 --check-determinism", "--seeds 2 --require rare"] {
+        let report = output(folder.path(), &format!("sweep {length}"), 1);
+        assert!(report.contains(" 2 runs, "), "{report}");
+    }
+}
+
+/// A shop whose test runs some Python code when a request fails.
+fn with_error_path(on_error: &str, rest: &str) -> TempDir {
+    let folder = shop("exit", &format!("may-fail = true\n{rest}"), true);
+    let program = include_str!("may_fail/web.py")
+        .replace("time.sleep(1e6 if", &format!("{on_error}; time.sleep(1e6 if"));
+    fs::write(folder.path().join("web.py"), program).unwrap();
+    folder
+}
+
+#[test]
+fn a_rule_that_only_a_fault_exercises_keeps_the_sweep_going() {
+    let rule = "[[rules]]\nname = 'calm'\nnever.event = 'alarm'\nallow-absent = true";
+    let folder = with_error_path("print('event=alarm', flush=True)", rule);
+    let report = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
+    assert!(report.contains("FAILS shop: calm") && report.contains(" 3 runs, "), "{report}");
+    assert!(!report.contains("nothing can be checked"), "{report}");
+}
+
+#[test]
+fn a_stand_in_that_only_a_fault_reaches_keeps_the_sweep_going() {
+    let page = "import urllib.request; urllib.request.urlopen('http://pager/alerts', b'{}')";
+    let folder = with_error_path(page, "[hosts.pager]\nservice = 'http'");
+    let report = output(folder.path(), "sweep --seeds 2", 0);
+    assert!(report.contains("no stand-in received an effect, and there is no other"), "{report}");
+    assert!(report.contains(" 2 runs, ") && !report.contains("never got a request"), "{report}");
+}
+
+#[test]
+fn a_stand_in_without_a_request_is_a_blind_spot() {
+    for (stand_in, verdict) in
+        [("", "HOLDS shop"), ("[hosts.desk]\nservice = 'http'", "PARTIAL shop")]
+    {
+        let folder = shop("exit", &format!("may-fail = true\n{RULE}{stand_in}"), true);
+        let report =
+            output(folder.path(), "sweep --depth all --junit junit.xml --html page.html", 0);
+        assert!(report.contains(verdict) && report.contains(" all "), "{report}");
+        let read = |file| fs::read_to_string(folder.path().join(file)).unwrap();
+        for text in [report, read("junit.xml"), read("page.html")] {
+            assert_eq!(text.contains("desk never got a request"), !stand_in.is_empty(), "{text}");
+        }
+    }
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn the_result_of_half_a_workload_is_not_compared() {
     let rest = "may-fail = true\n[[rules]]\nname = 'same'\n\

@@ -105,10 +105,12 @@ pub fn of_results(results: &Results) -> Vec<Case> {
     let mut cases: Vec<_> =
         results.corpus.iter().map(|one| of_replay(one, !one.has_failed)).collect();
     cases.extend(of_rules(results, &format!("{name}.rules")));
-    cases.extend(results.definition.blind_spots.iter().map(|spot| {
-        let why = spot.note(results.definition.interface);
-        Case::new(&format!("{name}.blind-spots"), &spot.title(), "", Came::Skipped { why })
-    }));
+    cases.extend(results.definition.blind_spots.iter().chain(&results.late_blind_spots()).map(
+        |spot| {
+            let why = spot.note(results.definition.interface);
+            Case::new(&format!("{name}.blind-spots"), &spot.title(), "", Came::Skipped { why })
+        },
+    ));
     let group = format!("{name}.situations");
     let missing = results.missing();
     let meaning = |name: &str| results.definition.situations.get(name).map_or("", String::as_str);
@@ -191,7 +193,9 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         cases.push(Case::new(group, "something-is-checked", "A run with a fault can fail.", came));
     }
     let mut gaps = results.shard_problems.clone();
-    gaps.extend(results.was_interrupted().then(|| "the sweep was interrupted".into()));
+    if results.was_interrupted() {
+        gaps.push(results.panic().unwrap_or("the sweep was interrupted").into());
+    }
     gaps.extend(results.source_change());
     if !gaps.is_empty() {
         cases.push(Case::new(

@@ -187,16 +187,22 @@ fn verdict(results: &Results) -> String {
         let bound = bound(results);
         let assumptions = one_line(&definition.assumptions);
         let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
+        let unreached = results.unreached_stand_ins();
         let claim = match core_faults::core_faults(results) {
-            Some(tried) if results.untried() > 0 => {
+            Some(tried) if results.untried() > 0 || !unreached.is_empty() => {
                 let others = core_faults::other_runs(results);
                 format!("PARTIAL {name}: no {failure} in {tried}\nalso tried {others}")
             }
             Some(tried) => format!("HOLDS {name}: {tried}, {}", core_faults::other_runs(results)),
+            None if !unreached.is_empty() => format!("PARTIAL {name}: no {failure}"),
             None => format!("HOLDS {name}"),
         };
-        let remaining =
+        let mut remaining =
             core_faults::remaining(results).map(|line| format!("\n{line}")).unwrap_or_default();
+        if !unreached.is_empty() {
+            let hosts = one_line(&unreached.join(", "));
+            let _ = write!(remaining, "\nNOT CHECKED: the calls to {hosts}, which no run made");
+        }
         return format!(
             "{effort}; no {failure}. {bound}\n{claim}, assuming {assumptions}{remaining}"
         );
@@ -213,7 +219,9 @@ fn verdict(results: &Results) -> String {
             first.seed
         );
     }
-    if matches!(results.ending, Ending::Hung | Ending::Interrupted) {
+    if let Some(panic) = results.panic() {
+        let _ = writeln!(text, "INCOMPLETE: {panic}");
+    } else if matches!(results.ending, Ending::Hung | Ending::Interrupted) {
         let why = if results.was_interrupted() { "interrupted" } else { "a run hung" };
         let _ = writeln!(text, "INCOMPLETE: {why} after {runs} of {planned_runs} runs");
     }

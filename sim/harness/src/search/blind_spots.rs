@@ -1,4 +1,4 @@
-//! The parts of a system with programs that its fault-free runs show the search cannot test.
+//! The parts of a system that the search cannot test. Its fault-free runs show most of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,6 +37,10 @@ pub(crate) enum BlindSpot {
         feature: String,
         consequence: String,
     },
+    /// No run of the sweep sent this stand-in a request.
+    Unreached {
+        stand_in: String,
+    },
 }
 
 /// Two roles with connections whose requests cannot be read.
@@ -56,7 +60,8 @@ impl BlindSpot {
             Self::Pipelined { .. }
             | Self::Localhost { .. }
             | Self::Excluded { .. }
-            | Self::Unmodelled { .. } => None,
+            | Self::Unmodelled { .. }
+            | Self::Unreached { .. } => None,
         }
     }
 
@@ -68,6 +73,7 @@ impl BlindSpot {
             Self::Localhost { role, .. } => format!("localhost traffic of {role}"),
             Self::Excluded { role, .. } => format!("excluded faults of {role}"),
             Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
+            Self::Unreached { stand_in } => format!("no request to {stand_in}"),
         }
     }
 
@@ -121,6 +127,12 @@ impl BlindSpot {
             Self::Unmodelled { role, feature, consequence } => {
                 format!("{role} uses {feature}, but {consequence}.")
             }
+            Self::Unreached { stand_in } => format!(
+                "the stand-in {stand_in} never got a request, so the code that calls it was not checked. \
+                 Check its aliases, remove any mock of it, and add a test that calls it. If that code \
+                 waits for a queue, run a queue server as in examples/servers/sqs, because a stand-in \
+                 delivers no messages."
+            ),
         }
     }
 }

@@ -16,6 +16,7 @@ use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
+use crate::rule::Subscription;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Offender, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
@@ -105,6 +106,15 @@ impl Summary {
             && matches!(class, Some(EVERYTHING_SETTLES | CLIENT_SUCCEEDS))
     }
 
+    /// Whether the run failed, or met an assertion or a built-in invariant. No system has to declare those.
+    fn has_undeclared_check(&self) -> bool {
+        let is_invariant =
+            |entry: &str| matches!(Subscription::decode(entry), Subscription::Invariant { .. });
+        self.is_failure()
+            || self.activity.has_assertion
+            || self.heard.iter().any(|(entry, _)| is_invariant(entry))
+    }
+
     /// Whether this run ends the sweep.
     pub(super) fn is_enough(&self, ends_at: &EndsAt) -> bool {
         let diverges = *ends_at == EndsAt::Failure && self.divergence.is_some();
@@ -165,6 +175,8 @@ pub(super) struct Collector {
     pub(super) runs_after_failure: Option<u64>,
     /// Whether the system has rules of its own, which a client's failure must not keep from being checked.
     pub(super) has_rules: bool,
+    /// Whether the first run with a fault is the last, unless something could fail by then.
+    pub(super) expects_no_check: bool,
     /// Whether the search has no further plan, so that the sweep is complete before its last run.
     pub(super) is_exhausted: bool,
     /// The number of runs that count, once that limit applies.
@@ -190,6 +202,7 @@ impl Collector {
             first_failures: Vec::new(),
             runs_after_failure: None,
             has_rules: false,
+            expects_no_check: false,
             is_exhausted: false,
             runs_max: None,
             failing_sites: BTreeSet::new(),
@@ -244,6 +257,10 @@ impl Collector {
                 if self.failing_sites.insert(site) {
                     self.runs_max = self.runs_after_failure.map(|more| run + 1 + more);
                 }
+            }
+            self.expects_no_check &= !summary.has_undeclared_check();
+            if self.expects_no_check && summary.has_faults {
+                self.runs_max = Some(run + 1);
             }
             self.count(run, summary);
         }

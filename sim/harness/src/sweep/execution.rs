@@ -89,6 +89,11 @@ impl Status<'_> {
         &self.collector.first_failures
     }
 
+    /// The number of failures so far that differ in their finding or site.
+    pub fn distinct_failures(&self) -> usize {
+        self.first_failures().len()
+    }
+
     /// The results of the runs that have finished.
     pub fn results(&self) -> Results {
         let Self { sweep, shard, collector, search, elapsed, .. } = *self;
@@ -130,6 +135,12 @@ impl<'a> Execution<'a> {
     pub fn end_after_failure(&mut self, runs: u64) {
         self.collector.has_rules = self.definition().rules.len() > Finding::always_demanded().len();
         self.collector.runs_after_failure = Some(runs);
+    }
+
+    /// Ends the sweep after its first run with a fault, as if its time had run out. This is for a system that
+    /// seems to have nothing to check, so a failure, an assertion or a built-in event until then cancels it.
+    pub fn end_unless_checked(&mut self) {
+        self.collector.expects_no_check = true;
     }
 
     pub(crate) fn definition(&self) -> Definition {

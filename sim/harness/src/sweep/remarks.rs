@@ -1,4 +1,4 @@
-//! Facts about a sweep's programs that fail no run, but qualify its verdict.
+//! Facts about a sweep's hosts that fail no run, but qualify its verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::World;
+use crate::stand_in::{Answered, StandIn};
+use crate::world::{Sight, SightKind, Watches, World};
 
 /// A change of branch can touch thousands of files.
 const NAMED_FILES_MAX: usize = 5;
@@ -26,6 +27,8 @@ pub(super) struct Remarks {
     unknown_names: BTreeSet<String>,
     /// The files that changed after a program had read them.
     changed_files: BTreeSet<String>,
+    /// Whether each stand-in answered a request.
+    stand_ins: BTreeMap<String, bool>,
 }
 
 impl Remarks {
@@ -35,6 +38,9 @@ impl Remarks {
         self.changed_files.extend(other.changed_files);
         for (host, is_used) in other.assertion_streams {
             *self.assertion_streams.entry(host).or_default() |= is_used;
+        }
+        for (host, has_answered) in other.stand_ins {
+            *self.stand_ins.entry(host).or_default() |= has_answered;
         }
         for (pattern, has_matched) in other.patterns {
             *self.patterns.entry(pattern).or_default() |= has_matched;
@@ -54,6 +60,11 @@ impl Remarks {
     /// Whether servers opened the stream for assertions, and none wrote to it.
     pub(super) fn lacks_assertions(&self) -> bool {
         self.assertion_streams.values().max() == Some(&false)
+    }
+
+    /// The stand-ins that never got a request.
+    pub(super) fn unreached_stand_ins(&self) -> Vec<&str> {
+        never_true(&self.stand_ins).map(String::as_str).collect()
     }
 
     /// Describes the evidence that may be missing from a sweep without failures.
@@ -82,6 +93,27 @@ struct Seen {
 }
 
 impl RemarkWatch {
+    pub(super) fn attach_to_stand_ins(&self, stand_ins: &[StandIn], world: &mut World) {
+        if stand_ins.is_empty() {
+            return;
+        }
+        let seen = Arc::clone(&self.0);
+        let note = move |host: &str, has_answered: bool| {
+            let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
+            *seen.remarks.stand_ins.entry(host.into()).or_default() |= has_answered;
+        };
+        for stand_in in stand_ins {
+            note(stand_in.name(), false);
+        }
+        world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
+            if let Sight::Shown { host, what, .. } = *sight
+                && what.is::<Answered>()
+            {
+                note(host, true);
+            }
+        });
+    }
+
     #[cfg(all(
         target_os = "linux",
         target_env = "gnu",
@@ -90,7 +122,7 @@ impl RemarkWatch {
     pub(super) fn attach(&self, world: &mut World) {
         use holdover_process::Remark;
 
-        use crate::world::{Sight, SightKind, UnknownName, Watches};
+        use crate::world::UnknownName;
 
         if world.programs().is_empty() {
             return;

@@ -97,6 +97,8 @@ pub(crate) enum Ending {
     OutOfTime,
     Hung,
     Interrupted,
+    /// The search or a report panicked, so the results may be incomplete even after the last run.
+    Panicked,
 }
 
 impl Ending {
@@ -210,9 +212,20 @@ impl Results {
         self.corpus.extend(replayed.iter().map(ReplayRecord::of));
     }
 
-    /// Whether the sweep was interrupted before its last run.
+    /// Whether a signal before its last run, or a panic, stopped the sweep.
     pub fn was_interrupted(&self) -> bool {
-        self.ending == Ending::Interrupted
+        self.ending >= Ending::Interrupted
+    }
+
+    /// Notes a panic outside any run, after which the sweep cannot pass.
+    pub fn note_panic(&mut self) {
+        self.ending = Ending::Panicked;
+    }
+
+    /// Describes the panic, if there was one.
+    pub(crate) fn panic(&self) -> Option<&'static str> {
+        (self.ending == Ending::Panicked)
+            .then_some("a panic ended the sweep; its message is on standard error")
     }
 
     pub(crate) fn found_nothing(&self) -> bool {

@@ -1,8 +1,10 @@
 //! Parallel execution of one round of runs, under the watchdog.
 
+use std::any::Any;
 use std::ops::{ControlFlow, Range};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 
 use super::collector::{Collector, Summary};
@@ -26,7 +28,8 @@ struct Worker {
 
 /// Executes and collects these runs. Returns `false` if a hang or a failure ended the sweep early.
 ///
-/// Once `control` breaks, no further run starts.
+/// Once `control` breaks, no further run starts. Nor does one after a panic outside a host, which continues
+/// here once the finished runs are collected.
 pub(super) fn run(
     (sweep, system): (&Sweep, &AnySystem),
     search: &Arc<Search>,
@@ -40,6 +43,7 @@ pub(super) fn run(
         next: AtomicU64::new(runs.start),
         end: runs.end,
         is_enough: AtomicBool::new(false),
+        panic: Mutex::default(),
     });
     let (sender, summaries) = mpsc::channel();
     // Not scoped: a thread that hangs is left behind.
@@ -48,7 +52,10 @@ pub(super) fn run(
             let (shared, sender) = (Arc::clone(&shared), sender.clone());
             let busy = Arc::new(Busy::default());
             let job = Arc::clone(&busy);
-            let thread = thread::spawn(move || shared.work(&job, &sender));
+            let thread = thread::spawn(move || {
+                shared.guarded(|| shared.work(&job, &sender));
+                job.end();
+            });
             Worker { busy, watchdog: Watchdog::new(sweep.hang_after), thread }
         })
         .collect();
@@ -85,10 +92,13 @@ pub(super) fn run(
         }
     }
     for worker in workers {
-        // Panics on hosts are findings, so this one comes from the sweep itself.
-        worker.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        worker.thread.join().unwrap_or_else(|panic| resume_unwind(panic));
     }
     collector.extend(summaries.try_iter());
+    let panic = shared.panic.lock().unwrap_or_else(PoisonError::into_inner).take();
+    if let Some(panic) = panic {
+        resume_unwind(panic);
+    }
     is_whole && !shared.is_enough.load(Ordering::Relaxed)
 }
 
@@ -100,9 +110,20 @@ struct Shared {
     end: u64,
     /// Whether a run has met the sweep's end condition.
     is_enough: AtomicBool,
+    /// The first panic of the sweep itself. Those on hosts are findings.
+    panic: Mutex<Option<Box<dyn Any + Send>>>,
 }
 
 impl Shared {
+    /// Does some work, or ends the round if that panics.
+    fn guarded<T>(&self, work: impl FnOnce() -> T) -> Option<T> {
+        let keep = |panic| {
+            self.next.store(self.end, Ordering::Relaxed);
+            self.panic.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(panic);
+        };
+        catch_unwind(AssertUnwindSafe(work)).map_err(keep).ok()
+    }
+
     /// Executes runs until none are left.
     fn work(&self, busy: &Busy<u64>, done: &mpsc::Sender<(u64, Summary)>) {
         while !self.sweep.is_stopped() {
@@ -113,7 +134,7 @@ impl Shared {
             let (origin, plan) = self.search.plan(run);
             // The system's setup runs before its world has a pulse.
             busy.begin(run, Arc::default());
-            let summary = self.run(run, origin, plan, busy);
+            let Some(summary) = self.run(run, origin, plan, busy) else { return };
             busy.end();
             if self.sweep.may_be_disturbed() {
                 return;
@@ -135,7 +156,8 @@ impl Shared {
             .is_ok_and(|run| matches!(run.finding, Some(Finding::Hang { .. })))
     }
 
-    fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Summary {
+    /// A failure counts even if examining it panics. A pass then does not, so a resumed shard repeats it.
+    fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Option<Summary> {
         let sweep = &self.sweep;
         let remarks = RemarkWatch::default();
         let run = |system: &AnySystem, capture: Option<&Capture>| {
@@ -144,6 +166,7 @@ impl Shared {
                 busy.begin(number, world.pulse());
                 recording = self.search.observe(world);
                 remarks.attach(world);
+                remarks.attach_to_stand_ins(&system.stand_ins(), world);
                 if let Some(capture) = capture {
                     capture.attach(world);
                 }
@@ -160,24 +183,33 @@ impl Shared {
         if let Some(sites) = sweep.guide.survey().map(Survey::sites) {
             activity.name_sites_as_in(&Vec::from_iter(sites.iter().map(|site| &*site.label)));
         }
-        let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
-        // A failure must recur without boot images. That run also finds the sites for its report.
-        let capture = (run.finding.is_some() && sweep.system.has_restored()).then(Capture::default);
-        let diverges = (sweep.checks_determinism || capture.is_some())
-            && !divergence::are_same(&run, &watched(&sweep.system.uncached(), capture.as_ref()).0);
-        if let Some(capture) = capture.filter(|_| !diverges) {
-            sweep.system.confirm(plan.clone(), anchored(&plan, &run, &capture));
-        }
-        let advice = diverges.then(|| divergence::advice(&sweep.system)).flatten();
-        let divergence = diverges.then(|| {
-            Divergence::locate(&sweep.system, &plan, |world| {
-                busy.begin(number, world.pulse());
-                (sweep.hosts)(world, &plan);
-            })
+        let examined = self.guarded(|| {
+            let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
+            // A failure must recur without boot images. That run also finds the sites for its report.
+            let capture =
+                (run.finding.is_some() && sweep.system.has_restored()).then(Capture::default);
+            let diverges = (sweep.checks_determinism || capture.is_some())
+                && !divergence::are_same(
+                    &run,
+                    &watched(&sweep.system.uncached(), capture.as_ref()).0,
+                );
+            if let Some(capture) = capture.filter(|_| !diverges) {
+                sweep.system.confirm(plan.clone(), anchored(&plan, &run, &capture));
+            }
+            let advice = diverges.then(|| divergence::advice(&sweep.system)).flatten();
+            let divergence = diverges.then(|| {
+                Divergence::locate(&sweep.system, &plan, |world| {
+                    busy.begin(number, world.pulse());
+                    (sweep.hosts)(world, &plan);
+                })
+            });
+            (feedback, advice, divergence)
         });
-        Summary::new(origin, plan, run, (reached, activity), divergence)
-            .with_feedback(feedback)
-            .with_advice(advice)
-            .with_remarks(remarks.finish())
+        if examined.is_none() && run.finding.is_none() {
+            return None;
+        }
+        let (feedback, advice, divergence) = examined.unwrap_or_default();
+        let summary = Summary::new(origin, plan, run, (reached, activity), divergence);
+        Some(summary.with_feedback(feedback).with_advice(advice).with_remarks(remarks.finish()))
     }
 }

@@ -9,6 +9,7 @@ use crate::interface::Setting;
 use crate::rule::{Closest, Subscription, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
+use crate::search::BlindSpot;
 use crate::stand_in::DefaultRule;
 
 /// The rule of three bounds nothing with fewer seeds.
@@ -101,7 +102,7 @@ impl Results {
         if !self.shard_problems.is_empty() {
             Some("the shards do not form one complete sweep".into())
         } else if self.was_interrupted() {
-            Some("the sweep was interrupted before its last run".into())
+            Some(self.panic().unwrap_or("the sweep was interrupted before its last run").into())
         } else {
             let has_failed = self.corpus.iter().any(|replay| replay.has_failed);
             self.source_change().or_else(|| has_failed.then(|| "a saved plan still fails".into()))
@@ -155,6 +156,20 @@ impl Results {
             && self.counts.runs_with_faults > 0
             && activity.is_some_and(|activity| activity.relies_on_rules && !activity.has_assertion)
             && self.own_rules().iter().all(|rule| self.unchecked_reason(rule).is_some())
+    }
+
+    /// The stand-ins that never got a request. They keep the exit code, because some APIs are rarely called.
+    pub(crate) fn unreached_stand_ins(&self) -> Vec<&str> {
+        if !self.decides_coverage() || self.was_interrupted() {
+            return Vec::new();
+        }
+        self.counts.situations.remarks.unreached_stand_ins()
+    }
+
+    /// The blind spots that only the whole sweep shows.
+    pub(crate) fn late_blind_spots(&self) -> Vec<BlindSpot> {
+        let stand_ins = self.unreached_stand_ins().into_iter();
+        stand_ins.map(|name| BlindSpot::Unreached { stand_in: name.into() }).collect()
     }
 
     /// Whether the only checks are assertions that may have stayed in a buffer.
@@ -312,6 +327,9 @@ impl Results {
             warnings.extend(self.term_warnings());
             warnings.extend(self.silent_hosts());
             warnings.extend(self.counts.situations.remarks.warnings());
+            warnings.extend(
+                self.late_blind_spots().iter().map(|spot| spot.note(self.definition.interface)),
+            );
         }
         warnings.extend(self.reach().into_iter().flat_map(Reach::warnings));
         warnings.extend(self.broad_known_warnings());

@@ -33,7 +33,8 @@ pub fn sweep(outcome: &Outcome, examples: &[Example]) -> String {
 pub fn of_results(results: &Results) -> String {
     let system = escaped(&results.definition.system);
     let findings: Vec<_> = results.first_failures().map(|one| escaped(&one.finding)).collect();
-    let is_partial = results.holds() && results.part().is_none() && results.untried() > 0;
+    let has_gap = results.untried() > 0 || !results.unreached_stand_ins().is_empty();
+    let is_partial = results.holds() && results.part().is_none() && has_gap;
     let verdict = match findings.as_slice() {
         [] if is_partial => "no failure in a partial search".to_owned(),
         [] if results.holds() && known(results).next().is_some() => {
@@ -109,7 +110,9 @@ fn summary(page: &mut String, results: &Results) {
     if let Some(reach) = results.reach() {
         let _ = writeln!(page, "<p>{}.</p>", escaped(&reach.summary()));
     }
-    for problem in &results.shard_problems {
+    // Without a failure, the panic is the reason above.
+    let panic = results.panic().filter(|_| !results.found_nothing());
+    for problem in results.shard_problems.iter().map(String::as_str).chain(panic) {
         let _ = writeln!(page, "<p><strong>Incomplete:</strong> {}</p>", escaped(problem));
     }
     if let Some((_, divergence)) = results.divergences.first() {
