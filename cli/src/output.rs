@@ -2,12 +2,11 @@
 //!
 //! With `--quiet`, only errors are printed.
 
-use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write as _};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use holdover::events::text::{one_line, printable};
+use holdover::events::text::{printable, printable_json};
 use holdover::report::Page;
 
 use crate::Problem;
@@ -99,7 +98,7 @@ pub fn error(text: &str) {
 /// that wrapping moved to the start of a line.
 fn escaped(text: &str) -> String {
     if text.starts_with(['{', '[']) && serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok() {
-        return escaped_json(text);
+        return printable_json(text);
     }
     let mut parts = text.split('\u{1b}');
     let mut escaped = printable(parts.next().unwrap_or_default());
@@ -112,19 +111,6 @@ fn escaped(text: &str) -> String {
                 escaped.extend(["\u{1b}", &part[..part.len() - rest.len()], &printable(rest)]);
             }
             None => escaped.extend([r"\u{1b}", &printable(part)]),
-        }
-    }
-    escaped
-}
-
-/// Uses JSON's own escapes, so that the values stay the same.
-fn escaped_json(json: &str) -> String {
-    let mut escaped = String::with_capacity(json.len());
-    for character in json.replace("##[", r"##\u005b").chars() {
-        if character > '~' && one_line(character.encode_utf8(&mut [0; 4])).is_ascii() {
-            let _ = write!(escaped, "\\u{:04x}", u32::from(character));
-        } else {
-            escaped.push(character);
         }
     }
     escaped

@@ -105,7 +105,10 @@ fn output_appears_as_bounded_text() {
     let report =
         terminal::replay(&sweep.system, &Shown::of_plan(&sweep, &plan), None, Page::default());
     assert!(report.contains(" 1500\n") && !report.contains(" 1400\n"), "{report}");
-    assert!(report.contains("[2J<b>") && !report.contains('\u{1b}'), "{report}");
+    assert!(
+        report.contains(" <b>") && !report.contains("[2J") && !report.contains('\u{1b}'),
+        "{report}"
+    );
     assert_eq!(report.matches("paid").count(), 1, "an event is not repeated as output: {report}");
 
     let trace = Trace::of(&sweep.system, &plan).unwrap();

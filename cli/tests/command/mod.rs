@@ -12,6 +12,7 @@ mod container_images;
 mod conversations;
 mod core_faults;
 mod cost;
+mod credentials;
 mod deliveries;
 mod depths;
 mod designs;

@@ -234,7 +234,7 @@ fn output_is_masked_and_escaped_and_depends_on_the_seed() {
     let folder = with_file(
         r#"name = 'shop'
         [clients.till]
-        command = ['sh', '-c', 'printf "$KEY \033[31m\nevent=sold\n"; od -An -N8 -tx8 /dev/urandom']
+        command = ['sh', '-c', 'printf "$KEY \033[31mred\033[0m\342\200\256\nevent=sold\n"; od -An -N8 -tx8 /dev/urandom']
         secrets = ['KEY']"#,
     );
     let with_seed = |seed| {
@@ -242,7 +242,7 @@ fn output_is_masked_and_escaped_and_depends_on_the_seed() {
         report.split_once("till |").unwrap().1.to_owned()
     };
     let first = with_seed("1");
-    assert!(first.starts_with(r" <env:KEY> \u{1b}[31m"), "{first}");
+    assert!(first.starts_with(r" <env:KEY> red\u{202e}"), "{first}");
     assert_eq!(first, with_seed("1"));
     assert_ne!(first, with_seed("2"));
 }

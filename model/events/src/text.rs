@@ -1,15 +1,49 @@
 //! Escaping of user-supplied text for terminals, CI logs, shells and file names.
 
+use std::fmt::Write as _;
+
 /// The longest result of [`file_stem`]. Three stems and a suffix fit in a 255-byte file name.
 const STEM_BYTES_MAX: usize = 72;
+
+/// Whether a character rearranges the text around it: Unicode's `Bidi_Control` set, and its line separators.
+pub fn is_layout(character: char) -> bool {
+    matches!(
+        character,
+        '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
+    )
+}
+
+/// Makes the [layout characters](is_layout) visible, and keeps all others.
+pub fn without_layout(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        if is_layout(character) {
+            escaped.extend(character.escape_default());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
+/// Escapes what [`one_line`] does in a JSON text. It uses JSON's own escapes, so the values stay the same.
+pub fn printable_json(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for character in json.replace("##[", r"##\u005b").chars() {
+        if is_layout(character) || character > '~' && character.is_control() {
+            let _ = write!(escaped, "\\u{:04x}", u32::from(character));
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
 
 /// Escapes control characters, including line breaks, so that `text` prints as one plain line.
 pub fn one_line(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
-        // Unicode line separators and bidirectional overrides also rearrange the output.
-        let is_layout = matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        if is_layout || (character.is_control() && character != '\t') {
+        if is_layout(character) || (character.is_control() && character != '\t') {
             escaped.extend(character.escape_default());
         } else {
             escaped.push(character);
@@ -57,6 +91,17 @@ mod tests {
     #[test]
     fn control_characters_become_visible() {
         assert_eq!(one_line("é\n\r\u{1b}[2J\u{9b}\u{202e}"), r"é\n\r\u{1b}[2J\u{9b}\u{202e}");
+    }
+
+    #[test]
+    fn each_bidirectional_control_is_escaped() {
+        let controls = "\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
+        let json = printable_json(&serde_json::to_string(controls).unwrap());
+        assert!(
+            one_line(controls).is_ascii() && without_layout(controls).is_ascii() && json.is_ascii()
+        );
+        assert_eq!(serde_json::from_str::<String>(&json).unwrap(), controls);
+        assert_eq!(without_layout("\u{5d0}\u{200d}\n"), "\u{5d0}\u{200d}\n");
     }
 
     #[test]

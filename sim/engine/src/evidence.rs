@@ -17,18 +17,22 @@
 //! ```
 
 mod credential;
+mod field;
+mod marker;
 mod secret;
 mod transfer;
 
 use std::any::Any;
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use holdover_events::event::line::Field;
 use holdover_events::event::{Event, EventKind};
 use serde::{Deserialize, Serialize, Serializer};
 
+#[doc(hidden)]
+pub use field::conceal;
 #[doc(hidden)]
 pub use secret::Secrets;
 pub(crate) use transfer::Decoders;
@@ -100,6 +104,36 @@ impl fmt::Debug for Masked {
     }
 }
 
+/// The display form of any event, without the fields that are credentials. It is computed on demand,
+/// because most runs are never displayed.
+struct Concealed {
+    original: Evidence,
+    /// The serialized form, if it differs from the original's.
+    data: OnceLock<Option<serde_json::Value>>,
+}
+
+impl fmt::Debug for Concealed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match conceal(&self.original.to_string()) {
+            Cow::Owned(text) => f.write_str(&text),
+            Cow::Borrowed(_) => fmt::Debug::fmt(&self.original, f),
+        }
+    }
+}
+
+impl Serialize for Concealed {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let changed = self.data.get_or_init(|| {
+            let plain = serde_json::to_value(&self.original).ok()?;
+            Some(field::conceal_json("", "", &plain)).filter(|data| *data != plain)
+        });
+        match changed {
+            Some(data) => data.serialize(serializer),
+            None => self.original.serialize(serializer),
+        }
+    }
+}
+
 impl Evidence {
     /// Creates an event from a name and fields, as a program prints them.
     pub fn named(name: &str, fields: serde_json::Map<String, serde_json::Value>) -> Self {
@@ -156,11 +190,31 @@ impl Evidence {
             .downcast_ref()
             .or_else(|| event.downcast_ref::<Transferred>()?.get())
             .or_else(|| event.downcast_ref::<Masked>()?.original.get())
+            .or_else(|| event.downcast_ref::<Concealed>()?.original.get())
     }
 
-    /// Removes secrets from the event's text and serialized form.
+    /// Removes secrets, and the fields that are credentials, from the event's text and serialized form.
     #[doc(hidden)]
     pub fn mask(&mut self, secrets: &Secrets) {
+        self.mask_secrets(secrets);
+        // No field of a built-in event is a credential.
+        if let Self::Own(own) = self {
+            let original = Self::Own(own.clone());
+            own.event = Arc::new(Concealed { original, data: OnceLock::new() });
+        }
+    }
+
+    /// Restores the fields that [`mask`](Self::mask) has concealed, for a rule that judges a finished run again.
+    #[doc(hidden)]
+    pub fn reveal_fields(&mut self) {
+        while let Self::Own(own) = self
+            && let Some(Concealed { original, .. }) = (*own.event).as_any().downcast_ref()
+        {
+            *self = original.clone();
+        }
+    }
+
+    fn mask_secrets(&mut self, secrets: &Secrets) {
         // A program may log a request with its `Authorization` header.
         if secrets.is_empty() && self.get::<Printed>().is_none() {
             return;
@@ -425,6 +479,24 @@ mod tests {
         };
         let known = Evidence::new(known);
         assert!(known.known().is_some() && known.kind() == EventKind::OutcomeUnknown);
+    }
+
+    #[test]
+    fn a_credential_is_concealed_in_any_event_and_stays_for_rules() {
+        #[derive(Debug, Serialize)]
+        struct Login {
+            pin: u32,
+        }
+        let fields = serde_json::Map::from_iter([("pin".to_owned(), 4711.into())]);
+        for plain in [Evidence::new(Login { pin: 4711 }), Evidence::named("login", fields)] {
+            let mut event = plain.clone();
+            event.mask(&Secrets::default());
+            assert_eq!(event.to_string(), plain.to_string().replace("4711", "<credential>"));
+            assert_eq!(serde_json::to_string(&event).unwrap(), r#"{"pin":"<credential>"}"#);
+            assert_eq!(event.get::<Login>().is_some(), plain.get::<Login>().is_some());
+            event.reveal_fields();
+            assert_eq!(event.write(vec![]), plain.write(vec![]));
+        }
     }
 
     #[test]

@@ -50,6 +50,7 @@ impl ProseReader {
     }
 }
 
-fn plain(text: &str) -> String {
+/// A line without its colour codes and other terminal commands.
+pub fn plain(text: &str) -> String {
     anstream::adapter::strip_str(text).to_string().trim_end_matches('\r').into()
 }

@@ -12,12 +12,14 @@ use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use holdover_engine::evidence::conceal;
 use holdover_engine::world::guest::{
     FrozenPart, Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, StopsAtOnce,
     Upgradable, Visitable,
 };
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{TlsTerminator, World, nanoseconds};
+use holdover_logs::prose;
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
@@ -378,13 +380,18 @@ impl ProgramHost {
 
     fn print(&mut self, kernel: &Kernel, lines: &[(usize, Vec<u8>)]) {
         for (stream, line) in lines {
-            let text = String::from_utf8_lossy(line);
-            let text = kernel.mask(&text);
+            let exact = kernel.mask(&String::from_utf8_lossy(line)).into_owned();
+            let mut line = OutputLine::new(exact, *stream == 1);
+            if line.text.contains('\x1b') {
+                // A colour code may have split a secret.
+                line.text = kernel.mask(&prose::plain(&line.text)).into_owned();
+            }
+            line.text = conceal(&line.text).into_owned();
             if self.tail.len() == TAIL_LINES {
                 self.tail.pop_front();
             }
-            self.tail.push_back(text.chars().take(TAIL_LINE_CHARS).collect());
-            kernel.show(&OutputLine::new(text.into_owned(), *stream == 1));
+            self.tail.push_back(line.text.chars().take(TAIL_LINE_CHARS).collect());
+            kernel.show(&line);
         }
         if let Some(events) = &mut self.events {
             events.read(kernel, lines).deliver(kernel, || self.last_output());

@@ -1,5 +1,6 @@
 //! The responses for requests without a route. Each has the fields that several common APIs use.
 
+use holdover_wire::field_name::is_credential;
 use serde_json::{Value, json};
 
 use crate::body::Input;
@@ -104,6 +105,7 @@ fn completion(input: &Input<'_>) -> Value {
 pub(crate) fn without_credentials(name: &str, body: &Value) -> Value {
     match body {
         Value::String(text) => write::shown(name, text).into(),
+        Value::Number(number) if is_credential(name, &number.to_string()) => "...".into(),
         Value::Array(items) => items.iter().map(|item| without_credentials(name, item)).collect(),
         Value::Object(fields) => {
             let field = |(key, one)| (key, without_credentials(&format!("{name}.{key}"), one));

@@ -2,23 +2,11 @@
 
 use std::collections::BTreeMap;
 
+pub use holdover_wire::field_name::split;
 use serde_json::Value;
 
 /// The digits of a number that a stand-in has issued. It fits a signed 32-bit integer.
 const NUMBER_DIGITS: usize = 9;
-
-/// The words of a name in any case style, in lower case.
-pub fn split(name: &str) -> Vec<String> {
-    let (mut spaced, mut last) = (String::new(), ' ');
-    for letter in name.chars() {
-        if letter.is_uppercase() && last.is_lowercase() {
-            spaced.push(' ');
-        }
-        spaced.extend(letter.to_lowercase());
-        last = letter;
-    }
-    tokens(&spaced).map(Into::into).collect()
-}
 
 /// Whether a list, separated by spaces, has a word.
 pub fn is_among(word: &str, list: &str) -> bool {
@@ -85,6 +73,13 @@ pub(crate) fn leaves(value: &Value) -> BTreeMap<String, String> {
         }
     }
     found
+}
+
+/// The fields of an object with their keys, or the items of an array with their indices.
+pub(crate) fn children(value: &Value) -> impl Iterator<Item = (String, &Value)> {
+    let fields = value.as_object().into_iter().flatten().map(|(key, field)| (key.clone(), field));
+    let items = value.as_array().into_iter().flatten().enumerate();
+    fields.chain(items.map(|(index, item)| (index.to_string(), item)))
 }
 
 /// Follows a dotted path. A key may itself contain dots.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 
+use holdover_wire::field_name::is_within_credential;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::words;
@@ -125,10 +126,17 @@ impl Write {
 }
 
 pub(crate) fn shown<'a>(name: &str, value: &'a str) -> &'a str {
-    const CREDENTIALS: &str = "password passwd secret token key apikey auth authorization \
-        credential credentials signature sig assertion cvc card";
-    let is_hidden = value.chars().count() > VALUE_CHARS_MAX || words::has_any(name, CREDENTIALS);
+    let is_hidden = value.chars().count() > VALUE_CHARS_MAX || is_within_credential(name);
     if is_hidden { "..." } else { value }
+}
+
+/// A value as it enters the digest. Saved plans depend on these words, so they never change. Reports conceal
+/// credentials afterwards, as in every event.
+fn digested<'a>(name: &str, value: &'a str) -> &'a str {
+    const OMITTED: &str = "password passwd secret token key apikey auth authorization \
+        credential credentials signature sig assertion cvc card";
+    let is_omitted = value.chars().count() > VALUE_CHARS_MAX || words::has_any(name, OMITTED);
+    if is_omitted { "..." } else { value }
 }
 
 /// The first word is the name of the event.
@@ -146,7 +154,7 @@ impl fmt::Debug for Write {
 impl Serialize for Write {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields: BTreeMap<_, _> =
-            self.parameters.iter().map(|(name, value)| (&**name, shown(name, value))).collect();
+            self.parameters.iter().map(|(name, value)| (&**name, digested(name, value))).collect();
         fields.extend([("operation", &*self.operation), ("path", &self.path)]);
         fields.extend(self.key.as_deref().map(|key| ("idempotency_key", key)));
         fields.serialize(serializer)

@@ -13,6 +13,8 @@ mod buffer;
 mod codec;
 mod connection;
 mod fault;
+#[doc(hidden)]
+pub mod field_name;
 mod http;
 mod identifier;
 mod interceptor;

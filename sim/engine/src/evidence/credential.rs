@@ -2,9 +2,7 @@
 
 use std::ops::Range;
 
-/// The endings of the names of settings that hold a credential. `key` alone often names a path or a queue.
-const SETTINGS: [&str; 9] =
-    ["accesskey", "accountkey", "apikey", "passwd", "password", "pwd", "secret", "sig", "token"];
+use holdover_wire::field_name::is_credential_setting;
 
 /// Payment systems also log an `authorization`, so text counts only with one of these schemes.
 const SCHEMES: [&str; 7] = ["apikey ", "basic ", "bearer ", "bot ", "key ", "negotiate ", "token "];
@@ -28,8 +26,7 @@ pub(super) fn in_value<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
     let of_settings = value.match_indices('=').filter_map(|(index, _)| {
         let is_name = |letter: char| letter.is_ascii_alphanumeric() || "_-".contains(letter);
         let key = value[..index].trim_end().rsplit(|letter| !is_name(letter)).next()?;
-        let key = key.replace(['_', '-'], "").to_ascii_lowercase();
-        SETTINGS.iter().any(|ending| key.ends_with(ending)).then(|| setting(value, index))
+        is_credential_setting(key).then(|| setting(value, index))
     });
     let is_webhook = name.to_ascii_uppercase().contains("HOOK") && value.starts_with("http");
     let last_segment = value.split('?').next().and_then(|url| url.split('/').skip(3).last());

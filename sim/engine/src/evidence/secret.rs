@@ -8,11 +8,13 @@ use std::fmt;
 use std::ops::Range;
 
 use bytes::Bytes;
+use holdover_wire::field_name;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::credential;
+use super::marker::{self, replace};
+use super::{credential, field};
 
 /// A shorter value, such as `1`, `true` or `8000`, also occurs in unrelated text.
 const CHARS_MIN: usize = 6;
@@ -22,11 +24,6 @@ const CREDENTIAL_CHARS_MIN: usize = 3;
 
 /// Enough for a string that was escaped four times.
 const BACKSLASHES_MAX: usize = 31;
-
-const MARKER_START: &str = "<env:";
-
-/// Stands for the credential in an `Authorization` header.
-const HEADER_MARKER: &str = "<credential>";
 
 /// The secrets of a world. See [`World::secret`](crate::world::World::secret).
 #[doc(hidden)]
@@ -51,16 +48,12 @@ impl fmt::Debug for Secrets {
 impl Secrets {
     /// Returns the text that stands for a variable's value.
     pub fn marker(name: &str) -> String {
-        format!("{MARKER_START}{name}>")
+        format!("{}{name}>", marker::VARIABLE_START)
     }
 
     /// Returns whether a variable's name says that it is a credential.
     pub fn is_credential(name: &str) -> bool {
-        let name = name.to_ascii_uppercase();
-        let last_word = name.rsplit(['_', '-', '.']).next().unwrap_or_default();
-        ["SECRET", "PASSWORD", "PASSWD", "CREDENTIAL"].iter().any(|word| name.contains(word))
-            || ["KEY", "TOKEN"].iter().any(|word| last_word.ends_with(word))
-            || ["AUTH", "PASS", "PASSPHRASE", "PAT", "PIN", "PWD"].contains(&last_word)
+        field_name::suggests_credential(name)
     }
 
     /// Returns the password of a URL such as `postgres://user:password@host`.
@@ -101,7 +94,13 @@ impl Secrets {
     pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
         let text = replace(text.into(), self.find(text.as_bytes()));
         let headers = credential::in_headers(text.as_bytes());
-        replace(text, headers.into_iter().map(|range| (range, HEADER_MARKER)))
+        replace(text, headers.into_iter().map(|range| (range, marker::CREDENTIAL)))
+    }
+
+    /// Like [`mask`](Self::mask), and also conceals the fields that are credentials. Values that differ may
+    /// then look equal, so this is for text that is only displayed.
+    pub fn mask_displayed(&self, text: &str) -> String {
+        field::conceal(&self.mask(text)).into_owned()
     }
 
     /// Masks the keys, strings and numbers of a JSON value.
@@ -126,8 +125,10 @@ impl Secrets {
             return items.iter().map(|item| self.mask_field(key, item)).collect();
         }
         let scheme = value.as_str().and_then(|text| credential::scheme_of_field(key, text));
-        scheme
-            .map_or_else(|| self.mask_json(value), |scheme| [scheme, HEADER_MARKER].concat().into())
+        scheme.map_or_else(
+            || self.mask_json(value),
+            |scheme| [scheme, marker::CREDENTIAL].concat().into(),
+        )
     }
 
     /// Masks a value through its JSON form. Returns `None` if its type cannot hold a marker.
@@ -144,13 +145,15 @@ impl Secrets {
         }
     }
 
-    /// Like [`mask_streams`](Self::mask_streams), and also overwrites `Authorization` headers. The search needs
-    /// those to tell requests apart, so this is for payloads that are only displayed.
+    /// Like [`mask_streams`](Self::mask_streams), and also overwrites the headers and fields that are credentials.
+    /// The search needs those to tell requests apart, so this is for payloads that are only displayed.
     pub fn mask_displayed_streams<'a, K: Ord>(
         &self,
         payloads: impl Iterator<Item = (K, &'a mut Bytes)>,
     ) {
-        self.overwrite(payloads, credential::in_headers);
+        self.overwrite(payloads, |bytes| {
+            [credential::in_headers(bytes), field::in_text(bytes)].concat()
+        });
     }
 
     fn overwrite<'a, K: Ord>(
@@ -193,18 +196,6 @@ impl Secrets {
         }
         found
     }
-}
-
-fn replace<'a, 'b>(
-    text: Cow<'a, str>,
-    markers: impl IntoIterator<Item = (Range<usize>, &'b str)>,
-) -> Cow<'a, str> {
-    let (mut masked, mut end) = (String::new(), 0);
-    for (range, marker) in markers {
-        masked.extend([&text[end..range.start], marker]);
-        end = range.end;
-    }
-    if end == 0 { text } else { (masked + &text[end..]).into() }
 }
 
 impl Pattern {

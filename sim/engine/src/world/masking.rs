@@ -39,13 +39,16 @@ impl World {
 
     pub(super) fn mask_trace(&self, moments: &mut [Moment]) {
         let secrets = &self.core.borrow().settings.secrets;
-        if secrets.is_empty() || !self.masks_trace {
+        if !self.masks_trace {
             return;
         }
         for moment in &mut *moments {
             if let What::Event(event) = &mut moment.what {
                 event.mask(secrets);
             }
+        }
+        if secrets.is_empty() {
+            return;
         }
         secrets.mask_displayed_streams(moments.iter_mut().filter_map(
             |Moment { host, what, .. }| {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use holdover_events::text::{file_stem, one_line};
+use holdover_events::text::{file_stem, is_layout, one_line, printable_json, without_layout};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -77,7 +77,7 @@ impl SavedPlan {
             finding,
             fault_kinds,
             roles,
-            explanation,
+            explanation: without_layout(&explanation),
             version: env!("CARGO_PKG_VERSION").into(),
             plan_sha256: Some(plan_hash(&plan)),
             digest: hex::encode(digest),
@@ -90,7 +90,7 @@ impl SavedPlan {
         // A panic message may contain control characters, which TOML comments must not.
         let lines =
             told.lines().map(|line| line.replace(char::is_control, " ").trim_end().to_owned());
-        let told = lines.collect::<Vec<_>>().join("\n");
+        let told = without_layout(&lines.collect::<Vec<_>>().join("\n"));
         Self { told, format: FORMAT, system: system.into(), plan, expected }
     }
 
@@ -101,8 +101,11 @@ impl SavedPlan {
         let write = |saved: &Self| toml::to_string(saved as &dyn erased_serde::Serialize);
         let mut saved = Self { format: FORMAT, ..self.clone() };
         let is_ambiguous = self.plan.work.as_str().is_some_and(|work| work.starts_with(AS_JSON));
-        let text = write(&saved).ok().filter(|_| !is_ambiguous).unwrap_or_else(|| {
-            saved.plan.work = format!("{AS_JSON}{}", self.plan.work).into();
+        let json = self.plan.work.to_string();
+        // The TOML writer leaves bidirectional controls raw.
+        let needs_json = is_ambiguous || json.contains(is_layout);
+        let text = write(&saved).ok().filter(|_| !needs_json).unwrap_or_else(|| {
+            saved.plan.work = format!("{AS_JSON}{}", printable_json(&json)).into();
             write(&saved).expect("TOML can represent everything but the workload")
         });
         told.chain(["\n".into(), text]).collect()

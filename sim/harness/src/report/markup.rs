@@ -1,9 +1,11 @@
 //! Escaping for XML and HTML.
 
-/// Escapes markup and drops the characters that XML forbids.
+use holdover_events::text::without_layout;
+
+/// Escapes markup and bidirectional controls, and drops the characters that XML forbids.
 pub fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
+    for letter in without_layout(text).chars() {
         match letter {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),
@@ -25,6 +27,6 @@ mod tests {
 
     #[test]
     fn markup_is_escaped_and_control_characters_are_dropped() {
-        assert_eq!(escaped("a < b & \u{1b}[31m"), "a &lt; b &amp; [31m");
+        assert_eq!(escaped("a < b & \u{1b}[31m\u{202e}"), r"a &lt; b &amp; [31m\u{202e}");
     }
 }

@@ -3,6 +3,7 @@
 //! Each host is a track, and messages are arrows between tracks. Faults can overlap, so each has
 //! its own track.
 
+use holdover_events::text::printable_json;
 use serde_json::{Value, json};
 
 use crate::trace::{Clock, Place, Trace};
@@ -73,7 +74,7 @@ pub fn of(trace: &Trace) -> String {
             "args": { "explanation": found.explanation },
         }));
     }
-    json!({ "displayTimeUnit": "ms", "traceEvents": all }).to_string()
+    printable_json(&json!({ "displayTimeUnit": "ms", "traceEvents": all }).to_string())
 }
 
 #[allow(clippy::cast_precision_loss, reason = "a run is far shorter than 2^53 ns")]

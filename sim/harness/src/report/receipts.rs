@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use holdover_events::event::line::{Field, Fields, VERSION};
 
+use holdover_events::text::printable_json;
+
 use crate::world::{Record, START_UNIX_NS};
 
 /// Returns each host's log as JSON Lines. Only built-in events are included. Each line carries its
@@ -25,7 +27,9 @@ pub fn of(records: &[Record]) -> BTreeMap<String, String> {
         for (field, value) in Fields::from(event).iter() {
             line.set(field, value.clone());
         }
-        log.push_str(&serde_json::to_string(&line).expect("fields are plain data"));
+        log.push_str(&printable_json(
+            &serde_json::to_string(&line).expect("fields are plain data"),
+        ));
         log.push('\n');
     }
     logs

@@ -8,6 +8,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
 use super::{Broken, Rules};
+use crate::evidence::conceal;
 use crate::world::Record;
 
 /// The most events fed to rules while minimising. At the limit, the result still breaks the rule
@@ -23,6 +24,11 @@ impl Rules {
     ///
     /// `rules` must create the run's rules with fresh state.
     pub fn grounds(rules: &dyn Fn() -> Self, records: &[Record], broken: &Broken) -> Vec<usize> {
+        let mut revealed = records.to_vec();
+        for record in &mut revealed {
+            record.event.reveal_fields();
+        }
+        let records = &revealed;
         let all: Vec<_> = (0..records.len()).collect();
         // An accepted violation may precede this one.
         let later = || {
@@ -110,8 +116,9 @@ impl Rules {
     }
 }
 
+/// A run's finding has its credentials concealed.
 fn is_same(one: &Broken, other: &Broken) -> bool {
-    one.rule == other.rule && one.own_explanation() == other.own_explanation()
+    one.rule == other.rule && conceal(one.own_explanation()) == conceal(other.own_explanation())
 }
 
 /// A minimal subset of `0..count` that is enough, or `None` if the whole range is not. Prefers

@@ -88,7 +88,7 @@ impl Term {
 
     /// Returns the rule, the term as `field=value`, and the closest value, in the form for reports.
     pub(crate) fn into_masked(mut self, secrets: &Secrets) -> (String, String, Closest) {
-        let shown = |text: &str| format!("{:.CHARS_MAX$}", secrets.mask(text));
+        let shown = |text: &str| format!("{:.CHARS_MAX$}", secrets.mask_displayed(text));
         if let Closest::Misspelling(text) | Closest::Other { text, .. } = &mut self.closest {
             *text = shown(text);
         }

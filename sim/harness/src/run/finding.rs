@@ -78,12 +78,13 @@ impl Finding {
 
     pub(super) fn masked(mut self, secrets: &Secrets) -> Self {
         match &mut self {
-            _ if secrets.is_empty() => {}
             Self::Broken(Broken { explanation, subject, .. }) => {
-                *explanation = secrets.mask(explanation).into_owned();
-                *subject = secrets.mask_data(subject).unwrap_or_default();
+                *explanation = secrets.mask_displayed(explanation);
+                if !secrets.is_empty() {
+                    *subject = secrets.mask_data(subject).unwrap_or_default();
+                }
             }
-            Self::Panic { message, .. } => *message = secrets.mask(message).into_owned(),
+            Self::Panic { message, .. } => *message = secrets.mask_displayed(message),
             _ => {}
         }
         self

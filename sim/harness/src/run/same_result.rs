@@ -174,7 +174,7 @@ impl Course {
         self.world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
             if let Sight::Shown { host, what, .. } = *sight
                 && host == name
-                && let Some(OutputLine { text, is_error: false, .. }) = what.downcast_ref()
+                && let Some(OutputLine { exact: text, is_error: false, .. }) = what.downcast_ref()
             {
                 lines.borrow_mut().extend([text, "\n"]);
             }

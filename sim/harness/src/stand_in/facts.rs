@@ -145,7 +145,7 @@ impl FactWatch {
     pub(crate) fn finish(&self, world: &World, repeated_ns: &std::ops::Range<u64>) -> Facts {
         let secrets = world.secrets();
         let guesses = self.guesses.iter().filter_map(|((host, operation), guess)| {
-            let (status, body) = (guess.status, secrets.mask(&guess.body));
+            let (status, body) = (guess.status, secrets.mask_displayed(&guess.body));
             let cut = if body.chars().count() > BODY_CHARS_MAX { "..." } else { "" };
             let body = format!("{body:.BODY_CHARS_MAX$}{cut}");
             let fact = if guess.is_blamed {

@@ -88,7 +88,7 @@ impl Journal {
                 Note::Event(record) => record.event.mask(&secrets),
                 Note::Log { text, spans, .. } => {
                     for text in spans.iter_mut().chain([text]) {
-                        *text = secrets.mask(text).into_owned();
+                        *text = secrets.mask_displayed(text);
                     }
                 }
                 _ => {}

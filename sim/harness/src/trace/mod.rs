@@ -36,6 +36,7 @@ mod recorded;
 mod run;
 mod tenure;
 
+use holdover_events::text::printable_json;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -166,7 +167,9 @@ pub enum TraceError {
 impl Trace {
     /// The trace as JSON, on one line.
     pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("a trace is plain data with names as keys")
+        printable_json(
+            &serde_json::to_string(self).expect("a trace is plain data with names as keys"),
+        )
     }
 
     /// Parses a trace. `file` labels errors.

@@ -142,16 +142,19 @@ pub struct Unmodelled {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct OutputLine {
-    /// The line, without its line break.
+    /// The line for display: without its line break, colour codes and credentials.
     pub text: String,
     /// Whether it went to standard error.
     pub is_error: bool,
+    /// The line for rules to compare. Only its secrets are masked.
+    #[doc(hidden)]
+    pub exact: String,
 }
 
 impl OutputLine {
     /// Creates a line.
     pub fn new(text: String, is_error: bool) -> Self {
-        Self { text, is_error }
+        Self { exact: text.clone(), text, is_error }
     }
 }
 

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use holdover_events::text::file_stem;
+use holdover_events::text::{file_stem, is_layout};
 use serde::Serialize;
 
 use super::markup::escaped;
@@ -128,7 +128,11 @@ fn page(about: &Trace, runs: &[Run<'_>]) -> String {
     let caveats = if may_have_rust_hosts { process_caveats() } else { Vec::new() };
     let data = serde_json::to_string(&Data { runs, caveats }).expect("a trace is plain data");
     // JSON reads this escape as `<`, but it cannot close the script element.
-    let data = data.replace('<', "\\u003c");
+    let mut data = data.replace('<', "\\u003c");
+    // A browser would obey a bidirectional control, so the string gets the text of its escape.
+    for control in data.chars().filter(|letter| is_layout(*letter)).collect::<BTreeSet<_>>() {
+        data = data.replace(control, &format!("\\{}", control.escape_default()));
+    }
     let parts =
         [("title", title), ("style", STYLE.into()), ("script", SCRIPTS.concat()), ("data", data)];
     let mut page = String::new();

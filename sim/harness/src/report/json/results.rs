@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use holdover_events::text::printable_json;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
@@ -105,7 +106,7 @@ impl ShardFile {
 }
 
 fn pretty(report: &dyn erased_serde::Serialize) -> String {
-    serde_json::to_string_pretty(report).expect("a report is plain data")
+    printable_json(&serde_json::to_string_pretty(report).expect("a report is plain data"))
 }
 
 fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> String {
