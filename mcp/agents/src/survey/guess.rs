@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::call::Call;
 use crate::link::{Exchange, Link};
 use crate::placeholder::{CALL, CallId, is_placeholder};
-use crate::schema;
+use crate::schema::{self, Schema};
 use crate::tool::{Role, Tool};
 use crate::words::{self, is_among};
 
@@ -189,6 +189,8 @@ impl Offer {
 /// The guesses for one tool.
 pub(super) struct Guesser<'a> {
     pub(super) tool: &'a Tool,
+    /// The tool's compiled schema, if it is valid.
+    pub(super) schema: Option<&'a Schema>,
     /// The call with the simplest arguments that the schema allows.
     pub(super) simplest: &'a Call,
     pub(super) fixed: Map<String, Value>,
@@ -256,7 +258,7 @@ impl Guesser<'_> {
 
     /// Drops the values that the schema rejects. A lax server may accept them, but no plan may have them.
     fn valid<const N: usize>(&self, mut overlays: [Overlay; N]) -> [Overlay; N] {
-        let Ok(schema) = schema::Schema::new(self.tool.schema()) else { return overlays };
+        let Some(schema) = self.schema else { return overlays };
         let is_valid = |overlay: &Overlay| {
             schema.check(&json!(apply(overlay, self.simplest).arguments)).is_ok()
         };
@@ -418,7 +420,14 @@ mod tests {
             let data = json!({ "type": "object", "additionalProperties": is_open });
             let tool = Tool(json!({ "inputSchema": { "properties": { "data": data } } }));
             let simplest = &Call::new("update", json!({ "data": {} }));
-            let guesser = Guesser { tool: &tool, simplest, fixed: Map::new(), directory: None };
+            let schema = Schema::new(tool.schema()).unwrap();
+            let guesser = Guesser {
+                tool: &tool,
+                schema: Some(&schema),
+                simplest,
+                fixed: Map::new(),
+                directory: None,
+            };
             assert_eq!(guesser.valid([guesser.examples()])[0].len(), usize::from(is_open));
         }
     }

@@ -23,6 +23,7 @@ use crate::discovery::{Install, Listing, Solo};
 use crate::link::Exchange;
 use crate::options::Settings;
 use crate::placeholder::CallId;
+use crate::schema::Schema;
 use crate::tool::{Role, Tool};
 
 const RUN_TIME_MAX: Duration = Duration::from_secs(7200);
@@ -41,6 +42,8 @@ pub(crate) fn explore(
 ) -> Result<Result<Survey, String>, String> {
     let (shared, listing, servers) =
         (Arc::clone(options), listing.clone(), options.servers.clone());
+    let compile = |tool: &Tool| Some((tool.name().to_owned(), Schema::new(tool.schema()).ok()?));
+    let schemas: BTreeMap<_, _> = listing.tools.iter().filter_map(compile).collect();
     let traffic = Traffic::default();
     let watcher = traffic.clone();
     let client = move || {
@@ -48,6 +51,7 @@ pub(crate) fn explore(
             agent: listing.agent(&shared, 0),
             options: Arc::clone(&shared),
             listing: listing.clone(),
+            schemas: schemas.clone(),
             samples: samples.clone(),
             survey: Survey { directory: shared.survey.directory.clone(), ..Survey::default() },
             answers: OwnAnswer::new([].iter(), BTreeSet::new(), shared.exempt_fields.clone(), None),
@@ -82,6 +86,8 @@ struct Explorer {
     agent: Agent,
     options: Arc<Settings>,
     listing: Listing,
+    /// The compiled schema of each tool.
+    schemas: BTreeMap<String, Schema>,
     samples: BTreeMap<String, Vec<Call>>,
     survey: Survey,
     answers: OwnAnswer,
@@ -151,7 +157,8 @@ impl Explorer {
 
     fn guesser<'a>(&'a self, tool: &'a Tool, simplest: &'a Call) -> Guesser<'a> {
         let fixed = self.options.arguments_of(tool.name(), tool.schema());
-        Guesser { tool, simplest, fixed, directory: self.survey.directory.as_deref() }
+        let schema = self.schemas.get(tool.name());
+        Guesser { tool, schema, simplest, fixed, directory: self.survey.directory.as_deref() }
     }
 
     /// Reconnects if a call that has worked before no longer does. Subscriptions may use up a pool.
