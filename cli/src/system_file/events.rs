@@ -8,12 +8,26 @@ use super::error::Invalid;
 use super::hosts::Group;
 use super::schema::{Event, Rule, SystemFile};
 
+/// For all patterns of a file together. Each counts as at least 64 KiB.
+const COMPILED_BYTES_MAX: usize = 64 << 20;
+
 /// Gives each host and client the patterns, and the names of the events that the rules use.
 pub(super) fn apply(file: &SystemFile, groups: &mut [Group]) -> Result<(), Invalid> {
-    let patterns = file.events.iter().enumerate().map(|(index, event)| {
-        compile(file, event).map_err(|error| error.within(index).within("events"))
-    });
-    let patterns: Vec<_> = patterns.collect::<Result<_, _>>()?;
+    let mut patterns = Vec::new();
+    let mut compiled_bytes = 0;
+    for (index, event) in file.events.iter().enumerate() {
+        let locate = |error: Invalid| error.within(index).within("events");
+        let pattern = compile(file, event).map_err(locate)?;
+        compiled_bytes += pattern.compiled_bytes();
+        if compiled_bytes > COMPILED_BYTES_MAX {
+            let message = format!(
+                r"the patterns up to this one compile to more than the limit of {} MiB; merge some, or replace counted repetitions such as `\w{{100}}` with `\w+`",
+                COMPILED_BYTES_MAX >> 20
+            );
+            return Err(locate(Invalid::at("pattern", message)));
+        }
+        patterns.push(pattern);
+    }
     for Group { program, .. } in groups {
         let checked = program.clone().checked_events(file.rules.iter().flat_map(Rule::events));
         *program = patterns.iter().cloned().fold(checked, Program::event_pattern);
@@ -39,5 +53,5 @@ fn misspelling<'a>(file: &'a SystemFile, name: &str) -> Option<&'a String> {
     }
     let is_declared = |used: &str| file.events.iter().any(|event| same_name(&event.name, used));
     let mut required = file.rules.iter().filter(|rule| !rule.allow_absent).flat_map(Rule::events);
-    required.find(|used| !is_declared(used) && Term::is_misspelling(used, name))
+    required.find(|used| Term::is_misspelling(used, name) && !is_declared(used))
 }

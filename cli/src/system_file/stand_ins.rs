@@ -1,8 +1,9 @@
 //! The hosts with `service = "http"`.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use holdover::stand_in::{DefaultRule, Idempotency, OpenApi, Route, StandIn};
 use serde_json::Value;
@@ -16,8 +17,11 @@ const KEYS: [&str; 6] = ["service", "aliases", "idempotency", "openapi", "routes
 
 const DESCRIPTION_BYTES_MAX: usize = 64 << 20;
 
-/// Counted after YAML's aliases are expanded.
+/// Keys and values, counted after YAML's aliases are expanded.
 const DESCRIPTION_NODES_MAX: usize = 4_000_000;
+
+/// Each route is compared with all earlier ones.
+const ROUTES_MAX: usize = 5_000;
 
 /// `source` is the text of the file, and `directory` its place.
 pub(super) fn all(
@@ -26,6 +30,7 @@ pub(super) fn all(
     directory: &Path,
 ) -> Result<Vec<StandIn>, Invalid> {
     let (tables, mut all) = (source.parse::<toml::Table>().unwrap_or_default(), Vec::new());
+    let mut descriptions = Descriptions { directory, read: BTreeMap::new() };
     for (section, name, host) in file.host_tables() {
         let locate = |error: Invalid| error.within(name).within(section);
         let table = tables.get(section).and_then(|hosts| hosts.get(name)?.as_table());
@@ -49,7 +54,7 @@ pub(super) fn all(
             return Err(locate(Invalid::at(key, message)));
         } else {
             let has_tls = host.tls || table.is_none_or(|table| !table.contains_key("tls"));
-            let plain = stand_in(name, host, directory).map_err(locate)?;
+            let plain = stand_in(name, host, &mut descriptions).map_err(locate)?;
             all.push(if has_tls { plain.tls(holdover_tls::Tls) } else { plain });
         }
     }
@@ -62,15 +67,42 @@ pub(super) fn all(
     Ok(all)
 }
 
-fn stand_in(name: &str, host: &Host, directory: &Path) -> Result<StandIn, Invalid> {
+/// The descriptions that a system file names. Hosts with the same one share its memory.
+struct Descriptions<'a> {
+    directory: &'a Path,
+    read: BTreeMap<PathBuf, OpenApi>,
+}
+
+impl Descriptions<'_> {
+    fn get(&mut self, path: &Path) -> Result<OpenApi, String> {
+        let path = self.directory.join(path);
+        let file = path.canonicalize().unwrap_or_else(|_| path.clone());
+        let description =
+            self.read.get(&file).cloned().map_or_else(|| read_description(&path), Ok)?;
+        self.read.insert(file, description.clone());
+        Ok(description)
+    }
+}
+
+fn stand_in(
+    name: &str,
+    host: &Host,
+    descriptions: &mut Descriptions<'_>,
+) -> Result<StandIn, Invalid> {
     let mut stand_in = host.aliases.iter().fold(StandIn::new(name), |one, alias| one.alias(alias));
     if let Some(table) = &host.idempotency {
         let locate = |problem| Invalid::at("idempotency", format!("`idempotency`: {problem}"));
         stand_in = stand_in.idempotency(idempotency(table).map_err(locate)?);
     }
     if let Some(path) = &host.openapi {
-        let description = read_description(&directory.join(path));
+        let description = descriptions.get(path);
         stand_in = stand_in.openapi(description.map_err(|error| Invalid::at("openapi", error))?);
+    }
+    if host.routes.len() > ROUTES_MAX {
+        let message = format!(
+            "a host has at most {ROUTES_MAX} routes; cover similar paths with `{{name}}` or `*`, or use `openapi`"
+        );
+        return Err(Invalid::at(ROUTES_MAX, message).within("routes"));
     }
     let mut routes = Vec::<Route>::new();
     for (index, table) in host.routes.iter().enumerate() {
@@ -159,8 +191,33 @@ pub(super) fn read_description(path: &Path) -> Result<OpenApi, String> {
     read().map_err(|error: Box<dyn std::error::Error>| format!("{}: {error}", path.display()))
 }
 
+/// About the number of keys and values in a JSON text. Parsed, each takes far more memory than its text.
+fn json_nodes(text: &str) -> usize {
+    let mut nodes = 0;
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    for byte in text.as_bytes() {
+        match byte {
+            _ if is_escaped => is_escaped = false,
+            b'\\' => is_escaped = true,
+            b'"' => is_in_string = !is_in_string,
+            b'{' | b'[' | b',' | b':' if !is_in_string => nodes += 1,
+            _ => {}
+        }
+        if nodes > DESCRIPTION_NODES_MAX {
+            break;
+        }
+    }
+    nodes
+}
+
 fn parse(text: &str) -> Result<Value, String> {
     if text.trim_start().starts_with('{') {
+        if json_nodes(text) > DESCRIPTION_NODES_MAX {
+            return Err(format!(
+                "a description has at most {DESCRIPTION_NODES_MAX} keys and values"
+            ));
+        }
         return serde_json::from_str(text).map_err(|error| error.to_string());
     }
     let options = serde_saphyr::options! {

@@ -149,3 +149,15 @@ line, path = json.dumps(dict(antithesis_assert=fields)) + '\\n', os.environ['ANT
         assert_eq!(report.contains("but wrote nothing to it"), write == python, "{report}");
     }
 }
+
+#[test]
+fn patterns_beyond_a_limit_are_refused_with_that_limit() {
+    for (tables, limit) in [
+        (pattern("a", "a").repeat(1_025), "the limit of 64 MiB"),
+        (pattern("a", "a").repeat(1_020) + &pattern("a", r"\w{8}"), "the limit of 64 MiB"),
+        (pattern("a", &r"\w".repeat(100_000)), "the limit is 16 KiB"),
+    ] {
+        let folder = project(&format!("clients.app.command = ['true']\n{tables}"), &[]);
+        is_refused(folder.path(), &["run"], &[limit]);
+    }
+}

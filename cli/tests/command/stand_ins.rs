@@ -155,3 +155,21 @@ fn mistakes_are_refused_at_their_line() {
         is_refused(folder.path(), &["run"], &[&place, problem]);
     }
 }
+
+#[test]
+fn too_many_routes_or_values_are_refused_with_the_limit() {
+    let routes: Vec<_> =
+        (0..5_001).map(|index| format!("{{ request = 'GET /{index}' }}")).collect();
+    let folder = system(&format!("{STAND_IN}routes = [{}]", routes.join(",")), "paid");
+    is_refused(folder.path(), &["run"], &["at most 5000 routes"]);
+
+    let folder = system(&format!("{STAND_IN}openapi = 'pay.json'"), "paid");
+    let zeros = "0,".repeat(4_000_000);
+    for (values, problem) in [
+        (format!("[{zeros}0]"), "at most 4000000 keys and values"),
+        (format!(r#""\"{zeros}""#), "expected a version"),
+    ] {
+        fs::write(folder.path().join("pay.json"), format!(r#"{{"x": {values}}}"#)).unwrap();
+        is_refused(folder.path(), &["run"], &[problem]);
+    }
+}

@@ -15,6 +15,7 @@ mod operation;
 mod route;
 #[doc(hidden)]
 pub mod schema;
+mod size;
 mod store;
 mod template;
 #[doc(hidden)]

@@ -1,21 +1,27 @@
 //! Routes and responses from an `OpenAPI` description.
 
-use std::collections::BTreeSet;
-use std::fmt;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet, btree_map};
+use std::sync::{Arc, OnceLock};
+use std::{fmt, ptr};
 
 use serde_json::Value;
 
 use crate::body::{self, Input};
 use crate::error::DefinitionError;
 use crate::operation::Action;
-use crate::route::Pattern;
+use crate::route::{PATH_BYTES_MAX, Pattern};
+use crate::schema::example::EXAMPLE_BYTES_MAX;
 use crate::schema::{self, example};
+use crate::size::Budget;
 use crate::store::Object;
 use crate::words::{self, has_any, is_among};
 
 /// The longest chain of references to references.
 const HOPS_MAX: usize = 16;
+
+/// Each request is compared with all of these.
+const OPERATIONS_MAX: usize = 100_000;
+const SERVERS_MAX: usize = 1_000;
 
 /// A description of an API in `OpenAPI` 3 or Swagger 2. Clones share it.
 #[derive(Clone)]
@@ -26,6 +32,8 @@ struct Entry {
     /// The key in `paths`.
     path: String,
     pattern: Pattern,
+    /// Made for the first request, and shared by all runs.
+    example: OnceLock<Option<Value>>,
 }
 
 /// The operation that a description has for a request.
@@ -34,6 +42,7 @@ pub(crate) struct Described<'a> {
     pub(crate) status: u16,
     root: &'a Value,
     response: &'a Value,
+    example: &'a OnceLock<Option<Value>>,
     /// Whether clients can add to the collection at this path.
     accepts_items: bool,
 }
@@ -56,7 +65,7 @@ impl OpenApi {
     ///
     /// # Errors
     ///
-    /// Fails if it has no operations, is nested too deeply, or a successful response has a `$ref` that
+    /// Fails if it has no operations, is too large or too deeply nested, or a successful response has a `$ref` that
     /// does not lead to a part of it. No reference is ever fetched.
     pub fn new(root: Value) -> Result<Self, DefinitionError> {
         let version = root.get("openapi").or(root.get("swagger")).map(words::text);
@@ -66,32 +75,40 @@ impl OpenApi {
         if is_deeper(&root, Self::DEPTH_MAX) {
             return Err(DefinitionError(format!("it has more than {} levels", Self::DEPTH_MAX)));
         }
-        let (mut entries, mut checked) = (Vec::new(), BTreeSet::new());
+        check_servers(&root)?;
+        let mut entries = Vec::new();
+        let mut references = References { root: &root, checked: BTreeSet::new() };
+        // Many paths may refer to one item.
+        let mut methods_of_items = BTreeMap::new();
         let paths = root["paths"].as_object().into_iter().flatten();
         for (path, item) in paths.filter(|(path, _)| !path.starts_with("x-")) {
             let place = format!("paths.{path}");
+            if path.len() > PATH_BYTES_MAX {
+                return Err(invalid(&place, &format!("a path has at most {PATH_BYTES_MAX} bytes")));
+            }
             let item = follow(&root, item).map_err(|problem| invalid(&place, &problem))?;
-            let Some(item) = item.as_object().filter(|_| path.starts_with('/')) else {
+            if !item.is_object() || !path.starts_with('/') {
                 return Err(invalid(
                     &place,
                     "expected a path that starts with `/`, and its methods",
                 ));
+            }
+            let methods = match methods_of_items.entry(ptr::from_ref(item)) {
+                btree_map::Entry::Occupied(known) => known.into_mut(),
+                btree_map::Entry::Vacant(new) => new.insert(references.check_item(item, &place)?),
             };
-            let is_method = |name| is_among(name, "get head post put patch delete options query");
-            for (method, operation) in item.iter().filter(|(name, _)| is_method(name)) {
-                let place = format!("{place}.{method}");
-                if !operation.get("responses").unwrap_or(operation).is_object() {
-                    return Err(invalid(&place, "expected an operation with a map of `responses`"));
-                }
-                let (status, response) = success(operation);
-                check_references(
-                    &root,
-                    response,
-                    format!("{place}.responses.{status}"),
-                    &mut checked,
-                )?;
-                let pattern = Pattern::new(path.split(['#', '?']).next().unwrap_or(path));
-                entries.push(Entry { method: method.to_uppercase(), path: path.clone(), pattern });
+            let pattern = Pattern::new(path.split(['#', '?']).next().unwrap_or(path));
+            entries.extend(methods.iter().map(|method| Entry {
+                method: method.to_uppercase(),
+                path: path.clone(),
+                pattern: pattern.clone(),
+                example: OnceLock::new(),
+            }));
+            if entries.len() > OPERATIONS_MAX {
+                return Err(invalid(
+                    "paths",
+                    &format!("expected at most {OPERATIONS_MAX} operations"),
+                ));
             }
         }
         if entries.is_empty() {
@@ -115,16 +132,19 @@ impl OpenApi {
     pub(crate) fn find(&self, input: &Input<'_>, name: Option<&str>) -> Option<Described<'_>> {
         let (root, entries) = &*self.0;
         let bases = self.urls().chain(root["basePath"].as_str()).chain([""]);
+        let mut tried_lengths = BTreeSet::new();
         let (base, entry) = bases.map(Pattern::new).find_map(|base| {
             let (start, rest) = input.segments.split_at_checked(base.segments())?;
-            base.matches(start)?;
+            if !base.is_match(start) || !tried_lengths.insert(start.len()) {
+                return None;
+            }
             let matching = entries.iter().filter(|entry| {
                 // Descriptions of AWS tell operations apart as in `/#Action=SendMessage`.
                 let own_name =
                     entry.path.split_once('#').and_then(|(_, it)| words::tokens(it).last());
                 entry.method == input.request.method
                     && own_name.zip(name).is_none_or(|(own, name)| own == name)
-                    && entry.pattern.matches(rest).is_some()
+                    && entry.pattern.is_match(rest)
             });
             Some((base, matching.max_by_key(|entry| (entry.pattern.specificity(), &entry.path))?))
         })?;
@@ -135,6 +155,7 @@ impl OpenApi {
             status: status.parse().ok().filter(|code| (200..300).contains(code)).unwrap_or(200),
             root,
             response: follow(root, response).ok()?,
+            example: &entry.example,
             accepts_items: item.get("post").or(item.get("patch")).is_some(),
         })
     }
@@ -148,7 +169,7 @@ impl Described<'_> {
         object: Option<&Object>,
         items: &[Value],
     ) -> Option<Value> {
-        let mut body = self.example()?;
+        let mut body = self.example.get_or_init(|| self.make_example()).clone()?;
         end_pagination(&mut body);
         if let Some(object) = object.filter(|_| body.is_object()) {
             let (example_id, mut fields) = (body["id"].clone(), object.fields.clone());
@@ -174,7 +195,7 @@ impl Described<'_> {
         Some(body)
     }
 
-    fn example(&self) -> Option<Value> {
+    fn make_example(&self) -> Option<Value> {
         let json = |types: &'_ Value| {
             let all = types.as_object()?.keys();
             all.filter(|name| name.contains("json") || *name == "*/*").min().cloned()
@@ -191,7 +212,9 @@ impl Described<'_> {
                 follow(self.root, first).ok()?.get("value")
             }
         });
-        let given = media.get("example").or(named).map(|example| {
+        let fits =
+            |example: &&Value| Budget::of_bytes(EXAMPLE_BYTES_MAX).spend_on(example).is_some();
+        let given = media.get("example").or(named).filter(fits).map(|example| {
             let parsed = example.as_str().and_then(|text| serde_json::from_str(text).ok());
             parsed.unwrap_or_else(|| example.clone())
         });
@@ -217,6 +240,9 @@ fn is_deeper(value: &Value, levels: usize) -> bool {
 fn follow<'a>(root: &'a Value, mut value: &'a Value) -> Result<&'a Value, String> {
     for _ in 0..HOPS_MAX {
         let Some(reference) = value["$ref"].as_str() else { return Ok(value) };
+        if reference.len() > PATH_BYTES_MAX {
+            return Err(format!("a `$ref` has at most {PATH_BYTES_MAX} bytes"));
+        }
         value = schema::resolve(root, reference).ok_or_else(|| {
             let problem = if reference.starts_with('#') {
                 "leads nowhere"
@@ -229,30 +255,83 @@ fn follow<'a>(root: &'a Value, mut value: &'a Value) -> Result<&'a Value, String
     Err("the `$ref` leads only to other references".into())
 }
 
-fn check_references<'a>(
-    root: &'a Value,
-    start: &'a Value,
-    place: String,
-    checked: &mut BTreeSet<&'a str>,
-) -> Result<(), DefinitionError> {
-    let mut open = vec![(start, place)];
-    while let Some((value, place)) = open.pop() {
-        if let Some(reference) = value["$ref"].as_str().filter(|it| checked.insert(it)) {
-            let target = follow(root, value).map_err(|problem| invalid(&place, &problem))?;
-            open.push((target, body::segments(&reference[1..]).collect::<Vec<_>>().join(".")));
-        }
-        for (key, field) in value.as_object().into_iter().flatten() {
-            let is_data = (is_among(key, "example value default enum const")
-                || key.starts_with("x-"))
-                && !place.ends_with(".properties");
-            if !is_data && (field.is_object() || field.is_array()) {
-                open.push((field, format!("{place}.{key}")));
-            }
-        }
-        let items = (0_u32..).zip(value.as_array().into_iter().flatten());
-        open.extend(items.map(|(index, item)| (item, format!("{place}.{index}"))));
+fn check_servers(root: &Value) -> Result<(), DefinitionError> {
+    let servers = root["servers"].as_array().map_or(&[][..], Vec::as_slice);
+    let urls = servers.iter().map(|server| &server["url"]).chain([&root["basePath"]]);
+    let has_long_url = urls.filter_map(Value::as_str).any(|url| url.len() > PATH_BYTES_MAX);
+    if servers.len() > SERVERS_MAX || has_long_url {
+        let problem =
+            format!("expected at most {SERVERS_MAX} URLs, of at most {PATH_BYTES_MAX} bytes");
+        return Err(invalid("servers", &problem));
     }
     Ok(())
+}
+
+/// Checks the references that responses can reach, and visits each part of a description once.
+struct References<'a> {
+    root: &'a Value,
+    checked: BTreeSet<*const Value>,
+}
+
+impl<'a> References<'a> {
+    /// Returns the methods of a path's item.
+    fn check_item(
+        &mut self,
+        item: &'a Value,
+        place: &str,
+    ) -> Result<Vec<&'a str>, DefinitionError> {
+        let mut methods = Vec::new();
+        for (method, operation) in item.as_object().into_iter().flatten() {
+            if !is_among(method, "get head post put patch delete options query") {
+                continue;
+            }
+            let place = format!("{place}.{method}");
+            if !operation.get("responses").unwrap_or(operation).is_object() {
+                return Err(invalid(&place, "expected an operation with a map of `responses`"));
+            }
+            let (status, response) = success(operation);
+            let mut targets = Vec::new();
+            self.visit(
+                response,
+                &mut vec![place, "responses".into(), status.into()],
+                &mut targets,
+            )?;
+            while let Some((reference, target)) = targets.pop() {
+                let mut place = body::segments(&reference[1..]).map(Into::into).collect();
+                self.visit(target, &mut place, &mut targets)?;
+            }
+            methods.push(method.as_str());
+        }
+        Ok(methods)
+    }
+
+    /// Adds each reference within `value` to `targets`, with the part that it leads to.
+    fn visit(
+        &mut self,
+        value: &'a Value,
+        place: &mut Vec<String>,
+        targets: &mut Vec<(&'a str, &'a Value)>,
+    ) -> Result<(), DefinitionError> {
+        if !(value.is_object() || value.is_array()) || !self.checked.insert(ptr::from_ref(value)) {
+            return Ok(());
+        }
+        if let Some(reference) = value["$ref"].as_str() {
+            let target =
+                follow(self.root, value).map_err(|problem| invalid(&place.join("."), &problem))?;
+            targets.push((reference, target));
+        }
+        let has_properties = place.last().is_some_and(|last| last == "properties");
+        let is_data = |key: &str| {
+            !has_properties
+                && (is_among(key, "example value default enum const") || key.starts_with("x-"))
+        };
+        for (key, child) in words::children(value).filter(|(key, _)| !is_data(key)) {
+            place.push(key);
+            self.visit(child, place, targets)?;
+            place.pop();
+        }
+        Ok(())
+    }
 }
 
 /// An example with a next page would keep a client reading for ever.

@@ -1,5 +1,7 @@
 //! The routes that a user writes, and the patterns of their paths.
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value};
 
 use crate::body::{self, Input};
@@ -10,14 +12,23 @@ use crate::{template, words};
 
 const METHODS: &str = "GET HEAD POST PUT PATCH DELETE OPTIONS QUERY";
 
+/// The longest route, and the longest path, URL or reference in a description.
+pub(crate) const PATH_BYTES_MAX: usize = 2_048;
+
 /// A path such as `/orders/{order}:cancel`. A last segment of `*` matches any rest.
 #[derive(Clone, Debug)]
-pub(crate) struct Pattern(Vec<String>);
+pub(crate) struct Pattern(Arc<[String]>);
 
 /// The text before a segment's parameters, the name of the first, and the text after them.
 fn parameter(segment: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = segment.split_once('{')?;
     Some((before, rest.split_once('}')?.0, rest.rsplit_once('}')?.1))
+}
+
+/// The name of a segment's parameter, and its value in the segment of a request.
+fn argument<'a>(own: &'a str, segment: &'a str) -> Option<(&'a str, &'a str)> {
+    let (before, name, after) = parameter(own)?;
+    Some((name, segment.strip_prefix(before)?.strip_suffix(after)?))
 }
 
 impl Pattern {
@@ -36,22 +47,24 @@ impl Pattern {
         self.0.iter().map(literal).collect()
     }
 
+    pub(crate) fn is_match(&self, segments: &[String]) -> bool {
+        let is_open = self.0.last().is_some_and(|last| last == "*");
+        let fits = segments.len() == self.0.len() || is_open && segments.len() > self.0.len();
+        // Similar routes differ at their ends.
+        fits && self
+            .0
+            .iter()
+            .zip(segments)
+            .rev()
+            .all(|(own, segment)| own == segment || own == "*" || argument(own, segment).is_some())
+    }
+
     /// Returns the parameters of a path that matches.
     pub(crate) fn matches(&self, segments: &[String]) -> Option<Map<String, Value>> {
-        let is_open = self.0.last().is_some_and(|last| last == "*");
-        if segments.len() < self.0.len() || segments.len() > self.0.len() && !is_open {
-            return None;
-        }
-        let mut values = Map::new();
-        for (own, segment) in self.0.iter().zip(segments) {
-            if let Some((before, name, after)) = parameter(own) {
-                let value = segment.strip_prefix(before)?.strip_suffix(after)?;
-                values.insert(name.into(), value.into());
-            } else if own != "*" && own != segment {
-                return None;
-            }
-        }
-        Some(values)
+        let arguments =
+            self.0.iter().zip(segments).filter_map(|(own, segment)| argument(own, segment));
+        let values = arguments.map(|(name, value)| (name.into(), value.into()));
+        self.is_match(segments).then(|| values.collect())
     }
 
     /// The pattern as the name of one operation. One with `*` may stand for several.
@@ -94,6 +107,9 @@ impl Route {
         let fail = |problem: &str| {
             Err(DefinitionError(format!("the route `{}` {problem}", request.escape_debug())))
         };
+        if request.len() > PATH_BYTES_MAX {
+            return Err(DefinitionError(format!("a route has at most {PATH_BYTES_MAX} bytes")));
+        }
         let words: Vec<_> = request.split_whitespace().collect();
         let ([method, path] | [method, path, _]) = words[..] else {
             return fail("needs a method and a path, such as \"POST /v1/charges/{id}/refunds\"");
@@ -207,8 +223,8 @@ impl Route {
     pub fn hides(&self, later: &Self) -> bool {
         self.method == later.method
             && (self.name.is_none() || self.name == later.name)
+            && self.pattern.is_match(&later.pattern.0)
             && (later.pattern.label().is_some() || self.pattern.0 == later.pattern.0)
-            && self.pattern.matches(&later.pattern.0).is_some()
     }
 
     fn checked(&self, value: Value, place: &str) -> Result<Value, DefinitionError> {
@@ -232,11 +248,29 @@ impl Route {
         let is_named = |name| name == operation.name || Some(name) == input.text("operationName");
         self.method == input.request.method
             && self.name.as_deref().is_none_or(is_named)
-            && self.pattern.matches(&input.segments).is_some()
+            && self.pattern.is_match(&input.segments)
     }
 
-    /// Sets the status, the headers and the events.
+    fn templates(&self) -> impl Iterator<Item = &Value> {
+        let events = self.stream.iter().map(|(_, data)| data);
+        self.response.iter().chain(events).chain(self.headers.iter().map(|(_, value)| value))
+    }
+
+    /// Whether the response has `${id}` or `${number}`.
+    pub(crate) fn shows_id(&self) -> bool {
+        self.templates()
+            .flat_map(template::placeholders)
+            .any(|name| matches!(name, "id" | "number"))
+    }
+
+    /// Sets the status, the headers and the events, unless the placeholders expand too far.
     pub(crate) fn finish(&self, response: &mut Response, variables: &Value) {
+        if !template::fit(self.templates(), variables) {
+            let limit = template::FILLED_BYTES_MAX >> 20;
+            let message = format!("The placeholders of a route expand to at most {limit} MiB.");
+            *response = Response::error(500, "too_large", &message);
+            return;
+        }
         let text = |template| words::text(&template::render(template, variables));
         response.status = self.status.unwrap_or(response.status);
         for (name, data) in &self.stream {

@@ -26,6 +26,8 @@ pub(crate) struct Store {
     /// The path of the object with each issued number.
     paths: BTreeMap<u32, String>,
     last_number: u32,
+    /// The last number of an object that is not stored.
+    last_transient: u32,
 }
 
 impl Store {
@@ -33,7 +35,16 @@ impl Store {
     pub(crate) fn new(name: &str) -> Self {
         let block = name.bytes().fold(0, |hash, byte| (hash * 31 + u32::from(byte)) % 4_999);
         let last_number = 400_037_000 + block * 100_000;
-        Self { objects: BTreeMap::new(), paths: BTreeMap::new(), last_number }
+        let last_transient = 100_037_000 + block * 50_000;
+        Self { objects: BTreeMap::new(), paths: BTreeMap::new(), last_number, last_transient }
+    }
+
+    /// An object that is never stored, such as a completion. Its number is from a range of its own, so it
+    /// does not change the ids of the others.
+    pub(crate) fn transient(&mut self) -> Object {
+        self.last_transient += 1;
+        let number = self.last_transient;
+        Object { number, fields: json!({ "id": number.to_string() }), ..Object::default() }
     }
 
     pub(crate) fn next_number(&self) -> u32 {

@@ -7,6 +7,14 @@ use holdover_logs::prose::Prose;
 use regex::{Captures, Regex, RegexBuilder};
 use serde_json::{Map, Number, Value};
 
+/// Parsing takes up to a few thousand times as much memory.
+const PATTERN_BYTES_MAX: usize = 16 << 10;
+
+/// The `regex` crate tells only whether a compiled pattern exceeds a size, so these are tried in turn. The
+/// last is its default limit.
+const COMPILED_SIZES_BYTES: [usize; 8] =
+    [64 << 10, 128 << 10, 256 << 10, 512 << 10, 1 << 20, 2 << 20, 4 << 20, 10 << 20];
+
 /// Turns the log lines that match a regular expression into events. See [`Program::event_pattern`].
 ///
 /// The expression is searched in the message of a JSON or logfmt record, and otherwise in the whole
@@ -25,6 +33,7 @@ pub struct EventPattern {
     pub(super) name: String,
     /// A clone of a `Regex` would start with empty caches in each run.
     regex: Arc<Regex>,
+    compiled_bytes: usize,
 }
 
 /// The reason why an [`EventPattern`] is invalid.
@@ -45,7 +54,7 @@ impl EventPattern {
     ///
     /// # Errors
     ///
-    /// Fails if the name is empty, or if the pattern is malformed, matches an empty line or has a group
+    /// Fails if the name is empty, or if the pattern is malformed, is too large, matches an empty line or has a group
     /// called `event`.
     pub fn new(name: &str, pattern: &str) -> Result<Self, PatternError> {
         let invalid = |problem: &str| PatternError(format!("the pattern of `{name}` {problem}"));
@@ -55,7 +64,13 @@ impl EventPattern {
         if pattern.contains('\u{8}') {
             return Err(invalid(r"contains a backspace; write `\b` in a string without escapes"));
         }
-        let regex = RegexBuilder::new(pattern).multi_line(true).build().map_err(|error| {
+        if pattern.len() > PATTERN_BYTES_MAX {
+            return Err(invalid(&format!(
+                "is too long; the limit is {} KiB",
+                PATTERN_BYTES_MAX >> 10
+            )));
+        }
+        let (regex, compiled_bytes) = compile(pattern, &COMPILED_SIZES_BYTES).map_err(|error| {
             // The earlier lines repeat the pattern.
             let text = error.to_string();
             let cause = text.lines().last().unwrap_or_default().trim_start_matches("error: ");
@@ -67,7 +82,13 @@ impl EventPattern {
         if regex.capture_names().any(|group| group == Some("event")) {
             return Err(invalid("has a group called `event`, which is reserved; rename the group"));
         }
-        Ok(Self { name: name.into(), regex: regex.into() })
+        Ok(Self { name: name.into(), regex: regex.into(), compiled_bytes })
+    }
+
+    /// An upper bound of the compiled pattern's size.
+    #[doc(hidden)]
+    pub fn compiled_bytes(&self) -> usize {
+        self.compiled_bytes
     }
 
     /// The fields of each different match. Threads that print at the same time can share a line.
@@ -88,6 +109,16 @@ impl EventPattern {
 impl fmt::Display for EventPattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.regex.fmt(f)
+    }
+}
+
+/// Returns the expression with the first of the sizes that it fits in.
+fn compile(pattern: &str, sizes_bytes: &[usize]) -> Result<(Regex, usize), regex::Error> {
+    match RegexBuilder::new(pattern).multi_line(true).size_limit(sizes_bytes[0]).build() {
+        Err(regex::Error::CompiledTooBig(_)) if sizes_bytes.len() > 1 => {
+            compile(pattern, &sizes_bytes[1..])
+        }
+        result => Ok((result?, sizes_bytes[0])),
     }
 }
 

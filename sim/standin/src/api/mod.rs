@@ -2,6 +2,8 @@
 
 mod call;
 #[cfg(test)]
+mod limit_tests;
+#[cfg(test)]
 mod tests;
 
 use std::net::SocketAddr;
@@ -96,6 +98,10 @@ impl Api {
             } else if call.operation.action.writes() {
                 delay = WRITE_TIME;
                 self.change(&call, &mut write)
+            } else if matches!(call.operation.action, Action::Completion | Action::Token)
+                && call.route.is_some_and(Route::shows_id)
+            {
+                call.reply(Some(&self.store.transient()), &[])
             } else {
                 self.read(&call)
             };

@@ -4,13 +4,13 @@ use std::io::Write as _;
 
 use super::*;
 
-struct Client {
+pub(super) struct Client {
     api: Api,
     now: Duration,
 }
 
 impl Client {
-    fn new(definition: Definition) -> Self {
+    pub(super) fn new(definition: Definition) -> Self {
         Self { api: Api::new("api", definition.into()), now: Duration::ZERO }
     }
 
@@ -31,11 +31,11 @@ impl Client {
         self.api.handle(&request, ([10, 0, 0, 1], 4_000).into(), now)
     }
 
-    fn send(&mut self, head: &str, body: &str) -> Answer {
+    pub(super) fn send(&mut self, head: &str, body: &str) -> Answer {
         self.try_send(head, body.as_bytes()).unwrap()
     }
 
-    fn json(&mut self, head: &str, body: &str) -> Value {
+    pub(super) fn json(&mut self, head: &str, body: &str) -> Value {
         serde_json::from_slice(&self.send(head, body).response.body).unwrap()
     }
 
@@ -252,6 +252,9 @@ fn odd_requests_get_a_response() {
 fn credentials_are_not_shown() {
     let answer =
         Client::new(Definition::default()).send("POST /users?api_key=hunter2", "password=hunter2");
+    let login =
+        Client::new(Definition::default()).send("POST /users", r#"{"pin": 4711, "pwd": "4711"}"#);
+    assert!(!format!("{:?} {:?}", login.write, login.answered).contains("4711"));
     let shown = format!("{:?} {} {:?}", answer.write, json!(answer.write), answer.answered);
     assert!(shown.contains("password") && !shown.contains("hunter2"), "{shown}");
 }
@@ -286,6 +289,24 @@ fn routes_shape_responses_and_keep_the_store() -> Result<(), crate::DefinitionEr
     assert!(declined.response.status == 402 && !declined.write.unwrap().has_landed());
     let events = client.send("POST /chat", "").response.events;
     assert_eq!(events, ["event: delta\ndata: {\"a\":1}\n\n", "data: b\ndata: c\n\n"]);
+    Ok(())
+}
+
+#[test]
+fn each_completion_has_a_new_id_and_stored_objects_keep_theirs()
+-> Result<(), crate::DefinitionError> {
+    let routes = vec![
+        Route::new("POST /v1/messages")?
+            .response(json!({ "id": "call_${id}", "n": "${number}" }))?,
+    ];
+    let mut client = Client::new(Definition { routes, ..Definition::default() });
+    let prompt = r#"{"model": "m", "messages": [{"role": "user", "content": "refund"}]}"#;
+    let [first, second] = [(); 2].map(|()| client.json("POST /v1/messages", prompt));
+    assert_ne!(first["id"], second["id"]);
+    assert_eq!(second["id"], format!("call_{}", second["n"]));
+    let charge = client.json("POST /v1/charges", "amount=5");
+    assert_eq!(charge, Client::new(Definition::default()).json("POST /v1/charges", "amount=5"));
+    assert_ne!(words::text(&charge["id"]), words::text(&first["n"]));
     Ok(())
 }
 

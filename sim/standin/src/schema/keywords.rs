@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::body::unescape;
+use crate::size::Budget;
 
 /// The number of values of a number without a practical maximum.
 const SPAN: f64 = 100.0;
@@ -72,6 +73,33 @@ impl<'a> Shape<'a> {
             Some("string") | None if schema.as_bool() != Some(false) => Self::String,
             _ => Self::Nothing,
         }
+    }
+}
+
+/// Pays for all that [`Shape::of`] may copy to expand a schema.
+pub(crate) fn pay_for_expansion(budget: &mut Budget, root: &Value, schema: &Value) -> Option<()> {
+    let target = |schema: &Value| resolve(root, schema["$ref"].as_str()?);
+    if schema["$ref"].is_string() {
+        budget.spend_on(schema)?;
+        target(schema).into_iter().try_for_each(|target| budget.spend_on(target))
+    } else if let Some(parts) = schema["allOf"].as_array() {
+        budget.spend_on(schema)?;
+        parts.iter().filter_map(target).try_for_each(|target| budget.spend_on(target))
+    } else if let Some(keyword) =
+        ["oneOf", "anyOf"].into_iter().find(|name| schema[name].is_array())
+    {
+        // Each branch gets a copy of the other keywords.
+        schema[keyword].as_array()?.iter().try_for_each(|branch| {
+            budget.spend_on(branch)?;
+            schema.as_object()?.iter().filter(|(name, _)| *name != keyword).try_for_each(
+                |(name, value)| {
+                    budget.spend(name.len())?;
+                    budget.spend_on(value)
+                },
+            )
+        })
+    } else {
+        Some(())
     }
 }
 
