@@ -5,6 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
+use holdover_events::text::printable_json;
 use serde::Serialize;
 
 use super::{Page, core_faults};
@@ -78,7 +79,7 @@ impl Case {
     /// Formats cases as JSON Lines.
     pub fn json_lines(cases: &[Self]) -> String {
         let line = |case| serde_json::to_string(case).expect("a case is plain data") + "\n";
-        cases.iter().map(line).collect()
+        printable_json(&cases.iter().map(line).collect::<String>())
     }
 }
 
