@@ -189,9 +189,9 @@ impl MySql {
             Phase::Commands if sequence == 0 => {
                 let (request, expected) = self.commands.read(payload)?;
                 let request = self.execute(request, is_full);
-                if let Some(query) = self.commands.query(payload) {
-                    self.conflicts.read_settings(query, &[]);
-                }
+                // The shape of a prepared statement still has its keywords.
+                let query = self.commands.query(payload).unwrap_or(request.shape.as_bytes());
+                self.conflicts.read_settings(query, &[]);
                 (request, expected)
             }
             Phase::Commands | Phase::Upload => {
