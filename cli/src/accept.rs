@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use holdover::accept::{Acceptance, Table};
+use holdover::plan::directory;
 use holdover::report::accept::{Saved, json, markdown, terminal};
 use holdover::report::case;
 use holdover::sweep::Sweep;
@@ -97,6 +98,7 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
         acceptance = acceptance.jobs(jobs);
     }
     arguments.cases.check()?;
+    let plan_directory = arguments.save.as_deref().map(|named| directory::choose(Some(named)));
     acceptance.sweep =
         arguments.resources.with_cache(acceptance.sweep).stopped_by(interrupt::flag()?);
     crate::note(&format!(
@@ -118,8 +120,7 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
         acceptance.sweep.system.describe_boots().iter().for_each(|line| crate::note(line));
     }
     let mut saved = Saved::new();
-    let saving =
-        arguments.save.as_deref().map_or(Ok(()), |directory| save(&table, directory, &mut saved));
+    let saving = plan_directory.map_or(Ok(()), |directory| save(&table, &directory, &mut saved));
     if arguments.json {
         crate::say(&serde_json::to_string_pretty(&json(&table, &saved))?);
     } else if arguments.markdown {

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use holdover::plan::SavedPlan;
+use holdover::plan::{SavedPlan, directory};
 use holdover::sweep::Results;
 use holdover::sweep::shard::{ShardFile, merge};
 
@@ -30,9 +30,10 @@ pub struct Arguments {
     /// The directory or URL that the shards were given as --store.
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// Directory for the smallest plan of each class of failure.
-    #[arg(long, value_name = "DIR", default_value = "seeds")]
-    save: PathBuf,
+    /// Directory for the smallest plan of each class of failure [default: seeds, or holdover-seeds if the
+    /// project has its own seeds directory]
+    #[arg(long, value_name = "DIR")]
+    save: Option<PathBuf>,
     #[command(flatten)]
     reports: Reports,
 }
@@ -69,10 +70,11 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     }
     let mut results =
         merge(inputs).map_err(|problems| format!("no finished shard: {}", problems.join("; ")))?;
+    let plan_directory = directory::choose(arguments.save.as_deref());
     let mut saves = Vec::new();
     for mut class in std::mem::take(&mut results.classes) {
         let plan = SavedPlan::from_toml("a shard's plan", &class.plan)?;
-        let file = reports::saved_or_printed(&plan, plan.save(&arguments.save));
+        let file = reports::saved_or_printed(&plan, plan.save(&plan_directory));
         let file = file.map_err(|error| saves.push(Err(error))).ok();
         if !arguments.reports.json {
             let instructions = file.as_deref().map(reports::replay_instructions);

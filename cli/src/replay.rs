@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use holdover::plan::SavedPlan;
+use holdover::plan::{SavedPlan, directory};
 use holdover::random::Seed;
 use holdover::report::{case, json, receipts, terminal};
 use holdover::sweep::{Corpus, Replayed, Shown, Sweep, replay};
@@ -33,7 +33,7 @@ Examples (after the program name):
   replay seeds/FILE.toml --at fault --exec HOST -- bash
                            open a shell on a program's host")]
 pub struct Arguments {
-    /// A plan saved by a sweep, or a seed. With --all, a directory of plans (default: seeds).
+    /// A plan saved by a sweep, or a seed. With --all, a directory of plans (default: seeds and holdover-seeds).
     #[arg(value_name = "FILE|SEED|DIR", required_unless_present = "all")]
     target: Option<String>,
     /// Replay every plan in the directory.
@@ -89,7 +89,7 @@ pub fn run(
                     .into(),
             );
         }
-        return replay_all(arguments, Path::new(target.unwrap_or("seeds")), system);
+        return replay_all(arguments, Path::new(target.unwrap_or(directory::DEFAULT)), system);
     }
     let target = target.expect("a target is required without --all");
     let (of_run, shown, file) = if let Ok(seed) = target.parse() {
@@ -171,7 +171,6 @@ fn replay_all(
         return Err(format!("{}: no saved plans found", directory.display()).into());
     }
     announce(&format!("directory={} plans={}", directory.display(), corpus.plans().len()));
-    let of_plan = |saved: &SavedPlan| system(&directory.display().to_string(), saved);
     let (stop, watch, of) = (interrupt::flag()?, Watch::counting(), corpus.plans().len());
     watch.count("plans", 0, of as u64, String::new());
     let table = Table {
@@ -185,6 +184,9 @@ fn replay_all(
         if stop.load(Ordering::Relaxed) {
             break;
         }
+        // The plan may be in the directory that takes the place of the named one.
+        let place = plan.plans()[0].0.parent().unwrap_or(directory).display().to_string();
+        let of_plan = |saved: &SavedPlan| system(&place, saved);
         for one in plan.replay(&of_plan)? {
             if arguments.update {
                 updated += usize::from(one.update(&of_plan(&one.shown.saved)?)?);

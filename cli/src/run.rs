@@ -7,7 +7,7 @@ use std::time::Duration;
 use std::{fs, panic, thread};
 
 use holdover::events::text::one_line;
-use holdover::plan::SavedPlan;
+use holdover::plan::{SavedPlan, directory};
 use holdover::random::Seed;
 use holdover::report::{once, stream};
 use holdover::sweep::Once;
@@ -59,10 +59,16 @@ enum Message {
 ///
 /// Returns an error if a fault is invalid for the system, or the plan cannot be saved.
 pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem> {
-    if let Some(target) = &arguments.save {
+    let mut arguments = arguments.clone();
+    if let Some(target) = &mut arguments.save {
+        // This also keeps the directory of a named file out of the programs' listings.
+        let chosen = directory::choose(Some(directory_of(target)));
+        if !is_file(target) {
+            *target = chosen;
+        }
         reports::check_directory(directory_of(target))?;
     }
-    let (stop, name, arguments) = (interrupt::flag()?, system.name(), arguments.clone());
+    let (stop, name) = (interrupt::flag()?, system.name());
     let (sender, messages) = mpsc::channel();
     let runner = thread::Builder::new().name("run".into()).spawn(move || {
         execute(&arguments, &system, &sender).map_err(|problem| problem.to_string())

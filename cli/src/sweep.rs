@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use holdover::plan::directory;
 use holdover::report::count::counted;
 use holdover::report::{sites, terminal};
 use holdover::search::Shard;
@@ -73,9 +74,10 @@ pub struct Arguments {
     #[arg(long, value_name = "SECONDS", default_value = "30", help_heading = "Further checks")]
     hang_after: u64,
     /// Directory for failing plans. Plans already saved there under this system's name are replayed
-    /// first, as regression tests against the current code.
-    #[arg(long, value_name = "DIR", default_value = "seeds", help_heading = "Failures")]
-    save: PathBuf,
+    /// first, as regression tests against the current code [default: seeds, or holdover-seeds if the
+    /// project has its own seeds directory]
+    #[arg(long, value_name = "DIR", help_heading = "Failures")]
+    save: Option<PathBuf>,
     /// Save and print failing plans without shrinking them.
     #[arg(long, help_heading = "Failures")]
     no_shrink: bool,
@@ -200,9 +202,10 @@ impl Arguments {
     }
 
     fn start_draft(&self, system: &str) -> Result<Pending<Draft>, Problem> {
-        reports::check_directory(&self.save)?;
+        let plan_directory = directory::choose(self.save.as_deref());
+        reports::check_directory(&plan_directory)?;
         self.reports.cases.check()?;
-        Draft::start(system, &self.save, &self.reports)
+        Draft::start(system, &plan_directory, &self.reports)
     }
 
     /// Runs a sweep as it is and reports it in the requested formats, without shrinking.
@@ -291,7 +294,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         sweep.ends_at = EndsAt::Failure;
     }
     let (store, draft) = (arguments.open_store()?, arguments.start_draft(&sweep.system.name())?);
-    sweep = sweep.corpus(&arguments.save).stopped_by(interrupt::flag()?);
+    let named = arguments.save.as_deref();
+    sweep =
+        sweep.corpus(named.unwrap_or(Path::new(directory::DEFAULT))).stopped_by(interrupt::flag()?);
 
     // Print the header first, so that the log identifies the sweep even if the process dies.
     let mut headline = match arguments.duration {
@@ -310,6 +315,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
         crate::note(&headline);
     } else {
         crate::say(&headline);
+    }
+    if let Some(line) = directory::note(named, &directory::choose(named)) {
+        crate::note(&line);
     }
     if sweep.mix.matrix > 0 && !arguments.ends_at_once() {
         for line in sites::estimates(&sweep) {

@@ -35,6 +35,7 @@ mod operations;
 mod outputs;
 mod patterns;
 mod pictures;
+mod plan_directories;
 mod prepared_data;
 mod proxy_faults;
 mod readiness;

@@ -258,7 +258,7 @@ fn a_saved_plan_is_fixed_stale_or_of_another_system() {
     fs::write(path.join("holdover.toml"), file.replace("'shop'", "'store'")).unwrap();
     assert!(
         output(path, "sweep --seeds 1", 1)
-            .contains("1 plan in the corpus belongs to another system, `shop`")
+            .contains("note: skipped 1 saved plan of `shop`. If you renamed")
     );
 }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 use holdover_events::text::{file_stem, one_line, printable, shell_word};
 use sha2::{Digest, Sha256};
 
-use crate::plan::{PlanError, SavedPlan, atomic};
+use crate::plan::{PlanError, SavedPlan, atomic, directory};
 use crate::report::case::{self, Case};
 use crate::report::{Page, annotation, explanation, html, junit, terminal};
 use crate::search::Shard;
@@ -103,6 +103,7 @@ impl Sweep {
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.assert_replays(Path::new(&file));
         }
+        let plan_directory = self.plan_directory();
         let sweep = self.with_overrides().cached();
         sweep.print_headline();
         let shard = std::env::var_os(SHARD).map(|text| {
@@ -124,7 +125,7 @@ impl Sweep {
         let other_systems = sweep.other_systems_in(shard).unwrap_or_else(|error| fail(error));
         let mut execution = Execution::new(&sweep, shard);
         let identity = shard.map(|_| Identity::of(&execution, ""));
-        let mut unshrunk = UnshrunkPlans::new(&sweep.plan_directory());
+        let mut unshrunk = UnshrunkPlans::new(&plan_directory);
         let mut save_new = |status: &Status<'_>| {
             let lines = unshrunk.save_new(&sweep.system, status);
             for line in lines {
@@ -198,6 +199,7 @@ impl Sweep {
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.assert_replays(Path::new(&file));
         }
+        let plan_directory = self.plan_directory();
         let mut sweep = self.with_overrides().cached();
         let mut saved = sweep.replay_corpus().unwrap_or_else(|error| fail(error));
         saved.retain(|replayed| replayed.shown.saved.expected.finding == rule);
@@ -224,7 +226,7 @@ impl Sweep {
             outcome.examples(Some(shrink_effort(&outcome.sweep)), &mut |_| ()).first()
         {
             let saved = &example.shown.saved;
-            let (_, again) = instructions(saved, saved.save(&sweep.plan_directory()));
+            let (_, again) = instructions(saved, saved.save(&plan_directory));
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
         }
         println!("{summary}");
@@ -332,7 +334,10 @@ impl Sweep {
 
     /// The directory in which failing plans are saved.
     fn plan_directory(&self) -> PathBuf {
-        self.corpus.clone().unwrap_or_else(|| cargo::target_directory().join("holdover"))
+        let named = self.corpus.clone();
+        directory::choose(Some(
+            &named.unwrap_or_else(|| cargo::target_directory().join("holdover")),
+        ))
     }
 }
 

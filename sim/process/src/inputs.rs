@@ -1,7 +1,7 @@
 //! The files of the real machine on which prepared data depends.
 
 use std::collections::BTreeMap;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::fs;
 use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::fingerprint::{self, Hash};
+use crate::plan_files;
 
 /// Two edits within this time can share a change time, so a younger file is also hashed.
 const SETTLED_AFTER_S: i64 = 2;
@@ -84,28 +85,6 @@ impl Inputs {
     }
 }
 
-/// Whether an entry of a directory holds only saved plans. Listings omit it, because saving a failure
-/// would otherwise change the run that it replays, and discard prepared data.
-pub(crate) fn is_corpus(directory: &Path, name: &OsStr) -> bool {
-    let Ok(entries) = fs::read_dir(directory.join(name)) else { return false };
-    // A plan is written under a hidden name first.
-    let visible =
-        entries.flatten().filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
-    let toml_file = |entry: fs::DirEntry| {
-        Some(entry.path())
-            .filter(|path| path.extension() == Some("toml".as_ref()) && path.is_file())
-    };
-    let is_plan = |path: &PathBuf| {
-        let text = fs::read_to_string(path).unwrap_or_default();
-        ["format = ", "system = ", "[plan]"]
-            .iter()
-            .all(|start| text.lines().any(|line| line.starts_with(start)))
-    };
-    // A program's own file must never be hidden, so each one is read.
-    let files: Option<Vec<_>> = visible.map(toml_file).collect();
-    files.is_some_and(|files| (name == "seeds" || !files.is_empty()) && files.iter().all(is_plan))
-}
-
 fn state(path: &Path, depth: Depth) -> Hash {
     let status = fs::metadata(path).map_err(|error| error.raw_os_error()).map(|real| {
         // A program cannot set the change time, so it also reveals an edit that keeps the other time.
@@ -116,7 +95,10 @@ fn state(path: &Path, depth: Depth) -> Hash {
     let names = (depth == Depth::Names).then(|| {
         let entries = fs::read_dir(path).into_iter().flatten().flatten();
         let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
-        names.retain(|name| !is_corpus(path, name));
+        names.retain(|name| {
+            let entry = path.join(name);
+            !plan_files::is_omitted(&entry, &entry)
+        });
         names.sort();
         names
     });

@@ -35,6 +35,7 @@ mod isolated;
 mod launch;
 mod launcher;
 mod machine;
+mod plan_files;
 mod prepared;
 mod program;
 mod quirks;
@@ -63,6 +64,8 @@ pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
 pub use image::store::Starts;
 pub use launcher::{Launcher, LauncherWatch};
+#[doc(hidden)]
+pub use plan_files::reserve_for_plans;
 pub use prepared::Preparation;
 pub use program::{Limits, Program};
 pub use remark::Remark;

@@ -75,7 +75,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let Search { scope, threads, memory_mib_max } = search;
     let watch = Watch::counting();
     // Designs are already tested in parallel, so each gets one job.
-    let trials = Trials { runs: arguments.simulate, jobs: 1, save: arguments.save.clone() };
+    let trials = Trials {
+        runs: arguments.simulate,
+        jobs: 1,
+        save: holdover::plan::directory::choose(Some(&arguments.save)),
+    };
     let objection = |design: &Design| trials.objection(design);
     let trial = Trial { runs: trials.runs, objection: &objection };
     let on_finding =

@@ -153,7 +153,7 @@ fn replay(
     watch.finish();
     let in_world = InWorld::new(design, found);
     match &arguments.save {
-        Some(directory) => Ok(in_world.save(directory)?),
+        Some(named) => Ok(in_world.save(&holdover::plan::directory::choose(Some(named)))?),
         None => Ok(in_world),
     }
 }

@@ -88,7 +88,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     search.announce("repair", &design);
     let Search { scope, threads, memory_mib_max } = search;
     let watch = Watch::counting();
-    let trials = Trials { runs: RUNS, jobs: threads, save: arguments.save.clone() };
+    let trials = Trials {
+        runs: RUNS,
+        jobs: threads,
+        save: holdover::plan::directory::choose(Some(&arguments.save)),
+    };
     let objection = |design: &Design| trials.objection(design);
     let is_verified = !arguments.no_verify;
     let found = repair(

@@ -7,6 +7,8 @@
 pub mod atomic;
 mod class;
 pub(crate) mod data;
+#[doc(hidden)]
+pub mod directory;
 pub(crate) mod edit;
 mod file;
 mod format_1;

@@ -14,7 +14,8 @@ use crate::sweep::results::{Ending, Results};
 impl Results {
     /// Summarises the missed coverage, the caveats and the verdict.
     pub fn summary(&self) -> String {
-        let (notes, warnings) = (notes(&self.caveats), warnings(self));
+        let notes = notes(&self.caveats) + &notes(other_systems(self).as_slice());
+        let warnings = warnings(self);
         let lines = clients::counts(self).into_iter().chain(super::stand_ins::summary(self));
         let clients = lines.map(|line| one_line(&line) + "\n").collect();
         let parts = [missed(self), clients, notes, warnings, problems(self), rules(self)];
@@ -104,6 +105,24 @@ fn faults(results: &Results) -> String {
 /// A `note:` line for each limit of the simulation that qualifies a verdict.
 pub(super) fn notes(caveats: &[String]) -> String {
     caveats.iter().map(|caveat| one_line(&format!("note: {caveat}")) + "\n").collect()
+}
+
+/// Counts the saved plans that did not run. A few systems are named, because one may have been renamed.
+fn other_systems(results: &Results) -> Option<String> {
+    const NAMES_MAX: usize = 3;
+    let systems = &results.other_systems;
+    let plans = counted(systems.values().sum::<u64>(), "saved plan");
+    match systems.len() {
+        0 => None,
+        1..=NAMES_MAX => {
+            let names: Vec<_> = systems.keys().map(|name| format!("`{name}`")).collect();
+            Some(format!(
+                "skipped {plans} of {}. If you renamed this system, change `system` in its plans",
+                names.join(", ")
+            ))
+        }
+        count => Some(format!("skipped {plans} of {count} other systems")),
+    }
 }
 
 fn warnings(results: &Results) -> String {

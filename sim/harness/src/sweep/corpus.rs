@@ -4,7 +4,6 @@
 //! with the code. Only the verdict counts, and a failure that no longer reproduces is examined.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use super::examination::Examiner;
 use super::shown::{replay_by, run_anchoring, save_run};
 use super::{Install, IntoSweep, Shown};
 use crate::fault::Trigger;
-use crate::plan::{PlanError, SavedPlan};
+use crate::plan::{PlanError, SavedPlan, directory};
 use crate::run::{Finding, watchdog};
 use crate::system::AnySystem;
 
@@ -52,20 +51,15 @@ pub enum Standing {
 impl Corpus {
     /// Reads every `.toml` file in `directory`. A missing directory is an empty corpus.
     ///
+    /// A directory named `seeds` may be the project's own, so its files that do not resemble a plan are
+    /// passed over, and the plans in `holdover-seeds` beside it are added.
+    ///
     /// # Errors
     ///
     /// Fails if any file is unreadable or not a saved plan: skipping it would silently drop a
     /// regression test.
     pub fn load(directory: &Path) -> Result<Self, PlanError> {
-        let failed = |error| PlanError::File { file: directory.display().to_string(), error };
-        let mut files = Vec::new();
-        if directory.try_exists().map_err(failed)? {
-            for entry in fs::read_dir(directory).map_err(failed)? {
-                files.push(entry.map_err(failed)?.path());
-            }
-        }
-        files.retain(|file| is_plan_file(file));
-        files.sort();
+        let files = directory::plan_files(directory)?;
         let load = |file: PathBuf| SavedPlan::load(&file).map(|saved| (file, saved));
         Ok(Self { plans: files.into_iter().map(load).collect::<Result<_, _>>()? })
     }
@@ -147,13 +141,6 @@ impl Corpus {
         };
         self.plans.into_iter().map(replay).collect()
     }
-}
-
-fn is_plan_file(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    // macOS metadata and Emacs locks take the name of the file that they belong to.
-    let is_sidecar = name.starts_with("._") || name.starts_with(".#");
-    !is_sidecar && path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
 }
 
 impl Replayed {

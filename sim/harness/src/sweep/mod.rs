@@ -379,6 +379,9 @@ impl Sweep {
 
     /// Sets the directory for failing plans. [`assert_holds`](Self::assert_holds) first replays
     /// those saved for a system of the same name, as regression tests.
+    ///
+    /// If the directory is named `seeds` and the project has its own files there, plans are saved in
+    /// `holdover-seeds` beside it.
     #[must_use]
     pub fn corpus(self, directory: impl Into<PathBuf>) -> Self {
         Self { corpus: Some(directory.into()), ..self }

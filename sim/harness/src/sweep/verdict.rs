@@ -347,17 +347,6 @@ impl Results {
                 format!("saved plan {} is stale: {}", replay.file.display(), stale.reason)
             }));
         }
-        for (system, count) in &self.other_systems {
-            let plans = if *count == 1 {
-                "plan in the corpus belongs"
-            } else {
-                "plans in the corpus belong"
-            };
-            warnings.push(format!(
-                "{count} {plans} to another system, `{system}`, and did not run. If that is an earlier \
-                 name of this system, change `system` in the plan"
-            ));
-        }
         warnings
     }
 

@@ -17,7 +17,7 @@ pub(crate) mod timer;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::os::fd::OwnedFd;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use holdover_engine::world::guest::Kernel;
 use rand_chacha::ChaCha8Rng;
@@ -43,6 +43,8 @@ pub(crate) struct Machine {
     pub(crate) container: Option<Container>,
     /// The directories whose listings omit the machine's files.
     pub(crate) unlisted: Vec<&'static Path>,
+    /// The real files and directories that are mounted, each with its target.
+    pub(crate) mounts: Vec<(PathBuf, PathBuf)>,
     pub(crate) address: IpAddr,
     /// The host that stands in for each port of `localhost`.
     pub(crate) forwards: BTreeMap<u16, String>,

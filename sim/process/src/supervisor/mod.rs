@@ -127,6 +127,7 @@ impl Supervisor {
             owners: boot.layout.owners.clone(),
             container: boot.layout.container.clone(),
             unlisted: boot.unlisted.clone(),
+            mounts: boot.layout.mounts.clone(),
             address: kernel.address(),
             forwards: boot.forwards.clone(),
             interfaces: None,

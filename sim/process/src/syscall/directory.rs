@@ -8,6 +8,7 @@ use std::ffi::{CStr, OsStr};
 use std::ops::Range;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::os::unix::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
 
 use holdover_engine::random::Seed;
 use nix::errno::Errno;
@@ -17,10 +18,9 @@ use nix::unistd::{Whence, lseek};
 use rand_core::Rng as _;
 
 use super::call::{Call, Outcome, Step};
-use crate::fingerprint;
-use crate::inputs::is_corpus;
 use crate::machine::disk::stamp;
 use crate::sandbox::link_to;
+use crate::{fingerprint, plan_files};
 
 /// The offsets in the listings of changed and unchanged directories. File systems accept them, but do not use them.
 const CHANGED: Range<i64> = 2 << 30..3 << 30;
@@ -79,13 +79,16 @@ fn list(call: &mut Call<'_>) -> Outcome {
             || status_of(record).is_ok_and(|real| stamp::is_set(&real))
     };
     let path = link_to(&directory);
+    let real_path = outside(&own_path, &call.machine.mounts);
     let is_installed = own_path.iter().any(|part| INSTALLATIONS.iter().any(|name| part == *name));
     let is_hidden = |record: &[u8]| {
         let name = OsStr::from_bytes(name_of(record).to_bytes());
-        let may_be_corpus = record[TYPE_AT] != libc::DT_REG
+        let may_have_plans = (record[TYPE_AT] != libc::DT_REG || plan_files::may_be_plan(name))
             && !is_installed
             && NEVER_CORPUS.iter().all(|other| name != *other);
-        (is_unlisted || may_be_corpus && is_corpus(&path, name)) && !is_own(record)
+        (is_unlisted || may_have_plans)
+            && !is_own(record)
+            && (is_unlisted || plan_files::is_omitted(&path.join(name), &real_path.join(name)))
     };
     records.retain(|(offset, record)| *offset > start && !is_hidden(record));
     records.sort_by(|one, other| (one.0, name_of(&one.1)).cmp(&(other.0, name_of(&other.1))));
@@ -116,6 +119,14 @@ fn list(call: &mut Call<'_>) -> Outcome {
     }
     call.memory.write_array(address, &listing)?;
     Ok(Step::Return(listing.len() as u64))
+}
+
+/// The path of a sandbox's directory on the real machine.
+fn outside(path: &Path, mounts: &[(PathBuf, PathBuf)]) -> PathBuf {
+    let mut sources = mounts.iter().rev();
+    let mounted =
+        sources.find_map(|(source, target)| Some(source.join(path.strip_prefix(target).ok()?)));
+    mounted.unwrap_or_else(|| path.into())
 }
 
 fn name_of(record: &[u8]) -> &CStr {
