@@ -47,3 +47,4 @@ jobs:
           path: |
             report.*
             seeds/
+            holdover-seeds/
