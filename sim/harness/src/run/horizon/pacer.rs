@@ -4,11 +4,12 @@
 //! is due after 20 minutes runs at the stop of 33, and its damage is seen at 34. Here that damage may have
 //! expired by 30. So the state is checked at the same time *after the work*, as well as at the same time of day.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::skipper::{FOLLOWED_FOR, Inspections, Skipper, Stop};
 use super::violation::{Source, Violation};
-use crate::system::horizon::{Rerun, Symptom};
+use crate::system::horizon::{Action, Rerun, Symptom};
 
 /// The most steps that a rerun takes without skipping.
 const UNSKIPPED_STEPS_MAX: u64 = 30_000;
@@ -36,6 +37,8 @@ pub(super) struct Search<'a> {
     pub(super) rule: &'a str,
     pub(super) source: Source,
     pub(super) is_wanted: &'a (dyn Fn(&Symptom) -> bool + Sync),
+    /// The actions of the workload that never occur in an idle system.
+    pub(super) work: &'a BTreeSet<Action>,
     /// The time of the last check before the violation was seen, and the time at which it was.
     pub(super) since: Duration,
     pub(super) until: Duration,
@@ -207,18 +210,17 @@ impl<'a> Pacer<'a> {
         Ok(self.watch_events(result)?.is_some_and(|violations| self.has_wanted(&violations)))
     }
 
-    /// Late work gets the settle timeout too. A state that changes without work has only expired.
+    /// Late work gets the settle timeout too. A state that changes without any of the workload's own work,
+    /// unlike a poll or a periodic job, has only expired.
     fn is_repaired(&mut self) -> Result<bool, End> {
-        let within = self.skipper.course.settles_within.saturating_sub(FOLLOWED_FOR);
-        let deadline = self.skipper.now() + within;
-        // The check itself has made the servers work.
+        let seen_at = self.skipper.now();
+        let deadline = seen_at + self.skipper.course.settles_within.saturating_sub(FOLLOWED_FOR);
         self.check_due = None;
-        self.skipper.routine.borrow_mut().take_news();
-        let mut has_worked = false;
         while self.skipper.now() < deadline {
-            has_worked |= self.pass_time(deadline)?;
+            self.pass_time(deadline)?;
         }
-        has_worked |= self.skipper.routine.borrow_mut().take_news();
+        let has_worked =
+            !self.skipper.routine.borrow().actions_since(seen_at).is_disjoint(self.search.work);
         Ok((has_worked || self.search.source == Source::Writes) && !self.is_broken()?)
     }
 }
