@@ -66,7 +66,7 @@ fn resolve(directory: &Path, is_named: bool) -> PathBuf {
     } else if substitute.is_dir() || !entries.is_empty() {
         true
     } else {
-        // Whoever names an empty directory may have made or mounted it for the plans.
+        // A user who names an empty directory may have made or mounted it for the plans.
         directory.exists() && !is_named
     };
     if is_left_alone { substitute } else { directory.into() }
