@@ -20,6 +20,7 @@ const SIMULATED: &[&str] = &[
     "sim/src",
     "sim/engine/src",
     "sim/harness/src",
+    "sim/history/src",
     "sim/standin/src",
     "sim/wire/src",
     "reference/src",
@@ -126,6 +127,8 @@ const BANS: &[Ban] = &[
                 "the interposer's hooks are set once, before any run",
             ),
             ("sim/engine/src/world/orphans.rs", "reports threads that outlive a run"),
+            ("sim/engine/src/evidence.rs", "a field that caches its own event's data"),
+            ("sim/standin/src/openapi.rs", "a field that caches an example of its own description"),
             ("mcp/src/trial/mod.rs", "caches the server's tool list"),
         ],
     },
@@ -400,6 +403,7 @@ const REQUIRED_CRATES: &[(&str, &[&str])] = &[
     ("sim/wire", &["holdover-events"]),
     ("sim/engine", &["holdover-events", "holdover-wire"]),
     ("sim/standin", &["holdover-wire"]),
+    ("sim/history", &["holdover-engine", "holdover-standin", "holdover-wire"]),
     ("sim/tls", &["holdover-engine"]),
     ("unchanged", &["holdover-engine"]),
     (
@@ -407,6 +411,7 @@ const REQUIRED_CRATES: &[(&str, &[&str])] = &[
         &[
             "holdover-engine",
             "holdover-events",
+            "holdover-history",
             "holdover-process",
             "holdover-standin",
             "holdover-wire",

@@ -75,6 +75,10 @@ pub(super) struct Host {
     /// For `service = "http"`: the responses to some requests. The first route that matches applies.
     #[serde(default)]
     pub(super) routes: Vec<Route>,
+    /// For `service = "http"`: `false` lets writes to this API be lost, by turning off the rule `work-finishes`.
+    pub(super) work_finishes: Option<bool>,
+    /// For `service = "http"`: `false` turns off the rule `same-data` for this API's objects.
+    pub(super) same_data: Option<bool>,
     /// Makes this client a set of agents that call the tools of an MCP server.
     pub(super) mcp: Option<Mcp>,
     /// A file of SQL or Redis commands that prepares the service's data.
@@ -246,8 +250,11 @@ pub(super) struct Route {
     pub(super) stream: Vec<StreamEvent>,
     /// The name of an event with the request's fields, for rules.
     pub(super) event: Option<String>,
-    /// Whether each request is an effect. Use false for one that only reads, or may be repeated.
+    /// Whether each request is an effect. Use false for one that only reads, or that no rule should judge.
     pub(super) effect: Option<bool>,
+    /// Whether the API ignores a repetition, as with an upsert. The request must still arrive.
+    #[serde(default)]
+    pub(super) repeatable: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -13,7 +13,8 @@ use super::error::Invalid;
 use super::schema::{self, Host, SystemFile};
 use crate::near;
 
-const KEYS: [&str; 6] = ["service", "aliases", "idempotency", "openapi", "routes", "tls"];
+const KEYS: [&str; 8] =
+    ["service", "aliases", "idempotency", "openapi", "routes", "tls", "work-finishes", "same-data"];
 
 const DESCRIPTION_BYTES_MAX: usize = 64 << 20;
 
@@ -40,6 +41,8 @@ pub(super) fn all(
                 ("idempotency", host.idempotency.is_some()),
                 ("openapi", host.openapi.is_some()),
                 ("routes", !host.routes.is_empty()),
+                ("work-finishes", host.work_finishes.is_some()),
+                ("same-data", host.same_data.is_some()),
             ];
             Invalid::reject_without("`service = \"http\"`", &own).map_err(locate)?;
         } else if section == "clients" {
@@ -49,18 +52,27 @@ pub(super) fn all(
             )));
         } else if let Some(key) = keys.find(|key| !KEYS.contains(&key.as_str())) {
             let message = format!(
-                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi` or `routes`"
+                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi`, `routes`, `work-finishes` or `same-data`"
             );
             return Err(locate(Invalid::at(key, message)));
         } else {
             let has_tls = host.tls || table.is_none_or(|table| !table.contains_key("tls"));
             let plain = stand_in(name, host, &mut descriptions).map_err(locate)?;
+            // A file may have had a rule of its own with one of these names before they were built in.
+            let is_on = |rule: DefaultRule, setting: Option<bool>| {
+                setting.unwrap_or_else(|| file.rules.iter().all(|own| own.name != rule.name()))
+            };
+            let plain = plain
+                .work_finishes(is_on(DefaultRule::WorkFinishes, host.work_finishes))
+                .same_data(is_on(DefaultRule::SameData, host.same_data));
             all.push(if has_tls { plain.tls(holdover_tls::Tls) } else { plain });
         }
     }
-    let is_default =
-        |rule: &schema::Rule| DefaultRule::ALL.iter().any(|one| one.name() == rule.name);
-    if let Some(index) = file.rules.iter().position(is_default).filter(|_| !all.is_empty()) {
+    let is_default = |rule: &schema::Rule| {
+        let mut named = DefaultRule::ALL.into_iter().filter(|default| default.name() == rule.name);
+        named.any(|default| all.iter().any(|stand_in| stand_in.has_rule(default)))
+    };
+    if let Some(index) = file.rules.iter().position(is_default) {
         let message = "`service = \"http\"` already has a rule of this name; choose another";
         return Err(Invalid::at("name", message).within(index).within("rules"));
     }
@@ -153,7 +165,13 @@ fn route(table: &schema::Route) -> Result<Route, Invalid> {
         }
         route = route.event(name);
     }
-    Ok(table.effect.into_iter().fold(route, Route::effect))
+    match (table.effect, table.repeatable) {
+        (Some(_), true) => {
+            Err(Invalid::at("repeatable", "expected either `effect` or `repeatable`"))
+        }
+        (None, true) => Ok(route.repeatable()),
+        (effect, false) => Ok(effect.into_iter().fold(route, Route::effect)),
+    }
 }
 
 /// JSON has no dates, so they become strings.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read as _;
 
+use holdover_wire::field_name::suggests_credential;
 use memchr::memmem;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
@@ -66,8 +67,30 @@ impl<'a> Input<'a> {
     /// The headers that say on whose behalf a platform acts, such as `Stripe-Account`.
     pub(crate) fn tenant(&self) -> BTreeMap<String, String> {
         let all = self.request.headers.iter();
-        let own = all.filter(|(name, _)| words::has_any(name, "account tenant behalf"));
+        let own = all.filter(|(name, _)| {
+            words::has_any(name, "account tenant behalf")
+                || name.eq_ignore_ascii_case("Stripe-Context")
+        });
         own.map(|(name, value)| (name.to_ascii_lowercase(), value.clone())).collect()
+    }
+
+    /// The lasting part of the request's credential, if it has one. A token that expires says nothing about
+    /// its owner, and neither does the part of a signature after its key.
+    pub(crate) fn owner(&self) -> Option<String> {
+        let mut headers = self.request.headers.iter();
+        let is_credential = |name: &str| {
+            suggests_credential(name) && !words::has_any(name, "idempotency idempotence signature")
+        };
+        let (_, value) = headers.find(|(name, _)| is_credential(name))?;
+        let is_signature = value.contains(',');
+        let owner = if is_signature {
+            value.split_once("Credential=")?.1.split('/').next()?
+        } else {
+            value
+        };
+        // A JSON Web Token starts with this, and an issued token has a number.
+        let is_temporary = owner.contains("eyJ") || words::numbers(owner).next().is_some();
+        (!is_temporary).then(|| owner.into())
     }
 
     /// The segment that is this many places before the last one, without an extension for its format.

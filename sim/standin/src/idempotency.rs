@@ -74,13 +74,15 @@ impl Idempotency {
 
 struct Entry {
     first: Write,
+    /// See [`Input::owner`].
+    owner: Option<String>,
     at: Duration,
     response: Response,
 }
 
-/// The keys of all routes, by tenant.
+/// The keys of all routes, by tenant. Each credential may use a key for an intent of its own.
 #[derive(Default)]
-pub(crate) struct Keys(BTreeMap<(BTreeMap<String, String>, String), Entry>);
+pub(crate) struct Keys(BTreeMap<(BTreeMap<String, String>, String), Vec<Entry>>);
 
 impl Keys {
     /// The outcome of a request whose key is known.
@@ -91,10 +93,18 @@ impl Keys {
         write: &Write,
         now: Duration,
     ) -> Option<(Fate, Response)> {
-        let Entry { first, at, response } = self.0.get(&(input.tenant(), write.key.clone()?))?;
+        let entries = self.0.get(&(input.tenant(), write.key.clone()?))?;
+        let has_intent = |Entry { first, .. }: &&Entry| {
+            (&first.operation, &first.path, &first.parameters)
+                == (&write.operation, &write.path, &write.parameters)
+        };
+        // A retry may come with a new credential of the same account.
+        let owner = input.owner();
+        let own = entries.iter().find(|entry| entry.owner == owner);
+        let entry = own.or_else(|| entries.iter().rfind(has_intent))?;
+        let is_same = has_intent(&entry);
+        let Entry { first, at, response, .. } = entry;
         let age = now.saturating_sub(*at);
-        let is_same = (&first.operation, &first.path, &first.parameters)
-            == (&write.operation, &write.path, &write.parameters);
         Some(if age >= settings.keep {
             return None;
         } else if !is_same {
@@ -120,8 +130,10 @@ impl Keys {
         response: &Response,
     ) {
         if let Some(key) = &write.key {
-            let entry = Entry { first: write.clone(), at, response: response.clone() };
-            self.0.insert((input.tenant(), key.clone()), entry);
+            let owner = input.owner();
+            let entries = self.0.entry((input.tenant(), key.clone())).or_default();
+            entries.retain(|entry| entry.owner != owner);
+            entries.push(Entry { first: write.clone(), owner, at, response: response.clone() });
         }
     }
 }

@@ -31,4 +31,4 @@ pub use message::{BODY_BYTES_MAX, Request, Response};
 pub use openapi::OpenApi;
 pub use route::Route;
 #[doc(hidden)]
-pub use write::{Answered, Change, Fate, Role, Write};
+pub use write::{Answered, Basis, Change, Fate, Role, Write};

@@ -1,7 +1,7 @@
 //! The meaning of a request, from its method and the conventions of common APIs.
 //!
 //! A request that no convention explains counts as an effect. That mistake shows as a failure with its
-//! remedy, whereas the opposite one would hide a bug.
+//! remedy. The opposite one would hide a bug, so the rules ask before they rely on a convention.
 
 use holdover_wire::graphql;
 use serde_json::Value;
@@ -63,6 +63,8 @@ pub(crate) struct Operation {
     pub(crate) action: Action,
     pub(crate) style: Style,
     pub(crate) name: String,
+    /// A later field of a GraphQL mutation that is an effect, although the first is none.
+    pub(crate) further_effect: Option<String>,
 }
 
 impl Operation {
@@ -71,6 +73,11 @@ impl Operation {
         let method = &*input.request.method;
         let document = graphql::operation(&input.body).or_else(|| graphql::operation(&input.query));
         let is_query = document.as_ref().is_some_and(|one| one.writes == Some(false));
+        let mutation = document.as_ref().filter(|one| one.writes == Some(true));
+        let is_effect =
+            |field: &&String| verb(field, Style::GraphQl).is_none_or(|verb| verb == Action::Create);
+        let further_effect =
+            mutation.and_then(|one| one.later_fields.iter().find(is_effect)).cloned();
         let (style, name) = match document.filter(|one| !one.field.is_empty()) {
             Some(document) => (Style::GraphQl, document.field),
             None => name(input),
@@ -98,7 +105,28 @@ impl Operation {
         };
         let is_rest = style == Style::Procedure
             && (matches!(method, "PUT" | "PATCH" | "DELETE") || action == Action::Read);
-        Self { action, style: if is_rest { Style::Rest } else { style }, name }
+        let further_effect = further_effect.filter(|_| action != Action::Create);
+        Self { action, style: if is_rest { Style::Rest } else { style }, name, further_effect }
+    }
+
+    /// Whether more than a convention says that a repetition of this request changes nothing: its method,
+    /// the keyword `query`, the fields of OAuth or of a prompt, or the name of a typed procedure that reads or
+    /// deletes.
+    pub(crate) fn is_promised(&self, input: &Input<'_>) -> bool {
+        let method = &*input.request.method;
+        let has_any_field = |fields: &[&str]| fields.iter().any(|name| input.field(name).is_some());
+        match self.action {
+            Action::Read | Action::Delete => true,
+            Action::Search => {
+                method != "POST" || matches!(self.style, Style::GraphQl | Style::Named)
+            }
+            Action::Token => has_any_field(&["grant_type"]),
+            Action::Completion => has_any_field(&["messages", "prompt", "input", "contents"]),
+            Action::Replace | Action::Update => {
+                matches!(method, "PUT" | "PATCH") && !addresses_collection(input)
+            }
+            Action::Create | Action::Transition => false,
+        }
     }
 
     /// The name, if the path does not have it.
@@ -160,6 +188,24 @@ pub(crate) fn is_relative(input: &Input<'_>) -> bool {
                 && input.field("ConditionExpression").is_none()
                 && (value.contains(['+', '-']) || has_any(value, "add append"))
     })
+}
+
+/// Whether a path ends in a plural that no object owns, unlike `/issues/7/labels`.
+fn addresses_collection(input: &Input<'_>) -> bool {
+    let parent = input.segment_from_end(1);
+    let is_version = parent.contains('.');
+    is_plural(input.segment_from_end(0)) && !is_plural(parent) && (!is_id(parent) || is_version)
+}
+
+/// Whether a `PUT` or `PATCH` has a list of objects for a collection, which it upserts or creates.
+pub(crate) fn sends_items_to_collection(input: &Input<'_>) -> bool {
+    let collection = input.segment_from_end(0);
+    let mut fields = input.body.as_object().into_iter().flatten();
+    let named = fields.find(|(name, _)| name.eq_ignore_ascii_case(collection));
+    let list = named.map_or(&input.body, |(_, list)| list).as_array();
+    matches!(&*input.request.method, "PUT" | "PATCH")
+        && addresses_collection(input)
+        && list.is_some_and(|items| items.iter().all(Value::is_object))
 }
 
 /// Whether a request adds a member to a relation, as `POST /issues/7/assignees` does.

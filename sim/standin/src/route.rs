@@ -8,6 +8,7 @@ use crate::body::{self, Input};
 use crate::error::DefinitionError;
 use crate::message::{Response, is_header_name};
 use crate::operation::Operation;
+use crate::write::Role;
 use crate::{template, words};
 
 const METHODS: &str = "GET HEAD POST PUT PATCH DELETE OPTIONS QUERY";
@@ -93,7 +94,8 @@ pub struct Route {
     pub(crate) response: Option<Value>,
     pub(crate) stream: Vec<(Option<String>, Value)>,
     pub(crate) event: Option<String>,
-    pub(crate) effect: Option<bool>,
+    /// The class that the user has declared.
+    pub(crate) role: Option<Role>,
 }
 
 impl Route {
@@ -143,7 +145,7 @@ impl Route {
             response: None,
             stream: Vec::new(),
             event: None,
-            effect: None,
+            role: None,
         })
     }
 
@@ -215,7 +217,14 @@ impl Route {
     /// Says whether each request is an effect. With `false`, the default rules ignore the route.
     #[must_use]
     pub fn effect(self, is_effect: bool) -> Self {
-        Self { effect: Some(is_effect), ..self }
+        Self { role: Some(if is_effect { Role::Effect } else { Role::Exempt }), ..self }
+    }
+
+    /// Says that the API ignores a repetition of a request, as with an upsert. Unlike `effect(false)`, which
+    /// it replaces, the request must still arrive, and must not overwrite a newer one.
+    #[must_use]
+    pub fn repeatable(self) -> Self {
+        Self { role: Some(Role::Update), ..self }
     }
 
     /// Whether this route matches every request of a later one.

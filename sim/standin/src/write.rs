@@ -27,6 +27,18 @@ pub enum Role {
     Read,
 }
 
+/// The source of a request's [`Role`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub enum Basis {
+    /// Its route says so.
+    Declared,
+    /// Its method or protocol says so.
+    Promised,
+    /// Only its name or its fields suggest it.
+    Guessed,
+}
+
 /// A request of any kind. Watchers receive it as `Sight::Shown`.
 #[derive(Clone, Debug)]
 #[doc(hidden)]
@@ -39,6 +51,8 @@ pub struct Answered {
     pub route: Option<usize>,
     /// The body without credentials, unless a route or an earlier request has determined it.
     pub guess: Option<String>,
+    /// The request, if only a guess says that it has no effect. No event reports it then.
+    pub unwatched: Option<Box<Write>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -81,6 +95,9 @@ pub struct Write {
     pub ignored_key: Option<(String, String)>,
     pub is_conditional: bool,
     pub role: Role,
+    pub basis: Basis,
+    /// The request of the route that matched, as the user has written it.
+    pub route: Option<String>,
     pub fate: Fate,
     pub change: Change,
     /// The path of the object, if the request identifies one.
@@ -94,6 +111,11 @@ pub struct Write {
 impl Write {
     pub fn has_landed(&self) -> bool {
         self.fate == Fate::Landed
+    }
+
+    /// Whether it is an effect or an update, which the rules judge.
+    pub fn is_watched(&self) -> bool {
+        matches!(self.role, Role::Effect | Role::Update)
     }
 
     /// Whether it took effect, and a repetition would add another effect.

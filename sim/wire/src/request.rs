@@ -222,6 +222,11 @@ impl Request {
         !self.is_setup && !self.is_boundary()
     }
 
+    /// Whether it combines requests with different labels.
+    pub fn is_compound(&self) -> bool {
+        self.is_compound
+    }
+
     /// Whether it only starts or ends a transaction.
     pub fn is_boundary(&self) -> bool {
         self.boundary.is_some() && !self.is_compound && !self.writes && self.target.is_empty()

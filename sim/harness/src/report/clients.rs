@@ -12,10 +12,7 @@ pub(super) fn counts(results: &Results) -> Vec<String> {
     let (runs, mut lines) = (counted(results.counts.runs, "run"), Vec::new());
     if tolerated > 0 {
         let key = results.definition.interface.name_of(Setting::MayFail);
-        let rules = results.own_rules().into_iter().filter(|rule| results.compares_results(rule));
-        let mut line = format!("a client failed or hung in {tolerated} of {runs}, as {key} allows");
-        line.extend(rules.map(|rule| format!("; {rule} compared nothing in those")));
-        lines.push(line);
+        lines.push(format!("a client failed or hung in {tolerated} of {runs}, as {key} allows"));
     }
     if aborted > 0 && !results.own_rules().is_empty() {
         lines.push(format!(
@@ -23,6 +20,15 @@ pub(super) fn counts(results: &Results) -> Vec<String> {
         ));
     }
     lines
+}
+
+/// The number of runs with faults that each rule could compare with a reference.
+pub(super) fn judged_runs(results: &Results) -> Option<String> {
+    let rules = results.own_rules().into_iter();
+    let counts = rules.filter_map(|rule| Some(format!("{rule} {}", results.judged_runs(rule)?)));
+    let counts = counts.collect::<Vec<_>>().join(", ");
+    let runs = counted(results.counts.runs_with_faults, "run");
+    (!counts.is_empty()).then(|| format!("of {runs} with faults, each rule could judge: {counts}"))
 }
 
 /// The remedy for a client that is not meant to survive faults, if one has failed.

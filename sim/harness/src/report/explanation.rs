@@ -142,6 +142,9 @@ impl<'a> Explanation<'a> {
                 sentences.push(format!("{host} sent request {number} at {}.", race::code(line)));
             }
         }
+        for (number, host, line) in &self.transcript.steps {
+            sentences.push(format!("{host} takes step {number} at {}.", race::code(line)));
+        }
         sentences.push(self.demanded());
         sentences.extend(clients::advice(self.system, self.run));
         sentences.extend(filesystem::needed(self.system, self.plan, self.run, HANG_AFTER));

@@ -34,6 +34,7 @@ pub mod once;
 mod page;
 mod past;
 pub mod perfetto;
+mod questions;
 mod race;
 pub mod receipts;
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! The text before and after the [log](super::stream) of a single run.
 
-use holdover_events::text::one_line;
+use holdover_events::text::{one_line, printable};
 
 use super::page::Page;
 use super::summary::{known, notes};
@@ -71,12 +71,18 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.unchecked_reason(rule) {
                 Some(reason) => format!("rule {rule}: not checked, because {reason}"),
+                None if results.is_in_question(rule) => {
+                    format!("rule {rule}: has an open question")
+                }
                 None => {
                     format!("rule {rule}: {}", results.known_of(rule).unwrap_or("holds".into()))
                 }
             },
         ));
     }
+    let questions: String =
+        super::questions::all(results).iter().map(super::questions::Asked::text).collect();
+    text += &printable(&questions);
     let faults = match plan.faults.len() {
         0 => "without faults".into(),
         count => format!("with {}", counted(count, "fault")),
@@ -86,6 +92,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
         (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
         (None, Some(shortfall)) => format!("INCOMPLETE {name}: {shortfall}"),
+        (None, None) if !questions.is_empty() => {
+            format!("PARTIAL {name}: {effort}; only a guess makes it acceptable")
+        }
         (None, None) if results.held_rules().is_empty() && known(results).next().is_none() => {
             format!("HOLDS {name}: {effort}; only the built-in checks applied")
         }

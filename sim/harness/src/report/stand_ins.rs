@@ -8,6 +8,7 @@ use crate::stand_in::Role;
 use crate::stand_in::facts::{Fact, Facts};
 use crate::sweep::Results;
 
+/// More routes of one class are listed only on request.
 const OPERATIONS_MAX: usize = 12;
 
 /// The [`lines`], and one for each default rule that did not apply.
@@ -23,7 +24,8 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
     let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
     let (facts, interface) = (&activity.stand_ins, results.definition.interface);
     let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
-    let mut lines: Vec<_> = hosts.iter().filter_map(|host| roles(facts, host, interface)).collect();
+    let mut lines: Vec<_> =
+        hosts.iter().filter_map(|host| roles(facts, host, OPERATIONS_MAX, interface)).collect();
     let mut distinct: Vec<_> = facts.iter().collect();
     distinct.dedup_by_key(|(host, operation, fact)| (host, operation, discriminant(fact)));
     distinct.retain(|(host, route, fact)| {
@@ -39,18 +41,31 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
     lines
 }
 
-fn roles(facts: &Facts, host: &str, interface: Interface) -> Option<String> {
+/// The classes of all routes, for the stand-ins that have more than the summary lists.
+pub(super) fn all_routes(results: &Results) -> Vec<String> {
+    let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
+    let facts = &activity.stand_ins;
+    let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
+    let line = |host, most| roles(facts, host, most, results.definition.interface);
+    let lines = hosts.iter().filter_map(|host| {
+        line(host, usize::MAX).filter(|all| Some(all) != line(host, OPERATIONS_MAX).as_ref())
+    });
+    lines.collect()
+}
+
+fn roles(facts: &Facts, host: &str, operations_max: usize, interface: Interface) -> Option<String> {
     let titles = [
         (Role::Effect, "as effects"),
         (Role::Update, "as updates, which may be repeated"),
         (Role::Exempt, "as no effect"),
+        (Role::Read, "as reads"),
     ];
     let lists = titles.iter().filter_map(|(role, title)| {
         let own =
             facts.iter().filter(|(own, _, fact)| own == host && *fact == Fact::Received(*role));
         let mut names: Vec<_> = own.map(|(_, operation, _)| format!("`{operation}`")).collect();
-        if let more @ 1.. = names.len().saturating_sub(OPERATIONS_MAX) {
-            names.splice(OPERATIONS_MAX.., [format!("and {more} more")]);
+        if let more @ 1.. = names.len().saturating_sub(operations_max) {
+            names.splice(operations_max.., [format!("and {more} more, which --verbose lists")]);
         }
         (!names.is_empty()).then(|| format!("{title}: {}", names.join(", ")))
     });
@@ -79,7 +94,24 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         )
     };
     Some(match fact {
-        Fact::Received(_) | Fact::MatchedRoute => return None,
+        Fact::Received(_) | Fact::MatchedRoute | Fact::DeclaredHarmless | Fact::Question(_) => {
+            return None;
+        }
+        Fact::RecordedFailure { record } => format!(
+            "note: after some faults, {request} never took effect. work-finishes takes {record} for the record of \
+             that failure"
+        ),
+        Fact::RecordedState => format!(
+            "note: after some faults, {request} left a state that no fault-free run has. same-data takes that for \
+             the record of a failure"
+        ),
+        Fact::OtherResponse { request: own } => format!(
+            "note: after some faults, {request} never took effect. work-finishes takes the unusual response to \
+             `{own}` for the report of that failure"
+        ),
+        Fact::Overtaken { request: later } => format!(
+            "note: after some faults, {request} never took effect, because the later `{later}` came first"
+        ),
         Fact::Route => format!("warning: no request matched the route `{operation}` of {host}"),
         Fact::Uncounted => format!(
             "warning: effect-once did not check {request}, because fault-free runs repeat it a varying \

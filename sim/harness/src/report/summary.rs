@@ -5,7 +5,7 @@ use std::path::Path;
 
 use holdover_events::text::{one_line, printable};
 
-use super::{clients, core_faults};
+use super::{clients, core_faults, questions};
 use crate::count::counted;
 use crate::rule::is_subscription_of;
 use crate::run::Offender;
@@ -16,9 +16,12 @@ impl Results {
     pub fn summary(&self) -> String {
         let notes = notes(&self.caveats) + &notes(other_systems(self).as_slice());
         let warnings = warnings(self);
-        let lines = clients::counts(self).into_iter().chain(super::stand_ins::summary(self));
+        let lines = clients::counts(self).into_iter().chain(clients::judged_runs(self));
+        let lines = lines.chain(super::stand_ins::summary(self));
         let clients = lines.map(|line| one_line(&line) + "\n").collect();
-        let parts = [missed(self), clients, notes, warnings, problems(self), rules(self)];
+        let questions = questions::all(self).iter().map(questions::Asked::text).collect();
+        let parts =
+            [missed(self), clients, notes, warnings, questions, problems(self), rules(self)];
         let reach = self.reach().map(|reach| reach.summary() + "\n").unwrap_or_default();
         printable(&(parts.concat() + &reach + &verdict(self)))
     }
@@ -26,7 +29,9 @@ impl Results {
     /// The [summary](Self::summary), after the numbers of runs with each fault and situation.
     #[doc(hidden)]
     pub fn verbose_summary(&self) -> String {
-        printable(&(faults(self) + &situations(self))) + &self.summary()
+        let routes: String =
+            super::stand_ins::all_routes(self).iter().map(|line| one_line(line) + "\n").collect();
+        printable(&(faults(self) + &situations(self) + &routes)) + &self.summary()
     }
 
     /// The saved plan of the first failure.
@@ -208,12 +213,12 @@ fn verdict(results: &Results) -> String {
         let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
         let unreached = results.unreached_stand_ins();
         let claim = match core_faults::core_faults(results) {
-            Some(tried) if results.untried() > 0 || !unreached.is_empty() => {
+            Some(tried) if results.has_gap() => {
                 let others = core_faults::other_runs(results);
                 format!("PARTIAL {name}: no {failure} in {tried}\nalso tried {others}")
             }
             Some(tried) => format!("HOLDS {name}: {tried}, {}", core_faults::other_runs(results)),
-            None if !unreached.is_empty() => format!("PARTIAL {name}: no {failure}"),
+            None if results.has_gap() => format!("PARTIAL {name}: no {failure}"),
             None => format!("HOLDS {name}"),
         };
         let mut remaining =
@@ -221,6 +226,9 @@ fn verdict(results: &Results) -> String {
         if !unreached.is_empty() {
             let hosts = one_line(&unreached.join(", "));
             let _ = write!(remaining, "\nNOT CHECKED: the calls to {hosts}, which no run made");
+        }
+        if let Some(count) = questions::count(results) {
+            let _ = write!(remaining, "\nNOT SETTLED: {count}, which the lines above would answer");
         }
         return format!(
             "{effort}; no {failure}. {bound}\n{claim}, assuming {assumptions}{remaining}"

@@ -4,7 +4,7 @@
 use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::run::{Finding, Run, watchdog};
-use crate::stand_in::log::call_of;
+use crate::stand_in::sender::call_of;
 use crate::sweep::Shown;
 use crate::system::AnySystem;
 use crate::trace::conversation::{Conversation, Recorder};
@@ -26,6 +26,8 @@ pub(super) struct Transcript {
     locations: Vec<FaultLocation>,
     /// For each event of the evidence that is a stand-in's write, its sender and the line that sent it.
     pub(super) senders: Vec<Option<(String, SourceLine)>>,
+    /// For work that has stopped, the host and the line of each numbered step of the explanation.
+    pub(super) steps: Vec<(usize, String, SourceLine)>,
 }
 
 impl Transcript {
@@ -40,42 +42,48 @@ impl Transcript {
     fn record(system: &AnySystem, plan: &Plan, run: &Run, evidence: &[usize]) -> Option<Self> {
         let open_rules = run.open_rules(system, &plan.work);
         let (own_plan, evidence) = (plan.clone(), evidence.to_vec());
-        let observed = watchdog::observe(system, plan, watchdog::HANG_AFTER, move |world| {
-            let recorder = Recorder::default();
-            recorder.attach(world);
-            world.locate_faults();
-            move |world: &mut World, run: &Run| {
-                recorder.finish(world);
-                let labels = recorder.capture.labels_for(&own_plan.faults);
-                let history = recorder.take_history(run, &labels);
-                let (fault_ends_ns, has_content) =
-                    (history.fault_ends_ns.clone(), history.has_content());
-                let conversation = Conversation::new(history, &own_plan, run, &evidence, &labels);
-                let locations = world.fault_locations();
-                let sender = |index: &usize| {
-                    let call = call_of(run.records.get(*index)?, &conversation.calls)?;
-                    Some((
-                        call.client.to_string(),
-                        world.request_line(call.connection.0, call.sent_ns)?,
-                    ))
-                };
-                let senders = evidence.iter().map(sender).collect();
-                let stuck = open_rules.map(|open_rules| {
-                    Standstill::inspect(world, &conversation).describe(run, &open_rules)
-                });
-                let positions = own_plan.faults.iter().map(|planned| labels.position(planned));
-                Self {
-                    positions: positions.collect(),
-                    labels,
-                    fault_ends_ns,
-                    conversation: has_content.then_some(conversation),
-                    stuck: stuck.unwrap_or_default(),
-                    locations,
-                    senders,
+        let observed =
+            watchdog::observe_with_activity(system, plan, watchdog::HANG_AFTER, move |world| {
+                let recorder = Recorder::default();
+                recorder.attach(world);
+                world.locate_faults();
+                move |world: &mut World, run: &Run| {
+                    recorder.finish(world);
+                    let labels = recorder.capture.labels_for(&own_plan.faults);
+                    let history = recorder.take_history(run, &labels);
+                    let (fault_ends_ns, has_content) =
+                        (history.fault_ends_ns.clone(), history.has_content());
+                    let conversation =
+                        Conversation::new(history, &own_plan, run, &evidence, &labels);
+                    let locations = world.fault_locations();
+                    let sender = |index: &usize| {
+                        let call = call_of(run.records.get(*index)?, &conversation.calls)?;
+                        Some((
+                            call.client.to_string(),
+                            world.request_line(call.connection.0, call.sent_ns)?,
+                        ))
+                    };
+                    let senders = evidence.iter().map(sender).collect();
+                    let stuck = open_rules.map(|open_rules| {
+                        Standstill::inspect(world, &conversation).describe(run, &open_rules)
+                    });
+                    let positions = own_plan.faults.iter().map(|planned| labels.position(planned));
+                    Self {
+                        positions: positions.collect(),
+                        labels,
+                        fault_ends_ns,
+                        conversation: has_content.then_some(conversation),
+                        stuck: stuck.unwrap_or_default(),
+                        locations,
+                        senders,
+                        steps: Vec::new(),
+                    }
                 }
-            }
-        });
-        observed.ok().filter(|(again, _)| again.digest == run.digest)?.1
+            });
+        let (activity, transcript) =
+            observed.ok().filter(|(again, _)| again.digest == run.digest)?.1?;
+        let steps = activity.stopped_work.map(|stopped| stopped.source_lines(system));
+        Some(Self { steps: steps.unwrap_or_default(), ..transcript })
     }
 
     /// See [`Labels::position`].

@@ -24,7 +24,6 @@
 
 mod addendum;
 pub(crate) mod clues;
-pub(crate) mod comparison;
 mod evidence;
 mod fields;
 mod invariants;
@@ -41,11 +40,11 @@ use std::pin::Pin;
 use holdover_events::invariant::Subject;
 use serde::de::DeserializeOwned;
 
-#[doc(hidden)]
-pub use comparison::Reference;
 #[cfg(feature = "model")]
 pub(crate) use evidence::minimize;
 pub use fields::fields_of;
+#[doc(hidden)]
+pub use holdover_history::comparison::Reference;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
 pub(crate) use subscription::is_subscription_of;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::horizon::Reach;
 use super::offender::Offender;
+use super::stopped_work::StoppedWork;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::stand_in::facts::Facts;
@@ -61,6 +62,12 @@ pub(crate) struct Activity {
     pub(crate) has_assertion: bool,
     #[serde(default, skip_serializing_if = "Facts::is_empty")]
     pub(crate) stand_ins: Facts,
+    /// For each rule that compares with references, the number of runs with faults that it could judge.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) judged_runs: BTreeMap<String, u64>,
+    /// A single run's violation of `work-finishes`.
+    #[serde(skip)]
+    pub(crate) stopped_work: Option<Box<StoppedWork>>,
 }
 
 impl Activity {
@@ -122,6 +129,9 @@ impl Activity {
         }
         for (index, sites) in other.known_sites {
             self.known_sites.entry(index).or_default().extend(sites);
+        }
+        for (rule, runs) in other.judged_runs {
+            *self.judged_runs.entry(rule).or_default() += runs;
         }
         self.tolerated_runs += other.tolerated_runs;
         self.aborted_runs += other.aborted_runs;

@@ -9,19 +9,18 @@
 
 use std::cmp::Reverse;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value;
 
-use super::horizon::fault_free;
 use super::offender::{Offender, is_handled_at};
-use super::same_result::Purpose;
-use super::{Course, watchdog};
+use super::references::{self, Recipe};
 use crate::plan::Plan;
 use crate::rule::clues::Clues;
 use crate::rule::{Rules, fields_of};
 use crate::system::AnySystem;
-use crate::system::usual_run::UsualRun;
-use crate::wire::{Call, Capture, ResponseClass};
+use crate::system::references::Observation;
+use crate::wire::{Call, ResponseClass};
 use crate::world::{Pulse, Record, World};
 
 /// Finds the missing work of one run.
@@ -29,11 +28,13 @@ pub(super) struct MissingWork {
     system: AnySystem,
     plan: Plan,
     pulse: Arc<Pulse>,
+    /// The time that a reference gives jobs.
+    wait: Duration,
 }
 
 impl MissingWork {
-    pub(super) fn new(system: &AnySystem, plan: &Plan, world: &World) -> Self {
-        Self { system: system.clone(), plan: plan.clone(), pulse: world.pulse() }
+    pub(super) fn new(system: &AnySystem, plan: &Plan, world: &World, wait: Duration) -> Self {
+        Self { system: system.clone(), plan: plan.clone(), pulse: world.pulse(), wait }
     }
 
     /// The site of the work that should follow the last of `records`, if that opens a goal of `rule`.
@@ -43,36 +44,14 @@ impl MissingWork {
         if self.system.skips_verdict() || !Rules::opens_goal(&rules, rule, records.last()?) {
             return None;
         }
-        let UsualRun { records: usual, calls } = &*self.usual_run();
+        let recipe = Recipe::timed(&self.system, &self.plan, &[], 0, self.wait);
+        let observation = references::observe(&self.system, &recipe, &self.pulse);
+        let Observation { records: usual, calls, .. } = &*observation;
         let opening = counterpart(records, usual)?;
         let closing = Rules::closing_event(&rules, rule, usual, opening)?;
         Some(match work_between(usual, [opening, closing], calls) {
             Some(call) => Offender::of_call(call, calls),
             None => Offender::among(&usual[closing], calls),
-        })
-    }
-
-    fn usual_run(&self) -> Arc<UsualRun> {
-        let system = &self.system.without_verdict();
-        let plan = &fault_free(system, &self.plan);
-        system.usual_runs.get(system.calibration_key(plan.work.clone()), &self.pulse, |pulse| {
-            // A thread has one world at a time, and the caller's is still alive.
-            watchdog::on_another_thread(|| {
-                let capture = Capture::default();
-                let prepare = |world: &mut World| {
-                    pulse.follow(Some(world.pulse()));
-                    capture.attach_at_both_ends(world);
-                };
-                let Ok(mut course) = Course::new(system, plan, prepare) else {
-                    return UsualRun::default();
-                };
-                // A run that fails still shows the goals that it has met.
-                let _ = course.take(system, plan, Purpose::Compare);
-                UsualRun {
-                    records: course.result(None).records,
-                    calls: capture.calls(&capture.labels()),
-                }
-            })
         })
     }
 }

@@ -18,13 +18,16 @@ mod activity;
 mod connection_advice;
 mod crash_loop;
 mod finding;
+mod history;
 mod horizon;
 mod missing_work;
 mod offender;
 mod own_panic;
 mod quiet;
+mod references;
 mod same_result;
 mod stand_ins;
+mod stopped_work;
 mod triage;
 #[doc(hidden)]
 pub mod visit;
@@ -32,7 +35,7 @@ pub mod visit;
 pub mod watchdog;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::time::Duration;
@@ -51,12 +54,14 @@ use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 use connection_advice::ConnectionAdvice;
 pub(crate) use finding::EVERYTHING_SETTLES;
+use history::Sights;
 pub(crate) use horizon::Reach;
 use horizon::Routine;
 pub(crate) use offender::Offender;
 use quiet::Quiet;
-use same_result::Purpose;
+use references::{Collected, Recipe};
 use stand_ins::StandIns;
+use stopped_work::StoppedWork;
 use triage::Triage;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
@@ -142,6 +147,16 @@ impl Run {
     }
 }
 
+/// The reason for a run.
+enum Purpose<'a> {
+    /// It gets a verdict.
+    Compare,
+    /// Likewise, to see whether work also stops without the requests that came after it.
+    Isolate,
+    /// It is a reference.
+    Refer { recipe: &'a Recipe, collected: &'a mut Collected },
+}
+
 /// Runs a plan.
 ///
 /// # Errors
@@ -185,7 +200,7 @@ pub(crate) fn run_with_epilogue<T, Epilogue: FnOnce(&mut World, &Run) -> T>(
     system: &AnySystem,
     plan: &Plan,
     prepare: impl FnOnce(&mut World) -> Epilogue,
-) -> Result<(Run, T), PlanError> {
+) -> Result<(Run, Activity, T), PlanError> {
     let (epilogue, mut result) = (Cell::new(None), None);
     let prepare = |world: &mut World| epilogue.set(Some(prepare(world)));
     let finish = |world: &mut World, run: &Run| {
@@ -195,8 +210,8 @@ pub(crate) fn run_with_epilogue<T, Epilogue: FnOnce(&mut World, &Run) -> T>(
         LookAhead::Always => LookAhead::IfDecisive,
         limited => limited,
     });
-    let (run, _) = execute(system, plan, prepare, Purpose::Compare, finish)?;
-    Ok((run, result.expect("a run that has ended was prepared")))
+    let (run, activity) = execute(system, plan, prepare, Purpose::Compare, finish)?;
+    Ok((run, activity, result.expect("a run that has ended was prepared")))
 }
 
 fn execute(
@@ -209,7 +224,8 @@ fn execute(
     let mut course = Course::new(system, plan, prepare)?;
     let advice = ConnectionAdvice::new(&mut course.world);
     let ignores_client_results = course.world.ignores_client_results();
-    let needs_verdict = matches!(purpose, Purpose::Compare);
+    let needs_verdict = !matches!(purpose, Purpose::Refer { .. });
+    course.is_isolated = matches!(purpose, Purpose::Isolate);
     let finding = own_panic::catch(|| match course.take(system, plan, purpose) {
         Err(finding) if needs_verdict => Err(course.root_cause(finding, system, plan)),
         other => other,
@@ -229,7 +245,19 @@ fn execute(
     if let Some(stand_ins) = &course.stand_ins {
         activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
     }
-    activity.offender = course.triage.offender(&run, system, &plan.work);
+    if course.is_stopped_work(run.finding.as_ref()) {
+        activity.stopped_work = course.stopped_work.take().map(Box::new);
+        activity.offender = activity.stopped_work.as_ref().map(|stopped| stopped.site.clone());
+    } else {
+        activity.offender = course.triage.offender(&run, system, &plan.work);
+    }
+    if !run.faults_fired.is_empty() {
+        activity.judged_runs = course
+            .judged
+            .iter()
+            .map(|(rule, is_judged)| (rule.clone(), (*is_judged).into()))
+            .collect();
+    }
     activity.known_sites = course.triage.matched.borrow().clone();
     activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
     let Course { mut world, runner, .. } = course;
@@ -307,7 +335,14 @@ struct Course {
     /// The number of hosts that have run a rule's program.
     rule_hosts: usize,
     /// The subscriptions of the rules that have compared a result.
-    compared: Vec<String>,
+    compared: BTreeSet<String>,
+    /// Whether each rule that compares with references could judge this run.
+    judged: BTreeMap<String, bool>,
+    /// Stays empty without stand-ins.
+    sights: Rc<RefCell<Sights>>,
+    stopped_work: Option<StoppedWork>,
+    /// See [`Purpose::Isolate`].
+    is_isolated: bool,
 }
 
 impl Course {
@@ -339,7 +374,8 @@ impl Course {
         }
         let settles_within = settle_time(system, plan, &world);
         system.prepare_boots(&mut world, plan, settles_within);
-        let triage = Triage::attach(system, plan, &mut world);
+        let triage =
+            Triage::attach(system, plan, &mut world, references::wait_within(settles_within));
         let runner = Rc::new(RuleRunner {
             rules: RefCell::new(triage.apply(rules, system, &plan.work)),
             broken: RefCell::default(),
@@ -352,6 +388,7 @@ impl Course {
         let policy = Policy::of(&world);
         let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let stand_ins = StandIns::attach(system, &mut world);
+        let sights = if stand_ins.is_some() { Sights::watch(&mut world) } else { Rc::default() };
         Ok(Self {
             world,
             runner,
@@ -365,7 +402,11 @@ impl Course {
             settled_at: Duration::ZERO,
             activity: None,
             rule_hosts: 0,
-            compared: Vec::new(),
+            compared: BTreeSet::new(),
+            judged: BTreeMap::new(),
+            sights,
+            stopped_work: None,
+            is_isolated: false,
         })
     }
 
@@ -398,8 +439,9 @@ impl Course {
         &mut self,
         system: &AnySystem,
         plan: &Plan,
-        purpose: Purpose<'_>,
+        mut purpose: Purpose<'_>,
     ) -> Result<(), Finding> {
+        let is_reference = matches!(purpose, Purpose::Refer { .. });
         let settles_within = self.settles_within;
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
@@ -414,12 +456,15 @@ impl Course {
         }
         self.settled_at = self.world.now();
         let (mut finished_at, mut is_quiet) = (None, false);
-        if has_program_client && self.settled_at < heal_at && self.world.busy_clients().is_empty() {
+        // A reference has a wait of its own, in which its harmless faults may still be injected.
+        let ends_early =
+            !is_reference && self.settled_at < heal_at && self.world.busy_clients().is_empty();
+        if has_program_client && ends_early {
             self.settle(heal_at)?;
             finished_at = Some(self.world.now());
             self.settled_at = self.world.now();
             is_quiet = self.wait_for_late_effects(heal_at, quiet)?;
-        } else if self.settled_at < heal_at && self.world.busy_clients().is_empty() {
+        } else if ends_early {
             self.world.heal();
         }
         if self.world.has_lingering_faults() {
@@ -438,16 +483,18 @@ impl Course {
         }
         let deadline = self.world.now().saturating_add(settles_within);
         self.settle(deadline)?;
-        if system.skips_verdict() && system.boot_seed(plan).is_some() {
+        if system.skips_verdict() && !is_reference && system.boot_seed(plan).is_some() {
             self.settled_at = finished_at.unwrap_or(self.settled_at);
             return self.part(|world| world.run_for(WATCH_FOR));
         }
-        if let Purpose::CollectWrites { until, log } = purpose {
-            *log = self.collect_writes(until)?;
-            return Ok(());
-        }
         let programs = self.runner.rules.borrow_mut().final_programs();
         let commands = self.runner.rules.borrow_mut().result_commands();
+        if let Purpose::Refer { recipe, collected } = &mut purpose {
+            self.collect(recipe, collected)?;
+            if commands.is_empty() || !recipe.has_outputs {
+                return Ok(());
+            }
+        }
         let watch_for = if programs.is_empty() && commands.is_empty() || is_quiet {
             WATCH_FOR
         } else {
@@ -463,9 +510,7 @@ impl Course {
         }
         self.settled_at = finished_at.unwrap_or(self.settled_at);
         self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
-        if matches!(purpose, Purpose::Compare) {
-            self.check_stand_ins(system, plan)?;
-        }
+        self.check_stand_ins(system, plan)?;
         if self.runner.rules.borrow().want_inspection() {
             *self.inspections.borrow_mut() = self.runner.rules.borrow_mut().inspections();
             self.world.switch_on(INSPECTOR);
@@ -476,12 +521,17 @@ impl Course {
         }
         self.runner.rules.borrow_mut().end().map_err(Finding::Broken)?;
         self.run_final_programs(programs, settles_within)?;
-        self.check_results(&commands, (system, plan), purpose, settles_within)?;
+        if let Purpose::Refer { collected, .. } = purpose {
+            return self.collect_results(&commands, &mut collected.outputs);
+        }
+        self.check_results(&commands, system, plan)?;
         // Rules that have ended must receive no more events.
         let rules = self.runner.rules.take();
         let end = crash_loop::watch(&mut self.world, healed_at, settles_within);
+        // The system's own rules say more about lost work, and so does a crash loop.
+        let result = self.part(|_| end).and_then(|()| self.check_work(system, plan));
         self.runner.rules.replace(rules);
-        self.part(|_| end)
+        result
     }
 
     /// Runs until `heal_at`, or heals early once the world has been quiet for long enough. Returns

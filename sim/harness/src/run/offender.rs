@@ -4,11 +4,12 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use holdover_history::cause::{AFTER_RESPONSE_NS, Handling};
 use serde::{Deserialize, Serialize};
 
 use crate::rule::clues::Clues;
 use crate::wire::listed::names_of;
-use crate::wire::{AFTER_RESPONSE_US, Call, Capture, Handling, ResponseClass, site_role};
+use crate::wire::{Call, Capture, ResponseClass, site_role};
 use crate::world::Record;
 
 /// Follows the site of work that has not happened.
@@ -150,7 +151,7 @@ fn call_behind<'a>(event: &Record, calls: &'a [Call]) -> Option<&'a Call> {
             && call.request.writes
             && response.any(|one| one.class != ResponseClass::Empty)
     });
-    let handled = crate::stand_in::log::call_of(event, calls).or(handled);
+    let handled = crate::stand_in::sender::call_of(event, calls).or(handled);
     handled.or_else(|| sent.max_by_key(|call| clues.occur_in(&call.data)))
 }
 
@@ -158,7 +159,7 @@ fn call_behind<'a>(event: &Record, calls: &'a [Call]) -> Option<&'a Call> {
 pub(super) fn is_handled_at(call: &Call, event: &Record) -> bool {
     call.server == event.host
         && call.arrived_ns.is_some_and(|at_ns| at_ns <= event.at_ns)
-        && answered_ns(call).saturating_add(AFTER_RESPONSE_US * 1_000) >= event.at_ns
+        && answered_ns(call).saturating_add(AFTER_RESPONSE_NS) >= event.at_ns
 }
 
 fn answered_ns(call: &Call) -> u64 {

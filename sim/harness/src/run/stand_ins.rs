@@ -1,50 +1,65 @@
-//! The check of the stand-ins' default rules, and the fault-free runs with which it compares.
+//! The check of the stand-ins' default rules, apart from `work-finishes`.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
+use holdover_history::rules::{self, Violation, data, keys, once, stale};
+use holdover_history::{Alignment, Baseline, History};
+
+use super::Course;
 use super::finding::Finding;
-use super::same_result::{Purpose, Runs, WAIT, replicas};
-use super::{Course, is_inspector, watchdog};
+use super::offender::Offender;
+use super::references::{Recipe, References, WAIT};
 use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::stand_in::facts::{Fact, FactWatch, Facts};
-use crate::stand_in::log::Log;
-use crate::stand_in::reference::Reference;
-use crate::stand_in::rules::{self, Violation};
+use crate::stand_in::question::Question;
+use crate::stand_in::rules::evidence;
 use crate::stand_in::wording::Wording;
-use crate::stand_in::{DefaultRule, StandIn, Write, keys, once, stale};
+use crate::stand_in::{DefaultRule, StandIn, Write};
 use crate::system::AnySystem;
 use crate::world::World;
 
-/// The timings of the fault-free runs: a fast and a slow network, and both orders of the clients.
-const TIMINGS: [u8; 4] = [0, 3, 4, 5];
-
-/// One run does not show what varies.
-const RUNS_MIN: usize = 2;
-
 /// The stand-ins of a run.
 pub(super) struct StandIns {
-    /// Those with the default rules.
-    judged: Vec<StandIn>,
+    pub(super) all: Vec<StandIn>,
     facts: Rc<RefCell<FactWatch>>,
+    /// The facts of the latest comparison of the writes. A later write may undo them.
+    of_writes: RefCell<Facts>,
+    /// Likewise, for the work that had not finished.
+    pub(super) of_work: RefCell<Facts>,
+    /// Whether some work had not finished at the latest check.
+    pub(super) has_open_work: Cell<bool>,
 }
 
 impl StandIns {
     pub(super) fn attach(system: &AnySystem, world: &mut World) -> Option<Rc<Self>> {
-        let mut judged = Some(system.stand_ins()).filter(|all| !all.is_empty())?;
-        let facts = FactWatch::attach(&judged, world);
-        judged.retain(|stand_in| stand_in.has_rules);
-        Some(Rc::new(Self { judged, facts }))
+        let all = Some(system.stand_ins()).filter(|all| !all.is_empty())?;
+        Some(Rc::new(Self {
+            facts: FactWatch::attach(&all, world),
+            all,
+            of_writes: RefCell::default(),
+            of_work: RefCell::default(),
+            has_open_work: Cell::new(false),
+        }))
+    }
+
+    /// Whether a rule judges the writes to a host.
+    pub(super) fn checks(&self, rule: DefaultRule, host: &str) -> bool {
+        self.all.iter().any(|stand_in| stand_in.name == host && stand_in.has_rule(rule))
+    }
+
+    pub(super) fn has_rule(&self, rule: DefaultRule) -> bool {
+        self.all.iter().any(|stand_in| stand_in.has_rule(rule))
     }
 
     pub(super) fn facts(&self, world: &World, finding: Option<&Finding>) -> Facts {
-        let (mut facts, records, mut repeated_ns) =
-            (self.facts.borrow_mut(), world.records(), 0..0);
+        let mut facts = self.facts.borrow_mut();
+        let records = world.records();
+        let mut repeated_ns = 0..0;
         if let Some(Finding::Broken(broken)) = finding
-            && let Some(&[first, second]) = rules::evidence(broken, &records).as_deref()
+            && let Some(&[first, second]) = evidence(broken, &records).as_deref()
         {
             if broken.rule == DefaultRule::EffectOnce.name() {
                 repeated_ns = records[first].at_ns..records[second].at_ns;
@@ -54,8 +69,24 @@ impl StandIns {
         } else if finding.is_none() && !world.faults_fired().is_empty() {
             facts.excuse_effects();
         }
+        // A run that fails has not shown how its work ends.
+        if finding.is_none() {
+            for (host, operation, fact) in
+                self.of_writes.take().into_iter().chain(self.of_work.take())
+            {
+                facts.add(&host, &operation, fact);
+            }
+        }
         facts.finish(world, &repeated_ns)
     }
+}
+
+/// What a comparison has found.
+#[derive(Default)]
+struct Findings<'a> {
+    violations: Vec<Violation<'a>>,
+    facts: Facts,
+    has_compared_data: bool,
 }
 
 impl Course {
@@ -83,7 +114,8 @@ impl Course {
         plan: &Plan,
     ) -> Finding {
         let is_symptom = finding.aborts_run() || finding.is_saved_as(super::EVERYTHING_SETTLES);
-        if !is_symptom || keys::reuses(&self.log()).next().is_none() {
+        if !is_symptom || self.stand_ins.is_none() || keys::reuses(&self.history()).next().is_none()
+        {
             return finding;
         }
         let mut all = self.stand_in_violations(system, plan).into_iter();
@@ -91,120 +123,223 @@ impl Course {
             .map_or(finding, Finding::Broken)
     }
 
+    /// Whether the run is compared with references. Otherwise it is as one of them, which define what is right.
+    pub(super) fn is_compared(&self) -> bool {
+        !self.world.faults_fired().is_empty() || self.is_looking_ahead()
+    }
+
+    fn is_looking_ahead(&self) -> bool {
+        self.runner.muted.borrow().is_some()
+    }
+
     /// The violations so far, apart from known ones.
     pub(super) fn stand_in_violations(&mut self, system: &AnySystem, plan: &Plan) -> Vec<Broken> {
-        let Some(stand_ins) = self.stand_ins.clone().filter(|_| !system.skips_verdict()) else {
+        let Some(stand_ins) = self.stand_ins.clone() else { return Vec::new() };
+        let has_write =
+            self.world.records().iter().any(|record| record.event.get::<Write>().is_some());
+        let may_have_write = has_write || self.sights.borrow().has_unwatched_request();
+        if system.skips_verdict() || !stand_ins.has_rule(DefaultRule::EffectOnce) || !may_have_write
+        {
             return Vec::new();
-        };
-        let log = self.log();
-        let Some(last) = log.entries.last() else { return Vec::new() };
-        // Otherwise this is one of the fault-free runs, which define what is right.
-        let is_compared =
-            !self.world.faults_fired().is_empty() || self.runner.muted.borrow().is_some();
+        }
+        let history = self.history();
+        let references = self.references(system, plan);
         // A short run does not show whether a write is periodic.
-        let may_repeat = log.has_repetition() || self.world.now() < WAIT;
-        let reference = (is_compared || may_repeat).then(|| self.reference(system, plan));
-        let is_usable = reference.as_ref().is_none_or(|reference| !reference.runs.is_empty());
-        let reference = reference.unwrap_or_default();
-        let applies = [
-            (DefaultRule::EffectOnce, is_usable && once::applies(&log, &reference)),
-            (DefaultRule::OneIntentPerKey, keys::applies(&log)),
-            (DefaultRule::NoStaleOverwrite, stale::applies(&reference)),
-        ];
-        self.compared.extend(
-            applies.iter().filter(|(_, applies)| *applies).map(|(rule, _)| rule.subscription()),
-        );
+        let needs_baseline = self.is_compared()
+            || once::has_repetition(&history)
+            || self.world.now() < WAIT
+            || stand_ins.has_rule(DefaultRule::SameData);
+        let baseline = needs_baseline.then(|| references.baseline());
+        let is_usable = baseline.as_ref().is_none_or(|baseline| !baseline.runs.is_empty());
+        let baseline = baseline.unwrap_or_default();
         // Without faults, there is no retry that could explain another nonce.
-        let literal = Reference::default();
-        let mut found = keys::violations(&log, if is_compared { &reference } else { &literal });
+        let literal = Baseline::default();
+        let mut violations =
+            keys::violations(&history, if self.is_compared() { &baseline } else { &literal });
         let mut facts = stand_ins.facts.borrow_mut();
-        once::gaps(&reference).for_each(|(host, operation, gap)| facts.add(host, operation, gap));
-        for [_, retry] in keys::reuses(&log).filter(|_| found.is_empty()) {
+        for (effect, gap) in once::gaps(&baseline) {
+            facts.add(&effect.host, &effect.write.operation, gap.into());
+        }
+        for [_, retry] in keys::reuses(&history).filter(|_| violations.is_empty()) {
             facts.add(&retry.host, &retry.write.operation, Fact::RetryDiffers);
         }
-        let wording = Wording { stand_ins: &stand_ins.judged, interface: system.interface() };
-        let compare = |reference: &Reference| {
-            let mut found =
-                once::violations(&log, reference, !self.world.has_failed_client(), &wording);
-            found.extend(stale::violations(&log, reference, &wording));
-            found
-        };
-        if !is_usable {
+        if let Some(last) = history.writes.last().filter(|_| !is_usable) {
             facts.add(&last.host, "", Fact::NoReference);
-        } else if is_compared && !compare(&reference).is_empty() {
-            let twin = self.twin(system, plan, Duration::from_nanos(last.at_ns));
-            found.extend(compare(&Reference::learn([&reference.runs[..], &twin.runs].concat())));
         }
-        let records = self.world.records();
-        let is_new =
-            |one: &Violation| !self.triage.accepts(one.rule.name(), Some(&records[one.records[1]]));
-        found.into_iter().filter(is_new).map(|one| one.into_broken(&records)).collect()
-    }
-
-    fn log(&self) -> Log {
-        let Some(stand_ins) = self.stand_ins.as_ref().filter(|all| !all.judged.is_empty()) else {
-            return Log::default();
-        };
-        let (records, hosts) = (self.world.records(), self.world.hosts());
-        // Decoding the traffic takes time, and only a pair of writes needs it.
-        let has_pair = records.iter().filter_map(|one| one.event.get::<Write>()).nth(1).is_some();
-        let calls = if has_pair { self.triage.calls() } else { Vec::new() };
-        let mut log = Log::new(&records, &calls, &hosts, &replicas(&hosts));
-        log.entries.retain(|entry| {
-            !is_inspector(&entry.sending.client)
-                && stand_ins.judged.iter().any(|one| *one.name == *entry.host)
-        });
-        log
-    }
-
-    /// Waits for the jobs of a fault-free run, and at least `until` this time.
-    pub(super) fn collect_writes(&mut self, until: Duration) -> Result<Option<Log>, Finding> {
-        let wait = WAIT.min(self.settles_within).max(until.saturating_sub(self.world.now()));
-        match self.part(|world| world.wait_for(wait)) {
-            // Hosts with plain timers can use up the step limit in a long wait.
-            Ok(()) | Err(Finding::OutOfSteps { .. }) => {
-                Ok((!self.world.has_failed_client()).then(|| self.log()))
+        drop(facts);
+        let mut findings = Findings { has_compared_data: true, ..Findings::default() };
+        if is_usable && self.is_compared() {
+            findings = self.confirmed_findings(&stand_ins, &history, &references, &baseline);
+        }
+        let has_data =
+            data::applies(&baseline, |host| stand_ins.checks(DefaultRule::SameData, host));
+        if has_data {
+            self.judged.entry(DefaultRule::SameData.name().into()).or_default();
+        }
+        for (rule, applies) in [
+            (DefaultRule::EffectOnce, is_usable && once::applies(&history, &baseline)),
+            (DefaultRule::OneIntentPerKey, keys::applies(&history)),
+            (DefaultRule::NoStaleOverwrite, stale::applies(&baseline)),
+            (DefaultRule::SameData, has_data && findings.has_compared_data),
+        ] {
+            if applies {
+                self.count_as_judged(rule);
             }
-            Err(finding) => Err(finding),
         }
+        violations.append(&mut findings.violations);
+        self.sort_out(&stand_ins, system, violations, findings.facts)
     }
 
-    /// It has no runs if too few have passed.
-    fn reference(&self, system: &AnySystem, plan: &Plan) -> Arc<Reference> {
-        let (key, hosts) = (system.calibration_key(plan.work.clone()), self.world.hosts());
-        system.usual_writes.get(key, &self.world.pulse(), |pulse| {
-            let run = |index: &u8, pulse: &_| {
-                // Only the first has a boot seed that other runs share.
-                let system = if *index == 0 { system.clone() } else { system.uncached() };
-                let runs = Runs { system, plan, hosts: &hosts, pulse };
-                writes(&runs, &runs.plan(*index), Duration::ZERO)
-            };
-            let logs = watchdog::side_by_side(&TIMINGS, system.preparation_jobs(), pulse, run);
-            let logs: Vec<_> = logs.into_iter().flatten().collect();
-            if logs.len() < RUNS_MIN { Reference::default() } else { Reference::learn(logs) }
-        })
+    pub(super) fn count_as_judged(&mut self, rule: DefaultRule) {
+        self.compared.insert(rule.subscription());
+        self.judged.insert(rule.name().into(), true);
     }
 
-    /// This run without its faults. Its clients draw the same random workload, and it lasts until the
-    /// `last` write, so that a periodic job runs as often.
-    fn twin(&self, system: &AnySystem, plan: &Plan, last: Duration) -> Arc<Reference> {
+    /// The baseline has other seeds, so what it finds must also differ from this run without its faults.
+    fn confirmed_findings<'a>(
+        &self,
+        stand_ins: &StandIns,
+        history: &'a History,
+        references: &References<'_>,
+        baseline: &Baseline,
+    ) -> Findings<'a> {
+        let compare = |baseline: &Baseline, whole: &Recipe| {
+            let mut findings = compare(stand_ins, history, references, baseline, whole);
+            // Time alone may cause a write that the references are too short to show.
+            if self.is_looking_ahead() {
+                findings.violations.retain(|violation| violation.doubt.is_none());
+            }
+            findings
+        };
+        let suspected = compare(baseline, &references.timed(0));
+        if suspected.violations.is_empty() {
+            return suspected;
+        }
+        let last_ns = suspected.violations.iter().map(|one| one.pair[1].at_ns);
+        let last_ns =
+            last_ns.chain(history.writes.last().map(|write| write.at_ns)).max().unwrap_or(0);
+        let twin =
+            references.twin(self.twin_length(references.plan, Duration::from_nanos(last_ns)));
+        let runs = baseline.runs.iter().cloned().chain(references.observe(&twin).history.clone());
+        compare(&Baseline::learn(runs.collect()), &twin)
+    }
+
+    /// The time for which a twin must last to show what happens by the time `last`.
+    pub(super) fn twin_length(&self, plan: &Plan, last: Duration) -> Duration {
         // Skipped time has a control of its own.
         let longest = Duration::from_micros(plan.heal_at_us) + 2 * self.settles_within;
         // Rounding lets the candidates of a shrinking share the run.
-        let until = Duration::from_secs((last.min(longest) + WAIT).as_secs().next_power_of_two());
-        let mut work = plan.work.clone();
-        system.set_quiet_us(&mut work, None);
-        let (key, hosts) = (format!("{} {until:?} {work}", plan.seed), self.world.hosts());
-        system.usual_writes.get(key, &self.world.pulse(), |pulse| {
-            let runs = Runs { system: system.clone(), plan, hosts: &hosts, pulse };
-            let twin = Plan { seed: plan.seed, work, ..runs.plan(0) };
-            Reference::learn(writes(&runs, &twin, until).into_iter().collect())
-        })
+        Duration::from_secs((last.min(longest) + WAIT).as_secs().next_power_of_two())
+    }
+
+    /// Drops the known violations, and keeps the doubtful ones as questions.
+    fn sort_out(
+        &self,
+        stand_ins: &StandIns,
+        system: &AnySystem,
+        violations: Vec<Violation<'_>>,
+        mut facts: Facts,
+    ) -> Vec<Broken> {
+        let wording = Wording { stand_ins: &stand_ins.all, interface: system.interface() };
+        let records = self.world.records();
+        let mut broken = Vec::new();
+        for violation in &violations {
+            let rule = DefaultRule::of(&violation.breach);
+            let second = violation.pair[1];
+            let site = || self.site_of_write(second);
+            if self.triage.has_entry(rule.name())
+                && self.triage.accepts_at(rule.name(), site().as_ref())
+            {
+                continue;
+            }
+            match violation.doubt {
+                None => broken.push(wording.broken(violation, &records)),
+                Some(doubt) => {
+                    let question = Question {
+                        doubt,
+                        rule: rule.name().into(),
+                        site: site().map(|site| site.entry(&std::collections::BTreeSet::new())),
+                        route: second.write.route.clone(),
+                        faults: self.faults_in_words(),
+                        evidence: Wording::evidence(violation),
+                    };
+                    facts.insert((
+                        second.host.to_string(),
+                        second.write.operation.clone(),
+                        Fact::Question(Box::new(question)),
+                    ));
+                }
+            }
+        }
+        if !self.is_looking_ahead() {
+            stand_ins.of_writes.replace(facts);
+        }
+        broken
+    }
+
+    fn site_of_write(&self, write: &holdover_history::OutsideWrite) -> Option<Offender> {
+        match write.record {
+            Some(record) => self.triage.site_of(&self.world.records()[record]),
+            None => {
+                let mut calls = self.triage.labelled_calls();
+                calls.retain(super::history::is_own_call);
+                Some(Offender::of_call(&calls[write.call?], &calls))
+            }
+        }
+    }
+
+    pub(super) fn faults_in_words(&self) -> Vec<String> {
+        self.world.faults_fired().iter().map(|fired| fired.fault.past()).collect()
     }
 }
 
-fn writes(runs: &Runs<'_>, plan: &Plan, until: Duration) -> Option<Arc<Log>> {
-    let mut log = None;
-    runs.execute(plan, Purpose::CollectWrites { until, log: &mut log }).ok()?;
-    log.map(Arc::new)
+fn compare<'a>(
+    stand_ins: &StandIns,
+    history: &'a History,
+    references: &References<'_>,
+    baseline: &Baseline,
+    whole: &Recipe,
+) -> Findings<'a> {
+    let mut violations = once::violations(history, baseline);
+    violations.extend(stale::violations(history, baseline));
+    let mut further = rules::repeated_by_request(history, baseline, |exceeds| {
+        references.both(whole, history, baseline, exceeds)
+    });
+    further.extend(rules::undeclared_repeats(history, baseline));
+    let mut findings = Findings::default();
+    let is_checked = |host: &str| stand_ins.checks(DefaultRule::SameData, host);
+    if data::applies(baseline, is_checked) && !data::has_second_request(history) {
+        let differs =
+            |reference: &History| !data::differences(history, &[reference], baseline).is_empty();
+        let matched = references.both(whole, history, baseline, &differs);
+        let usual: Vec<_> = matched.iter().map(|one| &*one.history).collect();
+        // With several uncertain requests, any subset of them gives a right value.
+        findings.has_compared_data = usual.first().is_some_and(|most| {
+            let uncertain_count = Alignment::of(history, most, baseline).uncertain_count();
+            !differs(most) || uncertain_count == 0 || uncertain_count == 1 && usual.len() == 2
+        });
+        if findings.has_compared_data {
+            let differences = data::differences(history, &usual, baseline);
+            further.extend(
+                differences.violations.into_iter().filter(|one| is_checked(&one.pair[1].host)),
+            );
+            for write in differences.recorded.into_iter().filter(|write| is_checked(&write.host)) {
+                findings.facts.insert((
+                    write.host.to_string(),
+                    write.write.operation.clone(),
+                    Fact::RecordedState,
+                ));
+            }
+        }
+    }
+    // One route has one verdict.
+    for violation in further {
+        let route = |one: &Violation<'a>| (&one.pair[1].host, &one.pair[1].write.operation);
+        if violations.iter().all(|other| {
+            route(other) != route(&violation) || other.doubt.is_some() && violation.doubt.is_none()
+        }) {
+            violations.push(violation);
+        }
+    }
+    Findings { violations, ..findings }
 }

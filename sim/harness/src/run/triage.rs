@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -15,7 +16,7 @@ use crate::rule::{
     Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
 };
 use crate::system::AnySystem;
-use crate::wire::{Call, Capture, Labels};
+use crate::wire::{Anchors, Call, Capture, Labels};
 use crate::world::{Record, World};
 
 pub(super) struct Triage {
@@ -28,14 +29,19 @@ pub(super) struct Triage {
 }
 
 impl Triage {
-    pub(super) fn attach(system: &AnySystem, plan: &Plan, world: &mut World) -> Rc<Self> {
+    pub(super) fn attach(
+        system: &AnySystem,
+        plan: &Plan,
+        world: &mut World,
+        reference_wait: Duration,
+    ) -> Rc<Self> {
         let has_sites = !world.programs().is_empty() || !system.stand_ins().is_empty();
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);
         }
         let known = system.known_failures();
-        let missing_work = MissingWork::new(system, plan, world);
+        let missing_work = MissingWork::new(system, plan, world, reference_wait);
         let triage = Rc::new(Self { known, capture, missing_work, matched: RefCell::default() });
         if !triage.known.is_empty() {
             let triage = Rc::clone(&triage);
@@ -52,7 +58,7 @@ impl Triage {
     }
 
     /// The site of a violation whose evidence ends with this event.
-    fn site_of(&self, event: &Record) -> Option<Offender> {
+    pub(super) fn site_of(&self, event: &Record) -> Option<Offender> {
         Some(Offender::of(event, self.capture.as_ref()?))
     }
 
@@ -74,7 +80,16 @@ impl Triage {
         self.capture.iter().flat_map(|capture| capture.calls(&Labels::default())).collect()
     }
 
-    fn has_entry(&self, rule: &str) -> bool {
+    /// Like [`calls`](Self::calls), with the operations that the whole run shows. Their labels may differ in another run.
+    pub(super) fn labelled_calls(&self) -> Vec<Call> {
+        self.capture.iter().flat_map(|capture| capture.calls(&capture.labels())).collect()
+    }
+
+    pub(super) fn anchors(&self) -> Anchors {
+        self.capture.as_ref().map(Capture::anchors).unwrap_or_default()
+    }
+
+    pub(super) fn has_entry(&self, rule: &str) -> bool {
         self.known.iter().any(|known| known.rule == rule)
     }
 

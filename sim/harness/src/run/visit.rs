@@ -118,7 +118,7 @@ impl Visit {
             }
         };
         let run = || run_with_epilogue(&self.system, &self.plan, prepare);
-        world::machine::on_its_own(run)?.1.map_err(VisitError::Host)
+        world::machine::on_its_own(run)?.2.map_err(VisitError::Host)
     }
 
     fn begins_with(&self, halted: &Run) -> bool {

@@ -157,13 +157,24 @@ pub(crate) fn observe<T: Send + 'static, Collect: FnOnce(&mut World, &Run) -> T>
     hang_after: Duration,
     prepare: impl FnOnce(&mut World) -> Collect + Send + 'static,
 ) -> Result<(Run, Option<T>), PlanError> {
+    let (run, observed) = observe_with_activity(system, plan, hang_after, prepare)?;
+    Ok((run, observed.map(|(_, observations)| observations)))
+}
+
+/// Like [`observe`], and also returns the hosts' activity.
+pub(crate) fn observe_with_activity<T: Send + 'static, Collect: FnOnce(&mut World, &Run) -> T>(
+    system: &AnySystem,
+    plan: &Plan,
+    hang_after: Duration,
+    prepare: impl FnOnce(&mut World) -> Collect + Send + 'static,
+) -> Result<(Run, Option<(Activity, T)>), PlanError> {
     let (system, plan) = (system.clone(), plan.clone());
     guard(hang_after, move |busy| {
-        let (run, observations) = run_with_epilogue(&system, &plan, |world| {
+        let (run, activity, observations) = run_with_epilogue(&system, &plan, |world| {
             busy.begin((), world.pulse());
             prepare(world)
         })?;
-        Ok((run, Some(observations)))
+        Ok((run, Some((activity, observations))))
     })
 }
 

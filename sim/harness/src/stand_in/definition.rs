@@ -5,6 +5,7 @@ use std::sync::Arc;
 use holdover_standin::{Api, Definition, Idempotency, OpenApi, Route};
 
 use super::host;
+use super::rules::DefaultRule;
 use crate::world::World;
 
 type EnableTls = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
@@ -22,13 +23,22 @@ pub struct StandIn {
     pub(super) definition: Arc<Definition>,
     enable_tls: Option<EnableTls>,
     pub(crate) has_rules: bool,
+    checks_work: bool,
+    checks_data: bool,
 }
 
 impl StandIn {
     /// Creates a REST store with this host name.
     pub fn new(name: &str) -> Self {
-        let (aliases, definition) = Default::default();
-        Self { name: name.into(), aliases, definition, enable_tls: None, has_rules: true }
+        Self {
+            name: name.into(),
+            aliases: Vec::new(),
+            definition: Arc::default(),
+            enable_tls: None,
+            has_rules: true,
+            checks_work: false,
+            checks_data: false,
+        }
     }
 
     /// The host's name.
@@ -64,6 +74,31 @@ impl StandIn {
     pub fn route(mut self, route: Route) -> Self {
         Arc::make_mut(&mut self.definition).routes.push(route);
         self
+    }
+
+    /// Turns the rule `work-finishes` on or off: servers must make each write that they make without faults,
+    /// unless they record a failure or return it to the client. It is off by default.
+    pub fn work_finishes(self, is_checked: bool) -> Self {
+        Self { checks_work: is_checked, ..self }
+    }
+
+    /// Turns the rule `same-data` on or off: each object must end with values that it ends with without
+    /// faults. It is off by default.
+    pub fn same_data(self, is_checked: bool) -> Self {
+        Self { checks_data: is_checked, ..self }
+    }
+
+    /// Whether a default rule judges its writes.
+    #[doc(hidden)]
+    pub fn has_rule(&self, rule: DefaultRule) -> bool {
+        self.has_rules
+            && match rule {
+                DefaultRule::EffectOnce
+                | DefaultRule::OneIntentPerKey
+                | DefaultRule::NoStaleOverwrite => true,
+                DefaultRule::WorkFinishes => self.checks_work,
+                DefaultRule::SameData => self.checks_data,
+            }
     }
 
     /// Leaves its writes to the system's own rules.

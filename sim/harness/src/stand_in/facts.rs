@@ -4,10 +4,12 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use holdover_history::rules::once::Gap;
 use holdover_standin::{Answered, Role};
 use serde::{Deserialize, Serialize};
 
 use super::definition::StandIn;
+use super::question::Question;
 use crate::world::guest::OutputLine;
 use crate::world::{Sight, SightKind, Watches, World};
 
@@ -38,6 +40,8 @@ pub(crate) enum Fact {
     /// The user has written this route.
     Route,
     MatchedRoute,
+    /// The route that matched says that its requests may be repeated.
+    DeclaredHarmless,
     /// Fault-free runs send varying numbers of equal requests.
     Uncounted,
     /// Fault-free runs send varying numbers of distinct requests.
@@ -57,6 +61,32 @@ pub(crate) enum Fact {
         status: u16,
         body: String,
     },
+    /// Only a guess makes a run acceptable.
+    Question(Box<Question>),
+    /// The write never landed, and this one has recorded the failure.
+    RecordedFailure {
+        record: String,
+    },
+    /// The write has left a state that no fault-free run has, such as `failed`.
+    RecordedState,
+    /// The write never landed, and this request of a client had another response than without faults.
+    OtherResponse {
+        request: String,
+    },
+    /// The write never landed, because this later request of a client came first.
+    Overtaken {
+        request: String,
+    },
+}
+
+impl From<Gap> for Fact {
+    fn from(gap: Gap) -> Self {
+        match gap {
+            Gap::Uncounted => Self::Uncounted,
+            Gap::CountVaries => Self::CountVaries,
+            Gap::RepeatsWithoutFaults => Self::RepeatsWithoutFaults,
+        }
+    }
 }
 
 /// Facts, each after its stand-in and its operation or route.
@@ -104,10 +134,11 @@ impl FactWatch {
     }
 
     fn add_request(&mut self, at_ns: u64, stand_in: &StandIn, answered: &Answered) {
-        let (Answered { operation, role, status, route, guess }, host) =
-            (answered.clone(), &stand_in.name);
-        if role != Role::Read {
-            self.add(host, &operation, Fact::Received(role));
+        let Answered { operation, role, status, route, guess, .. } = answered.clone();
+        let host = &stand_in.name;
+        self.add(host, &operation, Fact::Received(role));
+        if route.is_some_and(|index| stand_in.definition.declares_harmless(index)) {
+            self.add(host, &operation, Fact::DeclaredHarmless);
         }
         if let Some(route) = route.and_then(|index| stand_in.definition.requests().nth(index)) {
             self.add(host, route, Fact::MatchedRoute);
@@ -160,6 +191,12 @@ impl FactWatch {
             Some((host.clone(), operation.clone(), fact))
         });
         let all = self.facts.iter().cloned().chain(guesses);
-        all.map(|(host, operation, fact)| (host, secrets.mask(&operation).into(), fact)).collect()
+        let masked = all.map(|(host, operation, mut fact)| {
+            if let Fact::Question(question) = &mut fact {
+                question.evidence = secrets.mask_displayed(&question.evidence);
+            }
+            (host, secrets.mask(&operation).into(), fact)
+        });
+        masked.collect()
     }
 }

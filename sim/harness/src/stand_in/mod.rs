@@ -2,6 +2,7 @@
 //!
 //! A [`StandIn`] is a host that behaves like a REST store. It brings the rules `effect-once`,
 //! `one-intent-per-key` and `no-stale-overwrite`, which compare its writes with those of fault-free runs.
+//! [`StandIn::work_finishes`] and [`StandIn::same_data`] add two more.
 //!
 //! ```
 //! use std::time::Duration;
@@ -32,12 +33,10 @@
 mod definition;
 pub(crate) mod facts;
 mod host;
-pub(crate) mod keys;
-pub(crate) mod log;
-pub(crate) mod once;
-pub(crate) mod reference;
+pub(crate) mod question;
 pub(crate) mod rules;
-pub(crate) mod stale;
+pub(crate) mod sender;
+pub(crate) mod stop_wording;
 pub(crate) mod wording;
 
 pub use definition::StandIn;

@@ -3,28 +3,50 @@
 //! They need other runs and a run's traffic, so the run checks them. Their [`Judge`] only declares them.
 
 use holdover_events::invariant::Subject;
+use holdover_history::rules::Breach;
 use holdover_standin::Write;
 
 use crate::rule::{Broken, Demand, Judge};
 use crate::world::Record;
 
-/// A rule that every stand-in brings.
+/// A rule that stand-ins bring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub enum DefaultRule {
     EffectOnce,
     OneIntentPerKey,
     NoStaleOverwrite,
+    WorkFinishes,
+    SameData,
 }
 
 impl DefaultRule {
-    pub const ALL: [Self; 3] = [Self::EffectOnce, Self::OneIntentPerKey, Self::NoStaleOverwrite];
+    pub const ALL: [Self; 5] = [
+        Self::EffectOnce,
+        Self::OneIntentPerKey,
+        Self::NoStaleOverwrite,
+        Self::WorkFinishes,
+        Self::SameData,
+    ];
+
+    pub(crate) fn of(breach: &Breach) -> Self {
+        match breach {
+            Breach::Repeated { .. } | Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } => {
+                Self::EffectOnce
+            }
+            Breach::SharedKey => Self::OneIntentPerKey,
+            Breach::Stale { .. } => Self::NoStaleOverwrite,
+            Breach::Value { .. } => Self::SameData,
+        }
+    }
 
     pub const fn name(self) -> &'static str {
         match self {
             Self::EffectOnce => "effect-once",
             Self::OneIntentPerKey => "one-intent-per-key",
             Self::NoStaleOverwrite => "no-stale-overwrite",
+            Self::WorkFinishes => "work-finishes",
+            Self::SameData => "same-data",
         }
     }
 
@@ -42,6 +64,8 @@ impl DefaultRule {
             Self::EffectOnce => "No intent takes effect more often than without faults.",
             Self::OneIntentPerKey => "An idempotency key is used for only one intent.",
             Self::NoStaleOverwrite => "An older write does not replace a newer one.",
+            Self::WorkFinishes => "Accepted work takes effect, unless its failure is recorded.",
+            Self::SameData => "Each object ends with values that it ends with without faults.",
         }
     }
 
@@ -50,12 +74,16 @@ impl DefaultRule {
             Self::EffectOnce => "no stand-in received an effect that can be counted",
             Self::OneIntentPerKey => "no run had two requests with a key that a stand-in honours",
             Self::NoStaleOverwrite => "fault-free runs overwrite no value in a fixed order",
+            Self::WorkFinishes => {
+                "no server makes a fixed number of writes to a stand-in without faults"
+            }
+            Self::SameData => "fault-free runs update no object to a fixed value",
         }
     }
 }
 
 /// Declares the rules.
-pub(crate) struct Declaration;
+pub(crate) struct Declaration(pub(crate) Vec<DefaultRule>);
 
 impl Judge for Declaration {
     fn sees(&mut self, _: &Record) -> Result<(), Broken> {
@@ -63,38 +91,37 @@ impl Judge for Declaration {
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
-        DefaultRule::ALL.map(|rule| (rule.subscription(), false)).into()
+        self.0.iter().map(|rule| (rule.subscription(), false)).collect()
     }
 
     fn demands(&self) -> Vec<Demand> {
-        DefaultRule::ALL
-            .map(|rule| Demand { name: rule.name().into(), meaning: rule.meaning().into() })
-            .into()
+        let demand = |rule: &DefaultRule| Demand {
+            name: rule.name().into(),
+            meaning: rule.meaning().into(),
+        };
+        self.0.iter().map(demand).collect()
     }
 
     fn can_break(&mut self, rule: &str) -> bool {
-        DefaultRule::ALL.iter().any(|own| own.name() == rule)
+        self.0.iter().any(|own| own.name() == rule)
     }
-}
-
-pub(crate) struct Violation {
-    pub(crate) rule: DefaultRule,
-    /// The indices of the records of the two writes, in the order of their arrival.
-    pub(crate) records: [usize; 2],
-    pub(crate) explanation: String,
 }
 
 fn operation_id(record: &Record) -> Option<String> {
     Some(format!("{}#{}", record.host, record.event.get::<Write>()?.serial))
 }
 
-impl Violation {
-    pub(crate) fn into_broken(self, records: &[Record]) -> Broken {
-        let ids = self.records.iter().filter_map(|index| operation_id(&records[*index]));
-        let operations = ids.map(|id| id.as_str().into()).collect();
-        let subject = Box::new(Subject { operations, ..Subject::default() });
-        Broken { rule: self.rule.name().into(), host: None, explanation: self.explanation, subject }
-    }
+/// The violation of a rule by the writes with these indices among the records.
+pub(super) fn broken(
+    rule: DefaultRule,
+    explanation: String,
+    writes: impl Iterator<Item = usize>,
+    records: &[Record],
+) -> Broken {
+    let ids = writes.filter_map(|index| operation_id(&records[index]));
+    let operations = ids.map(|id| id.as_str().into()).collect();
+    let subject = Box::new(Subject { operations, ..Subject::default() });
+    Broken { rule: rule.name().into(), host: None, explanation, subject }
 }
 
 /// The indices of the writes that a violation of a default rule names.

@@ -1,11 +1,21 @@
-//! The explanations of violations, each with the remedy that fits.
+//! The explanations of violations by two writes, each with the remedy that fits.
 
-use holdover_standin::Change;
+use holdover_history::OutsideWrite;
+use holdover_history::rules::{Breach, Violation};
+use holdover_standin::{Basis, Change, Role};
 
 use super::definition::StandIn;
-use super::log::Entry;
-use super::rules::{DefaultRule, Violation};
+use super::question::toml_key;
+use super::rules::{self, DefaultRule};
 use crate::interface::{Interface, Setting};
+use crate::rule::Broken;
+use crate::world::Record;
+
+const RECONCILE: &str = "reconcile before retrying: ask the API whether the first request has landed, \
+    and do not send it again while it may still be under way";
+
+const STABLE: &str =
+    "Derive it from the intent, such as the order's id, or store it before the first attempt";
 
 pub(crate) struct Wording<'a> {
     pub(crate) stand_ins: &'a [StandIn],
@@ -13,27 +23,53 @@ pub(crate) struct Wording<'a> {
 }
 
 impl Wording<'_> {
-    pub(super) fn repeated(&self, pair: [&Entry; 2], count: usize, usual: usize) -> Violation {
-        let Entry { write, host, .. } = pair[1];
-        let usual = match usual {
-            0 => "although once would be enough".into(),
-            1 => "but once without faults".into(),
-            _ => format!("but at most {usual} times without faults"),
-        };
-        let problem = format!("`{}` took effect {count} times on {host}, {usual}", write.operation);
-        let remedy = format!(
-            "{} If it only reads or may be repeated, {}.",
-            self.against_repetition(pair),
-            self.exemption()
-        );
-        violation(DefaultRule::EffectOnce, pair, &problem, &remedy)
+    pub(crate) fn broken(&self, violation: &Violation<'_>, records: &[Record]) -> Broken {
+        let explanation = format!("{}\n{}", Self::evidence(violation), self.remedy(violation));
+        let writes = violation.pair.iter().filter_map(|write| write.record);
+        rules::broken(DefaultRule::of(&violation.breach), explanation, writes, records)
     }
 
-    fn against_repetition(&self, [first, second]: [&Entry; 2]) -> String {
-        const RECONCILE: &str = "reconcile before retrying: ask the API whether the first request \
-            has landed, and do not send it again while it may still be under way";
-        const STABLE: &str = "Derive it from the intent, such as the order's id, or store it before \
-            the first attempt";
+    /// The problem, and the two requests.
+    pub(crate) fn evidence(violation: &Violation<'_>) -> String {
+        let [first, second] = violation.pair.map(|OutsideWrite { write, sending, .. }| {
+            let key = write.key.as_ref().or(write.ignored_key.as_ref().map(|(_, key)| key));
+            let key = key.map_or("no key".into(), |key| format!("key `{}`", key.escape_debug()));
+            format!("{} (from {}, {key})", write.request(), sending.client)
+        });
+        format!("{}:\n  1. {first}\n  2. {second}", problem(violation))
+    }
+
+    fn remedy(&self, Violation { breach, pair, .. }: &Violation<'_>) -> String {
+        let last = pair[1];
+        match breach {
+            Breach::Repeated { .. } if last.write.basis == Basis::Declared => self.against_repetition(*pair),
+            Breach::Repeated { .. } => format!("{} {}", self.against_repetition(*pair), self.other_classes(last)),
+            Breach::RepeatedItem { .. } => {
+                "Send an unconfirmed batch again unchanged, with the same key, before adding to it.".into()
+            }
+            Breach::SecondEffect { .. } => format!(
+                "A request without a response may have landed. Retry it with its key until its outcome is \
+                 definite, or {RECONCILE}."
+            ),
+            Breach::SharedKey => "Give each intent a stable key of its own, such as its id in your database, and \
+                store its parameters with it. A clock or a counter in memory repeats itself."
+                .into(),
+            Breach::Stale { .. } => self.against_overwrite(*pair),
+            Breach::Value { is_interleaved: true, .. } => {
+                "Both senders had read the object before either wrote. Send its `ETag` in `If-Match`, and read \
+                 it again after a 412."
+                    .into()
+            }
+            Breach::Value { .. } => format!(
+                "If the value is computed from the object's, a repeated job applies its change twice. Store the \
+                 value before the first attempt, or note in the object which changes it has. If the value may \
+                 differ, {}.",
+                self.exemption()
+            ),
+        }
+    }
+
+    fn against_repetition(&self, [first, second]: [&OutsideWrite; 2]) -> String {
         let stand_in = self.stand_ins.iter().find(|one| *one.name == *second.host);
         let keys = stand_in.and_then(|one| one.definition.idempotency.as_ref());
         let setting = self.interface.name_of(Setting::Idempotency);
@@ -41,6 +77,9 @@ impl Wording<'_> {
         match (keys, &second.ignored_key) {
             _ if second.change == Change::Replaces && first.path != second.path => {
                 format!("Use the same path in each attempt. {STABLE}.")
+            }
+            _ if second.role == Role::Update && first.object != second.object => {
+                format!("Give the item the same id in each attempt. {STABLE}.")
             }
             (_, Some((header, _))) => format!(
                 "The stand-in ignored the header `{header}`. If the real API honours it, name it in \
@@ -57,6 +96,51 @@ impl Wording<'_> {
         }
     }
 
+    /// Any `POST` counts as an effect until its route says otherwise.
+    fn other_classes(&self, OutsideWrite { write, host, .. }: &OutsideWrite) -> String {
+        if !self.interface.is_file() {
+            return "If the API ignores a repetition, use `Route::repeatable`, and if the request only reads, \
+                    `Route::effect(false)`."
+                .into();
+        }
+        let route = match &write.route {
+            Some(_) => "give its route".into(),
+            None => format!(
+                "add [[hosts.{}.routes]] with `request = {}` and",
+                toml_key(host),
+                toml::Value::from(&*write.operation)
+            ),
+        };
+        format!(
+            "If the API ignores a repetition, {route} `repeatable = true`, or `effect = false` if it only reads."
+        )
+    }
+
+    fn against_overwrite(&self, [newer, older]: [&OutsideWrite; 2]) -> String {
+        let is_deliberate = newer.sending.client == older.sending.client
+            && newer.sending.was_accepted_before(&older.sending);
+        let remedy = if older.write.is_conditional {
+            "Its `If-Match` held, so it read the `ETag` too late. Read that first, then check that the work is \
+             still current, and check again after a 412."
+        } else {
+            "Use a conditional write: read the object's `ETag`, check that the work is still current, and send \
+             `If-Match`. If the API has none, reconcile the older write before the next one starts."
+        };
+        if is_deliberate {
+            format!(
+                "{} sent the older value after it had seen the newer one succeed. If that is a deliberate \
+                 rollback, {}. Otherwise an old job ran again, and must check that it is still current before it \
+                 writes, with `If-Match` from before that check.",
+                older.sending.client,
+                self.exemption()
+            )
+        } else if older.write.is_conditional {
+            remedy.into()
+        } else {
+            format!("{remedy} If either order is right, {}.", self.exemption())
+        }
+    }
+
     fn exemption(&self) -> &'static str {
         if self.interface.is_file() {
             "give its route `effect = false`"
@@ -64,56 +148,60 @@ impl Wording<'_> {
             "use `Route::effect(false)`"
         }
     }
+}
 
-    pub(super) fn stale(&self, pair: [&Entry; 2], field: Option<&str>) -> Violation {
-        let [newer, older] = pair.map(|Entry { write, .. }| match field {
-            Some(field) if write.change != Change::Deletes => write.field(field),
-            _ => write.operation.clone(),
-        });
-        let Entry { write, host, .. } = pair[1];
-        let object = write.object.as_deref().unwrap_or_default().escape_debug();
-        let problem = format!(
-            "an older write (`{older}`) replaced a newer one (`{newer}`) in `{object}` on {host}"
-        );
-        let remedy = if write.is_conditional {
-            "Its `If-Match` held, so it read the `ETag` too late. Read that first, then check that the \
-             work is still current, and check again after a 412."
-                .into()
-        } else {
+fn problem(Violation { breach, pair, .. }: &Violation<'_>) -> String {
+    let OutsideWrite { write, host, .. } = pair[1];
+    let operation = &write.operation;
+    let object = write.object.as_deref().unwrap_or_default().escape_debug();
+    match breach {
+        Breach::Repeated { count, usual } => {
+            let usual = match usual {
+                0 => "although once would be enough".into(),
+                1 => "but once without faults".into(),
+                _ => format!("but at most {usual} times without faults"),
+            };
+            format!("`{operation}` took effect {count} times on {host}, {usual}")
+        }
+        Breach::RepeatedItem { list } => {
             format!(
-                "Use a conditional write: read the object's `ETag`, check that the work is still current, \
-                 and send `If-Match`. If the API has none, reconcile the older write before the next one \
-                 starts. If either order is right, {}.",
-                self.exemption()
+                "an item of `{}` took effect in two batches of `{operation}` on {host}",
+                list.escape_debug()
             )
-        };
-        violation(DefaultRule::NoStaleOverwrite, pair, &problem, &remedy)
+        }
+        Breach::SecondEffect { field } => format!(
+            "`{operation}` on {host}, which only faults cause, took effect for `{}` beside `{}` on {}",
+            write.field(field),
+            pair[0].write.operation,
+            pair[0].host
+        ),
+        Breach::SharedKey => {
+            let [first, second] = pair.map(|one| &one.write);
+            let mut names = first.parameters.keys().chain(second.parameters.keys());
+            let field =
+                names.find(|name| first.parameters.get(*name) != second.parameters.get(*name));
+            let [one, other] = [first, second].map(|write| match field {
+                Some(field) if first.path == second.path => write.field(field),
+                _ => format!("{} {}", write.method, write.path.escape_debug()),
+            });
+            format!(
+                "{host} received one key for two intents (`{one}` and `{other}`), and rejected the second"
+            )
+        }
+        Breach::Stale { field } => {
+            let [newer, older] = pair.map(|OutsideWrite { write, .. }| match field {
+                Some(field) if write.change != Change::Deletes => write.field(field),
+                _ => write.operation.clone(),
+            });
+            format!(
+                "an older write (`{older}`) replaced a newer one (`{newer}`) in `{object}` on {host}"
+            )
+        }
+        Breach::Value { field, usual, .. } => {
+            format!(
+                "`{object}` on {host} ends with `{}`, but with `{usual}` without faults",
+                write.field(field)
+            )
+        }
     }
-}
-
-pub(super) fn shared_key(pair: [&Entry; 2]) -> Violation {
-    let [first, second] = pair.map(|entry| &entry.write);
-    let mut names = first.parameters.keys().chain(second.parameters.keys());
-    let field = names.find(|name| first.parameters.get(*name) != second.parameters.get(*name));
-    let [one, other] = [first, second].map(|write| match field {
-        Some(field) if first.path == second.path => write.field(field),
-        _ => format!("{} {}", write.method, write.path.escape_debug()),
-    });
-    let problem = format!(
-        "{} received one key for two intents (`{one}` and `{other}`), and rejected the second",
-        pair[1].host
-    );
-    let remedy = "Give each intent a stable key of its own, such as its id in your database, and store its \
-        parameters with it. A clock or a counter in memory repeats itself.";
-    violation(DefaultRule::OneIntentPerKey, pair, &problem, remedy)
-}
-
-fn violation(rule: DefaultRule, pair: [&Entry; 2], problem: &str, remedy: &str) -> Violation {
-    let [first, second] = pair.map(|Entry { write, sending, .. }| {
-        let key = write.key.as_ref().or(write.ignored_key.as_ref().map(|(_, key)| key));
-        let key = key.map_or("no key".into(), |key| format!("key `{}`", key.escape_debug()));
-        format!("{} (from {}, {key})", write.request(), sending.client)
-    });
-    let explanation = format!("{problem}:\n  1. {first}\n  2. {second}\n{remedy}");
-    Violation { rule, records: pair.map(|entry| entry.record), explanation }
 }

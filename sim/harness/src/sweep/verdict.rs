@@ -10,7 +10,9 @@ use crate::rule::{Closest, Subscription, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
-use crate::stand_in::DefaultRule;
+use crate::stand_in::facts::Fact;
+use crate::stand_in::question::Question;
+use crate::stand_in::{DefaultRule, Role};
 
 /// The rule of three bounds nothing with fewer seeds.
 const BOUND_SEEDS_MIN: u64 = 4;
@@ -209,6 +211,8 @@ impl Results {
         // The default rules of stand-ins are optional only if something else could have failed.
         let has_assertion = self.counts.situations.activity().is_some_and(|all| all.has_assertion);
         if !has_assertion
+            && !self.has_settled_routes()
+            && self.questions().is_empty()
             && self.own_rules().iter().all(|rule| self.unchecked_reason(rule).is_some())
         {
             rules.extend(self.inapplicable_rules().map(DefaultRule::name).collect::<Vec<_>>());
@@ -220,6 +224,48 @@ impl Results {
             }
         }
         rules
+    }
+
+    fn stand_in_facts(&self) -> impl Iterator<Item = &(String, String, Fact)> {
+        self.counts.situations.activity().into_iter().flat_map(|activity| &activity.stand_ins)
+    }
+
+    /// Whether the stand-ins have received only what may be repeated, and the user has said so of some route. The
+    /// clients' results then decide, as they do without a stand-in.
+    fn has_settled_routes(&self) -> bool {
+        self.stand_in_facts().any(|(.., fact)| *fact == Fact::DeclaredHarmless)
+            && self.stand_in_facts().all(|(.., fact)| *fact != Fact::Received(Role::Effect))
+    }
+
+    /// The open questions, each after its stand-in and operation. Of the runs that raise one, it has the one with
+    /// the fewest faults.
+    pub(crate) fn questions(&self) -> Vec<(&str, &str, &Question)> {
+        let mut all = Vec::new();
+        for (host, operation, fact) in self.stand_in_facts() {
+            if let Fact::Question(question) = fact {
+                all.push((host.as_str(), operation.as_str(), &**question));
+            }
+        }
+        all.sort_by_key(|(host, operation, question)| {
+            (*host, *operation, question.doubt, question.faults.len())
+        });
+        all.dedup_by_key(|(host, operation, question)| (*host, *operation, question.doubt));
+        all
+    }
+
+    /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
+    pub(crate) fn has_gap(&self) -> bool {
+        self.untried() > 0 || !self.unreached_stand_ins().is_empty() || !self.questions().is_empty()
+    }
+
+    /// Whether only a guess keeps a rule from being broken.
+    pub(crate) fn is_in_question(&self, rule: &str) -> bool {
+        self.questions().iter().any(|(.., question)| question.rule == rule)
+    }
+
+    /// The number of runs with faults that a rule could judge, if it compares them with references.
+    pub(crate) fn judged_runs(&self, rule: &str) -> Option<u64> {
+        self.counts.situations.activity()?.judged_runs.get(rule).copied()
     }
 
     /// The default rules of stand-ins that had nothing to compare.
@@ -256,13 +302,19 @@ impl Results {
         let own = subscriptions.filter(|(event, _)| is_subscription_of(event, rule));
         let has_event = own.map(|(_, was_received)| *was_received).max();
         let (tolerated, aborted) = self.client_failures();
+        let judged = self.judged_runs(rule).unwrap_or(0);
         let covers_every_fault = |runs: u64| runs >= self.counts.runs_with_faults.max(1);
         if covers_every_fault(aborted) {
             Some("a client's failure ended its runs early".into())
-        } else if self.compares_results(rule) && covers_every_fault(tolerated + aborted) {
+        } else if self.compares_results(rule)
+            && judged == 0
+            && covers_every_fault(tolerated + aborted)
+        {
             Some("a client failed in every run with a fault, so no result was comparable".into())
         } else if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
             Some("its command had no stable output to compare".into())
+        } else if self.judged_runs(rule) == Some(0) {
+            Some("no run with a fault had a reference with the same requests".into())
         } else if let Some(default) = self.inapplicable_rules().find(|one| one.name() == rule) {
             Some(default.unchecked_reason().into())
         } else if has_event == Some(false) {
@@ -291,7 +343,11 @@ impl Results {
     /// The system's rules that were checked, and that no run broke.
     pub(crate) fn held_rules(&self) -> Vec<&str> {
         let mut rules = self.own_rules();
-        rules.retain(|rule| !self.is_broken(rule) && self.unchecked_reason(rule).is_none());
+        rules.retain(|rule| {
+            !self.is_broken(rule)
+                && !self.is_in_question(rule)
+                && self.unchecked_reason(rule).is_none()
+        });
         rules
     }
 

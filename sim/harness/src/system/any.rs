@@ -11,8 +11,7 @@ use serde_json::Value;
 use super::boots::RunSettings;
 use super::calibrations::Calibrations;
 use super::horizon::Horizon;
-use super::memo::Memo;
-use super::usual_run::UsualRun;
+use super::references::ReferenceCache;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::fault::{Microseconds, PlannedFault};
 use crate::interface::Interface;
@@ -21,9 +20,8 @@ use crate::random::Seed;
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
-use crate::stand_in::StandIn;
-use crate::stand_in::reference::Reference;
 use crate::stand_in::rules::Declaration;
+use crate::stand_in::{DefaultRule, StandIn};
 use crate::wire::Labels;
 use crate::world::{LinkProfile, World, WorldConfig};
 
@@ -36,9 +34,7 @@ pub struct AnySystem {
     pub(super) shares_boots: bool,
     pub(super) settings: RunSettings,
     pub(super) calibrations: Calibrations,
-    /// The writes to stand-ins in each workload's fault-free runs.
-    pub(crate) usual_writes: Memo<Reference>,
-    pub(crate) usual_runs: Memo<UsualRun>,
+    pub(crate) references: ReferenceCache,
     /// A setting of the sweep, which cannot gain a field.
     pub(crate) scope: Scope,
     pub(super) horizon: Horizon,
@@ -191,11 +187,10 @@ impl<S: System> Erased for S {
 /// A system's own rules, and those of its stand-ins.
 fn all_rules<S: System>(system: &S, work: &S::Work) -> Rules {
     let own = System::rules(system, work);
-    if System::stand_ins(system).iter().any(|stand_in| stand_in.has_rules) {
-        own.with(Rules::custom(Declaration))
-    } else {
-        own
-    }
+    let stand_ins = System::stand_ins(system);
+    let mut defaults = DefaultRule::ALL.to_vec();
+    defaults.retain(|rule| stand_ins.iter().any(|stand_in| stand_in.has_rule(*rule)));
+    if defaults.is_empty() { own } else { own.with(Rules::custom(Declaration(defaults))) }
 }
 
 impl<S: System> From<S> for AnySystem {
@@ -207,8 +202,7 @@ impl<S: System> From<S> for AnySystem {
             shares_boots: false,
             settings,
             calibrations: Calibrations::default(),
-            usual_writes: Memo::default(),
-            usual_runs: Memo::default(),
+            references: ReferenceCache::default(),
             scope: Scope::default(),
             horizon: Horizon::default(),
         }

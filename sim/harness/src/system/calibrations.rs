@@ -1,12 +1,17 @@
 //! The results of each workload's fault-free runs, for [`Rule::same_result`](crate::rule::Rule::same_result).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use super::memo::Memo;
 use crate::rule::Reference;
 
-/// For each rule, its reference or the reason why there is none.
-pub(crate) type Calibration = BTreeMap<String, Result<Reference, String>>;
+pub(crate) struct Calibration {
+    /// The time that jobs need after the clients have finished.
+    pub(crate) wait: Duration,
+    /// For each rule, its reference or the reason why there is none.
+    pub(crate) rules: BTreeMap<String, Result<Reference, String>>,
+}
 
 /// The calibration of each workload.
 pub(crate) type Calibrations = Memo<Calibration>;
@@ -29,7 +34,7 @@ impl Calibrations {
         let (mut notes, mut gaps) = (Vec::new(), BTreeSet::new());
         for (key, calibration) in &entries {
             let is_main = key == main;
-            for (rule, reference) in calibration.iter() {
+            for (rule, reference) in &calibration.rules {
                 match (gap(reference), reference) {
                     (Some(gap), _) if is_main => {
                         let text = format!("{rule} is not checked, because {gap}");

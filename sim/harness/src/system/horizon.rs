@@ -1,7 +1,10 @@
 //! The settings and shared results of runs that look ahead. `run/horizon` has the mechanism.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
+
+use holdover_history::History;
 
 use super::memo::Memo;
 
@@ -61,6 +64,8 @@ pub(crate) struct Control {
     drifts: BTreeMap<(String, Option<String>), Drift>,
     /// The actions that occurred during the workload, and never again.
     pub(crate) work: BTreeSet<Action>,
+    /// All of the run, if the system has stand-ins.
+    pub(crate) history: Option<Arc<History>>,
 }
 
 impl Control {

@@ -43,9 +43,9 @@ mod isolation;
 mod memo;
 mod probe;
 mod proxy_model;
+pub(crate) mod references;
 mod run_settings;
 mod scope;
-pub(crate) mod usual_run;
 
 use std::fmt::Debug;
 use std::time::Duration;

@@ -211,7 +211,7 @@ impl AnySystem {
     #[must_use]
     pub fn with_calibrations_of(mut self, earlier: &Self) -> Self {
         self.calibrations = earlier.calibrations.clone();
-        self.usual_writes = earlier.usual_writes.clone();
+        self.references = earlier.references.clone();
         self
     }
 

@@ -6,7 +6,6 @@
 mod anchor;
 mod call;
 mod exchange;
-mod handling;
 pub(crate) mod listed;
 mod lookup;
 mod role;
@@ -30,7 +29,6 @@ use crate::world::{ArrivedPacket, SentPacket, Tapped, World};
 pub(crate) use anchor::{Anchors, schedule};
 pub(crate) use call::{Call, ConnectionId};
 pub(crate) use exchange::{Exchange, TlsRecord};
-pub(crate) use handling::{AFTER_RESPONSE_US, Handling};
 pub(crate) use lookup::{KnownSites, Miss};
 pub use role::role_of;
 pub(crate) use role::site_role;

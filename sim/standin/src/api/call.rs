@@ -11,7 +11,7 @@ use crate::openapi::{Described, OpenApi};
 use crate::operation::{self, Action, Operation, Style};
 use crate::route::Route;
 use crate::store::{self, Object, Store};
-use crate::write::{Change, Fate, Role, Write};
+use crate::write::{Basis, Change, Fate, Role, Write};
 use crate::{guess, template, words};
 
 pub(super) struct Call<'a> {
@@ -61,7 +61,8 @@ impl<'a> Call<'a> {
         let mut operation = Operation::of(&input, exists);
         let route_index = routes.iter().position(|route| route.matches(&input, &operation));
         let route = route_index.map(|index| &routes[index]);
-        if route.is_some_and(|route| route.effect == Some(true)) && !operation.action.writes() {
+        let declared = route.and_then(|route| route.role);
+        if matches!(declared, Some(Role::Effect | Role::Update)) && !operation.action.writes() {
             operation.action = Action::Create;
         }
         let arguments = match operation.style {
@@ -108,10 +109,12 @@ impl<'a> Call<'a> {
     pub(super) fn write(&self, serial: u32, peer: SocketAddr, keys: Option<&Idempotency>) -> Write {
         let Self { input, operation, .. } = self;
         let (request, action) = (input.request, operation.action);
-        let adds =
-            action == Action::Create || action == Action::Update && operation::is_relative(input);
-        let role = match self.route.and_then(|route| route.effect) {
-            Some(true) => Role::Effect,
+        let adds = action == Action::Create
+            || action == Action::Update && operation::is_relative(input)
+            || operation.further_effect.is_some();
+        let declared = self.route.and_then(|route| route.role);
+        let role = match declared {
+            Some(role @ (Role::Effect | Role::Update)) => role,
             None if adds && !operation::relates(input) => Role::Effect,
             None if action.writes() => Role::Update,
             _ if action == Action::Read || request.method == "GET" && !action.writes() => {
@@ -137,6 +140,16 @@ impl<'a> Call<'a> {
         if action == Action::Transition {
             parameters.entry("action".into()).or_insert_with(|| operation.name.clone());
         }
+        if let Some(field) = &operation.further_effect {
+            parameters.entry("also".into()).or_insert_with(|| field.clone());
+        }
+        let basis = if declared.is_some() {
+            Basis::Declared
+        } else if role == Role::Effect || operation.is_promised(input) {
+            Basis::Promised
+        } else {
+            Basis::Guessed
+        };
         Write {
             serial,
             peer,
@@ -149,6 +162,8 @@ impl<'a> Call<'a> {
             key,
             is_conditional: request.header("If-Match").is_some(),
             role,
+            basis,
+            route: self.route.map(|route| route.request.clone()),
             fate: Fate::Landed,
             change: match action {
                 _ if adds => Change::Adds,
@@ -159,6 +174,15 @@ impl<'a> Call<'a> {
             object: self.path.clone(),
             issued: None,
             reverses: operation.reverses(input),
+        }
+    }
+
+    /// Whether the request counts as an effect if its object is new.
+    pub(super) fn creates(&self, role: Role) -> bool {
+        match self.operation.action {
+            Action::Create => role == Role::Effect,
+            Action::Replace => true,
+            _ => self.operation.name == "PutItem",
         }
     }
 

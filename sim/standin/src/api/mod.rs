@@ -16,11 +16,11 @@ use crate::body::{Format, Input};
 use crate::idempotency::{Idempotency, Keys, WRITE_TIME};
 use crate::message::{Request, Response};
 use crate::openapi::OpenApi;
-use crate::operation::{Action, Style};
+use crate::operation::{self, Action, Style};
 use crate::route::Route;
 use crate::store::{self, Object, Store};
 use crate::words;
-use crate::write::{Answered, Fate, Role, Write};
+use crate::write::{Answered, Basis, Fate, Role, Write};
 use call::{Call, Reply};
 
 #[derive(Clone, Debug, Default)]
@@ -35,6 +35,11 @@ impl Definition {
     /// The request of each route, as it was written.
     pub fn requests(&self) -> impl Iterator<Item = &str> {
         self.routes.iter().map(|route| &*route.request)
+    }
+
+    /// Whether the route with this index says that its requests may be repeated.
+    pub fn declares_harmless(&self, index: usize) -> bool {
+        self.routes[index].role.is_some_and(|role| role != Role::Effect)
     }
 }
 
@@ -111,8 +116,11 @@ impl Api {
         };
         let Reply { response, guess, .. } = reply;
         let (operation, role, status) = (write.operation.clone(), write.role, response.status);
-        let answered = Answered { operation, role, status, route: call.route_index, guess };
-        let write = matches!(role, Role::Effect | Role::Update).then_some(write);
+        let is_unwatched = !write.is_watched() && write.basis == Basis::Guessed;
+        let unwatched = is_unwatched.then(|| Box::new(write.clone()));
+        let answered =
+            Answered { operation, role, status, route: call.route_index, guess, unwatched };
+        let write = write.is_watched().then_some(write);
         Ok(Answer { response, delay, answered, write, event })
     }
 
@@ -180,9 +188,13 @@ impl Api {
             write.object = Some(path);
         }
         if let Some(path) = &write.object {
-            write.issued = (is_new && matches!(action, Action::Create | Action::Replace))
-                .then_some(object.number);
+            write.issued = (is_new && call.creates(write.role)).then_some(object.number);
             self.store.put(path, object);
+        }
+        if operation::sends_items_to_collection(input) {
+            // Each request has other objects, so none overwrites the next.
+            write.object = None;
+            write.issued = None;
         }
         reply
     }

@@ -12,6 +12,8 @@ pub struct Operation {
     pub(super) name: String,
     /// Its first field. Empty for a batch or a persisted operation.
     pub field: String,
+    /// Its other top-level fields, which all run too.
+    pub later_fields: Vec<String>,
     /// The document without arguments.
     pub(super) shape: String,
     /// `None` for a persisted operation, whose document is not sent.
@@ -26,6 +28,7 @@ pub fn operation(parameters: &Value) -> Option<Operation> {
         return parts.into_iter().reduce(|all, next| Operation {
             name: all.name + ", " + &next.name,
             field: String::new(),
+            later_fields: Vec::new(),
             shape: all.shape + &next.shape,
             writes: all.writes.zip(next.writes).map(|(one, other)| one || other),
         });
@@ -36,7 +39,13 @@ pub fn operation(parameters: &Value) -> Option<Operation> {
     }
     let hash = parameters["extensions"]["persistedQuery"]["sha256Hash"].as_str();
     let name = name.map(str::to_owned).or(hash.map(|hash| format!("{hash:.7}")))?;
-    Some(Operation { name, field: String::new(), shape: String::new(), writes: None })
+    Some(Operation {
+        name,
+        field: String::new(),
+        later_fields: Vec::new(),
+        shape: String::new(),
+        writes: None,
+    })
 }
 
 fn of_document(document: &str, wanted: Option<&str>) -> Option<Operation> {
@@ -58,9 +67,20 @@ fn of_document(document: &str, wanted: Option<&str>) -> Option<Operation> {
         is_wanted.then(|| Operation {
             name: name.into(),
             field: field.unwrap_or_default().into(),
+            later_fields: top_level_fields(fields).skip(1).map(Into::into).collect(),
             shape: tokens.join(" "),
             writes,
         })
+    })
+}
+
+/// The names directly within a selection's braces, apart from directives and fragments.
+fn top_level_fields<'a>(selection: &[&'a str]) -> impl Iterator<Item = &'a str> {
+    let mut depth = 0;
+    selection.windows(2).filter_map(move |pair| {
+        depth += i32::from(pair[0] == "{") - i32::from(pair[0] == "}");
+        let is_field = pair[1].starts_with(is_name_part) && !["@", ".", "on"].contains(&pair[0]);
+        (depth == 1 && is_field && pair[1] != "__typename").then_some(pair[1])
     })
 }
 

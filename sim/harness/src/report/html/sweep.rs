@@ -33,8 +33,7 @@ pub fn sweep(outcome: &Outcome, examples: &[Example]) -> String {
 pub fn of_results(results: &Results) -> String {
     let system = escaped(&results.definition.system);
     let findings: Vec<_> = results.first_failures().map(|one| escaped(&one.finding)).collect();
-    let has_gap = results.untried() > 0 || !results.unreached_stand_ins().is_empty();
-    let is_partial = results.holds() && results.part().is_none() && has_gap;
+    let is_partial = results.holds() && results.part().is_none() && results.has_gap();
     let verdict = match findings.as_slice() {
         [] if is_partial => "no failure in a partial search".to_owned(),
         [] if results.holds() && known(results).next().is_some() => {
@@ -104,8 +103,12 @@ fn summary(page: &mut String, results: &Results) {
         }
     }
     let stand_ins = crate::report::stand_ins::summary(results);
-    for line in clients::counts(results).into_iter().chain(stand_ins).chain(known(results)) {
+    let counts = clients::counts(results).into_iter().chain(clients::judged_runs(results));
+    for line in counts.chain(stand_ins).chain(known(results)) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
+    }
+    for question in crate::report::questions::all(results) {
+        let _ = writeln!(page, "<pre>{}</pre>", escaped(&question.text()));
     }
     if let Some(reach) = results.reach() {
         let _ = writeln!(page, "<p>{}.</p>", escaped(&reach.summary()));

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::{ClassReport, DivergenceReport, Examined, FailureReport, ReplayedReport, SweepReport};
+use crate::report::questions::{self, Asked};
 use crate::rule::KnownFailure;
 use crate::run::Reach;
 use crate::search::{BlindSpot, Origin, UndecodedLink};
@@ -32,6 +33,7 @@ struct Report<'a> {
     shortfall: Option<String>,
     rules: Vec<RuleReport<'a>>,
     known: Vec<KnownReport<'a>>,
+    questions: Vec<Asked<'a>>,
     undecoded: Vec<&'a UndecodedLink>,
     /// The number of runs in which a client that may fail did so, or hung.
     tolerated_client_failures: u64,
@@ -74,6 +76,8 @@ struct RuleReport<'a> {
     name: &'a str,
     status: &'static str,
     reason: Option<String>,
+    /// The runs with faults that it could compare with a reference, if it needs one.
+    judged_runs: Option<u64>,
 }
 
 #[derive(Serialize)]
@@ -143,6 +147,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
         known: results.known().map(|(entry, runs)| KnownReport { entry, runs }).collect(),
+        questions: questions::all(results),
         undecoded: results.definition.blind_spots.iter().filter_map(BlindSpot::link).collect(),
         tolerated_client_failures: results.client_failures().0,
         horizon: results.reach(),
@@ -159,10 +164,13 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
 fn rule<'a>(results: &Results, name: &'a str) -> RuleReport<'a> {
     let (status, reason) = match results.unchecked_reason(name) {
         _ if results.is_broken(name) => ("broken", results.known_of(name)),
+        _ if results.is_in_question(name) => {
+            ("not-checked", Some("it has an open question".into()))
+        }
         None => ("holds", None),
         reason => ("not-checked", reason),
     };
-    RuleReport { name, status, reason }
+    RuleReport { name, status, reason, judged_runs: results.judged_runs(name) }
 }
 
 /// The report borrows the findings of failures and saved plans, which may outlive `results`.

@@ -4,14 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover_history::History;
+
 use super::pacer::{Pacer, Search};
 use super::schedule::{self, HORIZON};
 use super::skipper::{Inspections, Skipper, Stop};
 use super::violation::{Source, Violation};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
-use crate::run::same_result::Purpose;
-use crate::run::{Course, watchdog};
+use crate::run::references::References;
+use crate::run::{Course, Purpose, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::{Action, Control, Rerun, Symptom};
 use crate::world::{Order, Pulse};
@@ -29,7 +31,7 @@ pub(super) struct Sighting {
 }
 
 /// The fault-free run of a workload. Jobs that outlast their clients get a quarter of a minute.
-pub(in crate::run) fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
+fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
     let mut work = plan.work.clone();
     system.set_boot_seed(&mut work, None);
     system.set_boot_seed(&mut work, Some(Seed(0)));
@@ -53,15 +55,36 @@ fn continue_run<T: Send>(
     })
 }
 
+/// A plan's workload without faults, taken past any run's horizon.
+fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -> Arc<Control> {
+    let plan = &fault_free(system, plan);
+    let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
+    system.horizon().controls.get(key, pulse, |pulse| {
+        continue_run((system, plan), pulse, |skipper| skipper.into_control(checks_state))
+            .unwrap_or_default()
+    })
+}
+
+impl Course {
+    /// A fault-free run that lasts at least as long as this one.
+    pub(in crate::run) fn lasting_history(
+        &self,
+        references: &References<'_>,
+    ) -> Option<Arc<History>> {
+        let References { system, plan, pulse, .. } = references;
+        if self.policy.looks_ahead {
+            return control(system, plan, pulse, false).history.clone();
+        }
+        references
+            .observe(&references.twin(self.twin_length(plan, self.world.now())))
+            .history
+            .clone()
+    }
+}
+
 impl Skipper<'_> {
-    /// The same workload without faults, taken past any run's horizon.
     pub(super) fn control(&self, checks_state: bool) -> Arc<Control> {
-        let (system, plan) = (self.system, &fault_free(self.system, self.plan));
-        let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
-        system.horizon().controls.get(key, &self.course.world.pulse(), |pulse| {
-            continue_run((system, plan), pulse, |skipper| skipper.into_control(checks_state))
-                .unwrap_or_default()
-        })
+        control(self.system, self.plan, &self.course.world.pulse(), checks_state)
     }
 
     fn into_control(mut self, checks_state: bool) -> Control {
@@ -84,6 +107,8 @@ impl Skipper<'_> {
             }
         }
         control.work = &control.work - &self.routine.borrow().actions_since(idle_from);
+        let is_read = !checks_state && self.course.stand_ins.is_some();
+        control.history = is_read.then(|| Arc::new(self.course.history()));
         control
     }
 

@@ -16,10 +16,10 @@ mod violation;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-pub(super) use cross_check::fault_free;
 pub(crate) use reach::Reach;
 pub(super) use routine::Routine;
 
+use super::stopped_work::{Deadline, Progress};
 use super::{Course, EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with, watchdog};
 use crate::fault::Fault;
 use crate::plan::Plan;
@@ -38,6 +38,8 @@ enum Overdue {
     Goal,
     /// A rule's command rejects the state.
     State,
+    /// A write to a stand-in is missing.
+    Work,
 }
 
 impl Course {
@@ -84,6 +86,9 @@ impl Course {
         if self.runner.broken.borrow().is_some() || !system.allows_late_recovery(&plan.work) {
             return None;
         }
+        if self.is_stopped_work(run.finding.as_ref()) {
+            return Some(Overdue::Work);
+        }
         if rule == EVERYTHING_SETTLES || !self.runner.rules.borrow().are_settled() {
             return Some(Overdue::Goal);
         }
@@ -124,7 +129,9 @@ impl Scout<'_> {
         let stops = schedule::stops(began);
         for stop in &stops {
             let is_over = match self.overdue {
-                Some(_) => *stop > began + RECOVERY_MAX,
+                // A daily job may still find the work.
+                Some(Overdue::Work) => false,
+                Some(Overdue::Goal | Overdue::State) => *stop > began + RECOVERY_MAX,
                 None => self.skipper.system.horizon().look_ahead == LookAhead::ForRecovery,
             };
             if is_over {
@@ -168,7 +175,17 @@ impl Scout<'_> {
     fn step(&mut self, to: Duration, is_last: bool) -> Result<Option<Violation>, Stop> {
         let from = self.skipper.now();
         let has_news = self.skipper.advance(to)?;
+        let is_final = is_last && self.overdue.is_none() && self.skipper.course.has_open_work();
+        if is_final && self.check_work(true) {
+            return Ok(None);
+        }
         match self.overdue {
+            Some(Overdue::Work) => {
+                if (has_news || is_last) && !self.check_work(false) {
+                    self.check_recovery()?;
+                }
+                Ok(None)
+            }
             Some(overdue) if self.may_have_recovered(overdue, from) => {
                 self.check_recovery().map(|()| None)
             }
@@ -177,6 +194,21 @@ impl Scout<'_> {
             None if is_last => self.check_state(Inspections::Omitted),
             _ => Ok(None),
         }
+    }
+
+    /// Whether work has stopped. If it `is_new`, that becomes the run's result: a write that looked like the record
+    /// of a failure may only have postponed it.
+    fn check_work(&mut self, is_new: bool) -> bool {
+        let Skipper { course, system, plan, .. } = &mut self.skipper;
+        let Progress::Stopped(stopped) = course.progress(system, plan, Deadline::Passed) else {
+            return false;
+        };
+        if is_new {
+            let broken =
+                course.fail_with(*stopped).after_skip(&reach::remark(course.world.now(), false));
+            *self.run = course.result(Some(Finding::Broken(broken)));
+        }
+        true
     }
 
     fn check_state(&mut self, inspections: Inspections) -> Result<Option<Violation>, Stop> {

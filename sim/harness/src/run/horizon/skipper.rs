@@ -237,9 +237,8 @@ impl<'a> Skipper<'a> {
         }
         let run = (self.system, self.plan);
         for (index, (rule, _)) in commands.iter().enumerate() {
-            // After a failed client, a correct system has another result.
-            if !self.dropped.contains(rule) && !self.course.world.has_failed_client() {
-                let result = self.course.compare_result(&commands, index, run, within, &[]);
+            if !self.dropped.contains(rule) {
+                let result = self.course.compare_result(&commands, index, run, &[]);
                 let hosts = self.course.world.hosts();
                 let broken = violation_of(rule, result)?;
                 violations.extend(broken.map(|broken| Violation::of_result(broken, &hosts)));

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use holdover_history::comparison::{changed_rows, replace_words};
 use holdover_standin::Write;
 
 use crate::rule::Broken;
-use crate::rule::comparison::{changed_rows, replace_words};
 use crate::system::horizon::Symptom;
 use crate::wire::role_of;
 use crate::world::{HostFacts, Record};

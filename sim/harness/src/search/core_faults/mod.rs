@@ -238,7 +238,7 @@ fn order(cells: &mut [Choices], places: &Places) {
 }
 
 fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite]> {
-    let names = Names::of(places.keys().filter_map(SiteKey::request));
+    let names = Names::of(places.keys().filter_map(SiteKey::request).map(|request| &**request));
     let mut sites = BTreeMap::new();
     for (index, (key, options)) in (0..).zip(cells) {
         let is_involved =

@@ -40,7 +40,7 @@ enum Step {
 }
 
 impl SiteKey {
-    pub(super) fn request(&self) -> Option<&Request> {
+    pub(super) fn request(&self) -> Option<&Arc<Request>> {
         match &self.step {
             Step::Request(request, _) => Some(request),
             Step::Setup | Step::Undecoded { .. } | Step::Sync(_) | Step::Named(_) => None,
@@ -166,7 +166,7 @@ impl<'a> Occurrence<'a> {
 
     /// Whether it only starts a transaction, or ends one without committing a write.
     pub(super) fn is_empty_boundary(&self) -> bool {
-        self.key.request().is_some_and(Request::is_boundary) && !self.writes()
+        self.key.request().is_some_and(|request| request.is_boundary()) && !self.writes()
     }
 
     /// Whether it is a message that a server sends unasked, such as a broker's delivery.

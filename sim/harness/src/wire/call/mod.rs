@@ -1,6 +1,6 @@
 //! Calls: each request with the times at which it was sent, arrived and was answered.
 //!
-//! Only reports need them. They follow both ends of a connection, because a fault can make the server
+//! Verdicts and reports read them. They follow both ends of a connection, because a fault can make the server
 //! answer one thing and the client receive another.
 
 mod script;
@@ -41,6 +41,9 @@ pub(crate) struct Call {
     pub(crate) sent_ns: u64,
     pub(crate) arrived_ns: Option<u64>,
     pub(crate) expects_response: bool,
+    pub(crate) is_push: bool,
+    /// Whether its effect waits for a later commit.
+    pub(crate) is_uncommitted: bool,
     /// The response that the server sent.
     pub(crate) response: Option<Response>,
     /// The response that reached the client's machine.
@@ -51,7 +54,12 @@ pub(crate) struct Call {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Response {
+    /// The time at which its outcome was known.
     pub(crate) at_ns: u64,
+    /// The time of its last packet.
+    pub(crate) end_ns: u64,
+    /// Its packets. Like a request's data, they are never shown.
+    pub(crate) data: Vec<Bytes>,
     /// Such as `UPDATE 0`, `nil` or `409`.
     pub(crate) kind: String,
     pub(crate) class: ResponseClass,
@@ -148,8 +156,17 @@ impl Traffic<'_> {
                     let Answer { response, at_ns, segments } = transcripts[side].answer(&turn)?;
                     let packets =
                         self.seen[side][*segments.start()].0..=self.seen[side][*segments.end()].0;
-                    let (kind, class, content) = (response.kind, response.class, response.content);
-                    Some(Response { at_ns, kind, class, content, packets })
+                    let own = self.seen[side][segments].iter().map(|(_, packet)| packet);
+                    let own: Vec<_> = own.filter(|packet| sender(packet) != from).collect();
+                    Some(Response {
+                        at_ns,
+                        end_ns: own.last().map_or(at_ns, |packet| packet.at_ns),
+                        data: own.iter().map(|packet| packet.data.clone()).collect(),
+                        kind: response.kind,
+                        class: response.class,
+                        content: response.content,
+                        packets,
+                    })
                 };
                 let undecoded =
                     || Request::new(format!("{} bytes", turn.bytes.len()), false).into();
@@ -174,6 +191,8 @@ impl Traffic<'_> {
                     arrived_ns: transcripts[peer(from)].start_ns(&turn),
                     data: own.data(&turn),
                     expects_response: turn.expects_response,
+                    is_push: from == Side::Server,
+                    is_uncommitted: turn.transaction.is_uncommitted,
                     end: self.end.filter(|_| turn.expects_response && received.is_none()),
                     response,
                     received,

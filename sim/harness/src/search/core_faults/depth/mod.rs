@@ -4,12 +4,12 @@
 //! cause. From each effect, the search follows the request that its host was handling, the job of the
 //! caller, and the queue from which that job came.
 
-mod flow;
-mod job;
-mod series;
-mod values;
+mod operations;
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_history::HostKind;
+use holdover_history::cause::{self, Job, Rhythm, Step, series};
 
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
@@ -19,8 +19,6 @@ use crate::search::sites::TRAILING_US;
 use crate::stand_in::Write;
 use crate::system::Depth;
 use crate::world::Record;
-use flow::{Rhythm, Step};
-use job::Job;
 
 /// The most services and queues between an effect and a job of the first depth.
 const HOPS_MAX: usize = 2;
@@ -38,11 +36,13 @@ const REORDERED_MAX: usize = 64;
 
 /// Sets the relation of every occurrence of a run. `rules` returns rules that have seen no event.
 pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn() -> Rules) {
-    let steps = flow::steps(all, census);
+    let operations = operations::of(all, census);
+    let steps = cause::steps(&operations, census.injectable_until_us.saturating_mul(1_000));
     let mut marks = Marks {
         steps: &steps,
+        all,
         census,
-        relations: outer_depths(&steps, census).into_iter().map(Relation::at).collect(),
+        relations: outer_depths(&steps, all, census).into_iter().map(Relation::at).collect(),
         early_writes: BTreeMap::new(),
         checks: BTreeMap::new(),
         interim_packets: BTreeMap::new(),
@@ -61,40 +61,41 @@ pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn
 }
 
 /// Tells the workload from start-up and housekeeping. A step of unknown cause counts as workload.
-fn outer_depths(steps: &[Step<'_>], census: &Census) -> Vec<Depth> {
-    let is_client = |step: &Step<'_>| census.clients.contains(step.host);
-    let starts_us = steps.iter().find(|step| is_client(step)).map_or(0, |step| step.at_us);
+fn outer_depths(steps: &[Step<'_>], all: &[Occurrence<'_>], census: &Census) -> Vec<Depth> {
+    let is_client = |step: &Step<'_>| step.host.kind == HostKind::Client;
+    let starts_ns = steps.iter().find(|step| is_client(step)).map_or(0, |step| step.at_ns);
     let is_given_work = |step: &Step<'_>| {
-        step.end_us >= starts_us && (step.rhythm == Rhythm::Claim || step.parent.is_some())
+        step.end_ns() >= starts_ns && (step.rhythm == Rhythm::Claim || step.parent.is_some())
     };
     // The first time at which each role had work, and whether it takes any from a queue.
     let mut roles = BTreeMap::new();
-    for step in steps.iter().filter(|step| is_given_work(step)) {
-        let (_, has_queue) = roles.entry(&step.one.key.role).or_insert((step.at_us, false));
+    for (step, one) in steps.iter().zip(all).filter(|(step, _)| is_given_work(step)) {
+        let (_, has_queue) = roles.entry(&one.key.role).or_insert((step.at_ns, false));
         *has_queue |= step.rhythm == Rhythm::Claim;
     }
-    let depth = |step: &Step<'_>| {
-        let (first_us, may_work_late) =
-            roles.get(&step.one.key.role).copied().unwrap_or((starts_us, true));
-        let is_workload = if census.is_booting(step.one.site.moment) {
+    let depth = |(step, one): (&Step<'_>, &Occurrence<'_>)| {
+        let (first_ns, may_work_late) =
+            roles.get(&one.key.role).copied().unwrap_or((starts_ns, true));
+        let is_workload = if census.is_booting(one.site.moment) {
             false
         } else if is_client(step) || is_given_work(step) {
             true
         } else if step.rhythm == Rhythm::Periodic {
             // It may renew a lease.
-            step.is_write() && !step.one.is_idle()
+            step.is_write() && !step.is_idle
         } else {
-            step.at_us >= first_us
-                && (may_work_late || step.at_us <= census.busy_until_us + TRAILING_US)
+            step.at_ns >= first_ns
+                && (may_work_late || one.site.at_us <= census.busy_until_us + TRAILING_US)
         };
         if is_workload { Depth::Workload } else { Depth::All }
     };
-    steps.iter().map(depth).collect()
+    steps.iter().zip(all).map(depth).collect()
 }
 
 /// The findings so far, by the index of their step.
 struct Marks<'a> {
     steps: &'a [Step<'a>],
+    all: &'a [Occurrence<'a>],
     census: &'a Census,
     relations: Vec<Relation>,
     early_writes: BTreeMap<usize, EarlyWrite>,
@@ -106,12 +107,13 @@ struct Marks<'a> {
 
 impl Marks<'_> {
     fn is_client(&self, index: usize) -> bool {
-        self.census.clients.contains(self.steps[index].host)
+        self.steps[index].host.kind == HostKind::Client
     }
 
     fn effects(&mut self, rules: &dyn Fn() -> Rules) {
-        let (steps, census) = (self.steps, self.census);
-        let record = |index: &usize| census.records.get(steps[*index].one.site.moment);
+        let census = self.census;
+        let all = self.all;
+        let record = |index: &usize| census.records.get(all[*index].site.moment);
         let printed = self.sample(|index| record(&index).is_some());
         let mut events = printed.clone();
         events.retain(|index| record(index).is_some_and(|record| rules().watch(record)));
@@ -132,17 +134,17 @@ impl Marks<'_> {
     /// Marks a role's first event during its work, if no rule watches any. It often announces a job,
     /// and is then the moment at which to pause the role's stores.
     fn progress_events(&mut self) {
-        let marked = self.steps.iter().zip(&self.relations);
+        let marked = self.all.iter().zip(&self.relations);
         let watched = marked.filter(|(_, relation)| relation.part == Part::Event);
-        let mut roles: BTreeSet<_> = watched.map(|(step, _)| &step.one.key.role).collect();
+        let mut roles: BTreeSet<_> = watched.map(|(one, _)| &one.key.role).collect();
         let mut working = BTreeSet::new();
         for (index, step) in self.steps.iter().enumerate() {
             let Relation { depth, hops, .. } = self.relations[index];
             if depth == Depth::Effects && hops == 0 && !self.is_client(index) {
-                working.insert(step.host);
-            } else if step.one.site.is_event()
-                && working.contains(step.host)
-                && roles.insert(&step.one.key.role)
+                working.insert(&step.host.name);
+            } else if self.all[index].site.is_event()
+                && working.contains(&step.host.name)
+                && roles.insert(&self.all[index].key.role)
             {
                 self.mark(index, Part::Other, 0, 1);
             }
@@ -151,7 +153,7 @@ impl Marks<'_> {
 
     /// A sample of the events that break a rule if they are moved to the end. Only those can be stale.
     fn superseded(&self, rules: &dyn Fn() -> Rules) -> Vec<usize> {
-        let records = self.steps.iter().map(|step| self.census.records.get(step.one.site.moment));
+        let records = self.all.iter().map(|one| self.census.records.get(one.site.moment));
         let (indices, records): (Vec<_>, Vec<&Record>) = records
             .enumerate()
             .filter_map(|(index, record)| Some((index, &record?.0)))
@@ -179,9 +181,9 @@ impl Marks<'_> {
         let (mut counts, mut previous) = (BTreeMap::new(), BTreeMap::new());
         let is_sampled = |index: &usize| {
             let step = &self.steps[*index];
-            let previous = previous.insert(step.host, &step.one.key);
-            let cause = step.parent.map(|parent| &self.steps[parent].one.key).or(previous);
-            let count = counts.entry((&step.one.key, cause)).or_insert(0);
+            let previous = previous.insert(&step.host.name, step.site);
+            let cause = step.parent.map(|parent| self.steps[parent].site).or(previous);
+            let count = counts.entry((step.site, cause)).or_insert(0);
             *count += usize::from(is_selected(*index));
             is_selected(*index) && *count <= ALIKE_MAX
         };
@@ -194,20 +196,21 @@ impl Marks<'_> {
         let writes = self.sample(|index| {
             let step = &steps[index];
             self.relations[index].depth == Depth::Workload
-                && (step.one.site.is_commit || step.is_write())
+                && (self.all[index].site.is_commit || step.is_write())
                 && (step.rhythm != Rhythm::Periodic || step.parent.is_some())
-                && !step.one.is_idle()
+                && !step.is_idle
         });
         for index in writes {
             let step = &steps[index];
-            let is_call =
-                step.one.exchange.is_some_and(|one| one.is_service_call || one.tls.is_some());
+            let is_call = self.all[index]
+                .exchange
+                .is_some_and(|one| one.is_service_call || one.tls.is_some());
             if is_call && !self.is_client(index) {
                 // No transaction can undo a call to another service.
                 self.request(index, Part::Effect, 0);
                 continue;
             }
-            let part = if step.one.is_uncommitted() { Part::Other } else { Part::Effect };
+            let part = if self.all[index].is_uncommitted() { Part::Other } else { Part::Effect };
             self.mark(index, part, 0, 0);
             let job = Job::around(steps, index);
             let mut nearest = job.before.iter().take(NEAR_READS);
@@ -246,8 +249,11 @@ impl Marks<'_> {
         }
         self.early_write(&job, event, event);
         if let Some(parent) = step.parent {
-            let responses = &steps[parent].one.responses;
-            let interim = responses.iter().take_while(|packet| packet.at_us < step.at_us).count();
+            let responses = &self.all[parent].responses;
+            let interim = responses
+                .iter()
+                .take_while(|packet| packet.at_us < self.all[event].site.at_us)
+                .count();
             if interim < responses.len() {
                 self.interim_packets.insert(parent, interim);
             }
@@ -260,7 +266,7 @@ impl Marks<'_> {
     fn request(&mut self, request: usize, part: Part, hops: usize) -> Job {
         self.mark(request, part, hops, 0);
         // A test's other requests to the application are other jobs.
-        let is_test = self.census.fallible.contains(self.steps[request].host);
+        let is_test = self.census.fallible.contains(&*self.steps[request].host.name);
         if is_test && self.handling(Some(request)).any(|index| self.steps[index].peer.is_some()) {
             return Job::default();
         }
@@ -270,7 +276,8 @@ impl Marks<'_> {
             self.check(&job, request);
         }
         // A test that may fail does not retry.
-        let retries = |parent: &usize| !self.census.fallible.contains(self.steps[*parent].host);
+        let retries =
+            |parent: &usize| !self.census.fallible.contains(&*self.steps[*parent].host.name);
         if let Some(parent) = self.steps[request].parent.filter(retries)
             && hops < HOPS_MAX
         {
@@ -286,7 +293,7 @@ impl Marks<'_> {
             let mut budgets = BTreeMap::new();
             for (distance, index) in (1..).zip(side) {
                 // Further from the effect, only the gap between two stores matters.
-                let (is_write, store) = (steps[*index].is_write(), steps[*index].peer);
+                let (is_write, store) = (steps[*index].is_write(), steps[*index].peer_name());
                 let left = match (hops, is_write) {
                     (0, false) => budgets.entry((false, None)).or_insert(NEAR_READS),
                     (0, true) => budgets.entry((true, None)).or_insert(NEAR_WRITES),
@@ -312,7 +319,7 @@ impl Marks<'_> {
         if let Some(enqueue) = job.enqueue(steps).filter(|_| hops < HOPS_MAX) {
             self.request(enqueue, Part::Enqueue, hops + 1);
         }
-        for sync in self.handling(steps[middle].parent).filter(|one| steps[*one].one.site.is_commit)
+        for sync in self.handling(steps[middle].parent).filter(|one| self.all[*one].site.is_commit)
         {
             self.mark(sync, Part::Effect, hops, 1);
         }
@@ -324,11 +331,14 @@ impl Marks<'_> {
         let is_answered = |index: &&usize| {
             let (step, effect) = (&self.steps[**index], &self.steps[effect]);
             // An undecoded request to the same host may be a part of the effect's.
-            let is_same_stream = step.one.key.is_undecoded() && step.peer == effect.peer;
-            step.one.response().is_some() && step.end_us <= effect.at_us && !is_same_stream
+            let is_same_stream =
+                self.all[**index].key.is_undecoded() && step.peer_name() == effect.peer_name();
+            self.all[**index].response().is_some()
+                && step.end_ns() <= effect.at_ns
+                && !is_same_stream
         };
         let check = job.before.iter().chain(&job.claim).find(is_answered);
-        let response = check.and_then(|check| self.steps[*check].one.response());
+        let response = check.and_then(|check| self.all[*check].response());
         self.checks.extend(response.map(|response| (effect, response.clone())));
     }
 
@@ -336,7 +346,9 @@ impl Marks<'_> {
     fn handler(&mut self, request: usize, hops: usize) {
         for index in self.handling(Some(request)) {
             let step = &self.steps[index];
-            if step.one.site.is_commit || (step.is_write() && !step.one.is_uncommitted()) {
+            if self.all[index].site.is_commit
+                || (step.is_write() && !self.all[index].is_uncommitted())
+            {
                 self.mark(index, Part::Effect, hops, 0);
             }
             if step.is_write() {
@@ -352,7 +364,7 @@ impl Marks<'_> {
 
     /// Notes the writes before `effect` that could still be under way once it has landed at `landed`.
     fn early_write(&mut self, job: &Job, effect: usize, landed: usize) {
-        let (steps, landed) = (self.steps, self.steps[landed].one);
+        let (steps, landed) = (self.steps, &self.all[landed]);
         let Some(landed) = landed
             .response()
             .cloned()
@@ -362,13 +374,17 @@ impl Marks<'_> {
         };
         let is_durable = |index: &&usize| {
             let step = &steps[**index];
-            let is_same_stream = step.one.key.is_undecoded() && step.peer == steps[effect].peer;
-            **index < effect && step.is_write() && !step.one.is_uncommitted() && !is_same_stream
+            let is_same_stream = self.all[**index].key.is_undecoded()
+                && step.peer_name() == steps[effect].peer_name();
+            **index < effect
+                && step.is_write()
+                && !self.all[**index].is_uncommitted()
+                && !is_same_stream
         };
         for (place, index) in job.before.iter().filter(is_durable).enumerate() {
             let (write, effect) = (&steps[*index], &steps[effect]);
-            let is_unawaited = write.end_us >= effect.at_us
-                || write.one.response().is_none()
+            let is_unawaited = write.end_ns() >= effect.at_ns
+                || self.all[*index].response().is_none()
                 || write.thread != effect.thread;
             // A quick response hides that it was not awaited, so the nearest write is always tried.
             if is_unawaited || place == 0 {
@@ -382,7 +398,7 @@ impl Marks<'_> {
     }
 
     fn mark(&mut self, index: usize, part: Part, hops: usize, distance: usize) {
-        let is_start_up = self.census.is_booting(self.steps[index].one.site.moment);
+        let is_start_up = self.census.is_booting(self.all[index].site.moment);
         let new = Relation {
             depth: Depth::Effects,
             hops,

@@ -7,7 +7,7 @@ use super::row::{self, Cell, Row, shape};
 use super::time::unix_s;
 use super::tree::{Node, divide};
 use super::value::{time_length, uuid_length};
-use crate::fault::ClockRange;
+use holdover_engine::fault::ClockRange;
 
 /// A number this near to the clock is taken for a Unix time.
 const NEAR_S: u64 = 400 * 86_400;
@@ -49,7 +49,7 @@ impl RecordMasks {
 }
 
 /// Replaces the selected words with `*`. A UUID, a date with its time and a decimal number are one word each.
-pub(crate) fn replace_words(mut text: &str, mut is_selected: impl FnMut(&str) -> bool) -> String {
+pub fn replace_words(mut text: &str, mut is_selected: impl FnMut(&str) -> bool) -> String {
     /// No time is longer. It keeps the search for one linear.
     const TIME_CHARS_MAX: usize = 64;
     let mut result = String::new();

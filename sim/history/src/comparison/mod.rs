@@ -18,8 +18,9 @@ use std::ops::Range;
 
 use diffy::{DiffOptions, Line};
 
-use crate::fault::ClockRange;
-pub(crate) use record::{RecordMasks, hide_replicas, is_generated, mask_times, replace_words};
+use holdover_engine::fault::ClockRange;
+pub use record::replace_words;
+pub(crate) use record::{RecordMasks, hide_replicas, is_generated, mask_times};
 use row::{Row, shape};
 use serial::Serial;
 use tree::{Node, all_equal, divide};
@@ -150,7 +151,7 @@ impl Reference {
     }
 
     /// Describes each part that is not compared.
-    pub(crate) fn ignored(&self) -> Vec<String> {
+    pub fn ignored(&self) -> Vec<String> {
         let examples = &self.expected.examples;
         let quoted = examples.values().take(EXAMPLES_MAX);
         let mut parts: Vec<_> =
@@ -213,6 +214,48 @@ impl Reference {
             }
         }
         actual.wrong_time.map_or(Ok(()), |time| Err(format!("{DIFFERS}: {time}")))
+    }
+
+    /// Compares the output of a run in which some requests may be absent or half done. This reference has
+    /// them, and `without` does not. The rows that both have must be there, and no row more often than in either.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a description of the difference, which continues "the output ".
+    pub fn compare_between(
+        &self,
+        without: &Self,
+        output: &str,
+        clocks: ClockRange,
+    ) -> Result<(), String> {
+        let count =
+            |lines: &[String], line: &String| lines.iter().filter(|other| *other == line).count();
+        let actual = [self, without].map(|reference| reference.masks.apply(output, clocks).lines);
+        let mut right = Vec::new();
+        let mut found = Vec::new();
+        for line in self.expected.lines.iter().collect::<BTreeSet<_>>() {
+            let usual = [self, without].map(|reference| count(&reference.expected.lines, line));
+            let own = actual.each_ref().map(|lines| count(lines, line));
+            let least = usual[0].min(usual[1]);
+            let most = usual[0].max(usual[1]);
+            let (own, wanted) = if own.iter().all(|own| *own < least) {
+                (own[0], least)
+            } else if own[0] > most {
+                (own[0], most)
+            } else {
+                continue;
+            };
+            right.extend(std::iter::repeat_n(line.clone(), wanted));
+            found.extend(std::iter::repeat_n(line.clone(), own));
+        }
+        if right == found {
+            return Ok(());
+        }
+        Err(format!(
+            "differs from that of fault-free runs with and without the requests that failed (- without faults, \
+             + this run):{}",
+            diff(&right, &found)
+        ))
     }
 }
 
@@ -357,7 +400,7 @@ fn diff(before: &[String], after: &[String]) -> String {
 }
 
 /// Reads the missing and the added rows back from a description that ends with a [`diff`]. `None` if that is cut.
-pub(crate) fn changed_rows(description: &str) -> Option<[Vec<&str>; 2]> {
+pub fn changed_rows(description: &str) -> Option<[Vec<&str>; 2]> {
     let rows = |sign| description.lines().filter_map(|line| line.strip_prefix(sign)).collect();
     (!description.ends_with(CUT)).then(|| ["  - ", "  + "].map(rows))
 }

@@ -8,7 +8,7 @@ use rand_core::Rng as _;
 
 use super::value::{Kind, time_length};
 use super::{ClockRange, Reference, Sample};
-use crate::random::{Seed, between, choose};
+use holdover_engine::random::{Seed, between, choose};
 
 const RUNS: u64 = 6;
 
@@ -400,4 +400,14 @@ fn any_text_equals_the_outputs_that_it_was_learned_from() {
             );
         }
     }
+}
+
+#[test]
+fn a_failed_request_may_be_half_done_but_no_other_row_may_change() {
+    let learn = |output| Reference::learn(&[(output, hour()); 3], &[], &[]).unwrap();
+    let with = learn("ann paid\nbob paid\n");
+    let without = learn("ann paid\n");
+    let passes = |output| with.compare_between(&without, output, hour()).is_ok();
+    assert!(passes("ann paid\n") && passes("ann paid\nbob pending\n"));
+    assert!(!passes("ann pending\nbob paid\n") && !passes("ann paid\nbob paid\nbob paid\n"));
 }

@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::{Change, Fate, words};
 
-use super::log::{Entry, Log, Submission, group};
-use super::reference::Reference;
-use super::rules::Violation;
-use super::wording::Wording;
-use crate::wire::role_of;
+use super::violation::{Breach, Violation};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::outside::OutsideWrite;
+use crate::request::ClientRequest;
+use crate::text::group;
 
 /// The field that every write but a deletion sets. No parameter has this name.
 const EXISTENCE: &str = "\0";
@@ -20,7 +21,9 @@ const EXISTENCE: &str = "\0";
 const ABSENT: &str = "\0";
 
 struct Update<'a> {
-    entry: &'a Entry,
+    /// Its place among the history's writes.
+    index: usize,
+    entry: &'a OutsideWrite,
     fields: BTreeMap<&'a str, String>,
 }
 
@@ -33,34 +36,35 @@ impl Update<'_> {
 }
 
 /// The updates of one object that have landed or were replayed.
-struct History<'a> {
+struct Object<'a> {
     /// The host and the path, as they are in every run.
-    object: String,
+    name: String,
     updates: Vec<Update<'a>>,
 }
 
-impl<'a> History<'a> {
-    fn all(log: &'a Log, reference: &Reference) -> Vec<Self> {
-        let entries = log.entries.iter().filter(|entry| {
+impl<'a> Object<'a> {
+    fn all(history: &'a History, baseline: &Baseline) -> Vec<Self> {
+        let entries = history.writes.iter().enumerate().filter(|(_, entry)| {
             entry.write.change != Change::Adds
                 && matches!(entry.write.fate, Fate::Landed | Fate::Replayed)
         });
-        let update = |entry: &'a Entry| {
+        let update = |(index, entry): (usize, &'a OutsideWrite)| {
             let given = entry.row[1..]
                 .iter()
-                .map(|(name, value)| (&**name, reference.constant_part(value)));
+                .map(|(name, value)| (&**name, baseline.effects.constant_part(value)));
             let fields = given.chain([(EXISTENCE, String::new())]);
             Update {
+                index,
                 entry,
                 fields: fields.filter(|_| entry.write.change != Change::Deletes).collect(),
             }
         };
-        let objects = group(entries, |entry| (&entry.host, &entry.write.object)).into_iter();
-        let histories = objects.filter_map(|((host, path), entries)| {
-            let object = format!("{host} {}", reference.constant_part(path.as_ref()?));
-            Some(Self { object, updates: entries.into_iter().map(update).collect() })
+        let grouped = group(entries, |(_, entry)| (&entry.host, &entry.write.object)).into_iter();
+        let objects = grouped.filter_map(|((host, path), entries)| {
+            let name = format!("{host} {}", baseline.effects.constant_part(path.as_ref()?));
+            Some(Self { name, updates: entries.into_iter().map(update).collect() })
         });
-        histories.collect()
+        objects.collect()
     }
 
     fn landed(&self) -> impl DoubleEndedIterator<Item = &Update<'a>> {
@@ -77,7 +81,7 @@ impl<'a> History<'a> {
             let mut seen = BTreeSet::from([last.value(field)]);
             let replaced = writers.filter(|update| seen.insert(update.value(field)));
             found.extend(replaced.map(|replaced| Overwrite {
-                history: self,
+                object: self,
                 field,
                 replaced,
                 last,
@@ -95,12 +99,12 @@ impl<'a> History<'a> {
     }
 }
 
-/// The histories of each fault-free run.
-struct Usual<'a>(Vec<(&'a Log, Vec<History<'a>>)>);
+/// The objects of each fault-free run.
+struct Usual<'a>(Vec<(&'a History, Vec<Object<'a>>)>);
 
 impl<'a> Usual<'a> {
-    fn of(reference: &'a Reference) -> Self {
-        Self(reference.runs.iter().map(|run| (&**run, History::all(run, reference))).collect())
+    fn of(baseline: &'a Baseline) -> Self {
+        Self(baseline.runs.iter().map(|run| (&**run, Object::all(run, baseline))).collect())
     }
 
     /// The runs in which a field has the values of two updates in this order, with their times.
@@ -109,12 +113,12 @@ impl<'a> Usual<'a> {
         object: &str,
         field: &str,
         updates: [&Update<'_>; 2],
-    ) -> Vec<(&Log, [u64; 2])> {
+    ) -> Vec<(&History, [u64; 2])> {
         let values = updates.map(|update| update.value(field));
         let runs =
-            self.0.iter().filter(|_| !values.contains(&None)).filter_map(|(log, histories)| {
-                let mut own = histories.iter().filter(|history| history.object == object);
-                Some((*log, own.find_map(|history| history.succession(field, values))?))
+            self.0.iter().filter(|_| !values.contains(&None)).filter_map(|(history, objects)| {
+                let mut own = objects.iter().filter(|one| one.name == object);
+                Some((*history, own.find_map(|one| one.succession(field, values))?))
             });
         runs.collect()
     }
@@ -126,7 +130,7 @@ impl<'a> Usual<'a> {
 }
 
 struct Overwrite<'a> {
-    history: &'a History<'a>,
+    object: &'a Object<'a>,
     field: &'a str,
     replaced: &'a Update<'a>,
     last: &'a Update<'a>,
@@ -135,71 +139,71 @@ struct Overwrite<'a> {
 impl Overwrite<'_> {
     /// Whether the last write is the older one. A fixed order without faults may be mere timing, so the
     /// system must also have accepted it before the other was requested.
-    fn is_stale(&self, log: &Log, usual: &Usual<'_>) -> bool {
-        let Self { history: History { object, .. }, field, replaced, last } = *self;
+    fn is_stale(&self, history: &History, usual: &Usual<'_>) -> bool {
+        let Self { object: Object { name: object, .. }, field, replaced, last } = *self;
         let is_newer_in = |field: &&str| usual.always_orders(object, field, [replaced, last]);
         usual.always_orders(object, field, [last, replaced])
-            && self.order_by_values(log).unwrap_or_else(|| {
+            && self.order_by_values(history).unwrap_or_else(|| {
                 !last.fields.keys().any(is_newer_in)
-                    && (self.was_confirmed(log) || self.follows_submissions(log, usual))
+                    && (self.was_confirmed(history) || self.follows_requests(history, usual))
             })
     }
 
     /// Decides by the clients' requests that carry the two values, if there are such.
-    fn order_by_values(&self, log: &Log) -> Option<bool> {
+    fn order_by_values(&self, history: &History) -> Option<bool> {
         let [older, newer] = [self.last, self.replaced].map(|update| {
             words::tokens(update.value(self.field).unwrap_or_default()).collect::<BTreeSet<_>>()
         });
         let carriers = |update: &Update<'_>, own: BTreeSet<&str>| -> Vec<_> {
-            let carries = |one: &&Submission| {
+            let carries = |one: &&ClientRequest| {
                 !own.is_empty()
                     && one.sending.sent_ns <= update.entry.sending.sent_ns
                     && own.iter().all(|token| one.tokens.contains(*token))
             };
-            log.submissions.iter().filter(carries).collect()
+            history.requests.iter().filter(carries).collect()
         };
         let (of_older, of_newer) =
             (carriers(self.last, &older - &newer), carriers(self.replaced, &newer - &older));
-        let is_among = |one: &Submission, all: &[&Submission]| all.iter().any(|it| it.repeats(one));
+        let is_among =
+            |one: &ClientRequest, all: &[&ClientRequest]| all.iter().any(|it| it.repeats(one));
         let older = of_older.iter().find(|one| !is_among(one, &of_newer))?;
         let newer = of_newer.iter().rfind(|one| !is_among(one, &of_older))?;
         // A request that was retried counts from its first attempt, and until its last.
-        let older = log.submissions.iter().rfind(|one| one.repeats(older))?;
-        let newer = log.submissions.iter().find(|one| one.repeats(newer))?;
+        let older = history.requests.iter().rfind(|one| one.repeats(older))?;
+        let newer = history.requests.iter().find(|one| one.repeats(newer))?;
         Some(older.sending.was_accepted_before(&newer.sending))
     }
 
     /// Whether the stand-in had confirmed another copy of the last write before the replaced one was sent.
-    fn was_confirmed(&self, log: &Log) -> bool {
+    fn was_confirmed(&self, history: &History) -> bool {
         let [last, replaced] = [self.last, self.replaced].map(|update| &update.entry.sending);
-        let is_requested_again = log.submissions.iter().enumerate().any(|(index, one)| {
+        let is_requested_again = history.requests.iter().enumerate().any(|(index, one)| {
             (replaced.sent_ns..last.sent_ns).contains(&one.sending.sent_ns)
-                && log.submissions[..index].iter().any(|earlier| earlier.repeats(one))
+                && history.requests[..index].iter().any(|earlier| earlier.repeats(one))
         });
         let is_copy =
             |update: &&Update<'_>| update.value(self.field) == self.last.value(self.field);
-        let mut copies = self.history.updates.iter().filter(is_copy).map(|one| &one.entry.sending);
+        let mut copies = self.object.updates.iter().filter(is_copy).map(|one| &one.entry.sending);
         // An independent writer may send its value again, as after a restart.
         !is_requested_again
             && copies.any(|copy| {
                 copy.was_accepted_before(replaced)
-                    && (last.sent_ns < replaced.sent_ns
-                        || role_of(&copy.client) == role_of(&replaced.client))
+                    && (last.sent_ns < replaced.sent_ns || copy.role == replaced.role)
             })
     }
 
     /// Whether separate requests cause the two writes, and the clients made them one after another, in
     /// their usual order.
-    fn follows_submissions(&self, log: &Log, usual: &Usual<'_>) -> bool {
-        let Self { history: History { object, .. }, field, replaced, last } = *self;
-        let mut requests = attempts(log);
+    fn follows_requests(&self, history: &History, usual: &Usual<'_>) -> bool {
+        let Self { object: Object { name: object, .. }, field, replaced, last } = *self;
+        let mut requests = attempts(history);
         requests.retain(|all| all[0].sending.sent_ns <= replaced.entry.sending.sent_ns);
         let name = last.entry.write.object.iter().flat_map(|path| words::tokens(path)).last();
         let naming =
             requests.iter().filter(|all| name.is_some_and(|it| all[0].tokens.contains(it)));
         let runs = usual.successions(object, field, [last, replaced]);
         let has_request_between = runs.iter().all(|(run, [from_ns, to_ns])| {
-            run.submissions.iter().any(|one| (from_ns..to_ns).contains(&&one.sending.sent_ns))
+            run.requests.iter().any(|one| (from_ns..to_ns).contains(&&one.sending.sent_ns))
         });
         let is_sequential = requests.windows(2).all(|pair| {
             pair[0].last().is_some_and(|one| one.sending.was_accepted_before(&pair[1][0].sending))
@@ -217,30 +221,27 @@ impl Overwrite<'_> {
 }
 
 /// The attempts of each request of the clients.
-fn attempts(log: &Log) -> Vec<&[Submission]> {
-    log.submissions.chunk_by(Submission::repeats).collect()
+fn attempts(history: &History) -> Vec<&[ClientRequest]> {
+    history.requests.chunk_by(ClientRequest::repeats).collect()
 }
 
 /// Whether the rule could have failed.
-pub(crate) fn applies(reference: &Reference) -> bool {
-    let usual = Usual::of(reference);
-    let histories = usual.0.iter().take(1).flat_map(|(_, histories)| histories);
-    let mut overwrites = histories.flat_map(History::overwrites);
-    overwrites
-        .any(|one| usual.always_orders(&one.history.object, one.field, [one.replaced, one.last]))
+pub fn applies(baseline: &Baseline) -> bool {
+    let usual = Usual::of(baseline);
+    let objects = usual.0.iter().take(1).flat_map(|(_, objects)| objects);
+    let mut overwrites = objects.flat_map(Object::overwrites);
+    overwrites.any(|one| usual.always_orders(&one.object.name, one.field, [one.replaced, one.last]))
 }
 
-pub(crate) fn violations(
-    log: &Log,
-    reference: &Reference,
-    wording: &Wording<'_>,
-) -> Vec<Violation> {
-    let (usual, histories) = (Usual::of(reference), History::all(log, reference));
-    let stale =
-        histories.iter().flat_map(History::overwrites).filter(|one| one.is_stale(log, &usual));
-    let violations = stale.map(|one| {
-        let field = Some(one.field).filter(|field| *field != EXISTENCE);
-        wording.stale([one.replaced.entry, one.last.entry], field)
+/// The older writes that have replaced newer ones.
+pub fn violations<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violation<'a>> {
+    let usual = Usual::of(baseline);
+    let objects = Object::all(history, baseline);
+    let overwrites = objects.iter().flat_map(Object::overwrites);
+    let violations = overwrites.filter(|one| one.is_stale(history, &usual)).map(|stale| {
+        let field = (stale.field != EXISTENCE).then(|| stale.field.to_owned());
+        let pair = [stale.replaced, stale.last].map(|update| &history.writes[update.index]);
+        Violation::certain(Breach::Stale { field }, pair)
     });
     violations.collect()
 }

@@ -1,0 +1,306 @@
+//! References: the runs with which the rules compare, in which the servers see no fault.
+//!
+//! If a client has failed, a reference must have only the requests that it submitted. Such a reference starts
+//! from a whole one, and loses the other requests on the client's link. Most runs share a few, so all are cached.
+
+pub(super) mod denial;
+mod recipe;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
+
+pub(crate) use recipe::Recipe;
+pub(super) use recipe::{ALL_TIMINGS, WAIT};
+
+use super::finding::Finding;
+use super::history::{self, is_own_call};
+use super::{Course, Purpose, Run, execute, watchdog};
+use crate::fault::{ClockRange, PlannedFault, Trigger};
+use crate::plan::Plan;
+use crate::system::AnySystem;
+use crate::system::references::{Observation, Outputs};
+use crate::wire;
+use crate::world::guest::FaultLocation;
+use crate::world::{HostFacts, Pulse, World};
+
+/// The timings of a baseline: a fast and a slow network, and both orders of the clients.
+const BASELINE_TIMINGS: [u8; 4] = [0, 3, 4, 5];
+
+/// One run does not show what varies.
+const BASELINE_RUNS_MIN: usize = 2;
+
+/// The most runs in which requests are denied until the rest are those of the compared run.
+const ROUNDS_MAX: usize = 6;
+
+/// Denials can be injected for this long after the last request of the whole workload.
+const DENIAL_MARGIN_US: u64 = 60_000_000;
+
+/// The references of one run. Of its plan and hosts, they use only what the workload determines.
+pub(super) struct References<'a> {
+    pub(super) system: &'a AnySystem,
+    pub(super) plan: &'a Plan,
+    pub(super) hosts: Vec<HostFacts>,
+    pub(super) pulse: Arc<Pulse>,
+    /// The time that a reference gives jobs.
+    pub(super) wait: Duration,
+}
+
+/// A reference that has the requests of a run.
+pub(super) struct Matched {
+    pub(super) recipe: Recipe,
+    pub(super) observation: Arc<Observation>,
+    pub(super) history: Arc<History>,
+}
+
+impl AsRef<History> for Matched {
+    fn as_ref(&self) -> &History {
+        &self.history
+    }
+}
+
+impl References<'_> {
+    pub(super) fn timed(&self, index: u8) -> Recipe {
+        Recipe::timed(self.system, self.plan, &self.hosts, index, self.wait)
+    }
+
+    /// See [`Recipe::twin`].
+    pub(super) fn twin(&self, until: Duration) -> Recipe {
+        Recipe::twin(self.system, self.plan, self.wait, until)
+    }
+
+    pub(super) fn observe(&self, recipe: &Recipe) -> Arc<Observation> {
+        observe(self.system, recipe, &self.pulse)
+    }
+
+    /// Makes several references side by side.
+    pub(super) fn observe_all(&self, recipes: &[Recipe], pulse: &Pulse) -> Vec<Arc<Observation>> {
+        let system = self.system;
+        let run = |recipe: &Recipe, pulse: &Pulse| observe(system, recipe, pulse);
+        watchdog::side_by_side(recipes, system.preparation_jobs(), pulse, run)
+    }
+
+    /// What the workload's whole references have in common.
+    pub(super) fn baseline(&self) -> Arc<Baseline> {
+        let key =
+            format!("{:?} {}", self.wait, self.system.calibration_key(self.plan.work.clone()));
+        self.system.references.baselines.get(key, &self.pulse, |pulse| {
+            let observations =
+                self.observe_all(&BASELINE_TIMINGS.map(|index| self.timed(index)), pulse);
+            let runs: Vec<_> = observations.iter().filter_map(|one| one.history.clone()).collect();
+            if runs.len() < BASELINE_RUNS_MIN { Baseline::default() } else { Baseline::learn(runs) }
+        })
+    }
+
+    /// The reference that starts from `whole`, and has the requests of `run`. `None` if its clients cannot be
+    /// brought to send those.
+    pub(super) fn matched(
+        &self,
+        whole: &Recipe,
+        run: &History,
+        baseline: &Baseline,
+        bound: Bound,
+    ) -> Option<Matched> {
+        let mut recipe = whole.clone();
+        for _ in 0..=ROUNDS_MAX {
+            let observation = self.observe(&recipe);
+            let history = observation.history.clone()?;
+            let alignment = Alignment::of(run, &history, baseline);
+            let requests = alignment
+                .denials(bound)
+                .map(|(call, is_denied)| (&observation.triggers[&call], is_denied));
+            let mut faults = denial::faults(&requests.collect::<Vec<_>>());
+            if faults.is_empty() {
+                return alignment.is_covered().then_some(Matched { recipe, observation, history });
+            }
+            faults.retain(|fault| !recipe.denials.contains(fault));
+            if faults.is_empty() {
+                return None;
+            }
+            if recipe.denials.is_empty() {
+                let last_ns =
+                    alignment.denials(bound).map(|(call, _)| history.operations[call].at_ns).max();
+                recipe.plan.heal_at_us += last_ns.unwrap_or(0) / 1_000 + DENIAL_MARGIN_US;
+            }
+            recipe.denials.extend(faults);
+        }
+        None
+    }
+
+    /// The reference with the most that `run` may have done and, if that `differs`, the one with the least.
+    /// Empty if there is none.
+    pub(super) fn both(
+        &self,
+        whole: &Recipe,
+        run: &History,
+        baseline: &Baseline,
+        differs: &dyn Fn(&History) -> bool,
+    ) -> Vec<Matched> {
+        let Some(most) = self.matched(whole, run, baseline, Bound::Most) else { return Vec::new() };
+        let is_uncertain = Alignment::of(run, &most.history, baseline).uncertain_count() > 0;
+        let needs_least = is_uncertain && differs(&most.history);
+        let least = needs_least.then(|| self.matched(whole, run, baseline, Bound::Least)).flatten();
+        [most].into_iter().chain(least).collect()
+    }
+}
+
+pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc<Observation> {
+    let key = format!("{} {recipe:?}", system.calibration_key(recipe.plan.work.clone()));
+    system.references.observations.get(key, pulse, |pulse| {
+        let system = if recipe.shares_boots { system.clone() } else { system.uncached() };
+        make(&system, recipe, pulse, |_| (), |_| ()).0
+    })
+}
+
+/// The lines of code at which harmless `faults` find the programs of a reference, by the index of the fault.
+pub(super) fn locate(
+    system: &AnySystem,
+    recipe: &Recipe,
+    faults: &[PlannedFault],
+    until_us: u64,
+) -> Vec<(usize, FaultLocation)> {
+    let mut recipe = Recipe { has_outputs: false, ..recipe.clone() };
+    recipe.plan.heal_at_us = recipe.plan.heal_at_us.max(until_us + DENIAL_MARGIN_US);
+    let prepare = |world: &mut World| {
+        world.locate_faults();
+        for fault in faults {
+            let _ = world.plan(fault.clone());
+        }
+    };
+    let locations = |world: &mut World| {
+        let fired = world.faults_fired();
+        // These faults are the first that were planned.
+        let located = world.fault_locations().into_iter();
+        let located = located
+            .filter_map(|location| Some((fired[location.fired_index].plan_index?, location)));
+        located.filter(|(index, _)| *index < faults.len()).collect()
+    };
+    make(system, &recipe, &Pulse::default(), prepare, locations).1.unwrap_or_default()
+}
+
+fn make<T: Send>(
+    system: &AnySystem,
+    recipe: &Recipe,
+    pulse: &Pulse,
+    prepare: impl FnOnce(&mut World) + Send,
+    epilogue: impl FnOnce(&mut World) -> T + Send,
+) -> (Observation, Option<T>) {
+    // A thread has one world at a time, and the caller's is still alive.
+    watchdog::on_another_thread(|| {
+        let plan = Plan { faults: Vec::new(), ..recipe.plan.clone() };
+        let prepare = |world: &mut World| {
+            pulse.follow(Some(world.pulse()));
+            prepare(world);
+            for fault in &recipe.plan.faults {
+                // An unknown host is one that the caller's run has added for itself.
+                let _ = world.plan(fault.clone());
+            }
+            deny(world, &recipe.denials);
+        };
+        let mut collected = Collected::default();
+        let mut result = None;
+        let purpose = Purpose::Refer { recipe, collected: &mut collected };
+        let epilogue = |world: &mut World, _: &Run| result = Some(epilogue(world));
+        // A reference is not compared with others.
+        let run = execute(&system.without_verdict(), &plan, prepare, purpose, epilogue);
+        let Collected { mut observation, outputs } = collected;
+        match run {
+            Ok((Run { finding: Some(finding), records, .. }, _)) => {
+                observation.failure = Some(format!("`{}`", finding.class()));
+                observation.records = records;
+            }
+            Ok((run, _)) => {
+                observation.outputs =
+                    Some((outputs, ClockRange::shifted(recipe.clock_step_us, run.simulated)));
+                observation.records = run.records;
+            }
+            Err(error) => observation.failure = Some(error.to_string()),
+        }
+        (observation, result)
+    })
+}
+
+/// The time that a reference gives jobs, in a system with this settle timeout.
+pub(super) fn wait_within(settles_within: Duration) -> Duration {
+    WAIT.min(settles_within)
+}
+
+/// Schedules denials, and lets the clients fail because of them.
+pub(super) fn deny(world: &mut World, denials: &[PlannedFault]) {
+    for denial in denials {
+        let _ = wire::schedule(world, denial);
+    }
+    if !denials.is_empty() {
+        for client in world.busy_clients() {
+            world.may_fail(&client);
+        }
+    }
+}
+
+/// What a reference collects while it runs.
+#[derive(Default)]
+pub(super) struct Collected {
+    observation: Observation,
+    pub(super) outputs: Outputs,
+}
+
+impl Course {
+    pub(super) fn references<'a>(&self, system: &'a AnySystem, plan: &'a Plan) -> References<'a> {
+        let wait = wait_within(self.settles_within);
+        References { system, plan, hosts: self.world.hosts(), pulse: self.world.pulse(), wait }
+    }
+
+    /// Waits for the jobs of a reference, and takes its history.
+    pub(super) fn collect(
+        &mut self,
+        recipe: &Recipe,
+        collected: &mut Collected,
+    ) -> Result<(), Finding> {
+        let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
+        let result = self.part(|world| world.wait_for(wait));
+        let observation = &mut collected.observation;
+        observation.calls = self.triage.labelled_calls();
+        observation.calls.retain(is_own_call);
+        if self.world.has_failed_client() && recipe.denials.is_empty() {
+            return Err(Finding::Broken(crate::rule::Broken {
+                rule: crate::world::CLIENT_SUCCEEDS.into(),
+                host: None,
+                explanation: "a client failed".into(),
+                subject: Box::default(),
+            }));
+        }
+        // Hosts with plain timers can use up the step limit in a long wait.
+        if matches!(result, Ok(()) | Err(Finding::OutOfSteps { .. })) {
+            let history = self.history();
+            observation.triggers = self.request_triggers(&history).into_iter().collect();
+            observation.history = Some(Arc::new(history));
+        }
+        result
+    }
+
+    /// The run up to now.
+    pub(super) fn history(&self) -> History {
+        let stand_ins = self.stand_ins.as_ref().map_or(&[][..], |stand_ins| &stand_ins.all);
+        history::of(&self.world, &self.triage.calls(), &self.sights.borrow(), stand_ins)
+    }
+
+    /// The trigger at each call of a client, after the index of its operation.
+    pub(super) fn request_triggers(&self, history: &History) -> Vec<(usize, Trigger)> {
+        let anchors = self.triage.anchors();
+        let requests = history
+            .operations
+            .iter()
+            .enumerate()
+            .filter(|(_, call)| call.host.kind == HostKind::Client);
+        let triggers = requests.filter_map(|(index, call)| {
+            let trigger = Trigger::BeforePacket {
+                from: call.host.name.to_string(),
+                to: call.peer_name()?.into(),
+                nth: call.delivery.packet?,
+            };
+            Some((index, anchors.anchor(&trigger)))
+        });
+        triggers.collect()
+    }
+}

@@ -1,0 +1,150 @@
+//! The plans of references: a seed, a timing, and the requests that the servers must not receive.
+
+use std::time::Duration;
+
+use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::plan::Plan;
+use crate::random::Seed;
+use crate::run::is_inspector;
+use crate::system::AnySystem;
+use crate::world::{HostFacts, LinkProfile, Order};
+
+/// The time that a reference gives jobs which outlast their clients. The settle timeout limits it.
+pub(in crate::run) const WAIT: Duration = Duration::from_secs(60);
+
+/// Different waits reveal values that keep changing, such as a heartbeat.
+const WAIT_STEP: Duration = Duration::from_millis(1_300);
+
+/// The difference between a fault-free run and the others, apart from its seeds.
+#[derive(Clone, Copy)]
+enum Timing {
+    /// The largest latency.
+    Latency(u64),
+    /// The clients start late, one after another.
+    LateClients { is_reversed: bool },
+    /// All clocks are set, as far as a long fault, a clock step or skipped time would move a timestamp.
+    Clocks { by_us: i64 },
+}
+
+const TIMINGS: [Timing; 9] = [
+    Timing::Latency(2_000),
+    Timing::Latency(1_000),
+    Timing::Latency(10_000),
+    Timing::Latency(20_000),
+    Timing::LateClients { is_reversed: false },
+    Timing::LateClients { is_reversed: true },
+    Timing::Clocks { by_us: 4_033_300_000 },
+    Timing::Clocks { by_us: -67_700_000 },
+    Timing::Clocks { by_us: 93_722_900_000 },
+];
+
+/// The indices of all timings.
+pub(in crate::run) const ALL_TIMINGS: [u8; 9] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
+
+/// Everything that determines a reference.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Recipe {
+    /// Its faults only produce the timing, and need not be in the fault model.
+    pub(super) plan: Plan,
+    /// The faults on the clients' links, each of which denies the servers one attempt of a request.
+    pub(super) denials: Vec<PlannedFault>,
+    /// The time for jobs after the clients have finished.
+    pub(in crate::run) wait: Duration,
+    /// The run lasts at least until this time.
+    pub(in crate::run) until: Duration,
+    /// How far the clocks are set.
+    pub(in crate::run) clock_step_us: i64,
+    /// Whether it runs the commands of `same-result` rules.
+    pub(in crate::run) has_outputs: bool,
+    /// Whether other runs have its boot seed, so that boot images pay.
+    pub(super) shares_boots: bool,
+}
+
+impl Recipe {
+    /// A workload's fault-free run with one of [`ALL_TIMINGS`], and seeds of its own.
+    pub(in crate::run) fn timed(
+        system: &AnySystem,
+        plan: &Plan,
+        hosts: &[HostFacts],
+        index: u8,
+        wait: Duration,
+    ) -> Self {
+        // Seeds this far apart share no boot seed.
+        let seed = Seed(u64::from(index) * 1_000);
+        let timing = TIMINGS[usize::from(index)];
+        let mut work = plan.work.clone();
+        system.set_boot_seed(&mut work, None);
+        system.set_boot_seed(&mut work, Some(seed));
+        let latency_us_max = if let Timing::Latency(us) = timing { us } else { 5_000 };
+        let faults = shifts(system, hosts, timing);
+        let plan = Plan {
+            seed,
+            // Healing would end a delay early.
+            heal_at_us: faults.iter().map(delay_us).max().unwrap_or(0) + 1,
+            order: if index.is_multiple_of(2) { Order::Uniform } else { Order::Race },
+            link: LinkProfile { latency_us_min: latency_us_max / 10, latency_us_max },
+            work,
+            faults,
+        };
+        Self {
+            plan,
+            denials: Vec::new(),
+            wait: wait + WAIT_STEP * index.into(),
+            until: Duration::ZERO,
+            clock_step_us: if let Timing::Clocks { by_us } = timing { by_us } else { 0 },
+            has_outputs: true,
+            shares_boots: index == 0,
+        }
+    }
+
+    /// A plan without its faults. Its clients draw the same random workload, and it lasts at least `until` this
+    /// time, so that a periodic job runs as often.
+    pub(in crate::run) fn twin(
+        system: &AnySystem,
+        plan: &Plan,
+        wait: Duration,
+        until: Duration,
+    ) -> Self {
+        let mut recipe = Self::timed(system, plan, &[], 0, wait);
+        recipe.plan.seed = plan.seed;
+        recipe.plan.work = plan.work.clone();
+        system.set_quiet_us(&mut recipe.plan.work, None);
+        Self { until, has_outputs: false, ..recipe }
+    }
+}
+
+/// The pauses and clock steps that produce a timing.
+fn shifts(system: &AnySystem, hosts: &[HostFacts], timing: Timing) -> Vec<PlannedFault> {
+    let hosts = hosts.iter().filter(|host| !is_inspector(&host.name));
+    let at_start = |fault| PlannedFault { trigger: Trigger::After { at_us: None }, fault };
+    match timing {
+        Timing::Latency(_) => Vec::new(),
+        Timing::LateClients { is_reversed } => {
+            let mut clients: Vec<_> = hosts.filter(|host| host.is_client).collect();
+            if is_reversed {
+                clients.reverse();
+            }
+            let first_us = if is_reversed { 3_400_000 } else { 61_200_000 };
+            let freeze = |(place, host): (u64, &HostFacts)| {
+                at_start(Fault::Freeze {
+                    host: host.name.clone(),
+                    for_us: first_us + place * 1_100_000,
+                })
+            };
+            (0..).zip(clients).map(freeze).collect()
+        }
+        Timing::Clocks { by_us } => {
+            let steps =
+                hosts.map(|host| at_start(Fault::ClockStep { host: host.name.clone(), by_us }));
+            // Only a clock step moves a timestamp back, and the fault model may exclude it.
+            let environment = system.environment();
+            steps
+                .filter_map(|step| if by_us > 0 { Some(step) } else { environment.fit(step) })
+                .collect()
+        }
+    }
+}
+
+fn delay_us(planned: &PlannedFault) -> u64 {
+    if let Fault::Freeze { for_us, .. } = planned.fault { for_us } else { 0 }
+}

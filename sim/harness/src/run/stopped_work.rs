@@ -1,0 +1,327 @@
+//! The check of `work-finishes`, which is the last one of a run.
+//!
+//! A write is missing only if no reference with the run's requests lacks it. The work then gets time, and the
+//! result must stand against the run's own seed and without any later request that may have cancelled it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use holdover_history::rules::Doubt;
+use holdover_history::rules::finishes::{self, Ending, Stop};
+use holdover_history::{Alignment, Baseline, Bound, History, OutsideWrite};
+
+use super::finding::Finding;
+use super::offender::Offender;
+use super::references::{self, Matched, Recipe, References, denial};
+use super::stand_ins::StandIns;
+use super::{Course, Purpose, execute, watchdog};
+use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::plan::Plan;
+use crate::rule::Broken;
+use crate::stand_in::DefaultRule;
+use crate::stand_in::facts::{Fact, Facts};
+use crate::stand_in::question::Question;
+use crate::stand_in::stop_wording::StopWording;
+use crate::system::AnySystem;
+use crate::system::horizon::LookAhead;
+use crate::world::World;
+use crate::world::guest::SourceLine;
+
+const RULE: DefaultRule = DefaultRule::WorkFinishes;
+
+/// A violation of `work-finishes`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct StoppedWork {
+    pub(super) broken: Broken,
+    pub(super) site: Offender,
+    /// The reference, which has all the steps that the explanation lists.
+    recipe: Recipe,
+    /// A harmless fault at each of those steps.
+    steps: Vec<PlannedFault>,
+    last_step_us: u64,
+}
+
+impl StoppedWork {
+    /// The host and the source line of each step of the explanation, by its number. Finding them takes a run.
+    pub(crate) fn source_lines(&self, system: &AnySystem) -> Vec<(usize, String, SourceLine)> {
+        let located = references::locate(system, &self.recipe, &self.steps, self.last_step_us);
+        let mut lines: Vec<_> = located
+            .into_iter()
+            .map(|(index, location)| (index + 1, location.host, location.line))
+            .collect();
+        lines.sort_by_key(|(number, ..)| *number);
+        lines.dedup_by_key(|(number, ..)| *number);
+        lines
+    }
+}
+
+/// The state of a run's work at one moment.
+pub(super) enum Progress {
+    /// It has finished, has failed on record, or cannot be judged.
+    Settled,
+    /// Some write is missing, and may still come.
+    Open,
+    Stopped(Box<StoppedWork>),
+}
+
+/// Whether the work has had its time.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Deadline {
+    Ahead,
+    Passed,
+}
+
+impl Course {
+    pub(super) fn check_work(&mut self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
+        for wait in [self.settles_within / 5, self.settles_within * 4 / 5] {
+            if let Progress::Settled = self.progress(system, plan, Deadline::Ahead) {
+                return Ok(());
+            }
+            match self.part(|world| world.wait_for(wait)) {
+                // The work has not had its time, so the run says nothing about it.
+                Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => {
+                    self.judged.insert(RULE.name().into(), false);
+                    return Ok(());
+                }
+                other => other?,
+            }
+        }
+        match self.progress(system, plan, Deadline::Passed) {
+            Progress::Stopped(stopped) => Err(Finding::Broken(self.fail_with(*stopped))),
+            Progress::Settled | Progress::Open => Ok(()),
+        }
+    }
+
+    pub(super) fn fail_with(&mut self, stopped: StoppedWork) -> Broken {
+        self.stopped_work.insert(stopped).broken.clone()
+    }
+
+    /// Whether a finding is this run's violation of `work-finishes`.
+    pub(super) fn is_stopped_work(&self, finding: Option<&Finding>) -> bool {
+        self.stopped_work.is_some() && finding.is_some_and(|finding| finding.class() == RULE.name())
+    }
+
+    /// Whether some write was missing at the latest check.
+    pub(super) fn has_open_work(&self) -> bool {
+        self.stand_ins.as_ref().is_some_and(|stand_ins| stand_ins.has_open_work.get())
+    }
+
+    pub(super) fn progress(
+        &mut self,
+        system: &AnySystem,
+        plan: &Plan,
+        deadline: Deadline,
+    ) -> Progress {
+        let stand_ins =
+            self.stand_ins.clone().filter(|all| all.has_rule(RULE) && !system.skips_verdict());
+        let Some(stand_ins) = stand_ins else { return Progress::Settled };
+        stand_ins.of_work.take();
+        stand_ins.has_open_work.set(false);
+        let has_write = self
+            .world
+            .records()
+            .iter()
+            .any(|record| record.event.get::<crate::stand_in::Write>().is_some());
+        let references = self.references(system, plan);
+        // The fault-free run before a sweep may end before its jobs do.
+        if !self.is_compared() && !has_write && !self.policy.outlasts_clients {
+            return Progress::Settled;
+        }
+        let baseline = references.baseline();
+        if !finishes::applies(&baseline, |host| stand_ins.checks(RULE, host)) {
+            return Progress::Settled;
+        }
+        if !self.is_compared() {
+            self.count_as_judged(RULE);
+            return Progress::Settled;
+        }
+        let history = self.history();
+        let check = Check {
+            course: self,
+            stand_ins: &stand_ins,
+            references,
+            baseline: &baseline,
+            history: &history,
+        };
+        let Some(progress) = check.progress(deadline) else {
+            self.judged.insert(RULE.name().into(), false);
+            return Progress::Settled;
+        };
+        self.count_as_judged(RULE);
+        progress
+    }
+}
+
+struct Check<'a> {
+    course: &'a Course,
+    stand_ins: &'a StandIns,
+    references: References<'a>,
+    baseline: &'a Baseline,
+    history: &'a History,
+}
+
+impl Check<'_> {
+    /// `None` if the run has no reference.
+    fn progress(&self, deadline: Deadline) -> Option<Progress> {
+        let mut whole = self.references.timed(0);
+        let mut progress = self.against(&whole, Deadline::Ahead)?;
+        if deadline == Deadline::Passed && !matches!(progress, Progress::Settled) {
+            whole = self.references.twin(Duration::ZERO);
+            progress = self.against(&whole, deadline)?;
+        }
+        Some(progress)
+    }
+
+    fn missing<'a>(&self, reference: &'a History) -> Vec<&'a OutsideWrite> {
+        let mut missing = finishes::missing(self.history, reference, self.baseline);
+        missing.retain(|write| self.stand_ins.checks(RULE, &write.host));
+        missing
+    }
+
+    fn against(&self, whole: &Recipe, deadline: Deadline) -> Option<Progress> {
+        let Self { references, history, baseline, .. } = self;
+        let all = references.observe(whole).history.clone()?;
+        let lacking = self.missing(&all);
+        if lacking.is_empty() {
+            return Some(Progress::Settled);
+        }
+        let least = references.matched(whole, history, baseline, Bound::Least)?;
+        let mut missing = self.missing(&least.history);
+        let alignment = Alignment::of(history, &all, baseline);
+        if !missing.is_empty() && alignment.uncertain_count() > 0 {
+            // A request that the client saw fail may have cancelled the work.
+            let most = references.matched(whole, history, baseline, Bound::Most)?;
+            let also = self.missing(&most.history);
+            missing.retain(|write| {
+                also.iter().any(|other| {
+                    (&other.host, &other.write.operation) == (&write.host, &write.write.operation)
+                })
+            });
+        }
+        if missing.is_empty() {
+            if let Some(request) = alignment.reworded().next() {
+                let request = all.operations[request].label().into();
+                self.note(lacking[0], Fact::OtherResponse { request });
+            }
+            return Some(Progress::Settled);
+        }
+        self.stand_ins.has_open_work.set(true);
+        let mut stoppage = finishes::stoppage(history, &least.history, &missing, baseline, &[]);
+        if let Ending::Recorded(_) = stoppage.ending {
+            // Housekeeping may also start after the references have ended.
+            let lasting = self.course.lasting_history(references);
+            stoppage = finishes::stoppage(
+                history,
+                &least.history,
+                &missing,
+                baseline,
+                &Vec::from_iter(lasting.as_deref()),
+            );
+        }
+        if let Ending::Recorded(record) = stoppage.ending {
+            let record = &history.operations[record];
+            let record = format!(
+                "`{}` to {}",
+                record.label(),
+                record.peer.as_ref().map_or("", |peer| &peer.role)
+            );
+            self.note(missing[0], Fact::RecordedFailure { record });
+            return Some(Progress::Settled);
+        }
+        if deadline == Deadline::Ahead {
+            return Some(Progress::Open);
+        }
+        let stopped =
+            stoppage.stops.iter().find_map(|stop| self.stopped(stop, &stoppage.ending, &least));
+        Some(stopped.map_or(Progress::Settled, |stopped| Progress::Stopped(Box::new(stopped))))
+    }
+
+    fn note(&self, write: &OutsideWrite, fact: Fact) {
+        let facts: &mut Facts = &mut self.stand_ins.of_work.borrow_mut();
+        facts.insert((write.host.to_string(), write.write.operation.clone(), fact));
+    }
+
+    /// The violation at a stop, unless it is known, cancelled or doubtful.
+    fn stopped(
+        &self,
+        stop: &Stop<'_>,
+        ending: &Ending,
+        reference: &Matched,
+    ) -> Option<StoppedWork> {
+        let calls = &reference.observation.calls;
+        let site = Offender::of_call(&calls[stop.site], calls);
+        if self.course.triage.accepts_at(RULE.name(), Some(&site)) {
+            return None;
+        }
+        if let Some(first) = stop.overtakers.first().filter(|_| !self.stops_alone(&stop.overtakers))
+        {
+            let request = self.history.operations[*first].label().into();
+            self.note(stop.write, Fact::Overtaken { request });
+            return None;
+        }
+        let interface = self.references.system.interface();
+        let wording =
+            StopWording { stop, history: self.history, reference: &reference.history, interface };
+        if let Ending::Unread(_) = ending {
+            let question = Question {
+                doubt: Doubt::UnreadStore,
+                rule: RULE.name().into(),
+                site: Some(site.entry(&BTreeSet::new())),
+                route: stop.write.write.route.clone(),
+                faults: self.course.faults_in_words(),
+                evidence: wording.evidence(),
+            };
+            self.note(stop.write, Fact::Question(Box::new(question)));
+            return None;
+        }
+        let steps = wording.steps().map(|index| &reference.history.operations[index]);
+        let probes = steps.map(|step| {
+            let from = step.host.name.to_string();
+            let to = step.peer_name().unwrap_or_default().to_owned();
+            let trigger = Trigger::BeforePacket {
+                from: from.clone(),
+                to: to.clone(),
+                nth: step.delivery.packet.unwrap_or(u64::MAX),
+            };
+            PlannedFault { trigger, fault: Fault::Late { from, to, extra_us: 1 } }
+        });
+        Some(StoppedWork {
+            broken: Broken {
+                rule: RULE.name().into(),
+                host: None,
+                explanation: wording.explanation(),
+                subject: Box::default(),
+            },
+            site,
+            recipe: reference.recipe.clone(),
+            steps: probes.collect(),
+            last_step_us: stop.write.at_ns / 1_000,
+        })
+    }
+
+    /// Whether the plan also breaks the rule if the servers never receive these later requests.
+    fn stops_alone(&self, overtakers: &[usize]) -> bool {
+        if self.course.is_isolated {
+            return true;
+        }
+        let References { system, plan, pulse, .. } = &self.references;
+        let triggers = self.course.request_triggers(self.history);
+        let requests = triggers.iter().map(|(call, trigger)| (trigger, overtakers.contains(call)));
+        let denials = denial::faults(&requests.collect::<Vec<_>>());
+        let key = format!("{} {plan:?} {denials:?}", system.calibration_key(plan.work.clone()));
+        *system.references.isolations.get(key, pulse, |pulse| {
+            let system = &system.looking_ahead(LookAhead::ForRecovery);
+            // A thread has one world at a time, and the caller's is still alive.
+            watchdog::on_another_thread(|| {
+                let prepare = |world: &mut World| {
+                    pulse.follow(Some(world.pulse()));
+                    references::deny(world, &denials);
+                };
+                let result = execute(system, plan, prepare, Purpose::Isolate, |_, _| ());
+                result.is_ok_and(|(run, _)| {
+                    run.finding.is_some_and(|finding| finding.class() == RULE.name())
+                })
+            })
+        })
+    }
+}

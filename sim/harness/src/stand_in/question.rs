@@ -1,0 +1,116 @@
+//! Questions: the runs that only a guess makes acceptable, and the lines that settle each.
+
+use holdover_history::rules::Doubt;
+use serde::{Deserialize, Serialize};
+
+use crate::interface::Interface;
+
+/// A question about one operation of a stand-in.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct Question {
+    pub(crate) doubt: Doubt,
+    /// The rule that the run breaks if the guess is wrong.
+    pub(crate) rule: String,
+    /// The request of the route that the user has written for it, if any.
+    pub(crate) route: Option<String>,
+    /// The `site` of a known failure that would accept it.
+    pub(crate) site: Option<String>,
+    /// The faults of the run, in the past tense.
+    pub(crate) faults: Vec<String>,
+    pub(crate) evidence: String,
+}
+
+/// The line of a route that declares its class, in a system file and in Rust.
+struct Class(&'static str, &'static str);
+
+const EFFECT: Class = Class("effect = true", ".effect(true)");
+const NO_EFFECT: Class = Class("effect = false", ".effect(false)");
+const REPEATABLE: Class = Class("repeatable = true", ".repeatable()");
+
+impl Question {
+    /// The question itself. "Yes" means that the run is right.
+    pub(crate) fn text(&self, host: &str, operation: &str) -> String {
+        let request = format!("`{operation}` to {host}");
+        match self.doubt {
+            Doubt::Update => format!(
+                "Is it harmless to repeat {request}? Only its name suggests that it sets a state."
+            ),
+            Doubt::NoEffect => {
+                format!("Does {request} change nothing? Only its name and fields suggest that.")
+            }
+            Doubt::Reversal => {
+                format!("Does {request} take the earlier effect back? Only its name suggests that.")
+            }
+            Doubt::OtherEffect => format!(
+                "Is the extra {request} intended, as an apology would be? It differs from the usual one."
+            ),
+            Doubt::Notice => format!(
+                "May {request} accompany the other effect? Only faults cause it, and both name the same order."
+            ),
+            Doubt::Bookkeeping => {
+                format!("May this field of {request} differ after a fault, as a version does?")
+            }
+            Doubt::UnreadStore => format!(
+                "Is the failure of {request} recorded? Its sender then wrote to a file or a store that holdover cannot read."
+            ),
+        }
+    }
+
+    /// The lines that let the run pass.
+    pub(crate) fn if_yes(&self, host: &str, operation: &str, interface: Interface) -> String {
+        let class = match self.doubt {
+            Doubt::Update | Doubt::Bookkeeping => REPEATABLE,
+            Doubt::NoEffect | Doubt::Notice => NO_EFFECT,
+            // Another class would also hide the route's real duplicates.
+            Doubt::Reversal | Doubt::OtherEffect | Doubt::UnreadStore => {
+                return self.known(interface);
+            }
+        };
+        self.route_table(host, operation, &class, interface)
+    }
+
+    /// The lines that make the run fail.
+    pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
+        self.route_table(host, operation, &EFFECT, interface)
+    }
+
+    fn route_table(
+        &self,
+        host: &str,
+        operation: &str,
+        Class(key, method): &Class,
+        interface: Interface,
+    ) -> String {
+        let request = self.route.as_deref().unwrap_or(operation);
+        if !interface.is_file() {
+            return format!("Route::new({request:?})?{method}");
+        }
+        let request = toml::Value::from(request);
+        if self.route.is_some() {
+            return format!("# Add this line to the route with request = {request}\n{key}");
+        }
+        format!("[[hosts.{}.routes]]\nrequest = {request}\n{key}", toml_key(host))
+    }
+
+    fn known(&self, interface: Interface) -> String {
+        let rule = &self.rule;
+        if !interface.is_file() {
+            let site = self.site.iter().map(|site| format!(".at({site:?})"));
+            return format!(
+                "KnownFailure::new({rule:?}, \"It is intended.\"){}",
+                site.collect::<String>()
+            );
+        }
+        let site = self.site.iter().map(|site| format!("site = {}\n", toml::Value::from(&**site)));
+        format!(
+            "[[known]]\nrule = \"{rule}\"\n{}reason = \"It is intended.\"",
+            site.collect::<String>()
+        )
+    }
+}
+
+/// A host's name as a part of a table's header.
+pub(crate) fn toml_key(name: &str) -> String {
+    let is_bare = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    if is_bare { name.into() } else { toml::Value::from(name).to_string() }
+}

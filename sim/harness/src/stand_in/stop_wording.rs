@@ -1,0 +1,92 @@
+//! The explanation of work that has stopped, with the remedy that fits.
+
+use holdover_history::rules::finishes::{Remedy, Stop};
+use holdover_history::{History, Kind, Operation};
+
+use crate::interface::Interface;
+
+pub(crate) struct StopWording<'a> {
+    pub(crate) stop: &'a Stop<'a>,
+    pub(crate) history: &'a History,
+    pub(crate) reference: &'a History,
+    pub(crate) interface: Interface,
+}
+
+impl StopWording<'_> {
+    /// The indices, in the reference, of the steps that are listed.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = usize> {
+        [self.stop.request, self.stop.last_step, Some(self.stop.missing_step)].into_iter().flatten()
+    }
+
+    /// The problem, and the numbered steps.
+    pub(crate) fn evidence(&self) -> String {
+        let Stop { write, request, last_step, missing_step, .. } = self.stop;
+        let step = |index: &usize| describe(&self.reference.operations[*index]);
+        let lines = [
+            request.map(|request| self.request(request)),
+            last_step.as_ref().map(|index| format!("The last step that happened: {}", step(index))),
+            Some(format!("The first step that did not: {}", step(missing_step))),
+        ];
+        let mut text = format!(
+            "`{}` never took effect on {}, and nothing reported a failure:",
+            write.write.operation, write.host
+        );
+        for (number, line) in (1..).zip(lines.into_iter().flatten()) {
+            text.extend([format!("\n  {number}. "), line]);
+        }
+        text + &format!("\nWithout faults, {} receives {}.", write.host, write.write.request())
+    }
+
+    fn request(&self, usual: usize) -> String {
+        let own = self.stop.acknowledged.map(|index| &self.history.operations[index]);
+        let request = own.unwrap_or(&self.reference.operations[usual]);
+        let sent = describe(request);
+        match own.and_then(|request| request.delivery.reply.as_ref()) {
+            Some(reply) => {
+                format!("The request: {sent}, which acknowledged it with `{}`", reply.kind)
+            }
+            None => format!("The request: {sent}"),
+        }
+    }
+
+    pub(crate) fn explanation(&self) -> String {
+        let remedy = match self.stop.remedy {
+            Remedy::ReturnError => {
+                "Return the error: a request may succeed only once this step is confirmed, or is stored to be \
+                 retried."
+            }
+            Remedy::Outbox => {
+                "Use an outbox: store that this step is due in the same transaction as the step before it, and \
+                 let a worker carry out what is due. A retry must not skip it."
+            }
+            Remedy::ExpiringClaim => {
+                "Use a claim that expires: take a job again if it has been running for longer than its lease, or \
+                 mark it as failed."
+            }
+            Remedy::LateAcknowledgement => {
+                "Acknowledge after the work: a job may leave its queue, or an offset may pass it, only once it \
+                 has finished or its failure is recorded. A second delivery must not skip this step."
+            }
+            Remedy::ResumedPolling => {
+                "No worker takes the job. Give the worker's requests a timeout, and let it reconnect and look for \
+                 waiting jobs after an error."
+            }
+        };
+        let host = &self.stop.write.host;
+        let exemption = if self.interface.is_file() {
+            format!(
+                "set `work-finishes = false` in [hosts.{host}], or list the failure under [[known]]"
+            )
+        } else {
+            "use `StandIn::work_finishes(false)` or a `KnownFailure`".into()
+        };
+        format!("{} {remedy} If this write may be lost, {exemption}.", self.evidence())
+    }
+}
+
+fn describe(step: &Operation) -> String {
+    let peer = step.peer.as_ref().map_or("", |peer| &peer.role);
+    let direction = if step.kind == Kind::Push { "receives" } else { "sends" };
+    let preposition = if step.kind == Kind::Push { "from" } else { "to" };
+    format!("{} {direction} `{}` {preposition} {peer}", step.host.role, step.label())
+}

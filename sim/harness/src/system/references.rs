@@ -1,0 +1,38 @@
+//! The results of fault-free runs, which the runs of a sweep share. `run/references` makes them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use holdover_history::{Baseline, History};
+
+use super::memo::Memo;
+use crate::fault::{ClockRange, Trigger};
+use crate::wire::Call;
+use crate::world::Record;
+
+/// The standard output of each `same-result` rule's command.
+pub(crate) type Outputs = BTreeMap<String, String>;
+
+/// All that the rules need of one reference.
+#[derive(Default)]
+pub(crate) struct Observation {
+    /// `None` if the run failed before its jobs had had their time.
+    pub(crate) history: Option<Arc<History>>,
+    /// The call of each of its operations, with the labels of reports.
+    pub(crate) calls: Vec<Call>,
+    pub(crate) records: Vec<Record>,
+    /// For each call of a client, by the index of its operation, the trigger at its site.
+    pub(crate) triggers: BTreeMap<usize, Trigger>,
+    /// `None` if the run failed.
+    pub(crate) outputs: Option<(Outputs, ClockRange)>,
+    /// The rule that the run broke, or the reason why it did not start.
+    pub(crate) failure: Option<String>,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct ReferenceCache {
+    pub(crate) observations: Memo<Observation>,
+    pub(crate) baselines: Memo<Baseline>,
+    /// Whether a plan's work also stops without the requests that came after it.
+    pub(crate) isolations: Memo<bool>,
+}

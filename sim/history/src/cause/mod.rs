@@ -1,0 +1,17 @@
+//! The causes of operations: the request that a host was handling, the job that a step belongs to, and the
+//! queue from which that job came.
+//!
+//! Programs do not say why they act, so all of this is inferred from times, threads and shared ids. It orders
+//! the search and explains failures.
+
+mod flow;
+mod handling;
+mod job;
+pub mod series;
+mod trail;
+mod values;
+
+pub use flow::{Rhythm, Step, steps};
+pub use handling::{AFTER_RESPONSE_NS, Handling};
+pub use job::Job;
+pub(crate) use trail::Trail;

@@ -1,0 +1,144 @@
+//! The history of one run.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use holdover_wire::{Boundary, ResponseClass};
+
+use crate::compensation::mark_cancelled;
+use crate::operation::{HostKind, Kind, Operation};
+use crate::outside::{OutsideWrite, Sending};
+use crate::request::ClientRequest;
+
+/// What an observer has recorded of a run.
+#[derive(Default)]
+pub struct Observed {
+    /// In the order of their times.
+    pub operations: Vec<Operation>,
+    /// The requests that stand-ins have received, apart from plain reads, in the order of their arrival.
+    pub writes: Vec<OutsideWrite>,
+    /// The times at which each host synced its disk.
+    pub syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
+    /// The times at which each host's process ended.
+    pub stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
+    /// Whether a client has failed, so that it may not have submitted all of its work.
+    pub has_failed_client: bool,
+    /// The duration of the run.
+    pub end_ns: u64,
+}
+
+/// The result of an operation, once its transaction has ended.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Outcome {
+    /// Whether the peer carried it out.
+    pub(crate) is_applied: bool,
+    /// Whether the sender learned of that.
+    pub(crate) is_confirmed: bool,
+}
+
+/// The operations of a run, with the requests of its clients and the changes to its outside APIs.
+#[derive(Default)]
+pub struct History {
+    /// In the order of their times.
+    pub operations: Vec<Operation>,
+    /// The effects and updates at stand-ins, in the order of their arrival.
+    pub writes: Vec<OutsideWrite>,
+    /// The requests that only a guess makes repeatable, as if each were an effect.
+    pub(crate) guessed: Vec<OutsideWrite>,
+    /// The clients' writes to servers.
+    pub(crate) requests: Vec<ClientRequest>,
+    /// Their other calls to servers.
+    pub(crate) reads: Vec<ClientRequest>,
+    /// The outcome of each operation.
+    pub(crate) outcomes: Vec<Outcome>,
+    pub(crate) syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
+    stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
+    pub(crate) has_failed_client: bool,
+    pub(crate) end_ns: u64,
+}
+
+impl History {
+    /// Derives the outcomes, the clients' requests and the compensations.
+    pub fn new(observed: Observed) -> Self {
+        let Observed { operations, mut writes, syncs_ns, stops_ns, has_failed_client, end_ns } =
+            observed;
+        for write in &mut writes {
+            if let Some(index) = write.call {
+                write.sending = Sending::of(&operations[index]);
+            }
+        }
+        let guessed = writes.iter().filter_map(OutsideWrite::as_guessed_effect).collect();
+        writes.retain(|write| write.write.is_watched());
+        mark_cancelled(&mut writes);
+        let is_request = |operation: &Operation| {
+            operation.kind == Kind::Call
+                && operation.host.kind == HostKind::Client
+                && (operation.writes || operation.is_work)
+                && !operation.goes_to(HostKind::StandIn)
+        };
+        let requests = operations.iter().enumerate().filter(|(_, operation)| is_request(operation));
+        let requests = requests.map(|(index, operation)| ClientRequest::of(index, operation));
+        let (requests, reads) = requests.partition(|request| operations[request.call].writes);
+        Self {
+            requests,
+            reads,
+            outcomes: outcomes(&operations),
+            operations,
+            writes,
+            guessed,
+            syncs_ns,
+            stops_ns,
+            has_failed_client,
+            end_ns,
+        }
+    }
+
+    /// Whether the clients change something only by their requests to servers, so that a reference can repeat a
+    /// part of their work.
+    pub fn has_only_requests(&self) -> bool {
+        let is_own_write = |write: &OutsideWrite| write.sending.kind == Some(HostKind::Client);
+        !self.requests.is_empty() && !self.writes.iter().any(is_own_write)
+    }
+
+    /// Whether a host's process ended between two times.
+    pub(crate) fn has_stopped(&self, host: &str, [from_ns, to_ns]: [u64; 2]) -> bool {
+        let mut stops = self.stops_ns.get(host).into_iter().flatten();
+        stops.any(|at_ns| (from_ns..=to_ns).contains(at_ns))
+    }
+}
+
+fn is_success(class: &ResponseClass) -> bool {
+    !matches!(class, ResponseClass::Error(_))
+}
+
+/// A statement within a transaction has the outcome of its commit, and none without one.
+fn outcomes(operations: &[Operation]) -> Vec<Outcome> {
+    let mut outcomes = vec![Outcome::default(); operations.len()];
+    let mut open = BTreeMap::<usize, Vec<usize>>::new();
+    for (index, operation) in operations.iter().enumerate() {
+        let delivery = &operation.delivery;
+        let has_arrived = delivery.arrived_ns.is_some();
+        let outcome = if delivery.is_one_way || operation.kind == Kind::Push {
+            Outcome { is_applied: has_arrived, is_confirmed: has_arrived }
+        } else {
+            Outcome {
+                is_applied: delivery.served.as_ref().is_some_and(is_success),
+                is_confirmed: delivery.reply.as_ref().is_some_and(|reply| is_success(&reply.class)),
+            }
+        };
+        if delivery.is_uncommitted {
+            if outcome.is_applied {
+                open.entry(delivery.connection).or_default().push(index);
+            }
+            continue;
+        }
+        outcomes[index] = outcome;
+        let statements = open.remove(&delivery.connection).unwrap_or_default();
+        if operation.request.as_ref().is_some_and(|one| one.boundary == Some(Boundary::Commit)) {
+            for statement in statements {
+                outcomes[statement] = outcome;
+            }
+        }
+    }
+    outcomes
+}

@@ -1,0 +1,33 @@
+//! A run of [holdover](https://docs.rs/holdover) as operations, their causes and what they change.
+//!
+//! The search, the automatic rules and the reports read a run through this crate. It performs no I/O and
+//! starts no run: a rule is a function of one [`History`] and of the fault-free ones that it is given.
+//!
+//! Tests should depend on `holdover`. Everything here exists for the other holdover crates, and may change
+//! in any release.
+
+mod baseline;
+#[doc(hidden)]
+pub mod cause;
+#[doc(hidden)]
+pub mod comparison;
+mod compensation;
+mod history;
+mod operation;
+mod outside;
+mod request;
+#[doc(hidden)]
+pub mod rules;
+#[cfg(test)]
+mod testing;
+mod text;
+mod workload;
+
+#[doc(hidden)]
+pub use self::{
+    baseline::Baseline,
+    history::{History, Observed},
+    operation::{Delivery, Host, HostKind, Kind, Operation, Reply, Store},
+    outside::{OutsideWrite, Sending},
+    workload::{Alignment, Bound},
+};

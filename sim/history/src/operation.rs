@@ -1,0 +1,174 @@
+//! Operations: the requests, events and other steps of a run.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use holdover_wire::{Request, ResponseClass};
+
+/// The part that a host plays.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HostKind {
+    /// It submits the workload.
+    Client,
+    /// It belongs to the system under test.
+    Server,
+    /// It takes the place of an outside API.
+    StandIn,
+}
+
+/// One end of an operation.
+#[derive(Clone, Debug)]
+pub struct Host {
+    /// Its name.
+    pub name: Arc<str>,
+    /// The name that it shares with its replicas.
+    pub role: Arc<str>,
+    /// Its part.
+    pub kind: HostKind,
+}
+
+/// The form of an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kind {
+    /// A request on a connection.
+    Call,
+    /// A message that a server sends unasked, such as a broker's delivery.
+    Push,
+    /// An event that the host has emitted.
+    Event,
+    /// A datagram, a sync or a failpoint.
+    Other,
+}
+
+/// One step of a host.
+#[derive(Clone, Debug)]
+pub struct Operation {
+    /// Equal for the operations of one run that differ only in their values and replicas.
+    pub site: usize,
+    /// Its form.
+    pub kind: Kind,
+    /// The host that acts. For a push that is the recipient, as with the response to a blocking read.
+    pub host: Host,
+    /// The other end of a message.
+    pub peer: Option<Host>,
+    /// The request without its values, if it is decoded and does more than set up a connection.
+    pub request: Option<Arc<Request>>,
+    /// Whether it reads or changes data, unlike a handshake or a savepoint.
+    pub is_work: bool,
+    /// Whether it may change the peer's data, now or at a later commit.
+    pub writes: bool,
+    /// Whether it found nothing to do, like most polls.
+    pub is_idle: bool,
+    /// The time at which it was sent or occurred.
+    pub at_ns: u64,
+    /// The time at which the last packet of its response was sent.
+    pub answered_ns: Option<u64>,
+    /// The thread that acted, if that is known.
+    pub thread: Option<u64>,
+    /// The peer's thread that sent the response, if that is known.
+    pub responder: Option<u64>,
+    /// The packets of the request, or the fields of the event. They are compared, but never shown.
+    pub sent: Vec<Bytes>,
+    /// The packets of the response.
+    pub returned: Vec<Bytes>,
+    /// Its fate. The search leaves this out, because it reads only runs without faults.
+    pub delivery: Delivery,
+}
+
+/// What became of a call at each end. A fault can make the server answer one thing and the sender receive
+/// another.
+#[derive(Clone, Default, Debug)]
+pub struct Delivery {
+    /// Equal for the calls of one connection.
+    pub connection: usize,
+    /// The number of its first packet on its link. `None` for a copy that a proxy has sent.
+    pub packet: Option<u64>,
+    /// The time at which it reached the peer.
+    pub arrived_ns: Option<u64>,
+    /// Whether its protocol has no response to it.
+    pub is_one_way: bool,
+    /// Whether its effect waits for a later commit.
+    pub is_uncommitted: bool,
+    /// The kind of its peer, if that only stores data.
+    pub store: Option<Store>,
+    /// The outcome that the peer sent.
+    pub served: Option<ResponseClass>,
+    /// The response that reached the sender.
+    pub reply: Option<Reply>,
+}
+
+/// The kinds of store, as far as they differ in what an empty result means.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Store {
+    /// A statement that affects no row has changed nothing.
+    Sql,
+    /// A command may change data although it returns zero, as Redis's `HSET` does.
+    Other,
+}
+
+/// A response, as its recipient saw it.
+#[derive(Clone, Debug)]
+pub struct Reply {
+    /// The time of its arrival.
+    pub at_ns: u64,
+    /// Its outcome.
+    pub class: ResponseClass,
+    /// Such as `UPDATE 0`, `nil` or `409`.
+    pub kind: String,
+}
+
+impl Operation {
+    /// The time of its response, or else of the operation itself.
+    pub fn end_ns(&self) -> u64 {
+        self.answered_ns.unwrap_or(self.at_ns)
+    }
+
+    /// Whether it is work that may change data.
+    pub fn is_write(&self) -> bool {
+        self.is_work && self.writes
+    }
+
+    /// The name of the other end.
+    pub fn peer_name(&self) -> Option<&str> {
+        self.peer.as_ref().map(|peer| &*peer.name)
+    }
+
+    /// Its label in reports.
+    pub fn label(&self) -> &str {
+        self.request.as_ref().map_or("an undecoded request", |request| &request.text)
+    }
+
+    /// Whether both address one table, key prefix or route.
+    pub fn shares_target(&self, other: &Self) -> bool {
+        let requests = self.request.as_ref().zip(other.request.as_ref());
+        requests.is_some_and(|(own, other)| !own.target.is_empty() && own.target == other.target)
+    }
+
+    pub(crate) fn goes_to(&self, kind: HostKind) -> bool {
+        self.peer.as_ref().is_some_and(|peer| peer.kind == kind)
+    }
+
+    /// The role that has sent the message.
+    pub(crate) fn sender_role(&self) -> &str {
+        match (&self.peer, self.kind) {
+            (Some(peer), Kind::Push) => &peer.role,
+            _ => &self.host.role,
+        }
+    }
+
+    pub(crate) fn site_name(&self) -> SiteName {
+        SiteName {
+            role: Arc::clone(&self.host.role),
+            peer: self.peer.as_ref().map(|peer| Arc::clone(&peer.role)),
+            request: self.request.clone(),
+        }
+    }
+}
+
+/// The identity of a site in any run.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct SiteName {
+    pub(crate) role: Arc<str>,
+    pub(crate) peer: Option<Arc<str>>,
+    pub(crate) request: Option<Arc<Request>>,
+}

@@ -1,0 +1,345 @@
+//! The rule `work-finishes`, for the writes to stand-ins.
+//!
+//! A server must make each write that it makes in a reference with the same acknowledged requests, unless it
+//! records that the work has failed. A client's own write is not owed, because the client sees it fail.
+//!
+//! For example, a worker claims a job and is killed. Nothing claims the job again, so its report is never
+//! sent. The reference shows the request, the claim and the report, and the run has only the first two.
+//!
+//! Writes are counted by route, because a retry may change their parameters. Batching and coalescing change
+//! the number of requests, so a list counts as its items, and an update only if no later one replaces it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_standin::{Change, Role};
+
+pub use super::recorded::Ending;
+use super::recorded::ending;
+use super::violation::is_declared_effect;
+use crate::baseline::Baseline;
+use crate::cause::{self, Rhythm, Step, Trail};
+use crate::history::History;
+use crate::operation::{HostKind, Operation, SiteName};
+use crate::outside::OutsideWrite;
+use crate::text::{Words, common, group, request_line};
+use crate::workload::Alignment;
+
+/// The writes of servers that have landed, by route. A repeated update counts once.
+fn landed(history: &History) -> BTreeMap<&str, Vec<&OutsideWrite>> {
+    let mut updates = BTreeSet::new();
+    let writes = history.writes.iter().filter(|write| {
+        write.write.has_landed()
+            && write.sending.kind != Some(HostKind::Client)
+            && (write.write.role == Role::Effect || updates.insert(&write.timeless))
+    });
+    group(writes, |write| write.route())
+}
+
+fn item_count(writes: &[&OutsideWrite]) -> usize {
+    let size = |write: &&OutsideWrite| {
+        if write.write.updated_object().is_some() { 1 } else { write.item_count() }
+    };
+    writes.iter().map(size).sum()
+}
+
+/// The routes to which every fault-free run sends as much.
+fn steady_routes(baseline: &Baseline) -> BTreeSet<&str> {
+    let counts = baseline.runs.iter().map(|run| {
+        let routes = landed(run).into_iter();
+        routes.map(|(route, writes)| (route, item_count(&writes))).collect::<BTreeSet<_>>()
+    });
+    let shared = counts.reduce(|one, other| &one & &other).unwrap_or_default();
+    shared.into_iter().map(|(route, _)| route).collect()
+}
+
+/// Whether the rule could have failed at a stand-in that `is_checked`.
+pub fn applies(baseline: &Baseline, is_checked: impl Fn(&str) -> bool) -> bool {
+    let steady = steady_routes(baseline);
+    let mut writes = baseline.runs.iter().take(1).flat_map(|run| &run.writes);
+    writes.any(|write| is_checked(&write.host) && steady.contains(write.route()))
+}
+
+/// For each route, the first write of `reference` that a run lacks, in the order of their arrival.
+pub fn missing<'a>(
+    history: &History,
+    reference: &'a History,
+    baseline: &Baseline,
+) -> Vec<&'a OutsideWrite> {
+    let steady = steady_routes(baseline);
+    let own = landed(history);
+    let mut missing = Vec::new();
+    for (route, usual) in landed(reference) {
+        let own = own.get(route).map_or(&[][..], Vec::as_slice);
+        if !steady.contains(route) || item_count(own) >= item_count(&usual) {
+            continue;
+        }
+        let mut unpaired = unpaired(own, &usual, baseline);
+        if !is_merged(own, &usual, &unpaired, baseline) {
+            unpaired.retain(|write| !is_superseded(write, reference));
+            missing.extend(unpaired.first());
+        }
+    }
+    missing.sort_by_key(|write: &&OutsideWrite| write.at_ns);
+    missing
+}
+
+/// The usual writes that are left once each of the run's has taken the most similar one. A batch that has lost
+/// items is left too.
+fn unpaired<'a>(
+    own: &[&OutsideWrite],
+    usual: &[&'a OutsideWrite],
+    baseline: &Baseline,
+) -> Vec<&'a OutsideWrite> {
+    let constant_fields = |write: &OutsideWrite| -> BTreeSet<_> {
+        write
+            .row
+            .iter()
+            .map(|(name, value)| (name.clone(), baseline.effects.constant_part(value)))
+            .collect()
+    };
+    let usual_fields: Vec<_> = usual.iter().map(|write| constant_fields(write)).collect();
+    let mut pairs = Vec::new();
+    for (own_place, write) in own.iter().enumerate() {
+        let fields = constant_fields(write);
+        for (place, other) in usual_fields.iter().enumerate() {
+            pairs.push((fields.symmetric_difference(other).count(), place, own_place));
+        }
+    }
+    pairs.sort_unstable();
+    let mut partners = vec![None; usual.len()];
+    let mut taken = BTreeSet::new();
+    for (_, place, own_place) in pairs {
+        if partners[place].is_none() && taken.insert(own_place) {
+            partners[place] = Some(own[own_place]);
+        }
+    }
+    let left = usual.iter().zip(partners).filter(|(write, partner)| {
+        partner.is_none_or(|partner| item_count(&[partner]) < item_count(&[write]))
+    });
+    left.map(|(write, _)| *write).collect()
+}
+
+/// Whether the run's writes have absorbed the others, as a digest does: they are longer, and have each constant
+/// word that sets the others apart.
+fn is_merged(
+    own: &[&OutsideWrite],
+    usual: &[&OutsideWrite],
+    unpaired: &[&OutsideWrite],
+    baseline: &Baseline,
+) -> bool {
+    let all_words = |writes: &[&OutsideWrite]| -> Words {
+        writes.iter().flat_map(|write| write.words()).collect()
+    };
+    let longest = |writes: &[&OutsideWrite]| writes.iter().map(|write| write.words().len()).max();
+    let constants = common(baseline.runs.iter().map(|run| all_words(&Vec::from_iter(&run.writes))));
+    let shared = common(usual.iter().map(|write| write.words()));
+    let distinctive = &(&all_words(unpaired) & &constants) - &shared;
+    longest(own) > longest(usual)
+        && !distinctive.is_empty()
+        && distinctive.is_subset(&all_words(own))
+}
+
+/// Whether later updates replace all that an update has set.
+fn is_superseded(update: &OutsideWrite, reference: &History) -> bool {
+    let Some(object) = update.write.updated_object() else { return false };
+    let later: Vec<_> = reference
+        .writes
+        .iter()
+        .filter(|other| {
+            other.at_ns > update.at_ns
+                && other.host == update.host
+                && other.write.updated_object() == Some(object)
+        })
+        .collect();
+    let is_set_again = |name| later.iter().any(|other| other.write.parameters.contains_key(name));
+    later.iter().any(|other| other.write.change != Change::Merges)
+        || !later.is_empty() && update.write.parameters.keys().all(is_set_again)
+}
+
+/// The change that would have let the work finish.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Remedy {
+    /// A step failed while the request was handled, and the request succeeded.
+    ReturnError,
+    /// Nothing durable says that the next step is due.
+    Outbox,
+    /// The job is still claimed.
+    ExpiringClaim,
+    /// The job has left its queue.
+    LateAcknowledgement,
+    /// The job is in its queue, and no worker takes it.
+    ResumedPolling,
+}
+
+/// The place at which work has stopped. Apart from `acknowledged`, it refers to the reference.
+#[derive(Debug)]
+pub struct Stop<'a> {
+    /// The first write that is missing because of it.
+    pub write: &'a OutsideWrite,
+    /// The index of the request that caused the work. `None` if a server started it by itself.
+    pub request: Option<usize>,
+    /// The index of that request in the run.
+    pub acknowledged: Option<usize>,
+    /// The index of the last step that the run has too, unless that is the request.
+    pub last_step: Option<usize>,
+    /// The index of the first step that the run lacks.
+    pub missing_step: usize,
+    /// The index of the step that stands for the cause. One cause may stop many steps.
+    pub site: usize,
+    /// The change that fits.
+    pub remedy: Remedy,
+    /// The indices of the run's requests that came before this work could finish, and may have cancelled it.
+    pub overtakers: Vec<usize>,
+}
+
+/// Where and how a run's work has stopped.
+#[derive(Debug)]
+pub struct Stoppage<'a> {
+    /// One for each cause.
+    pub stops: Vec<Stop<'a>>,
+    /// Whether the system has taken note.
+    pub ending: Ending,
+}
+
+/// Explains the [`missing`] writes. `usual` are further fault-free runs, whose writes record no failure.
+pub fn stoppage<'a>(
+    history: &History,
+    reference: &History,
+    missing: &[&'a OutsideWrite],
+    baseline: &Baseline,
+    usual: &[&History],
+) -> Stoppage<'a> {
+    let steps = cause::steps(&reference.operations, reference.end_ns);
+    let trails: Vec<_> =
+        missing.iter().filter_map(|write| Some((*write, Trail::of(&steps, write.call?)))).collect();
+    let progress = Progress {
+        history,
+        steps: &steps,
+        alignment: Alignment::of(history, reference, baseline),
+        reference,
+    };
+    let mut stops: Vec<_> =
+        trails.iter().map(|(write, trail)| progress.stop(write, trail)).collect();
+    let mut sites = BTreeSet::new();
+    stops.retain(|stop| sites.insert(steps[stop.site].site));
+    let trails: Vec<_> = trails.into_iter().map(|(_, trail)| trail).collect();
+    let known =
+        baseline.runs.iter().map(|run| &**run).chain(usual.iter().copied()).chain([reference]);
+    let ending = match ending(history, &steps, &trails, &known.collect::<Vec<_>>()) {
+        Ending::Unread(_) if missing.iter().any(|write| is_declared_effect(write)) => {
+            Ending::Silent
+        }
+        other => other,
+    };
+    Stoppage { stops, ending }
+}
+
+/// A run beside the steps of its reference.
+struct Progress<'a> {
+    history: &'a History,
+    reference: &'a History,
+    steps: &'a [Step<'a>],
+    alignment: Alignment,
+}
+
+impl Progress<'_> {
+    fn stop<'a>(&self, write: &'a OutsideWrite, trail: &Trail) -> Stop<'a> {
+        let earlier = &trail.steps[..trail.steps.len() - 1];
+        let last_place = earlier.iter().rposition(|step| self.has_happened(*step));
+        let missing_step = trail.steps[last_place.map_or(0, |place| place + 1)];
+        let mut pairs = self.alignment.acknowledged();
+        let acknowledged =
+            pairs.find(|(usual, _)| Some(*usual) == trail.request).map(|(_, own)| own);
+        let claim = trail.claims.iter().rfind(|(claim, _)| {
+            self.steps[*claim].host.role == self.steps[missing_step].host.role
+                && self.steps[*claim].end_ns() <= self.steps[missing_step].end_ns()
+        });
+        let (site, remedy) = match claim {
+            Some(&(claim, _)) if claim == missing_step => (claim, Remedy::ResumedPolling),
+            Some(&(claim, Some(acknowledgement)))
+                if self.steps[claim].writes && !self.has_happened(acknowledgement) =>
+            {
+                (claim, Remedy::ExpiringClaim)
+            }
+            Some(&(claim, _)) => (claim, Remedy::LateAcknowledgement),
+            None if acknowledged
+                .is_some_and(|request| self.has_failed_within(missing_step, request)) =>
+            {
+                (missing_step, Remedy::ReturnError)
+            }
+            None => (missing_step, Remedy::Outbox),
+        };
+        Stop {
+            write,
+            request: trail.request,
+            acknowledged,
+            last_step: last_place.map(|place| trail.steps[place]),
+            missing_step,
+            site,
+            remedy,
+            overtakers: self.overtakers(write, trail.request),
+        }
+    }
+
+    /// Whether the run has as many results at a step's site as the reference. Which of several jobs has stopped
+    /// is not known.
+    fn has_happened(&self, step: usize) -> bool {
+        let site = self.steps[step].site_name();
+        // A poll that is not known to have returned work says nothing.
+        self.steps[step].rhythm != Rhythm::Periodic
+            && result_count(self.history, &site) >= result_count(self.reference, &site)
+    }
+
+    /// Whether the run attempted a step in vain while it handled a request that then succeeded.
+    fn has_failed_within(&self, step: usize, request: usize) -> bool {
+        let site = self.steps[step].site_name();
+        let request = &self.history.operations[request];
+        let is_handler = request.peer.as_ref().is_some_and(|peer| peer.role == site.role);
+        let is_late = self.steps[step].parent.is_none();
+        let attempts = || {
+            self.history
+                .operations
+                .iter()
+                .zip(&self.history.outcomes)
+                .filter(|(call, _)| call.site_name() == site)
+        };
+        let span = request.at_ns..=request.end_ns();
+        let has_earlier_attempt = self.history.requests.iter().any(|other| {
+            let call = &self.history.operations[other.call];
+            call.site == request.site
+                && call.at_ns < request.at_ns
+                && !self.history.outcomes[other.call].is_confirmed
+        });
+        // A refused connection leaves no attempt.
+        let has_failed =
+            attempts().any(|(call, outcome)| !outcome.is_confirmed && span.contains(&call.at_ns));
+        is_handler && !is_late && (has_failed || !has_earlier_attempt)
+    }
+
+    /// The acknowledged requests that follow a background write in the reference. Another creation at the
+    /// site of the work's own request is another piece of work.
+    fn overtakers(&self, write: &OutsideWrite, request: Option<usize>) -> Vec<usize> {
+        let request = request.map(|request| &self.reference.operations[request]);
+        if request.is_some_and(|request| request.end_ns() >= write.at_ns) {
+            return Vec::new();
+        }
+        let is_sibling = |later: &Operation| {
+            request.is_some_and(|request| request.site == later.site)
+                && request_line(&later.sent).is_none_or(|(method, _)| method == "POST")
+        };
+        let later = self.alignment.acknowledged().filter(|(usual, own)| {
+            let usual = &self.reference.operations[*usual];
+            usual.at_ns > write.at_ns
+                && !is_sibling(usual)
+                && self.history.outcomes[*own].is_applied
+        });
+        later.map(|(_, own)| own).collect()
+    }
+}
+
+/// The number of operations at a site that were carried out and found something to do.
+fn result_count(history: &History, site: &SiteName) -> usize {
+    let all = history.operations.iter().zip(&history.outcomes);
+    all.filter(|(call, outcome)| outcome.is_applied && !call.is_idle && call.site_name() == *site)
+        .count()
+}

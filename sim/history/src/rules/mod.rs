@@ -1,0 +1,18 @@
+//! The automatic rules. Each compares a run with fault-free ones, and is a pure function of their histories.
+//!
+//! A guess may not excuse a violation in silence. If only a guess makes a run acceptable, a rule returns the
+//! violation with a [`Doubt`], and the report asks a question.
+
+pub mod data;
+pub mod finishes;
+pub mod keys;
+pub mod once;
+mod recorded;
+pub mod stale;
+#[cfg(test)]
+mod tests;
+mod variants;
+mod violation;
+
+pub use variants::{repeated_by_request, undeclared_repeats};
+pub use violation::{Breach, Doubt, Violation};

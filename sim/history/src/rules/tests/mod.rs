@@ -1,0 +1,5 @@
+//! The rules on literal histories. Each violation has a twin that passes.
+
+mod effects;
+mod requests;
+mod work;

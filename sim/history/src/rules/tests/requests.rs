@@ -1,0 +1,77 @@
+//! The requests that a reference must not receive.
+
+use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
+use crate::testing::{Script, baseline, history};
+use crate::{Alignment, Bound};
+
+const PAID: &str = r#"{"status":"paid"}"#;
+
+fn order(script: &mut Script, number: u32, link: Link, response: &'static str) {
+    script.request(&format!(r#"POST /orders {{"order":{number}}}"#), link, |_| response);
+}
+
+/// Which of three orders each reference is denied, if the run has one.
+fn denied(run: impl FnOnce(&mut Script)) -> Option<[Vec<bool>; 2]> {
+    let baseline =
+        baseline(&[], |script| (1..=3).for_each(|number| order(script, number, Works, PAID)));
+    let alignment = Alignment::of(&history(&[], run), &baseline.runs[0], &baseline);
+    let denied = |bound| alignment.denials(bound).map(|(_, is_denied)| is_denied).collect();
+    alignment.is_covered().then(|| [Bound::Least, Bound::Most].map(denied))
+}
+
+#[test]
+fn a_failed_request_is_in_one_reference_and_an_unsent_one_in_neither() {
+    let found = denied(|script| {
+        order(script, 1, Works, PAID);
+        order(script, 2, LosesResponse, PAID);
+    });
+    assert_eq!(found, Some([vec![false, true, true], vec![false, false, true]]));
+}
+
+#[test]
+fn requests_match_by_their_values() {
+    let found = denied(|script| {
+        order(script, 1, LosesRequest, PAID);
+        order(script, 3, Works, PAID);
+        order(script, 3, Works, PAID);
+    });
+    assert_eq!(found, Some([vec![true, true, false], vec![false, true, false]]));
+}
+
+#[test]
+fn another_response_is_an_acknowledgement_only_for_a_retry() {
+    let run = |is_retry: bool| {
+        denied(move |script| {
+            if is_retry {
+                order(script, 1, LosesResponse, PAID);
+            }
+            order(script, 1, Works, r#"{"status":"other"}"#);
+            order(script, 2, Works, PAID);
+            order(script, 3, Works, PAID);
+        })
+    };
+    assert_eq!(run(true), Some([vec![false; 3], vec![false; 3]]));
+    assert_eq!(run(false), Some([vec![true, false, false], vec![false; 3]]));
+}
+
+#[test]
+fn a_request_that_no_fault_free_run_makes_has_no_reference() {
+    let found = denied(|script| {
+        order(script, 1, Works, PAID);
+        script.request("POST /orders/1/cancel", Works, |_| "");
+    });
+    assert_eq!(found, None);
+}
+
+#[test]
+fn a_read_is_a_request_if_it_makes_the_server_write() {
+    let baseline = baseline(&[], |script| {
+        script.request("GET /status", Works, |_| "");
+        script.request("GET /confirm", Works, |script| {
+            script.call("web", "POST /mails {}", Works);
+            ""
+        });
+    });
+    let alignment = Alignment::of(&history(&[], |_| ()), &baseline.runs[0], &baseline);
+    assert_eq!(Vec::from_iter(alignment.denials(Bound::Most)), [(1, true)]);
+}

@@ -1,0 +1,187 @@
+//! Work that stops, silently or on record.
+
+use crate::rules::finishes::{self, Ending, Remedy};
+use crate::testing::Link::{self, LosesRequest, Works};
+use crate::testing::{Script, baseline, history};
+
+const REPORT: &str = r#"POST /reports {"job":"job-71"}"#;
+const CLAIM: &str = "UPDATE jobs SET state = running WHERE queued | job-71";
+
+/// The remedy, and the labels of the last step that happened and of the first that did not.
+type Stop = (Remedy, Option<String>, String);
+
+fn judge(
+    usual: impl Fn(&mut Script),
+    run: impl FnOnce(&mut Script),
+) -> Option<(Ending, Vec<Stop>)> {
+    let baseline = baseline(&[], usual);
+    let reference = &baseline.runs[0];
+    let run = history(&[], run);
+    let missing = finishes::missing(&run, reference, &baseline);
+    let stoppage = finishes::stoppage(&run, reference, &missing, &baseline, &[]);
+    let label = |index: usize| reference.operations[index].label().to_owned();
+    let stops = stoppage
+        .stops
+        .iter()
+        .map(|stop| (stop.remedy, stop.last_step.map(label), label(stop.missing_step)));
+    (!missing.is_empty()).then(|| (stoppage.ending, stops.collect()))
+}
+
+fn silent(remedy: Remedy, last: Option<&str>, missing: &str) -> Option<(Ending, Vec<Stop>)> {
+    Some((Ending::Silent, vec![(remedy, last.map(Into::into), missing.into())]))
+}
+
+fn is_recorded(result: Option<(Ending, Vec<Stop>)>) -> bool {
+    matches!(result, Some((Ending::Recorded(_), _)))
+}
+
+/// A job is queued, the worker does `work`, and then it polls in vain.
+fn queue(work: impl Fn(&mut Script)) -> impl Fn(&mut Script) {
+    move |script| {
+        script.request(r#"POST /jobs {"id":"job-71"}"#, Works, |script| {
+            script.sql("web", "INSERT jobs | job-71", 1);
+            ""
+        });
+        script.wait(1);
+        work(script);
+        for _ in 0..6 {
+            script.wait(30);
+            script.sql("worker", "UPDATE jobs SET state = running WHERE queued |", 0);
+        }
+    }
+}
+
+/// One attempt of the job, which ends in this state.
+fn attempt(script: &mut Script, link: Link, state: &str) {
+    script.sql("worker", CLAIM, 1);
+    script.call("worker", REPORT, link);
+    script.sql("worker", &format!("UPDATE jobs SET state | {state} job-71"), 1);
+}
+
+fn job(run: impl Fn(&mut Script)) -> Option<(Ending, Vec<Stop>)> {
+    judge(queue(|script| attempt(script, Works, "done")), queue(run))
+}
+
+fn claim_and_die(script: &mut Script) {
+    script.sql("worker", CLAIM, 1);
+    script.kill("worker");
+}
+
+#[test]
+fn a_job_that_stays_claimed_needs_a_claim_that_expires() {
+    assert_eq!(
+        job(claim_and_die),
+        silent(Remedy::ExpiringClaim, Some("UPDATE jobs"), "POST /reports")
+    );
+    let reclaimed = job(|script| {
+        claim_and_die(script);
+        attempt(script, Works, "done");
+    });
+    assert_eq!(reclaimed, None);
+}
+
+#[test]
+fn a_job_that_nobody_claims_is_reported_at_its_claim() {
+    assert_eq!(job(|_| ()), silent(Remedy::ResumedPolling, Some("INSERT jobs"), "UPDATE jobs"));
+}
+
+#[test]
+fn a_failed_job_must_not_be_marked_as_done() {
+    let done = job(|script| attempt(script, LosesRequest, "done"));
+    assert_eq!(done, silent(Remedy::LateAcknowledgement, Some("UPDATE jobs"), "POST /reports"));
+    assert!(is_recorded(job(|script| attempt(script, LosesRequest, "failed"))));
+    assert!(is_recorded(job(|script| attempt(script, LosesRequest, "3"))));
+}
+
+#[test]
+fn only_the_last_act_records_a_failure() {
+    let after_a_retry = |last: fn(&mut Script)| {
+        job(move |script| {
+            attempt(script, LosesRequest, "queued");
+            last(script);
+        })
+    };
+    assert!(is_recorded(after_a_retry(|script| attempt(script, LosesRequest, "failed"))));
+    assert!(!is_recorded(after_a_retry(|script| attempt(script, LosesRequest, "done"))));
+    // A marker from the first attempt makes the second one skip the report.
+    assert!(!is_recorded(after_a_retry(|script| script.sql("worker", CLAIM, 1))));
+}
+
+#[test]
+fn a_reaper_records_a_failure_and_other_housekeeping_does_not() {
+    let after_a_restart = |statement: &'static str, rows| {
+        job(move |script| {
+            claim_and_die(script);
+            script.sql("worker", statement, rows);
+        })
+    };
+    assert!(is_recorded(after_a_restart("UPDATE jobs SET state = failed WHERE running", 1)));
+    assert!(!is_recorded(after_a_restart("UPDATE jobs SET state = failed WHERE running", 0)));
+    assert!(!is_recorded(after_a_restart("DELETE workers WHERE stale", 1)));
+}
+
+#[test]
+fn a_write_to_the_disk_after_an_error_may_be_a_record() {
+    let result = job(|script| {
+        attempt(script, LosesRequest, "done");
+        script.sync("worker");
+    });
+    assert_eq!(result.unwrap().0, Ending::Unread("worker".into()));
+}
+
+fn pay(script: &mut Script, link: Link, handle: impl FnOnce(&mut Script)) {
+    script.request("POST /pay", link, |script| {
+        handle(script);
+        ""
+    });
+}
+
+#[test]
+fn a_handler_returns_its_error_and_a_retry_needs_an_outbox() {
+    let grant = |script: &mut Script, rows| script.sql("web", "UPDATE users", rows);
+    let whole = |link| {
+        move |script: &mut Script| {
+            pay(script, Works, |script| {
+                grant(script, 1);
+                script.call("web", "POST /mails {}", link);
+                script.call("web", "POST /texts {}", link);
+            });
+        }
+    };
+    // One cause is one failure.
+    assert_eq!(
+        judge(whole(Works), whole(LosesRequest)),
+        silent(Remedy::ReturnError, Some("UPDATE users"), "POST /mails")
+    );
+    let skipped = judge(whole(Works), |script| {
+        pay(script, Link::LosesResponse, |script| grant(script, 1));
+        script.kill("web");
+        pay(script, Works, |script| grant(script, 0));
+    });
+    assert_eq!(skipped, silent(Remedy::Outbox, Some("UPDATE users"), "POST /mails"));
+}
+
+fn sends<'a>(from: &'a str, requests: &'a [&str]) -> impl Fn(&mut Script) + 'a {
+    move |script| requests.iter().for_each(|request| _ = script.call(from, request, Works))
+}
+
+#[test]
+fn batches_digests_and_coalesced_updates_lose_nothing() {
+    let is_missing =
+        |usual: &[&str], run: &[&str]| judge(sends("job", usual), sends("job", run)).is_some();
+    let batches = [r#"POST /mails {"to":["ann","bob"]}"#, r#"POST /mails {"to":["cy"]}"#];
+    assert!(!is_missing(&batches, &[r#"POST /mails {"to":["ann","bob","cy"]}"#]));
+    assert!(is_missing(&batches, &[r#"POST /mails {"to":["ann"]}"#, batches[1]]));
+    let notes = [r#"POST /notes {"text":"ann joined"}"#, r#"POST /notes {"text":"bob joined"}"#];
+    assert!(!is_missing(&notes, &[r#"POST /notes {"text":"ann and bob joined"}"#]));
+    assert!(is_missing(&notes, &notes[..1]));
+    let updates = [r#"PUT /rules/a {"to":"blue"}"#, r#"PUT /rules/a {"to":"green"}"#];
+    assert!(!is_missing(&updates, &updates[1..]));
+    assert!(is_missing(&updates, &[updates[0], updates[0]]));
+}
+
+#[test]
+fn a_client_owes_no_write_of_its_own() {
+    assert_eq!(judge(sends("user", &[REPORT]), |_| ()), None);
+    assert!(judge(sends("job", &[REPORT]), |_| ()).is_some());
+}

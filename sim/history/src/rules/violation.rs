@@ -1,0 +1,90 @@
+//! The results of the rules that compare two writes.
+
+use holdover_standin::{Basis, Role};
+use serde::{Deserialize, Serialize};
+
+use crate::outside::OutsideWrite;
+
+/// Two writes that must not both have occurred.
+#[derive(Debug)]
+pub struct Violation<'a> {
+    /// What is wrong.
+    pub breach: Breach,
+    /// In the order of their arrival. The second one is the site of the failure.
+    pub pair: [&'a OutsideWrite; 2],
+    /// The guess that would make the run acceptable, if there is one.
+    pub doubt: Option<Doubt>,
+}
+
+/// The ways in which two writes can be wrong.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Breach {
+    /// An effect has landed more often than without faults.
+    Repeated {
+        /// The number in this run.
+        count: usize,
+        /// The most without faults.
+        usual: usize,
+    },
+    /// Two batches have the same item.
+    RepeatedItem {
+        /// The name of the list.
+        list: String,
+    },
+    /// An effect that only faults cause has the same value as another one.
+    SecondEffect {
+        /// The parameter of the second write that has it.
+        field: String,
+    },
+    /// One idempotency key has two intents.
+    SharedKey,
+    /// The second write is the older one.
+    Stale {
+        /// `None` if it concerns the object's existence.
+        field: Option<String>,
+    },
+    /// The second write has left a value with which no reference ends.
+    Value {
+        /// The parameter that has it.
+        field: String,
+        /// That parameter at the end of a reference, as `name=value`.
+        usual: String,
+        /// Whether its sender had not read the first write, as it does without faults.
+        is_interleaved: bool,
+    },
+}
+
+/// The guesses that can excuse a violation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Doubt {
+    /// The route looks like an update.
+    Update,
+    /// The route looks as if it had no effect.
+    NoEffect,
+    /// The route looks as if it took another effect back.
+    Reversal,
+    /// The extra request may be another effect on the same route, such as an apology.
+    OtherEffect,
+    /// The effect may only report the failure of the other.
+    Notice,
+    /// The value may be a version or the number of an attempt.
+    Bookkeeping,
+    /// The failure may be recorded in a store that is not read.
+    UnreadStore,
+}
+
+impl<'a> Violation<'a> {
+    pub(super) fn certain(breach: Breach, pair: [&'a OutsideWrite; 2]) -> Self {
+        Self { breach, pair, doubt: None }
+    }
+
+    /// A violation that is certain only if the user has declared the second write's route an effect.
+    pub(super) fn doubtful(breach: Breach, pair: [&'a OutsideWrite; 2], doubt: Doubt) -> Self {
+        Self { breach, pair, doubt: (!is_declared_effect(pair[1])).then_some(doubt) }
+    }
+}
+
+pub(super) fn is_declared_effect(write: &OutsideWrite) -> bool {
+    write.write.basis == Basis::Declared && write.write.role == Role::Effect
+}

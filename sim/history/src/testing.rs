@@ -1,0 +1,189 @@
+//! Writes histories by hand. `user` is the client, `db` a database, and `api` and `backup` are stand-ins.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_standin::{Api, Definition, Now, Route};
+use holdover_wire::{Request, ResponseClass};
+
+use crate::{
+    Baseline, Delivery, History, Host, HostKind, Kind, Observed, Operation, OutsideWrite, Reply,
+    Store,
+};
+
+const STEP_NS: u64 = 1_000_000;
+
+/// What the network does to a call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Link {
+    Works,
+    LosesRequest,
+    LosesResponse,
+}
+
+#[derive(Default)]
+pub(crate) struct Script {
+    observed: Observed,
+    routes: Vec<Route>,
+    apis: BTreeMap<String, Api>,
+    sites: Vec<(String, String)>,
+}
+
+fn host(name: &str) -> Host {
+    let kind = match name {
+        "user" => HostKind::Client,
+        "api" | "backup" => HostKind::StandIn,
+        _ => HostKind::Server,
+    };
+    Host { name: name.into(), role: name.into(), kind }
+}
+
+impl Script {
+    pub(crate) fn with_routes(routes: &[Route]) -> Self {
+        Self { routes: routes.into(), ..Self::default() }
+    }
+
+    fn tick(&mut self) -> u64 {
+        self.observed.end_ns += STEP_NS;
+        self.observed.end_ns
+    }
+
+    pub(crate) fn wait(&mut self, seconds: u64) {
+        self.observed.end_ns += seconds * 1_000_000_000;
+    }
+
+    fn send(&mut self, [from, to]: [&str; 2], request: Request, data: String) -> usize {
+        let key = (from.to_owned(), format!("{} {}", request.text, request.shape));
+        if !self.sites.contains(&key) {
+            self.sites.push(key.clone());
+        }
+        let index = self.observed.operations.len();
+        let at_ns = self.tick();
+        self.observed.operations.push(Operation {
+            site: self.sites.iter().position(|site| *site == key).unwrap(),
+            kind: Kind::Call,
+            host: host(from),
+            peer: Some(host(to)),
+            is_work: true,
+            writes: request.writes,
+            request: Some(Arc::new(request)),
+            is_idle: false,
+            at_ns,
+            answered_ns: None,
+            thread: None,
+            responder: None,
+            sent: vec![data.into()],
+            returned: Vec::new(),
+            delivery: Delivery { connection: index, packet: Some(1), ..Delivery::default() },
+        });
+        index
+    }
+
+    fn answer(&mut self, index: usize, class: ResponseClass, body: &str, link: Link) {
+        let at_ns = self.tick();
+        let call = &mut self.observed.operations[index];
+        call.delivery.arrived_ns = Some(call.at_ns + 1);
+        call.answered_ns = Some(at_ns);
+        call.is_idle = class == ResponseClass::Empty;
+        call.returned = vec![format!("HTTP/1.1 200 OK\r\n\r\n{body}").into()];
+        call.delivery.served = Some(class.clone());
+        call.delivery.reply =
+            (link == Link::Works).then(|| Reply { at_ns, class, kind: "200".into() });
+    }
+
+    /// `text` is a method, a path and a body.
+    fn send_http(&mut self, ends: [&str; 2], text: &str) -> (usize, holdover_standin::Request) {
+        let mut parts = text.splitn(3, ' ');
+        let [method, path, body] = std::array::from_fn(|_| parts.next().unwrap_or_default());
+        let mut request =
+            Request::new(format!("{method} {}", path.replace(char::is_numeric, "")), false);
+        request.writes = method != "GET";
+        let index = self.send(ends, request, format!("{method} {path} HTTP/1.1\r\n\r\n{body}"));
+        let headers = vec![("Content-Type".into(), "application/json".into())];
+        (
+            index,
+            holdover_standin::Request {
+                method: method.into(),
+                target: path.into(),
+                headers,
+                body: body.into(),
+            },
+        )
+    }
+
+    /// A request of `user` to `web`. `handle` returns the body of its response.
+    pub(crate) fn request(
+        &mut self,
+        text: &str,
+        link: Link,
+        handle: impl FnOnce(&mut Self) -> &'static str,
+    ) {
+        let (index, _) = self.send_http(["user", "web"], text);
+        if link != Link::LosesRequest {
+            let body = handle(self);
+            self.answer(index, ResponseClass::Success, body, link);
+        }
+    }
+
+    pub(crate) fn call(&mut self, from: &str, text: &str, link: Link) -> Option<u32> {
+        self.call_to([from, "api"], text, link)
+    }
+
+    /// Returns the number of the object that the stand-in has created.
+    pub(crate) fn call_to(&mut self, [from, to]: [&str; 2], text: &str, link: Link) -> Option<u32> {
+        let (index, request) = self.send_http([from, to], text);
+        if link == Link::LosesRequest {
+            return None;
+        }
+        let at_ns = self.tick();
+        let definition = Definition { routes: self.routes.clone(), ..Definition::default() };
+        let api = self.apis.entry(to.into()).or_insert_with(|| Api::new(to, definition.into()));
+        let now = Now { since_start: Duration::from_nanos(at_ns), unix_s: 1_767_225_600 };
+        let answer = api.handle(&request, ([10, 0, 0, 1], 4_000).into(), now).ok().unwrap();
+        self.answer(index, ResponseClass::Success, "", link);
+        let write = answer.write.or(answer.answered.unwatched.map(|write| *write))?;
+        let issued = write.issued;
+        let mut write = OutsideWrite::new(write, to.into(), at_ns, &[]);
+        write.call = Some(index);
+        self.observed.writes.push(write);
+        issued
+    }
+
+    /// A statement whose second word is its table, and whose values follow a `|`.
+    pub(crate) fn sql(&mut self, from: &str, statement: &str, rows: usize) {
+        let words: Vec<_> = statement.split(' ').collect();
+        let mut request = Request::new(words[..2].join(" "), false);
+        request.shape = statement.split('|').next().unwrap().into();
+        request.target = words[1].into();
+        request.writes = words[0] != "SELECT";
+        let index = self.send([from, "db"], request, statement.into());
+        self.observed.operations[index].delivery.store = Some(Store::Sql);
+        let class = if rows == 0 { ResponseClass::Empty } else { ResponseClass::Success };
+        self.answer(index, class, "", Link::Works);
+    }
+
+    pub(crate) fn kill(&mut self, name: &str) {
+        let at_ns = self.tick();
+        self.observed.stops_ns.entry(name.into()).or_default().push(at_ns);
+    }
+
+    pub(crate) fn sync(&mut self, name: &str) {
+        let at_ns = self.tick();
+        self.observed.syncs_ns.entry(name.into()).or_default().push(at_ns);
+    }
+
+    pub(crate) fn history(self) -> History {
+        History::new(self.observed)
+    }
+}
+
+pub(crate) fn history(routes: &[Route], write: impl FnOnce(&mut Script)) -> History {
+    let mut script = Script::with_routes(routes);
+    write(&mut script);
+    script.history()
+}
+
+pub(crate) fn baseline(routes: &[Route], write: impl Fn(&mut Script)) -> Baseline {
+    Baseline::learn((0..2).map(|_| Arc::new(history(routes, &write))).collect())
+}

@@ -1,0 +1,375 @@
+//! Matches the requests of a run's clients with those of a fault-free run.
+//!
+//! A test that fails submits only a part of its work, and a request that it saw fail may or may not have been
+//! carried out. Such a run has two references. One receives only the acknowledged requests, and shows the
+//! least that must happen. The other also receives the failed ones, and shows the most that may.
+//!
+//! For example, a test places orders 1, 2 and 3, and stops when order 2 times out. The first reference is
+//! denied orders 2 and 3, and the second only order 3.
+//!
+//! Requests match by their site and by the words that every fault-free run sends, so ids and times do not
+//! matter. A retry matches the same request as its first attempt.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use holdover_wire::ResponseClass;
+
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::operation::{Operation, SiteName};
+use crate::request::ClientRequest;
+use crate::text::{Words, common, group, has_digit, is_name, words_of};
+
+/// The requests and responses that a workload's fault-free runs have in common.
+#[derive(Default)]
+pub(crate) struct Workload {
+    constants: Words,
+    /// The sites of the reads that make a server write, as a link in an email may.
+    active_reads: BTreeSet<SiteName>,
+    /// The requests that are repeated a varying number of times, such as polls.
+    polls: BTreeSet<Likeness>,
+    responses: BTreeMap<SiteName, Responses>,
+}
+
+/// The names in the successful responses of one site.
+struct Responses {
+    /// Those that every response has.
+    always: Words,
+    /// Those that any has, if all runs agree on them.
+    ever: Option<Words>,
+}
+
+/// How closely two requests must agree. Closer matches are made first.
+#[derive(Clone, Copy)]
+enum Closeness {
+    Values,
+    /// A retry may count its attempts, and a rollback leaves a gap in serial ids.
+    Names,
+    Site,
+}
+
+/// A request's client, site and words.
+type Likeness = (Arc<str>, SiteName, Words);
+
+impl Workload {
+    pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
+        let constants = common(runs.iter().map(|run| sent_words(run)));
+        let mut workload = Self { constants, active_reads: active_reads(runs), ..Self::default() };
+        let mut counts = BTreeMap::<_, Vec<_>>::new();
+        let mut responses = BTreeMap::<_, Vec<Vec<Words>>>::new();
+        for run in runs {
+            let likeness =
+                |request: &&ClientRequest| workload.likeness(run, request, Closeness::Names);
+            for (likeness, alike) in group(workload.requests(run), likeness) {
+                counts.entry(likeness).or_default().push(alike.len());
+            }
+            let confirmed = workload
+                .requests(run)
+                .into_iter()
+                .filter(|one| run.outcomes[one.call].is_confirmed);
+            let calls = confirmed.map(|request| &run.operations[request.call]);
+            for (site, calls) in group(calls, |call| call.site_name()) {
+                responses
+                    .entry(site)
+                    .or_default()
+                    .push(calls.into_iter().map(returned_names).collect());
+            }
+        }
+        counts.retain(|_, counts| counts.iter().any(|count| *count != counts[0]));
+        workload.polls = counts.into_keys().collect();
+        for (site, per_run) in responses {
+            let unions: Vec<Words> =
+                per_run.iter().map(|run| run.iter().flatten().cloned().collect()).collect();
+            let ever = unions.iter().all(|union| *union == unions[0]).then(|| unions[0].clone());
+            let always = common(per_run.into_iter().flatten());
+            workload.responses.insert(site, Responses { always, ever });
+        }
+        workload
+    }
+
+    /// The requests of a run that cause work, in order.
+    fn requests<'a>(&self, run: &'a History) -> Vec<&'a ClientRequest> {
+        let is_active = |read: &&ClientRequest| {
+            self.active_reads.contains(&run.operations[read.call].site_name())
+        };
+        let mut requests: Vec<_> =
+            run.requests.iter().chain(run.reads.iter().filter(is_active)).collect();
+        requests.sort_by_key(|request| request.call);
+        requests
+    }
+
+    fn likeness(&self, run: &History, request: &ClientRequest, closeness: Closeness) -> Likeness {
+        let call = &run.operations[request.call];
+        let is_compared = |word: &&String| match closeness {
+            _ if call.request.is_none() => false,
+            Closeness::Values => self.constants.contains(*word),
+            Closeness::Names => self.constants.contains(*word) && !has_digit(word),
+            Closeness::Site => false,
+        };
+        let words = request.tokens.iter().filter(is_compared).cloned().collect();
+        (Arc::clone(&call.host.name), call.site_name(), words)
+    }
+
+    fn is_poll(&self, run: &History, request: &ClientRequest) -> bool {
+        self.polls.contains(&self.likeness(run, request, Closeness::Names))
+    }
+
+    /// Whether a successful response says something else than those without faults, as `{"paid": false}` does.
+    /// The response to a retry may differ, because it reports on the first attempt.
+    fn is_reworded(&self, run: &History, request: &ClientRequest, sent: &Words) -> bool {
+        let call = &run.operations[request.call];
+        let Some(usual) = self.responses.get(&call.site_name()) else { return false };
+        let is_earlier_attempt = |other: &ClientRequest| {
+            let other_call = &run.operations[other.call];
+            let is_copy = other_call.delivery.packet.is_none();
+            other.call != request.call
+                && other_call.site == call.site
+                && other.tokens == request.tokens
+                && (is_copy || other.call < request.call && !run.outcomes[other.call].is_confirmed)
+        };
+        let names = returned_names(call);
+        let is_new =
+            |ever: &Words| names.iter().any(|name| !ever.contains(name) && !sent.contains(name));
+        (!usual.always.is_subset(&names) || usual.ever.as_ref().is_some_and(is_new))
+            && !self.requests(run).into_iter().any(is_earlier_attempt)
+    }
+}
+
+/// The sites of reads during each of which the server writes.
+fn active_reads(runs: &[Arc<History>]) -> BTreeSet<SiteName> {
+    let mut sites = BTreeMap::new();
+    for run in runs {
+        for read in &run.reads {
+            let call = &run.operations[read.call];
+            let during =
+                run.operations[read.call..].iter().take_while(|other| other.at_ns <= call.end_ns());
+            let mut own = during.filter(|other| Some(&*other.host.name) == call.peer_name());
+            *sites.entry(call.site_name()).or_insert(true) &=
+                own.any(|other| other.is_write() && !other.is_idle);
+        }
+    }
+    sites.into_iter().filter(|(_, is_active)| *is_active).map(|(site, _)| site).collect()
+}
+
+/// Every word that the clients have sent.
+pub(crate) fn sent_words(run: &History) -> Words {
+    run.requests
+        .iter()
+        .chain(&run.reads)
+        .flat_map(|request| request.tokens.iter().cloned())
+        .collect()
+}
+
+/// Only HTTP has responses whose words are known to be the application's.
+fn returned_names(call: &Operation) -> Words {
+    if !call.returned.first().is_some_and(|data| data.starts_with(b"HTTP/1.")) {
+        return Words::new();
+    }
+    words_of(&call.returned).into_iter().filter(|word| is_name(word) || word == "ok").collect()
+}
+
+/// The reference that is wanted for a run whose clients saw requests fail.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Bound {
+    /// Those requests are absent.
+    Least,
+    /// Those requests are carried out.
+    Most,
+}
+
+/// What became of a fault-free run's request in another run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Standing {
+    /// The operation with this index had the usual outcome.
+    Acknowledged(usize),
+    /// It succeeded with another response, which may report a failure.
+    Reworded,
+    Failed,
+    Unsent,
+}
+
+/// The outcome of a request, as its client saw it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Verdict {
+    Success,
+    /// Tests also send requests that must be refused.
+    Refusal(String),
+    Unknown,
+}
+
+fn verdict(run: &History, request: &ClientRequest) -> Verdict {
+    let reply = run.operations[request.call].delivery.reply.as_ref();
+    match reply.map(|reply| &reply.class) {
+        _ if run.outcomes[request.call].is_confirmed => Verdict::Success,
+        Some(ResponseClass::Error(code)) => Verdict::Refusal(code.clone()),
+        _ => Verdict::Unknown,
+    }
+}
+
+/// The requests that a fault-free run's servers have received, each with its standing in another run.
+#[derive(Debug)]
+pub struct Alignment {
+    /// The index of each request's operation in the fault-free run, in order.
+    standings: Vec<(usize, Standing)>,
+    /// Whether the fault-free run has every request that the other one's clients saw succeed.
+    is_covered: bool,
+}
+
+impl Alignment {
+    /// Matches the requests of `run` with those of `reference`.
+    pub fn of(run: &History, reference: &History, baseline: &Baseline) -> Self {
+        let workload = &baseline.workload;
+        let received = workload.requests(reference).into_iter().filter(|request| {
+            verdict(reference, request) != Verdict::Unknown && !workload.is_poll(reference, request)
+        });
+        let mut matcher = Matcher {
+            run,
+            reference,
+            workload,
+            slots: received.map(|request| (request, Standing::Unsent)).collect(),
+        };
+        let mut attempts = own_attempts(run, workload);
+        let sent = sent_words(run);
+        for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
+            attempts.retain(|attempt| !matcher.acknowledge(attempt, closeness, &sent));
+            attempts.retain(|attempt| !matcher.repeats_acknowledged(attempt, closeness));
+        }
+        let is_covered = attempts.iter().all(|attempt| verdict(run, attempt) != Verdict::Success)
+            && matcher.has_each_poll()
+            && !has_unreadable_failure(run);
+        for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
+            attempts.retain(|attempt| !matcher.fail(attempt, closeness));
+        }
+        let standings = matcher.slots.iter().map(|(request, standing)| (request.call, *standing));
+        Self { standings: standings.collect(), is_covered }
+    }
+
+    /// Whether a reference can be made from this fault-free run, by denying it some requests.
+    pub fn is_covered(&self) -> bool {
+        self.is_covered
+    }
+
+    /// Each request of the fault-free run, by the index of its operation, and whether a reference must not
+    /// receive it.
+    pub fn denials(&self, bound: Bound) -> impl Iterator<Item = (usize, bool)> {
+        self.standings.iter().map(move |(call, standing)| {
+            let is_denied = match standing {
+                Standing::Acknowledged(_) => false,
+                Standing::Reworded | Standing::Failed => bound == Bound::Least,
+                Standing::Unsent => true,
+            };
+            (*call, is_denied)
+        })
+    }
+
+    /// The number of requests that may or may not have been carried out.
+    pub fn uncertain_count(&self) -> usize {
+        let standings = self.standings.iter().map(|(_, standing)| standing);
+        standings.filter(|one| matches!(one, Standing::Reworded | Standing::Failed)).count()
+    }
+
+    /// The requests of the fault-free run that succeeded with another response in the other.
+    pub fn reworded(&self) -> impl Iterator<Item = usize> {
+        let reworded = self.standings.iter().filter(|(_, one)| *one == Standing::Reworded);
+        reworded.map(|(call, _)| *call)
+    }
+
+    /// Each acknowledged request, by the indices of its operations in the fault-free run and in the other.
+    pub(crate) fn acknowledged(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.standings.iter().filter_map(|(call, standing)| match standing {
+            Standing::Acknowledged(own) => Some((*call, *own)),
+            Standing::Reworded | Standing::Failed | Standing::Unsent => None,
+        })
+    }
+}
+
+/// The attempts that the clients have made themselves. Of those that succeeded with one generated id, only
+/// the first counts.
+fn own_attempts<'a>(run: &'a History, workload: &Workload) -> Vec<&'a ClientRequest> {
+    let mut identified = BTreeSet::new();
+    let attempts = workload.requests(run).into_iter().filter(|request| {
+        let has_id = !request.tokens.is_subset(&workload.constants);
+        let is_repeated = has_id
+            && verdict(run, request) == Verdict::Success
+            && !identified.insert((&request.sending.client, &request.tokens));
+        run.operations[request.call].delivery.packet.is_some()
+            && !workload.is_poll(run, request)
+            && !is_repeated
+    });
+    attempts.collect()
+}
+
+/// Whether a client has failed, and undecoded traffic may hide an error that it received.
+fn has_unreadable_failure(run: &History) -> bool {
+    run.has_failed_client
+        && run.requests.iter().any(|request| run.operations[request.call].request.is_none())
+}
+
+struct Matcher<'a> {
+    run: &'a History,
+    reference: &'a History,
+    workload: &'a Workload,
+    /// The requests of the reference.
+    slots: Vec<(&'a ClientRequest, Standing)>,
+}
+
+impl Matcher<'_> {
+    /// The places of the reference's requests that are like an attempt.
+    fn alike(&self, attempt: &ClientRequest, closeness: Closeness) -> impl Iterator<Item = usize> {
+        let likeness = self.workload.likeness(self.run, attempt, closeness);
+        (0..self.slots.len()).filter(move |place| {
+            let request = self.slots[*place].0;
+            self.reference.operations[request.call].request == likeness.1.request
+                && self.workload.likeness(self.reference, request, closeness) == likeness
+        })
+    }
+
+    fn has_usual_outcome(&self, attempt: &ClientRequest, place: usize) -> bool {
+        verdict(self.run, attempt) == verdict(self.reference, self.slots[place].0)
+    }
+
+    fn acknowledge(&mut self, attempt: &ClientRequest, closeness: Closeness, sent: &Words) -> bool {
+        let is_free = |place: &usize| {
+            self.slots[*place].1 == Standing::Unsent && self.has_usual_outcome(attempt, *place)
+        };
+        let Some(place) = self.alike(attempt, closeness).find(is_free) else { return false };
+        let is_reworded = verdict(self.run, attempt) == Verdict::Success
+            && self.workload.is_reworded(self.run, attempt, sent);
+        self.slots[place].1 =
+            if is_reworded { Standing::Reworded } else { Standing::Acknowledged(attempt.call) };
+        true
+    }
+
+    /// Whether an attempt succeeded, and each request that it could be has already been matched.
+    fn repeats_acknowledged(&self, attempt: &ClientRequest, closeness: Closeness) -> bool {
+        // Another request to the same site may undo the work, as `{"status": "cancelled"}` does.
+        !matches!(closeness, Closeness::Site)
+            && self.alike(attempt, closeness).any(|place| self.has_usual_outcome(attempt, place))
+    }
+
+    fn fail(&mut self, attempt: &ClientRequest, closeness: Closeness) -> bool {
+        let places: Vec<_> = self.alike(attempt, closeness).collect();
+        match places.iter().find(|place| self.slots[**place].1 == Standing::Unsent) {
+            Some(place) => self.slots[*place].1 = Standing::Failed,
+            // Otherwise it is an earlier attempt of a request that was matched.
+            None if places.is_empty() => return false,
+            None => {}
+        }
+        true
+    }
+
+    /// Whether each poll of the reference has succeeded in the run too. Its first one may start work.
+    fn has_each_poll(&self) -> bool {
+        let polls = |history: &History| -> BTreeSet<_> {
+            let confirmed = self
+                .workload
+                .requests(history)
+                .into_iter()
+                .filter(|one| history.outcomes[one.call].is_confirmed);
+            let all = confirmed.map(|one| self.workload.likeness(history, one, Closeness::Names));
+            all.filter(|likeness| self.workload.polls.contains(likeness)).collect()
+        };
+        polls(self.reference).is_subset(&polls(self.run))
+    }
+}
