@@ -220,6 +220,16 @@ fn a_periodic_request_to_a_stand_in_hides_no_late_retry() {
 }
 
 #[test]
+fn a_periodic_request_that_differs_only_in_a_number_hides_no_late_retry() {
+    for (settings, code, verdict) in [("", 1, "order=1017"), (" keyed=1", 0, "looked 24 h ahead")] {
+        let biller = Jobs::biller("job", &format!("retry=21600 hourly=/charges{settings}"));
+        biller.edit("biller.py", "\"book\"", "1017");
+        biller.edit("biller.py", "\"subscription\"", "2044");
+        biller.run(ERROR_AT_STAND_IN, code, &[verdict]);
+    }
+}
+
+#[test]
 fn the_events_and_rows_of_a_periodic_job_hide_no_late_retry() {
     for (rule, damage) in [(UNIQUE_BY_JOB, "job=1 occurred"), (SAME_WITH_REPORTS, "+ charges: 2")] {
         Jobs::new("sleep=16000 reports=1", &[rule]).run(ERROR_AFTER, 1, &["FAILED rule-1", damage]);

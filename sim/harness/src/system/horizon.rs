@@ -37,6 +37,15 @@ pub(crate) struct Symptom {
     pub(crate) site: Option<String>,
     /// Its keys, values or rows. Empty if those are unknown.
     pub(crate) details: BTreeSet<String>,
+    /// The workload's write to a stand-in that it repeats exactly, if the sender of that saw no success.
+    pub(crate) retried: Option<String>,
+}
+
+impl Symptom {
+    /// A symptom without parts.
+    pub(crate) fn of_rule(rule: &str) -> Self {
+        Self { rule: rule.into(), site: None, details: BTreeSet::new(), retried: None }
+    }
 }
 
 /// A detail that has occurred at this many stops belongs to a periodic job, or to a lasting change.
@@ -64,13 +73,16 @@ pub(crate) struct Control {
     drifts: BTreeMap<(String, Option<String>), Drift>,
     /// The actions that occurred during the workload, and never again.
     pub(crate) work: BTreeSet<Action>,
+    /// The writes to stand-ins that occurred only once. Time alone does not explain a retry of one, even if only
+    /// an id tells it from a periodic job's.
+    pub(crate) single_writes: BTreeSet<String>,
     /// All of the run, if the system has stand-ins.
     pub(crate) history: Option<Arc<History>>,
 }
 
 impl Control {
     /// Notes a violation that was seen at this time.
-    pub(crate) fn add(&mut self, Symptom { rule, site, details }: Symptom, at: Duration) {
+    pub(crate) fn add(&mut self, Symptom { rule, site, details, .. }: Symptom, at: Duration) {
         let new = || Drift { first: at, details: Some(BTreeMap::new()) };
         let drift = self.drifts.entry((rule, site)).or_insert_with(new);
         match &mut drift.details {
@@ -89,6 +101,9 @@ impl Control {
 
     /// The time by which the fault-free run had all of this symptom, if it did.
     pub(crate) fn broken_at(&self, symptom: &Symptom) -> Option<Duration> {
+        if symptom.retried.as_ref().is_some_and(|write| self.single_writes.contains(write)) {
+            return None;
+        }
         let drift = self.drift(symptom)?;
         let Some(known) = drift.regular_details() else { return Some(drift.first) };
         let add = |at: Duration, detail| Some(at.max(*known.get(detail)?.first()?));
@@ -122,7 +137,7 @@ mod tests {
 
     fn symptom(site: Option<&str>, details: &[&str]) -> Symptom {
         let details = details.iter().map(|detail| (*detail).to_owned()).collect();
-        Symptom { rule: "once".into(), site: site.map(Into::into), details }
+        Symptom { site: site.map(Into::into), details, ..Symptom::of_rule("once") }
     }
 
     fn hours(count: u64) -> Duration {

@@ -9,7 +9,7 @@ use holdover_history::History;
 use super::pacer::{Pacer, Search};
 use super::schedule::{self, HORIZON};
 use super::skipper::{Inspections, Skipper, Stop};
-use super::violation::{Source, Violation};
+use super::violation::{Source, Violation, single_writes};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::run::references::References;
@@ -107,6 +107,7 @@ impl Skipper<'_> {
             }
         }
         control.work = &control.work - &self.routine.borrow().actions_since(idle_from);
+        control.single_writes = single_writes(&self.course.world.records());
         let is_read = !checks_state && self.course.stand_ins.is_some();
         control.history = is_read.then(|| Arc::new(self.course.history()));
         control

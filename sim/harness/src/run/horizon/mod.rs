@@ -13,7 +13,6 @@ mod schedule;
 mod skipper;
 mod violation;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub(crate) use reach::Reach;
@@ -316,8 +315,7 @@ impl Scout<'_> {
 
     /// Reports a failed assertion or a panic. The world cannot continue after it.
     fn report_failure(&mut self, finding: Finding) {
-        let symptom =
-            Symptom { rule: finding.class().into(), site: None, details: BTreeSet::new() };
+        let symptom = Symptom::of_rule(finding.class());
         // The program that has failed may be that of a check.
         let is_in_check = finding.host().is_some_and(is_inspector);
         let sighting =

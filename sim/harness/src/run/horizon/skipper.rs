@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::routine::Routine;
-use super::violation::Violation;
+use super::violation::{Violation, exact_write};
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
 use crate::run::{Course, Finding};
@@ -258,12 +258,25 @@ impl<'a> Skipper<'a> {
             let mut evidence =
                 crate::stand_in::rules::evidence(&broken, &records).unwrap_or_default();
             let site = evidence.last().and_then(|last| triage.coarse_site_of(&records[*last]));
+            let retried = match evidence[..] {
+                [first, second]
+                    if first < self.workload_records
+                        && exact_write(&records[first]) == exact_write(&records[second])
+                        && !triage.was_acknowledged(&records[first]) =>
+                {
+                    exact_write(&records[first])
+                }
+                _ => None,
+            };
             // A periodic job may send other values after faults, so only those of the workload are compared.
             if !is_control {
                 evidence.retain(|index| *index < self.workload_records);
             }
             let writes = evidence.iter().map(|index| &records[*index]);
-            Violation::of_writes(broken, site.map(|site| site.to_string()), writes, &hosts)
+            let site = site.map(|site| site.to_string());
+            let mut violation = Violation::of_writes(broken, site, writes, &hosts);
+            violation.symptom.retried = retried;
+            violation
         };
         all.into_iter().map(describe).collect()
     }
