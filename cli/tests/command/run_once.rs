@@ -210,6 +210,29 @@ fn a_fault_that_meets_nothing_to_act_on_prevents_a_pass() {
 }
 
 #[test]
+fn a_fault_of_a_disk_a_lookup_a_datagram_or_a_connection_counts_only_if_it_meets_one() {
+    let folder = with_file(
+        "name = 'shop'\nhosts.api.service = 'http'\nclients.app.command = ['bash', 'app.sh']\n\
+         rules = [{ name = 'once', unique = { event = 'left' } }]",
+    );
+    let script = "sleep 2; echo a >log; exec 3<>/dev/tcp/api/80; echo a >/dev/udp/api/53; sleep 2; echo event=left";
+    fs::write(folder.path().join("app.sh"), script).unwrap();
+    let with_timing = |lasts: &str, reset_at: &str, code| {
+        let faults = [
+            format!("each write and sync of app takes 1ms longer {lasts}"),
+            format!("delay the DNS lookups of app by 1ms {lasts}"),
+            format!("lose 100% of the datagrams app -> api {lasts}"),
+            format!("reset the connections app <-> api at {reset_at}"),
+        ];
+        run(folder.path(), &faults.each_ref().map(String::as_str), &[], code)
+    };
+    with_timing("for 2s at 1s", "3s", 0);
+    let lacks =
+        ["did not use its disk", "looked up no name", "no traffic met it", "had no connection"];
+    has(&with_timing("for 500ms at 1s", "1s", 1), &lacks);
+}
+
+#[test]
 fn a_rule_without_its_events_is_not_checked() {
     let unique = rule("unique = { event = 'paid', by = ['order'] }");
     has(&run(system(&unique, "paid order=1").path(), &[], &[], 0), &["rule mine: holds HOLDS"]);
