@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use holdover::evidence::EVIDENCE_IS_WHOLE;
+use holdover::evidence::{EVIDENCE_IS_WHOLE, conceal};
 use holdover::rule::{Absence, Broken, Demand, Judge, Rules, Term};
 use holdover::situation::Situation;
 use holdover::world::{Record, Sight};
@@ -88,7 +88,7 @@ impl EventRule {
 
     fn subject(&self, key: &[String]) -> String {
         let pairs: Vec<_> =
-            self.by.iter().zip(key).map(|(path, value)| format!("{path}={value}")).collect();
+            self.by.iter().zip(key).map(|(path, value)| pair(path, value)).collect();
         let separator = if pairs.is_empty() { "" } else { " for " };
         format!("`{}`{separator}{}", self.events, pairs.join(", "))
     }
@@ -110,7 +110,11 @@ impl Checker {
         let mut replace =
             |value: &str| self.last.insert(key.clone(), (Arc::clone(host), value.into()));
         let change = |field: &str, value: &str, (other, before): (Arc<str>, String)| {
-            format!("has {field}={value} on {host} after {field}={before} on {other}")
+            format!(
+                "has {} on {host} after {} on {other}",
+                pair(field, value),
+                pair(field, &before)
+            )
         };
         let violation = match &rule.form {
             Form::Never => return Ok(Some(format!("{host} printed {}", record.event))),
@@ -142,6 +146,18 @@ impl Checker {
             }
         };
         Ok(violation.map(|violation| format!("{} {violation}", rule.subject(&key))))
+    }
+}
+
+/// A field with its value. A credential gets quotes if a report could not otherwise tell where it ends.
+fn pair(field: &str, value: &str) -> String {
+    let plain = format!("{field}={value}");
+    let quoted = format!("{field}={}", serde_json::Value::from(value));
+    let concealed = conceal(&quoted);
+    if concealed == quoted || conceal(&plain) == concealed.replace('"', "") {
+        plain
+    } else {
+        quoted
     }
 }
 

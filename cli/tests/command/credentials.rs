@@ -11,6 +11,7 @@ use holdover::world::Sight;
 
 use super::host_keys::{assert_has, project};
 use super::system_files::output;
+use super::{holdover, text};
 
 const SYSTEM: &str =
     "hosts.api = { service = 'http', routes = [{ request = 'POST /users', event = 'joined' }] }
@@ -66,6 +67,36 @@ fn no_output_has_a_credential_or_a_bidirectional_control() {
 #[test]
 fn rules_compare_the_real_credentials() {
     output(shop("dummy-1 dummy-2").path(), "run", 0);
+}
+
+#[test]
+fn an_open_goal_is_found_by_its_real_credential_and_shows_no_part_of_it() {
+    let system = "settle-timeout = '1s'\nclients.app.command = ['bash', 'app.sh']\nrules = [\n\
+        { name = 'mails', eventually = { event = 'asked', then = 'mailed', by = 'passphrase' } },\n\
+        { name = 'uses', eventually = { event = 'asked', then = 'used', by = 'passphrase' } }]";
+    let script = r#"emit() { echo "{\"event\": \"$1\", \"passphrase\": \"dummy-a dummy-$2\"}"; }
+        emit asked 1; emit asked 2; emit mailed 2; emit used 2"#;
+    let report = output(project(system, &[("app.sh", script)]).path(), "run", 1);
+    assert_has(&report, "The rule `uses` is open");
+    assert!(!report.contains("dummy-"), "{report}");
+}
+
+#[test]
+fn a_fault_reads_an_escaped_name_and_its_plan_keeps_the_escape() {
+    let system = "clients.app.command = ['bash', 'app.sh']\n\
+                  rules = [{ name = 'once', unique = { event = 'left' } }]";
+    let script = "echo '{\"event\": \"a\u{202e}b\"}'; sleep 1; echo event=left";
+    let folder = project(system, &[("app.sh", script)]);
+    for moment in [r"event a\u{202e}b (app)", r"event a\u{202e}b"] {
+        let fault = format!("freeze app for 1s at {moment}");
+        let run = holdover(folder.path(), &["run", "--fault", &fault, "--save", "plan.toml"]);
+        assert!(run.status.success(), "{}{}", text(&run.stdout), text(&run.stderr));
+        let file = folder.path().join("plan.toml");
+        let plan = fs::read_to_string(&file).unwrap();
+        assert!(plan.contains(r"a\u202eb") && !plan.contains('\u{202e}'), "{plan}");
+        assert_has(&output(folder.path(), "replay plan.toml --json", 0), "\"same_digest\": true");
+        fs::remove_file(file).unwrap();
+    }
 }
 
 #[test]

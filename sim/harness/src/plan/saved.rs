@@ -7,7 +7,7 @@ use holdover_events::text::{file_stem, is_layout, one_line, printable_json, with
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use toml::de::{DeTable, Deserializer};
+use toml::de::{DeTable, DeValue, Deserializer};
 
 use crate::fault::FaultKind;
 use crate::plan::notes::Note;
@@ -108,7 +108,7 @@ impl SavedPlan {
             saved.plan.work = format!("{AS_JSON}{}", printable_json(&json)).into();
             write(&saved).expect("TOML can represent everything but the workload")
         });
-        told.chain(["\n".into(), text]).collect()
+        told.chain(["\n".into(), escape_layout(&text)]).collect()
     }
 
     /// Parses a plan of any released format, or a [handwritten](Self::is_handwritten) one. `file` only
@@ -344,6 +344,33 @@ fn in_order(data: &Value) -> String {
         Value::Array(items) => items.iter().map(|item| in_order(item) + ";").collect(),
         value => value.to_string(),
     }
+}
+
+/// Rewrites the strings of a TOML document that have bidirectional controls. JSON's escapes are also TOML's.
+fn escape_layout(document: &str) -> String {
+    if !document.contains(is_layout) {
+        return document.into();
+    }
+    let mut open = Vec::new();
+    if let Ok(table) = DeTable::parse(document) {
+        open.extend(table.into_inner().into_iter().map(|(_, value)| value));
+    }
+    let mut strings = Vec::new();
+    while let Some(value) = open.pop() {
+        let span = value.span();
+        match value.into_inner() {
+            DeValue::String(text) if text.contains(is_layout) => strings.push((span, text)),
+            DeValue::Array(items) => open.extend(items),
+            DeValue::Table(table) => open.extend(table.into_iter().map(|(_, value)| value)),
+            _ => {}
+        }
+    }
+    strings.sort_by_key(|(span, _)| span.start);
+    let mut escaped = document.to_owned();
+    for (span, text) in strings.into_iter().rev() {
+        escaped.replace_range(span, &printable_json(&Value::from(&*text).to_string()));
+    }
+    escaped
 }
 
 #[cfg(test)]

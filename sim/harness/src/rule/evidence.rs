@@ -24,11 +24,7 @@ impl Rules {
     ///
     /// `rules` must create the run's rules with fresh state.
     pub fn grounds(rules: &dyn Fn() -> Self, records: &[Record], broken: &Broken) -> Vec<usize> {
-        let mut revealed = records.to_vec();
-        for record in &mut revealed {
-            record.event.reveal_fields();
-        }
-        let records = &revealed;
+        let records: &Vec<_> = &records.iter().map(revealed).collect();
         let all: Vec<_> = (0..records.len()).collect();
         // An accepted violation may precede this one.
         let later = || {
@@ -77,6 +73,16 @@ impl Rules {
         })
     }
 
+    /// The goals that are open after a finished run's events, in the form for reports. `None` if a rule rejects them.
+    pub(crate) fn open_goals_after(mut self, records: &[Record]) -> Option<Vec<Broken>> {
+        records.iter().try_for_each(|record| self.sees(&revealed(record))).ok()?;
+        let mut open = self.open_goals();
+        for goal in &mut open {
+            goal.explanation = conceal(&goal.explanation).into_owned();
+        }
+        Some(open)
+    }
+
     /// Whether an event opens a liveness goal of `rule`.
     pub(crate) fn opens_goal(rules: &dyn Fn() -> Self, rule: &str, event: &Record) -> bool {
         rules().only(rule).are_settled()
@@ -99,7 +105,8 @@ impl Rules {
     /// Whether every goal is met after these events. `None` if a rule rejects them.
     fn is_settled_by(mut self, events: &[&Record]) -> Option<bool> {
         quietly(|| {
-            events.iter().try_for_each(|event| self.sees(event)).ok().map(|()| self.are_settled())
+            events.iter().try_for_each(|event| self.sees(&revealed(event))).ok()?;
+            Some(self.are_settled())
         })?
     }
 
@@ -114,6 +121,13 @@ impl Rules {
         let mut events = places.iter().map(|place| &records[*place]);
         events.try_for_each(|record| self.sees(record)).and_then(|()| self.end()).err()
     }
+}
+
+/// A finished run's event as its rules saw it. Concealed, different credentials would be one key.
+fn revealed(record: &Record) -> Record {
+    let mut record = record.clone();
+    record.event.reveal_fields();
+    record
 }
 
 /// A run's finding has its credentials concealed.

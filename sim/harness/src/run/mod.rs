@@ -123,9 +123,7 @@ impl Run {
     /// The rules whose liveness goal is open at the end, if this is a liveness failure.
     pub(crate) fn open_rules(&self, system: &AnySystem, work: &Value) -> Option<Vec<Broken>> {
         let Some(Finding::Broken(broken)) = &self.finding else { return None };
-        let mut rules = system.rules(work).unwrap_or_default();
-        self.records.iter().try_for_each(|record| rules.sees(record)).ok()?;
-        let open = rules.open_goals();
+        let open = system.rules(work).unwrap_or_default().open_goals_after(&self.records)?;
         let is_stuck = broken.rule == EVERYTHING_SETTLES || broken.has_stuck_clients();
         (is_stuck || open.iter().any(|open| open.rule == broken.rule)).then_some(open)
     }

@@ -1,5 +1,7 @@
 //! Planned faults in the words of reports: the inverse of [`Labels::describe`](super::Labels::describe).
 
+use holdover_events::text::is_layout;
+
 use super::listed::EVENT;
 use crate::fault::{Fault, PlannedFault, Trigger, words};
 
@@ -47,6 +49,15 @@ pub(crate) struct WrittenSite {
     pub(super) packet: Option<u64>,
 }
 
+/// Restores the bidirectional controls that a report has escaped.
+fn with_layout(text: &str) -> String {
+    let codes = text.split(r"\u{").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+    let escaped = codes.filter_map(|code| char::from_u32(u32::from_str_radix(code, 16).ok()?));
+    escaped.filter(|letter| is_layout(*letter)).fold(text.into(), |text: String, control| {
+        text.replace(&control.escape_default().to_string(), &control.to_string())
+    })
+}
+
 impl WrittenFault {
     /// Parses a line of a report. The error says what is accepted.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
@@ -54,7 +65,7 @@ impl WrittenFault {
             return Err(format!("a fault may have at most {BYTES_MAX} bytes"));
         }
         // A report may have wrapped the line.
-        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let text = with_layout(&text.split_whitespace().collect::<Vec<_>>().join(" "));
         // A saved plan has the same line as a comment.
         let text = text.strip_prefix("# ").unwrap_or(&text);
         let text = text.strip_prefix("fault: ").unwrap_or(text);
