@@ -417,7 +417,7 @@ const REQUIRED_CRATES: &[(&str, &[&str])] = &[
             "holdover-wire",
         ],
     ),
-    ("mcp/agents", &["holdover", "holdover-standin"]),
+    ("mcp/agents", &["holdover", "holdover-history", "holdover-standin"]),
     ("reference", &["holdover-engine", "holdover-harness", "holdover-model"]),
     ("sim", &["holdover-engine", "holdover-events", "holdover-harness", "holdover-process"]),
 ];

@@ -73,6 +73,11 @@ fn each_way_to_repeat_or_lose_a_write_is_explained() {
 }
 
 #[test]
+fn a_retry_that_rewords_the_calls_string_is_a_repetition() {
+    assert_run("rewords", LOST_RESPONSE, 1, "and then POST /charges currency=eur");
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn one_key_for_two_calls_is_found() {
     let report = output(adapter().path(), &command("--seeds 4 --no-shrink", "counter"), 1);

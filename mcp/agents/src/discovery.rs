@@ -9,10 +9,10 @@ use holdover::plan::Plan;
 use holdover::random::Seed;
 use holdover::run::watchdog;
 use holdover::search::quiet;
-use holdover::system::AnySystem;
+use holdover::system::{AnySystem, Memo};
 use holdover::time::sleep;
 use holdover::world::guest::OutputLine;
-use holdover::world::{Sight, World};
+use holdover::world::{Pulse, Sight, World};
 use serde_json::Value;
 
 use crate::agent::{Agent, PAUSE};
@@ -139,6 +139,12 @@ impl Probe {
     }
 }
 
+/// The time that the client of a reference run has.
+const REFERENCE_TIME_MAX: Duration = Duration::from_secs(1800);
+
+/// The number of reference runs that a sweep keeps. One run may need dozens.
+pub(crate) const REFERENCES_MAX: usize = 4096;
+
 /// A fault-free run with one client.
 pub(crate) struct Solo<'a> {
     options: &'a Settings,
@@ -162,6 +168,32 @@ impl<'a> Solo<'a> {
             has_late_fault: false,
             prepare: Box::new(|_| ()),
         }
+    }
+
+    /// The client's result, unless the run fails. It is made once for each key, and the caller's `pulse` follows it.
+    pub(crate) fn run_as_reference<
+        T: Clone + Send + 'static,
+        F: Future<Output = Result<T, String>> + 'static,
+    >(
+        self,
+        memo: &Memo<Option<T>>,
+        key: String,
+        pulse: &Pulse,
+        client: impl Fn() -> F + Clone + Send + Sync + 'static,
+    ) -> Option<T> {
+        let result = memo.get(key, pulse, |pulse| {
+            let follower = Arc::<Pulse>::default();
+            pulse.follow(Some(Arc::clone(&follower)));
+            let own_prepare = self.prepare;
+            let prepare = Box::new(move |world: &mut World| {
+                follower.follow(Some(world.pulse()));
+                own_prepare(world);
+            });
+            let result = Self { within: REFERENCE_TIME_MAX, prepare, ..self }.run(client);
+            pulse.follow(None);
+            result.flatten().ok()
+        });
+        Option::clone(&result)
     }
 
     /// Returns the client's result, or the finding that ended the run before it.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use holdover_history::rules::marked::Mark;
 use holdover_standin::schema::pattern;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -27,6 +28,12 @@ pub(crate) struct CallId {
 impl fmt::Display for CallId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "agent-{}-{}", self.agent, self.number)
+    }
+}
+
+impl Mark for CallId {
+    fn all_in(text: &str) -> BTreeSet<Self> {
+        Self::mentioned_in(text)
     }
 }
 

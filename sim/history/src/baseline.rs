@@ -119,7 +119,7 @@ fn generated_words(run: &[OutsideWrite]) -> BTreeSet<String> {
     found
 }
 
-fn count(
+pub(crate) fn count(
     runs: &[&[OutsideWrite]],
     key: impl Fn(&OutsideWrite) -> String,
 ) -> BTreeMap<String, Class> {

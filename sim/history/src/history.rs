@@ -9,6 +9,7 @@ use crate::compensation::mark_cancelled;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
+use crate::transaction::transactions;
 
 /// What an observer has recorded of a run.
 #[derive(Default)]
@@ -111,32 +112,35 @@ fn is_success(class: &ResponseClass) -> bool {
     !matches!(class, ResponseClass::Error(_))
 }
 
+/// The outcome of an operation by itself.
+fn own_outcome(operation: &Operation) -> Outcome {
+    let delivery = &operation.delivery;
+    let has_arrived = delivery.arrived_ns.is_some();
+    if delivery.is_one_way || operation.kind == Kind::Push {
+        return Outcome { is_applied: has_arrived, is_confirmed: has_arrived };
+    }
+    Outcome {
+        is_applied: delivery.served.as_ref().is_some_and(is_success),
+        is_confirmed: delivery.reply.as_ref().is_some_and(|reply| is_success(&reply.class)),
+    }
+}
+
 /// A statement within a transaction has the outcome of its commit, and none without one.
 fn outcomes(operations: &[Operation]) -> Vec<Outcome> {
     let mut outcomes = vec![Outcome::default(); operations.len()];
-    let mut open = BTreeMap::<usize, Vec<usize>>::new();
-    for (index, operation) in operations.iter().enumerate() {
-        let delivery = &operation.delivery;
-        let has_arrived = delivery.arrived_ns.is_some();
-        let outcome = if delivery.is_one_way || operation.kind == Kind::Push {
-            Outcome { is_applied: has_arrived, is_confirmed: has_arrived }
-        } else {
-            Outcome {
-                is_applied: delivery.served.as_ref().is_some_and(is_success),
-                is_confirmed: delivery.reply.as_ref().is_some_and(|reply| is_success(&reply.class)),
-            }
-        };
-        if delivery.is_uncommitted {
-            if outcome.is_applied {
-                open.entry(delivery.connection).or_default().push(index);
-            }
+    let deliveries = operations.iter().map(|operation| &operation.delivery);
+    for transaction in transactions(deliveries.map(|one| (one.connection, one.is_uncommitted))) {
+        let Some((&last, statements)) = transaction.split_last() else { continue };
+        let end = &operations[last];
+        if end.delivery.is_uncommitted {
             continue;
         }
-        outcomes[index] = outcome;
-        let statements = open.remove(&delivery.connection).unwrap_or_default();
-        if operation.request.as_ref().is_some_and(|one| one.boundary == Some(Boundary::Commit)) {
-            for statement in statements {
-                outcomes[statement] = outcome;
+        outcomes[last] = own_outcome(end);
+        if end.request.as_ref().is_some_and(|one| one.boundary == Some(Boundary::Commit)) {
+            for &statement in statements {
+                if own_outcome(&operations[statement]).is_applied {
+                    outcomes[statement] = outcomes[last];
+                }
             }
         }
     }

@@ -21,6 +21,7 @@ pub mod rules;
 #[cfg(test)]
 mod testing;
 mod text;
+mod transaction;
 mod workload;
 
 #[doc(hidden)]
@@ -29,5 +30,6 @@ pub use self::{
     history::{History, Observed},
     operation::{Delivery, Host, HostKind, Kind, Operation, Reply, Store},
     outside::{OutsideWrite, Sending},
+    transaction::transactions,
     workload::{Alignment, Bound},
 };

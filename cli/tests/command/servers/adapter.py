@@ -42,6 +42,13 @@ def charge(order):
     return {"receipt": created["receipt_url"]} if MODE == "strict" else body
 
 
+def charge_with_note(order):
+    try:
+        request("POST", "/charges", {"currency": "eur", "note": order})
+    except (OSError, HTTPException):
+        request("POST", "/charges", {"currency": "eur", "note": "second try"})
+
+
 def call(name, arguments):
     try:
         if MODE == "telemetry":
@@ -49,6 +56,9 @@ def call(name, arguments):
         if name == "set_current_order":
             key = arguments["order"] if MODE == "renames-once" else None
             request("PATCH", "/carts/7", arguments, key)
+            return {"structuredContent": arguments}
+        if name == "create_charge" and MODE == "rewords":
+            charge_with_note(arguments["order"])
             return {"structuredContent": arguments}
         content = charge(arguments["order"]) if name == "create_charge" else request("GET", "/charges")
     except (OSError, HTTPException, KeyError) as error:

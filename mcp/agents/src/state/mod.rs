@@ -1,11 +1,9 @@
 //! The state check: the final state must be one that the same calls produce without faults.
 
-mod history;
+mod call_log;
 pub(crate) mod outside;
 pub(crate) mod outside_reference;
-mod overwrite;
 pub(crate) mod reference;
-mod run_cache;
 mod search;
 
 use std::cell::RefCell;
@@ -31,7 +29,7 @@ use crate::session::LocalFuture;
 use crate::snapshot::Snapshot;
 use crate::survey::Survey;
 use crate::tool::Tool;
-use history::{Entry, History};
+use call_log::{CallLog, Entry};
 use reference::{References, Step};
 use search::{Difference, Explanation, Search};
 
@@ -49,7 +47,7 @@ pub(crate) struct StateCheck {
     survey: Arc<Survey>,
     references: Arc<References>,
     planned: Vec<Vec<Call>>,
-    history: History,
+    log: CallLog,
     reads: Vec<Read>,
     observed: Rc<RefCell<Vec<Snapshot>>>,
     /// The tools whose effects were compared.
@@ -72,7 +70,7 @@ impl StateCheck {
             survey,
             references,
             planned: planned.into(),
-            history: History::default(),
+            log: CallLog::default(),
             reads: Vec::new(),
             observed: Rc::default(),
             compared: BTreeSet::new(),
@@ -97,7 +95,7 @@ impl StateCheck {
                 read(CallId::FIRST, call, call.clone(), Vec::new(), shows_file)
             })
             .collect();
-        for Entry { exchange, is_acknowledged, .. } in &self.history.entries {
+        for Entry { exchange, is_acknowledged, .. } in &self.log.entries {
             let source = Exchanges(vec![exchange.clone()]);
             for call in self.survey.reads_after(&exchange.call.tool) {
                 let sent = source.resolve_from(&[exchange.id], call, agent.schema_of(&call.tool));
@@ -141,7 +139,7 @@ impl StateCheck {
         let missing = &CallId::mentioned_in(&difference.expected) - &CallId::mentioned_in(observed);
         let is_lost =
             |entry: &&Entry| entry.is_acknowledged && missing.contains(&entry.exchange.id);
-        match self.history.entries.iter().find(is_lost) {
+        match self.log.entries.iter().find(is_lost) {
             Some(Entry { exchange, .. }) => format!(
                 "{} received a success response for {}, but the write was lost. {evidence}",
                 exchange.id, exchange.call
@@ -155,7 +153,7 @@ impl StateCheck {
 
 impl Judge for StateCheck {
     fn sees(&mut self, record: &Record) -> Result<(), Broken> {
-        self.history.add(record);
+        self.log.add(record);
         Ok(())
     }
 
@@ -191,7 +189,7 @@ impl Judge for StateCheck {
         if reads.is_empty() {
             return Ok(());
         }
-        let entries = &self.history.entries;
+        let entries = &self.log.entries;
         let changes_state = |entry: &Entry| self.survey.changes_state(&entry.exchange.call.tool);
         let has_key = |entry| self.tool_of(entry).and_then(Tool::idempotency_key).is_some();
         let named: BTreeSet<_> = observed
@@ -218,10 +216,10 @@ impl Judge for StateCheck {
             references: &self.references,
             pulse: world.pulse(),
             clocks: world.clock_range(),
-            history: &self.history,
+            log: &self.log,
             steps: entries
                 .iter()
-                .map(|entry| self.history.step_of(entry, &self.planned, &self.survey))
+                .map(|entry| self.log.step_of(entry, &self.planned, &self.survey))
                 .collect(),
             changes_state: entries.iter().map(changes_state).collect(),
             has_key: entries.iter().map(has_key).collect(),
@@ -275,7 +273,7 @@ impl Judge for StateCheck {
         let is_retried =
             |entry: &Entry| entry.attempts > 1 && self.compared.contains(&entry.exchange.call.tool);
         let retries =
-            (format!("{SAFE_TO_RETRY}: retried call"), self.history.entries.iter().any(is_retried));
+            (format!("{SAFE_TO_RETRY}: retried call"), self.log.entries.iter().any(is_retried));
         effects.chain(obstacle).chain([retries]).collect()
     }
 

@@ -1,17 +1,21 @@
 //! The check of an adapter: stand-ins must receive the writes that the same calls send without faults.
+//!
+//! `holdover_history` has the rules. This module gives them the calls, and words their results.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover::rule::{Absence, Broken, Demand, Judge};
-use holdover::stand_in::{DefaultRule, Fate};
+use holdover::stand_in::{DefaultRule, Fate, Write};
 use holdover::time::sleep;
 use holdover::world::{Record, World};
+use holdover_history::rules::marked::{self, Comparison, Mark, Overwrite};
+use holdover_history::rules::{Breach, Violation};
+use holdover_history::{History, Observed, OutsideWrite};
 use serde_json::Value;
 
-use super::history::{Entry, History};
+use super::call_log::{CallLog, Entry};
 use super::outside_reference::{Outcome, OutsideReferences};
-use super::overwrite::Overwrite;
 use crate::call::Call;
 use crate::effects::{DONE_ONCE, SAFE_TO_RETRY};
 use crate::link::Exchange;
@@ -19,7 +23,7 @@ use crate::placeholder::CallId;
 use crate::session::LocalFuture;
 use crate::snapshot::SETTLE;
 use crate::survey::Survey;
-use crate::survey::traffic::OutsideWrite;
+use crate::survey::traffic::{Operation, write_of};
 use crate::tool::Tool;
 use crate::{advice, words};
 
@@ -35,16 +39,14 @@ pub(crate) struct OutsideCheck {
     planned: Vec<Vec<Call>>,
     /// Whether another judge declares `done-once` and `safe-to-retry`.
     shares_rules: bool,
-    history: History,
-    landed: Vec<OutsideWrite>,
+    log: CallLog,
+    /// The writes so far, apart from incidental ones.
+    writes: Vec<OutsideWrite>,
     /// The tools whose writes were compared.
     compared: BTreeSet<String>,
     /// Whether two calls have set the same field, one after the other.
     has_ordered_updates: bool,
 }
-
-/// A call of this run, and its outcome without faults.
-type Pair<'a> = (&'a Entry, &'a Outcome);
 
 fn broken(rule: &str, explanation: String) -> Broken {
     Broken { rule: rule.into(), host: None, explanation, subject: Box::default() }
@@ -57,38 +59,57 @@ impl OutsideCheck {
         planned: &[Vec<Call>],
         shares_rules: bool,
     ) -> Self {
-        let (history, landed, compared) = Default::default();
         Self {
             survey,
             references,
             planned: planned.into(),
             shares_rules,
-            history,
-            landed,
-            compared,
+            log: CallLog::default(),
+            writes: Vec::new(),
+            compared: BTreeSet::new(),
             has_ordered_updates: false,
         }
     }
 
-    fn counted<'a>(&'a self, outcome: &'a Outcome) -> impl Iterator<Item = &'a OutsideWrite> {
-        outcome.writes.iter().filter(|one| {
-            one.write.has_landed() && !self.survey.incidental.contains(&one.operation)
-        })
+    fn is_counted(&self, write: &OutsideWrite) -> bool {
+        !self.survey.incidental.contains(&Operation::of(write))
     }
 
-    /// A retry that differs only in a timestamp is the same intent, so the calls must differ.
-    fn check_key(&self, later: &OutsideWrite) -> Result<(), Broken> {
-        let is_first = |one: &&OutsideWrite| {
-            one.operation.api == later.operation.api
-                && later.write.fate == Fate::KeyReused(one.write.serial)
-        };
-        let Some(first) =
-            self.landed.iter().find(is_first).filter(|first| first.calls != later.calls)
-        else {
+    fn history(&self) -> History {
+        History::new(Observed { writes: self.writes.clone(), ..Observed::default() })
+    }
+
+    fn marked_call(&self, entry: &Entry, usual: &Outcome) -> marked::Call<CallId> {
+        let Exchange { id, call, .. } = &entry.exchange;
+        let predecessors = self.log.entries.iter().filter(|other| other.precedes(entry));
+        marked::Call {
+            mark: *id,
+            client: id.agent,
+            arguments: CallId::mentioned_in(&call.to_string()),
+            predecessors: predecessors.map(|other| other.exchange.id).collect(),
+            attempts: entry.attempts,
+            has_succeeded: has_succeeded(entry, usual),
+            usually_succeeds: usual.content.is_some(),
+            usual_writes: usual
+                .writes
+                .iter()
+                .filter(|write| self.is_counted(write))
+                .cloned()
+                .collect(),
+        }
+    }
+
+    /// Fails if the latest write has the key of another call.
+    fn check_key(&self) -> Result<(), Broken> {
+        let history = self.history();
+        let is_latest = |write| history.writes.last().is_some_and(|last| std::ptr::eq(last, write));
+        let mut reuses = marked::shared_keys::<CallId>(&history);
+        let Some([first, later]) = reuses.find(|[_, later]| is_latest(*later)) else {
             return Ok(());
         };
-        let (api, key) = (&later.operation.api, later.write.key.as_deref().unwrap_or_default());
-        let (first, later) = (first.write.request(), later.write.request());
+        let api = &later.host;
+        let key = later.write.key.as_deref().unwrap_or_default();
+        let [first, later] = [first, later].map(|one| one.write.request());
         Err(broken(
             ONE_INTENT_PER_KEY,
             format!(
@@ -98,40 +119,7 @@ impl OutsideCheck {
         ))
     }
 
-    fn find_repeat(&self, pairs: &[Pair<'_>]) -> Option<Broken> {
-        let expected: Vec<_> =
-            pairs.iter().flat_map(|(_, outcome)| self.counted(outcome)).cloned().collect();
-        expected.iter().filter(|one| one.write.is_effect()).find_map(|effect| {
-            // A call that fails in the reference's order may have succeeded in this run's.
-            let is_uncertain = |(entry, outcome): &Pair<'_>| {
-                outcome.content.is_none()
-                    && effect
-                        .calls
-                        .is_subset(&CallId::mentioned_in(&entry.exchange.call.to_string()))
-            };
-            let [(wanted, undone), (count, undone_here)] =
-                [&expected, &self.landed].map(|all| tally(all, effect));
-            if count <= wanted + undone_here.saturating_sub(undone)
-                || pairs.iter().any(is_uncertain)
-            {
-                return None;
-            }
-            let causes = pairs
-                .iter()
-                .filter(|(_, outcome)| outcome.writes.iter().any(|one| one.is_like(effect)));
-            let (entry, _) = causes.max_by_key(|(entry, _)| entry.attempts)?;
-            let last = self.landed.iter().rfind(|one| one.is_like(effect))?;
-            Some(self.repeated(entry, last, count, wanted))
-        })
-    }
-
-    fn repeated(
-        &self,
-        entry: &Entry,
-        effect: &OutsideWrite,
-        count: usize,
-        wanted: usize,
-    ) -> Broken {
+    fn repeated(&self, entry: &Entry, violation: &Violation<'_>) -> Broken {
         let (Exchange { id, call, .. }, listing) = (&entry.exchange, &self.references.listing);
         let (rule, verdict, others) = match listing.tool(&call.tool).and_then(Tool::retry_promise) {
             _ if entry.attempts == 1 => {
@@ -144,73 +132,76 @@ impl OutsideCheck {
                 advice::also_unsafe(&self.survey, listing, &call.tool),
             ),
         };
-        let OutsideWrite { operation, write, .. } = effect;
-        let remedy = match (&write.key, &write.ignored_key) {
-            (Some(_), _) => {
-                "Send the same idempotency key in every attempt, taken from an argument of the call"
-                    .into()
+        let [first, OutsideWrite { host, write, .. }] = violation.pair;
+        let request = write.request();
+        let evidence = match &violation.breach {
+            Breach::Repeated { count, usual }
+                if CallId::all_of(first) == CallId::all_of(violation.pair[1]) =>
+            {
+                format!("{request} {count} times instead of {usual}. {}", remedy(write))
             }
-            (None, Some((header, _))) => {
-                format!("If the API honours `{header}`, name it in the stand-in's `idempotency`")
-            }
-            (None, None) => {
-                "Pass the caller's idempotency key on to the API or, if the API has none, look for \
-                             the earlier result before writing"
-                    .into()
-            }
+            Breach::RepeatedItem { list } => format!(
+                "{} and then {request}, which have the same item of `{list}`. Send an unconfirmed batch again \
+                 unchanged, with the same idempotency key",
+                first.write.request()
+            ),
+            _ => format!("{} and then {request}. {}", first.write.request(), remedy(write)),
         };
         broken(
             rule,
             format!(
-                "{id} requested {call}, which took effect more than once{verdict}. {} carried out {} {count} times \
-             instead of {wanted}. {remedy}. {others}If the real API refuses such a repeat, or it is harmless, give \
-             the stand-in a route for `{}` with `effect = false`.",
-                operation.api,
-                write.request(),
-                operation.request
+                "{id} requested {call}, which took effect more than once{verdict}. {host} carried out {evidence}. \
+                 {others}If the real API refuses such a repeat, or it is harmless, give the stand-in a route for `{}` \
+                 with `effect = false`.",
+                write.operation
             ),
         )
     }
+}
 
-    fn find_loss(&self, pairs: &[Pair<'_>]) -> Option<Broken> {
-        let expected = || pairs.iter().flat_map(|(_, outcome)| self.counted(outcome));
-        // Otherwise a call may have met another state, and rightly have written less.
-        let has_same_course = pairs.iter().all(|pair| {
-            has_succeeded(pair) && pair.0.exchange.id.agent == pairs[0].0.exchange.id.agent
-        });
-        let has_fewer = has_same_course && self.landed.len() < expected().count();
-        pairs.iter().filter(|pair| has_succeeded(pair)).find_map(|(entry, outcome)| {
-            let Exchange { id, call, .. } = &entry.exchange;
-            let has_no_trace = self.landed.iter().all(|one| !one.calls.contains(id));
-            let missing = self.counted(outcome).find(|write| {
-                let is_same = |one: &&OutsideWrite| one.is_like(write);
-                has_no_trace && write.calls.contains(id)
-                    || has_fewer && self.landed.iter().filter(is_same).count() < expected().filter(is_same).count()
-            })?;
-            Some(broken(DONE_ONCE, format!(
-                "{id} received a success response for {call}, but {} did not carry out {}. Report success only \
-                 after the API has confirmed the write",
-                missing.operation.api, missing.write.request()
-            )))
-        })
+fn remedy(repeated: &Write) -> String {
+    match (&repeated.key, &repeated.ignored_key) {
+        (Some(_), _) => {
+            "Send the same idempotency key in every attempt, taken from an argument of the call"
+                .into()
+        }
+        (None, Some((header, _))) => {
+            format!("If the API honours `{header}`, name it in the stand-in's `idempotency`")
+        }
+        (None, None) => {
+            "Pass the caller's idempotency key on to the API or, if the API has none, look for \
+                         the earlier result before writing"
+                .into()
+        }
     }
 }
 
-/// The number of effects like `effect`, and the number of those that another write took back.
-fn tally(all: &[OutsideWrite], effect: &OutsideWrite) -> (usize, usize) {
-    let is_undone = |number: &String| {
-        let mut reversals = all.iter().map(|one| &one.write).filter(|write| write.reverses);
-        reversals.any(|write| {
-            write.parameters.values().chain([&write.path]).any(|text| text.contains(number))
-        })
-    };
-    let alike = || all.iter().filter(|one| one.write.is_effect() && one.is_like(effect));
-    let numbers = alike().filter_map(|one| Some(one.write.issued?.to_string()));
-    (alike().count(), numbers.filter(is_undone).count())
+fn lost(entry: &Entry, missing: &OutsideWrite) -> Broken {
+    let Exchange { id, call, .. } = &entry.exchange;
+    let explanation = format!(
+        "{id} received a success response for {call}, but {} did not carry out {}. Report success only after the \
+         API has confirmed the write",
+        missing.host,
+        missing.write.request()
+    );
+    broken(DONE_ONCE, explanation)
+}
+
+fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>) -> Broken {
+    let updates = [overwrite.last, overwrite.replaced];
+    let [older, newer] = updates.map(|(call, _)| entries[call].exchange.id);
+    let [late, replaced] = updates.map(|(_, update)| update.write.request());
+    let explanation = format!(
+        "the call {older} had ended before {newer} began, but its write to {} landed last: {late} replaced \
+         {replaced}. Send the version that the caller has seen in `If-Match`, or the same idempotency key in every \
+         attempt",
+        overwrite.last.1.host
+    );
+    broken(NO_STALE_OVERWRITE, explanation)
 }
 
 /// Many adapters pass the API's error on as an ordinary result, so a success must resemble the fault-free one.
-fn has_succeeded((entry, outcome): &Pair<'_>) -> bool {
+fn has_succeeded(entry: &Entry, outcome: &Outcome) -> bool {
     entry.is_acknowledged
         && outcome.content.as_ref().is_some_and(|usual| resembles(&entry.exchange.content, usual))
 }
@@ -237,15 +228,13 @@ fn resembles(content: &Value, usual: &Value) -> bool {
 
 impl Judge for OutsideCheck {
     fn sees(&mut self, record: &Record) -> Result<(), Broken> {
-        self.history.add(record);
-        match OutsideWrite::of(record)
-            .filter(|one| !self.survey.incidental.contains(&one.operation))
-        {
-            Some(one) if one.write.has_landed() => self.landed.push(one),
-            Some(refused) => self.check_key(&refused)?,
-            None => {}
-        }
-        Ok(())
+        self.log.add(record);
+        let Some(write) = write_of(record).filter(|write| self.is_counted(write)) else {
+            return Ok(());
+        };
+        let is_reuse = matches!(write.write.fate, Fate::KeyReused(_));
+        self.writes.push(write);
+        if is_reuse { self.check_key() } else { Ok(()) }
     }
 
     fn wants_inspection(&self) -> bool {
@@ -263,22 +252,28 @@ impl Judge for OutsideCheck {
 
     fn review(&mut self, world: &World) -> Result<(), Broken> {
         let with_step =
-            |entry| Some((entry, self.history.step_of(entry, &self.planned, &self.survey)?));
-        let (entries, steps): (Vec<_>, _) =
-            self.history.entries.iter().filter_map(with_step).unzip();
+            |entry| Some((entry, self.log.step_of(entry, &self.planned, &self.survey)?));
+        let (entries, steps): (Vec<_>, _) = self.log.entries.iter().filter_map(with_step).unzip();
         let Some(outcomes) = self.references.outcomes(steps, &world.pulse()) else { return Ok(()) };
-        let pairs: Vec<_> = entries.into_iter().zip(&*outcomes).collect();
-        let writers = pairs.iter().filter(|(_, outcome)| {
-            outcome.content.is_some() && self.counted(outcome).next().is_some()
-        });
+        let pairs = entries.iter().zip(&*outcomes);
+        let calls: Vec<_> = pairs.map(|(entry, usual)| self.marked_call(entry, usual)).collect();
+        let writers = entries
+            .iter()
+            .zip(&calls)
+            .filter(|(_, call)| call.usually_succeeds && call.expected().next().is_some());
         self.compared = writers.map(|(entry, _)| entry.exchange.call.tool.clone()).collect();
-        let mut overwrites = Overwrite::all(&self.landed, &pairs);
+        let history = self.history();
+        let comparison = Comparison::new(&history, &calls);
         let has_overwriter = self.survey.overwriter().is_some();
-        overwrites.retain(|one| has_overwriter && one.has_order());
+        let overwrites = if has_overwriter { comparison.ordered_overwrites() } else { Vec::new() };
         self.has_ordered_updates = !overwrites.is_empty();
-        let stale = overwrites.iter().find(|one| one.is_stale());
-        let stale = stale.map(|one| broken(NO_STALE_OVERWRITE, one.explanation()));
-        self.find_repeat(&pairs).or_else(|| self.find_loss(&pairs)).or(stale).map_or(Ok(()), Err)
+        if let Some((call, violation)) = comparison.repetition() {
+            return Err(self.repeated(entries[call], &violation));
+        }
+        if let Some((call, missing)) = comparison.loss() {
+            return Err(lost(entries[call], missing));
+        }
+        overwrites.iter().find(|one| one.is_stale).map_or(Ok(()), |one| Err(stale(&entries, one)))
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
@@ -289,8 +284,12 @@ impl Judge for OutsideCheck {
         let is_retried =
             |entry: &Entry| entry.attempts > 1 && self.compared.contains(&entry.exchange.call.tool);
         let retries =
-            (format!("{SAFE_TO_RETRY}: retried call"), self.history.entries.iter().any(is_retried));
-        let keyed = self.landed.iter().filter(|one| one.write.key.is_some()).count();
+            (format!("{SAFE_TO_RETRY}: retried call"), self.log.entries.iter().any(is_retried));
+        let keyed = self
+            .writes
+            .iter()
+            .filter(|one| one.write.has_landed() && one.write.key.is_some())
+            .count();
         let keys =
             self.survey.has_keys.then(|| (format!("{ONE_INTENT_PER_KEY}: second key"), keyed > 1));
         let updates = (format!("{NO_STALE_OVERWRITE}: second update"), self.has_ordered_updates);

@@ -2,19 +2,20 @@
 
 use std::sync::Arc;
 
+use holdover::system::Memo;
 use holdover::time::sleep;
 use holdover::world::Pulse;
+use holdover_history::OutsideWrite;
 use serde_json::Value;
 
 use super::reference::Step;
-use super::run_cache::RunCache;
 use crate::agent::Agent;
-use crate::discovery::{Install, Listing, Solo};
+use crate::discovery::{Install, Listing, REFERENCES_MAX, Solo};
 use crate::link::{Exchange, Exchanges};
 use crate::options::Settings;
 use crate::response::describes_failure;
 use crate::snapshot::SETTLE;
-use crate::survey::traffic::{OutsideWrite, Traffic};
+use crate::survey::traffic::Traffic;
 
 /// One call without faults.
 pub(super) struct Outcome {
@@ -29,12 +30,12 @@ pub(crate) struct OutsideReferences {
     options: Arc<Settings>,
     pub(super) listing: Listing,
     install: Install,
-    runs: RunCache<Outcomes>,
+    runs: Memo<Option<Outcomes>>,
 }
 
 impl OutsideReferences {
     pub(crate) fn new(options: Arc<Settings>, listing: Listing, install: Install) -> Self {
-        Self { options, listing, install, runs: RunCache::new() }
+        Self { options, listing, install, runs: Memo::with_limit(REFERENCES_MAX) }
     }
 
     /// The outcome of each step, unless the run fails. The caller's `pulse` follows the run.
@@ -46,7 +47,7 @@ impl OutsideReferences {
         let watcher = traffic.clone();
         run.prepare = Box::new(move |world| watcher.attach(world));
         let client = move || call_each(listing.agent(&options, 0), steps.clone(), traffic.clone());
-        self.runs.get(key, pulse, run, client)
+        run.run_as_reference(&self.runs, key, pulse, client)
     }
 }
 

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use holdover::fault::{ClockRange, Fault, PlannedFault, Trigger};
 use holdover::random::Seed;
+use holdover::system::Memo;
 use holdover::time::sleep;
 use holdover::world::{Pulse, World};
 
-use super::run_cache::RunCache;
 use crate::agent::Agent;
 use crate::call::Call;
-use crate::discovery::{Install, Listing, Solo};
+use crate::discovery::{Install, Listing, REFERENCES_MAX, Solo};
 use crate::link::{Exchange, Exchanges};
 use crate::options::Settings;
 use crate::placeholder::CallId;
@@ -42,7 +42,7 @@ pub(crate) struct References {
     install: Install,
     /// Tools without a visible effect that may configure the connection.
     session_tools: Arc<BTreeSet<String>>,
-    samples: RunCache<Arc<[Snapshot]>>,
+    samples: Memo<Option<Arc<[Snapshot]>>>,
 }
 
 impl References {
@@ -53,7 +53,7 @@ impl References {
         session_tools: BTreeSet<String>,
     ) -> Self {
         let session_tools = Arc::new(session_tools);
-        Self { options, listing, install, session_tools, samples: RunCache::new() }
+        Self { options, listing, install, session_tools, samples: Memo::with_limit(REFERENCES_MAX) }
     }
 
     /// The results of `reads` after `steps`, unless the run fails. The caller's `pulse` follows the run.
@@ -77,7 +77,7 @@ impl References {
         let seed = Seed(index as u64);
         run.seed = seed;
         run.prepare = Box::new(move |world| vary(world, seed));
-        self.samples.get(key, pulse, run, client)
+        run.run_as_reference(&self.samples, key, pulse, client)
     }
 }
 

@@ -9,7 +9,7 @@ use holdover::fault::ClockRange;
 use holdover::rule::Reference;
 use holdover::world::Pulse;
 
-use super::history::History;
+use super::call_log::CallLog;
 use super::reference::{self, References, SAMPLES, Step};
 use crate::placeholder::CallId;
 use crate::snapshot::Snapshot;
@@ -28,7 +28,7 @@ const COPIES_MAX: usize = 4;
 /// The subsets of more calls than this are not enumerated.
 const OPTIONAL_MAX: usize = 8;
 
-/// A sequence of indices into the history.
+/// A sequence of indices into the log.
 type Sequence = Vec<usize>;
 
 /// A read whose result differs from that of the likeliest sequence.
@@ -54,8 +54,8 @@ pub(super) struct Search<'a> {
     pub(super) references: &'a References,
     pub(super) pulse: Arc<Pulse>,
     pub(super) clocks: ClockRange,
-    pub(super) history: &'a History,
-    /// The step of each entry in the history, unless it cannot change the state.
+    pub(super) log: &'a CallLog,
+    /// The step of each entry in the log, unless it cannot change the state.
     pub(super) steps: Vec<Option<Step>>,
     /// Whether each entry's tool was seen to change the state.
     pub(super) changes_state: Vec<bool>,
@@ -136,7 +136,7 @@ impl Search<'_> {
     /// The sequences with each acknowledged call once and any other at most once, each with its rank
     /// among the orders of the same calls, and whether those are all.
     fn permitted(&self) -> (Vec<(usize, Sequence)>, bool) {
-        let entries = &self.history.entries;
+        let entries = &self.log.entries;
         let calls = || (0..entries.len()).filter(|call| self.steps[*call].is_some());
         let mut optional: Vec<_> =
             calls().filter(|call| self.is_evident[*call].is_none()).collect();
@@ -154,7 +154,7 @@ impl Search<'_> {
             };
             let chosen: Vec<_> = calls().filter(is_chosen).collect();
             let (orders, are_all) =
-                self.history.orders(&chosen, &|call| self.changes_state[call], RUNS_MAX);
+                self.log.orders(&chosen, &|call| self.changes_state[call], RUNS_MAX);
             is_complete &= are_all;
             all.extend(orders.into_iter().enumerate());
         }
@@ -166,7 +166,7 @@ impl Search<'_> {
 
     /// The sequences in which retried calls take effect again at once: each alone, then all together.
     fn repeats(&self, sequence: &[usize]) -> Vec<(Vec<usize>, Sequence)> {
-        let attempts = |call: usize| self.history.entries[call].attempts;
+        let attempts = |call: usize| self.log.entries[call].attempts;
         let mut all = Vec::new();
         for copies in 2..=COPIES_MAX {
             let is_retried = |call: &usize| self.changes_state[*call] && attempts(*call) >= copies;
@@ -181,7 +181,7 @@ impl Search<'_> {
 
     /// The sequences in which a retried call takes effect again after a call that may have undone it.
     fn late_repeats(&self, sequence: &[usize]) -> Vec<(usize, Sequence)> {
-        let (entries, mut all) = (&self.history.entries, Vec::new());
+        let (entries, mut all) = (&self.log.entries, Vec::new());
         let records =
             |call: usize| [&entries[call].sources[..], &[entries[call].exchange.id]].concat();
         let changes =

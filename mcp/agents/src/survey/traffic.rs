@@ -1,11 +1,11 @@
 //! The requests that a server sends to stand-ins during a fault-free run.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use holdover::stand_in::{Answered, Fate, Write};
 use holdover::world::{Record, Sight, UnknownName, World};
+use holdover_history::OutsideWrite;
 
 use crate::placeholder::CallId;
 
@@ -22,27 +22,16 @@ impl fmt::Display for Operation {
     }
 }
 
-#[derive(Clone)]
-pub(crate) struct OutsideWrite {
-    pub(crate) operation: Operation,
-    /// The calls whose unique strings it carries. Unlike times and nonces, they are the same in every run.
-    pub(crate) calls: BTreeSet<CallId>,
-    pub(crate) write: Write,
+impl Operation {
+    pub(crate) fn of(write: &OutsideWrite) -> Self {
+        Self { api: write.host.to_string(), request: write.write.operation.clone() }
+    }
 }
 
-impl OutsideWrite {
-    pub(crate) fn of(record: &Record) -> Option<Self> {
-        let write = record.event.get::<Write>()?.clone();
-        let operation =
-            Operation { api: record.host.to_string(), request: write.operation.clone() };
-        let calls = CallId::mentioned_in(&format!("{} {:?}", write.path, write.parameters));
-        Some(Self { operation, calls, write })
-    }
-
-    /// Whether both have the same intent, in this run or another.
-    pub(crate) fn is_like(&self, other: &Self) -> bool {
-        self.operation == other.operation && self.calls == other.calls
-    }
+/// The write that an event reports, if it is a stand-in's.
+pub(crate) fn write_of(record: &Record) -> Option<OutsideWrite> {
+    let write = record.event.get::<Write>()?.clone();
+    Some(OutsideWrite::new(write, Arc::clone(&record.host), record.at_ns, &[]))
 }
 
 /// Shared by the world's watcher and the client that makes the calls.
@@ -63,7 +52,7 @@ impl Traffic {
             Sight::Event(record) => {
                 self.log()
                     .writes
-                    .extend(OutsideWrite::of(record).filter(|one| one.write.fate != Fate::Refused));
+                    .extend(write_of(record).filter(|one| one.write.fate != Fate::Refused));
             }
             Sight::Shown { host, what, .. } => {
                 if let Some(answered) = what.downcast_ref::<Answered>() {

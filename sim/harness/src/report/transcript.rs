@@ -50,11 +50,11 @@ impl Transcript {
                 move |world: &mut World, run: &Run| {
                     recorder.finish(world);
                     let labels = recorder.capture.labels_for(&own_plan.faults);
-                    let history = recorder.take_history(run, &labels);
+                    let recording = recorder.take_recording(run, &labels);
                     let (fault_ends_ns, has_content) =
-                        (history.fault_ends_ns.clone(), history.has_content());
+                        (recording.fault_ends_ns.clone(), recording.has_content());
                     let conversation =
-                        Conversation::new(history, &own_plan, run, &evidence, &labels);
+                        Conversation::new(recording, &own_plan, run, &evidence, &labels);
                     let locations = world.fault_locations();
                     let sender = |index: &usize| {
                         let call = call_of(run.records.get(*index)?, &conversation.calls)?;

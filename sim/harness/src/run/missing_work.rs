@@ -13,7 +13,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::offender::{Offender, is_handled_at};
+use super::behind::is_handled_at;
+use super::offender::Offender;
 use super::references::{self, Recipe};
 use crate::plan::Plan;
 use crate::rule::clues::Clues;

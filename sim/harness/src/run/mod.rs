@@ -15,6 +15,7 @@
 //! ```
 
 mod activity;
+pub(crate) mod behind;
 mod connection_advice;
 mod crash_loop;
 mod finding;

@@ -4,12 +4,11 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use holdover_history::cause::{AFTER_RESPONSE_NS, Handling};
 use serde::{Deserialize, Serialize};
 
-use crate::rule::clues::Clues;
+use super::behind::Behind;
 use crate::wire::listed::names_of;
-use crate::wire::{Call, Capture, ResponseClass, site_role};
+use crate::wire::{Call, Capture, site_role};
 use crate::world::Record;
 
 /// Follows the site of work that has not happened.
@@ -59,7 +58,8 @@ impl Offender {
     }
 
     pub(super) fn among(event: &Record, calls: &[Call]) -> Self {
-        if let Some(call) = call_behind(event, calls).filter(|call| call.protocol.is_some()) {
+        let behind = Behind::new(event, calls).site().map(|index| &calls[index]);
+        if let Some(call) = behind.filter(|call| call.protocol.is_some()) {
             return Self::of_call(call, calls);
         }
         let label = format!("event {}", event.event.kind());
@@ -130,40 +130,6 @@ impl Offender {
     pub(crate) fn suffix(site: Option<&Self>) -> String {
         site.map(|site| format!(" at {site}")).unwrap_or_default()
     }
-}
-
-/// Later traffic does not change the result, so a run and its report agree.
-fn call_behind<'a>(event: &Record, calls: &'a [Call]) -> Option<&'a Call> {
-    let clues = Clues::of(std::slice::from_ref(event), &[0]);
-    let work = || calls.iter().filter(|call| call.request.is_work());
-    let handled = work().filter(|call| is_handled_at(call, event)).max_by_key(|call| {
-        let evidence = Handling {
-            shares_thread: false,
-            shares_value: clues.occur_in(&call.data),
-            is_pending: answered_ns(call) >= event.at_ns,
-            writes: call.request.writes,
-        };
-        (evidence, call.arrived_ns)
-    });
-    let sent = work().filter(|call| {
-        let mut response = call.received.iter().filter(|one| one.at_ns <= event.at_ns);
-        call.client == event.host
-            && call.request.writes
-            && response.any(|one| one.class != ResponseClass::Empty)
-    });
-    let handled = crate::stand_in::sender::call_of(event, calls).or(handled);
-    handled.or_else(|| sent.max_by_key(|call| clues.occur_in(&call.data)))
-}
-
-/// Whether an event's host was handling a call when it printed the event.
-pub(super) fn is_handled_at(call: &Call, event: &Record) -> bool {
-    call.server == event.host
-        && call.arrived_ns.is_some_and(|at_ns| at_ns <= event.at_ns)
-        && answered_ns(call).saturating_add(AFTER_RESPONSE_NS) >= event.at_ns
-}
-
-fn answered_ns(call: &Call) -> u64 {
-    call.response.as_ref().map_or(u64::MAX, |response| response.at_ns)
 }
 
 impl PartialEq for Offender {

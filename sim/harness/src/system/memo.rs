@@ -4,11 +4,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::world::Pulse;
 
-/// Random workloads rarely repeat, so later entries are forgotten beyond this number.
+/// Random workloads rarely repeat, so later entries are forgotten beyond this number by default.
 const ENTRIES_MAX: usize = 1024;
 
 /// A cache, which clones share. An entry depends only on its key.
-pub(crate) struct Memo<T>(Arc<Mutex<Vec<Arc<Entry<T>>>>>);
+pub struct Memo<T> {
+    entries: Arc<Mutex<Vec<Arc<Entry<T>>>>>,
+    entries_max: usize,
+}
 
 struct Entry<T> {
     key: String,
@@ -25,26 +28,31 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl<T> Default for Memo<T> {
     fn default() -> Self {
-        Self(Arc::default())
+        Self::with_limit(ENTRIES_MAX)
     }
 }
 
 impl<T> Clone for Memo<T> {
     fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
+        Self { entries: Arc::clone(&self.entries), entries_max: self.entries_max }
     }
 }
 
 impl<T> Memo<T> {
+    /// Creates a cache that keeps its first `entries_max` entries, and its latest.
+    pub fn with_limit(entries_max: usize) -> Self {
+        Self { entries: Arc::default(), entries_max }
+    }
+
     /// Returns a result, which the first caller makes. Meanwhile each caller's `pulse` follows the one
     /// that `make` receives, so a watchdog sees the progress or the hang.
-    pub(crate) fn get(&self, key: String, pulse: &Pulse, make: impl FnOnce(&Pulse) -> T) -> Arc<T> {
+    pub fn get(&self, key: String, pulse: &Pulse, make: impl FnOnce(&Pulse) -> T) -> Arc<T> {
         let entry = {
-            let mut entries = lock(&self.0);
+            let mut entries = lock(&self.entries);
             entries.iter().find(|entry| entry.key == key).cloned().unwrap_or_else(|| {
                 let (running, pulse, result) = Default::default();
                 let entry = Arc::new(Entry { key, running, pulse, result });
-                entries.truncate(ENTRIES_MAX);
+                entries.truncate(self.entries_max);
                 entries.push(Arc::clone(&entry));
                 entry
             })
@@ -62,6 +70,6 @@ impl<T> Memo<T> {
     pub(super) fn results(&self) -> Vec<(String, Arc<T>)> {
         let result =
             |entry: &Arc<Entry<T>>| Some((entry.key.clone(), lock(&entry.result).clone()?));
-        lock(&self.0).iter().filter_map(result).collect()
+        lock(&self.entries).iter().filter_map(result).collect()
     }
 }

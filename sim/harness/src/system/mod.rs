@@ -61,6 +61,8 @@ pub use any::{AnySystem, Safeguard};
 pub use boots::Boots;
 pub use closure::{Closure, system};
 pub use environment::{Environment, Promise};
+#[doc(hidden)]
+pub use memo::Memo;
 pub use scope::Depth;
 pub(crate) use scope::Scope;
 

@@ -52,8 +52,8 @@ impl Trace {
     fn from_run(system: &AnySystem, plan: &Plan, run: &Run, journal: &Journal) -> Self {
         let recorder = &journal.recorder;
         let labels = recorder.capture.labels_for(&plan.faults);
-        let history = recorder.take_history(run, &labels);
-        let notes = journal.notes(&history.output);
+        let recording = recorder.take_recording(run, &labels);
+        let notes = journal.notes(&recording.output);
         let last_ns = notes.last().map_or(0, |(at_ns, _)| *at_ns);
         let ends_ns = nanoseconds(run.simulated).max(last_ns);
         let drafts = drafts(&notes, run, &labels, &recorder.capture.secrets());
@@ -116,12 +116,12 @@ impl Trace {
             plan: Some(plan.clone()),
             faults: injections.into_iter().map(|injection| injection.span).collect(),
         };
-        if history.has_content() {
+        if recording.has_content() {
             let evidence = run.evidence(system, &plan.work);
             annotate(
                 &mut trace,
                 packets,
-                &Conversation::new(history, plan, run, &evidence, &labels),
+                &Conversation::new(recording, plan, run, &evidence, &labels),
             );
         }
         trace

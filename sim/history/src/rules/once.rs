@@ -75,11 +75,6 @@ pub(super) fn repetitions<'a>(
     is_whole: bool,
 ) -> Vec<Violation<'a>> {
     let counted = || effects(writes).filter(|effect| !usual.is_erratic(effect));
-    let exceeded = |class: Option<&Class>, alike: &[&OutsideWrite]| {
-        let class = class.filter(|class| class.is_stable && alike.len() > class.count)?;
-        // A client that has failed may not have cleaned up.
-        (lasting(alike) > if is_whole { class.lasting } else { class.count }).then_some(class.count)
-    };
     let equal = group(counted(), |effect| &effect.timeless).into_values().filter_map(|alike| {
         // A refund that has nothing left to take back repeats one that had.
         let has_reversed = alike.iter().any(|effect| effect.write.reverses && effect.is_cancelled);
@@ -89,11 +84,11 @@ pub(super) fn repetitions<'a>(
     });
     let intents = group(counted(), |effect| usual.intent(effect)).into_iter();
     let intents = intents.filter_map(|(intent, alike)| {
-        exceeded(usual.intents.get(&intent), &alike).map(|count| (alike, count))
+        exceeded(usual.intents.get(&intent), &alike, is_whole).map(|count| (alike, count))
     });
     let outlines = group(counted(), |effect| &effect.outline).into_iter();
     let outlines = outlines.filter_map(|(outline, alike)| {
-        let count = exceeded(usual.outlines.get(outline), &alike)?;
+        let count = exceeded(usual.outlines.get(outline), &alike, is_whole)?;
         // A random word has a digit only in some runs, which moves it between two outlines.
         let route = alike[0].route();
         let total = effects(writes).filter(|effect| effect.route() == route).count();
@@ -103,6 +98,17 @@ pub(super) fn repetitions<'a>(
         Violation::certain(Breach::Repeated { count: alike.len(), usual }, likeliest_pair(&alike))
     });
     all.collect()
+}
+
+/// The usual number of some effects, if there are more. Unless the run `is_whole`, those that fault-free runs take
+/// back may last, because a client that has failed may not have cleaned up.
+pub(super) fn exceeded(
+    class: Option<&Class>,
+    alike: &[&OutsideWrite],
+    is_whole: bool,
+) -> Option<usize> {
+    let class = class.filter(|class| class.is_stable && alike.len() > class.count)?;
+    (lasting(alike) > if is_whole { class.lasting } else { class.count }).then_some(class.count)
 }
 
 /// The number of equal requests that is normal, or `None` if they can be equal by chance.
@@ -159,7 +165,7 @@ fn batches(history: &History) -> BTreeMap<Item<'_>, Vec<&OutsideWrite>> {
 }
 
 /// An item counts only if fault-free runs send one like it, so that a list of options is no batch.
-fn repeated_items<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violation<'a>> {
+pub(super) fn repeated_items<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violation<'a>> {
     let mut repeated = batches(history);
     repeated.retain(|_, holders| {
         holders.iter().any(|batch| batch.lists() != holders[0].lists())

@@ -43,15 +43,18 @@ struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
+    /// The objects, without the parts of their names and values that vary between fault-free runs.
     fn all(history: &'a History, baseline: &Baseline) -> Vec<Self> {
+        Self::all_with(history, |text| baseline.effects.constant_part(text))
+    }
+
+    fn all_with(history: &'a History, compared_part: impl Fn(&str) -> String) -> Vec<Self> {
         let entries = history.writes.iter().enumerate().filter(|(_, entry)| {
             entry.write.change != Change::Adds
                 && matches!(entry.write.fate, Fate::Landed | Fate::Replayed)
         });
         let update = |(index, entry): (usize, &'a OutsideWrite)| {
-            let given = entry.row[1..]
-                .iter()
-                .map(|(name, value)| (&**name, baseline.effects.constant_part(value)));
+            let given = entry.row[1..].iter().map(|(name, value)| (&**name, compared_part(value)));
             let fields = given.chain([(EXISTENCE, String::new())]);
             Update {
                 index,
@@ -61,7 +64,7 @@ impl<'a> Object<'a> {
         };
         let grouped = group(entries, |(_, entry)| (&entry.host, &entry.write.object)).into_iter();
         let objects = grouped.filter_map(|((host, path), entries)| {
-            let name = format!("{host} {}", baseline.effects.constant_part(path.as_ref()?));
+            let name = format!("{host} {}", compared_part(path.as_ref()?));
             Some(Self { name, updates: entries.into_iter().map(update).collect() })
         });
         objects.collect()
@@ -137,6 +140,10 @@ struct Overwrite<'a> {
 }
 
 impl Overwrite<'_> {
+    fn pair<'a>(&self, history: &'a History) -> [&'a OutsideWrite; 2] {
+        [self.replaced, self.last].map(|update| &history.writes[update.index])
+    }
+
     /// Whether the last write is the older one. A fixed order without faults may be mere timing, so the
     /// system must also have accepted it before the other was requested.
     fn is_stale(&self, history: &History, usual: &Usual<'_>) -> bool {
@@ -225,6 +232,13 @@ fn attempts(history: &History) -> Vec<&[ClientRequest]> {
     history.requests.chunk_by(ClientRequest::repeats).collect()
 }
 
+/// Each field whose value was replaced, with the first write of that value and the last write. Nothing is masked.
+pub(super) fn literal_overwrites(history: &History) -> Vec<(String, [&OutsideWrite; 2])> {
+    let objects = Object::all_with(history, str::to_owned);
+    let overwrites = objects.iter().flat_map(Object::overwrites);
+    overwrites.map(|one| (one.field.into(), one.pair(history))).collect()
+}
+
 /// Whether the rule could have failed.
 pub fn applies(baseline: &Baseline) -> bool {
     let usual = Usual::of(baseline);
@@ -240,8 +254,7 @@ pub fn violations<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violatio
     let overwrites = objects.iter().flat_map(Object::overwrites);
     let violations = overwrites.filter(|one| one.is_stale(history, &usual)).map(|stale| {
         let field = (stale.field != EXISTENCE).then(|| stale.field.to_owned());
-        let pair = [stale.replaced, stale.last].map(|update| &history.writes[update.index]);
-        Violation::certain(Breach::Stale { field }, pair)
+        Violation::certain(Breach::Stale { field }, stale.pair(history))
     });
     violations.collect()
 }

@@ -59,7 +59,7 @@ pub fn repeated_by_request<'a, R: AsRef<History>>(
 
 /// Whether the second effect differs only in free text and numbers, and its sender had a reason to repeat the
 /// first.
-fn is_retry(history: &History, [first, second]: [&OutsideWrite; 2]) -> bool {
+pub(super) fn is_retry(history: &History, [first, second]: [&OutsideWrite; 2]) -> bool {
     let is_free = |value: &str| value.contains(char::is_whitespace) || has_digit(value);
     let fields = || first.row.iter().zip(&second.row);
     let is_alike = first.row.len() == second.row.len()

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use holdover::stand_in::Role as RequestRole;
 use holdover::time::sleep;
+use holdover_history::OutsideWrite;
+use holdover_history::rules::marked::Mark;
 
 use super::Explorer;
 use crate::call::Call;
@@ -11,7 +13,7 @@ use crate::link::Exchange;
 use crate::placeholder::CallId;
 use crate::snapshot::{SETTLE, Snapshot};
 use crate::survey::findings::{Repeat, Usage};
-use crate::survey::traffic::{Operation, OutsideWrite};
+use crate::survey::traffic::Operation;
 use crate::tool::{Role, Tool};
 use crate::words;
 
@@ -19,7 +21,7 @@ use crate::words;
 const AMBIGUOUS_VERBS: &str = "log check return status";
 
 fn operations(writes: &[OutsideWrite]) -> BTreeSet<Operation> {
-    writes.iter().map(|one| one.operation.clone()).collect()
+    writes.iter().map(Operation::of).collect()
 }
 
 impl Explorer {
@@ -37,7 +39,7 @@ impl Explorer {
 
     /// Whether a stand-in has stored one of the call's unique strings.
     pub(super) fn has_written_outside(&self, id: CallId) -> bool {
-        self.traffic.log().writes.iter().any(|one| one.calls.contains(&id))
+        self.traffic.log().writes.iter().any(|one| CallId::all_of(one).contains(&id))
     }
 
     /// Notes a tool's last request from `start` on, if its response was a guess.
@@ -67,10 +69,12 @@ impl Explorer {
                 (usage.outside_writes, usage.repeated_writes) = (writes, repeat);
             }
         }
-        for OutsideWrite { operation, calls, write } in &self.traffic.log().writes {
+        for outside in &self.traffic.log().writes {
+            let operation = &Operation::of(outside);
+            let write = &outside.write;
             // A session or a report that the server sends at its start, or on a timer.
             let is_of_tool = |usage: &Usage| usage.outside_writes.contains(operation);
-            if calls.is_empty() && !self.survey.usages.iter().any(is_of_tool) {
+            if CallId::all_of(outside).is_empty() && !self.survey.usages.iter().any(is_of_tool) {
                 incidental.insert(operation.clone());
             }
             let has_data = write.parameters.values().any(|value| CallId::is_any_in(value));

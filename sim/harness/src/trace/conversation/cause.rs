@@ -2,6 +2,7 @@
 
 use super::{Conversation, effect_ns};
 use crate::rule::clues::Clues;
+use crate::run::behind::Behind;
 use crate::world::Record;
 
 impl Conversation {
@@ -25,23 +26,12 @@ impl Conversation {
     /// The last statement before an event that its host has sent or served, outside the transactions of
     /// the `taken` calls.
     fn last_call(&self, record: &Record, taken: &[usize]) -> Option<usize> {
-        let finished = self.calls.iter().enumerate().filter_map(|(index, call)| {
-            let received_ns = call.received.as_ref().map(|response| response.at_ns);
-            let at_ns = if call.server == record.host {
-                call.arrived_ns
-            } else {
-                received_ns.filter(|_| call.client == record.host)
-            };
-            Some((at_ns.filter(|at_ns| *at_ns <= record.at_ns)?, index))
-        });
-        let mut finished: Vec<_> = finished.collect();
-        finished.sort_unstable();
-        finished.iter().rev().find_map(|(_, last)| {
-            let transaction = self.transaction(*last);
+        Behind::new(record, &self.calls).latest_first().find_map(|last| {
+            let transaction = self.transaction(last);
             let mut statements = transaction
                 .iter()
                 .copied()
-                .filter(|index| index <= last && self.calls[*index].request.is_work());
+                .filter(|index| *index <= last && self.calls[*index].request.is_work());
             let write = statements.clone().rfind(|index| self.calls[*index].request.writes);
             write
                 .or(statements.next_back())

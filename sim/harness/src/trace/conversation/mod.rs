@@ -5,9 +5,9 @@
 
 mod cause;
 mod episode;
-mod history;
 mod noise;
 mod outcome;
+mod recording;
 mod relevance;
 mod series;
 
@@ -19,8 +19,8 @@ use crate::run::Run;
 use crate::wire::{Call, Labels};
 use crate::world::nanoseconds;
 pub(crate) use episode::{EPISODES_MAX, Episode, nearest_faults};
-pub(crate) use history::{History, Outage, Recorder};
 pub(crate) use outcome::{duration, repetition};
+pub(crate) use recording::{Outage, Recorder, Recording};
 pub(crate) use relevance::{Entry, POLLS_MIN, Ranked};
 use series::Series;
 
@@ -51,13 +51,13 @@ pub(crate) struct Conversation {
 impl Conversation {
     /// `evidence` holds the indices of the events that lead to the run's finding.
     pub(crate) fn new(
-        history: History,
+        recording: Recording,
         plan: &Plan,
         run: &Run,
         evidence: &[usize],
         labels: &Labels,
     ) -> Self {
-        let History { calls, output, outages, fault_ends_ns, servers, .. } = history;
+        let Recording { calls, output, outages, fault_ends_ns, servers, .. } = recording;
         let mut conversation = Self {
             series: Series::of(&calls),
             calls,

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use holdover_history::transactions;
+
 use super::effect_ns;
-use crate::wire::{Boundary, Call, ResponseClass};
+use crate::wire::{Call, ResponseClass};
 
 /// Fewer equal writes than this may be a duplicate rather than a heartbeat, so each is shown.
 const WRITES_MIN: usize = 4;
@@ -52,18 +54,12 @@ impl Series {
     }
 
     fn find_transactions(&mut self, calls: &[Call]) {
-        let mut open = BTreeMap::new();
-        for (index, call) in calls.iter().enumerate() {
-            let own = open.get(&call.connection).copied().unwrap_or(self.transactions.len());
-            if own == self.transactions.len() {
-                self.transactions.push(Vec::new());
-            }
-            self.transactions[own].push(index);
-            self.transaction_of.push(own);
-            match call.request.boundary {
-                Some(Boundary::Begin) => drop(open.insert(call.connection, own)),
-                Some(Boundary::Commit | Boundary::Rollback) => drop(open.remove(&call.connection)),
-                None => {}
+        self.transactions =
+            transactions(calls.iter().map(|call| (call.connection, call.is_uncommitted)));
+        self.transaction_of = vec![0; calls.len()];
+        for (number, transaction) in self.transactions.iter().enumerate() {
+            for index in transaction {
+                self.transaction_of[*index] = number;
             }
         }
     }

@@ -1,5 +1,6 @@
 //! The rules on literal histories. Each violation has a twin that passes.
 
 mod effects;
+mod marked;
 mod requests;
 mod work;

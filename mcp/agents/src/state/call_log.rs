@@ -36,14 +36,14 @@ impl Entry {
 
 /// The calls in the order of their first attempts.
 #[derive(Default)]
-pub(super) struct History {
+pub(super) struct CallLog {
     pub(super) entries: Vec<Entry>,
     events: usize,
     sources: BTreeMap<CallId, Vec<CallId>>,
     texts: BTreeMap<String, String>,
 }
 
-impl History {
+impl CallLog {
     pub(super) fn add(&mut self, record: &Record) {
         if let Some(Linked { call, to }) = record.event.get() {
             self.sources.insert(*call, to.clone());

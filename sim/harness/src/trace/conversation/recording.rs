@@ -19,7 +19,7 @@ pub(crate) struct Outage {
     pub(crate) up_ns: Option<u64>,
 }
 
-pub(crate) struct History {
+pub(crate) struct Recording {
     pub(crate) calls: Vec<Call>,
     pub(crate) output: Vec<PrintedLine>,
     pub(super) outages: Vec<Outage>,
@@ -30,7 +30,7 @@ pub(crate) struct History {
     has_programs: bool,
 }
 
-impl History {
+impl Recording {
     /// Whether it adds anything to the run's events.
     pub(crate) fn has_content(&self) -> bool {
         self.has_programs || !self.calls.is_empty() || !self.output.is_empty()
@@ -72,7 +72,7 @@ impl Recorder {
     }
 
     /// Takes the observations so far.
-    pub(crate) fn take_history(&self, run: &Run, labels: &Labels) -> History {
+    pub(crate) fn take_recording(&self, run: &Run, labels: &Labels) -> Recording {
         let Seen { output, outages, injected, mut ended, listeners: mut servers, programs, .. } =
             std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
         let mut calls = self.capture.calls(labels);
@@ -100,7 +100,7 @@ impl Recorder {
                 .find(|outage| outage.down_ns >= *at_ns && fault.hosts() == [&*outage.host]);
             outage.and_then(|outage| outage.up_ns).unwrap_or(nanoseconds(run.simulated))
         });
-        History {
+        Recording {
             fault_ends_ns: fault_ends_ns.collect(),
             calls,
             output: output.into_lines(),

@@ -1,0 +1,251 @@
+//! The rules for a workload whose calls have *marks*: strings that are unique to a call, and the same in every run.
+//!
+//! Other workloads need several fault-free runs to tell a request's data from its times and nonces. Here the marks
+//! are the data, so a write's *intent* is its route and its marks. One reference is enough, which makes the same
+//! calls one after another.
+//!
+//! For example, the call `c1` sends `POST /charges order=c1` once in the reference. A run that has this route and
+//! this mark twice has repeated it, whatever the other parameters say.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::sync::Arc;
+
+use super::once::{exceeded, repeated_items};
+use super::variants::is_retry;
+use super::violation::{Breach, Violation};
+use super::{keys, stale};
+use crate::baseline::{Baseline, count};
+use crate::history::{History, Observed};
+use crate::outside::{OutsideWrite, effects, lasting, list_item};
+use crate::text::group;
+
+/// The identity of a call.
+pub trait Mark: Copy + Ord + Display {
+    /// The calls whose unique strings occur in a text.
+    fn all_in(text: &str) -> BTreeSet<Self>;
+
+    /// Those that occur anywhere in a write.
+    fn all_of(write: &OutsideWrite) -> BTreeSet<Self> {
+        write
+            .row
+            .iter()
+            .flat_map(|(name, value)| [name, value])
+            .flat_map(|text| Self::all_in(text))
+            .collect()
+    }
+}
+
+/// A call of a run, and its outcome in the reference.
+pub struct Call<M> {
+    /// Its identity.
+    pub mark: M,
+    /// The client that has made it.
+    pub client: usize,
+    /// The marks in its arguments, which may include those of earlier calls.
+    pub arguments: BTreeSet<M>,
+    /// The calls that had ended before it began.
+    pub predecessors: BTreeSet<M>,
+    /// The number of times that its client has sent it.
+    pub attempts: usize,
+    /// Whether its client was told that it had succeeded.
+    pub has_succeeded: bool,
+    /// Whether it succeeds in the reference.
+    pub usually_succeeds: bool,
+    /// Its writes in the reference.
+    pub usual_writes: Vec<OutsideWrite>,
+}
+
+impl<M> Call<M> {
+    /// Its writes that land in the reference.
+    pub fn expected(&self) -> impl Iterator<Item = &OutsideWrite> {
+        self.usual_writes.iter().filter(|write| write.write.has_landed())
+    }
+}
+
+/// The last update of a field, and an earlier one that another call has made. Each has the index of its call.
+pub struct Overwrite<'a> {
+    /// The earlier update.
+    pub replaced: (usize, &'a OutsideWrite),
+    /// The last one.
+    pub last: (usize, &'a OutsideWrite),
+    /// Whether the call of the last one had ended before the other began.
+    pub is_stale: bool,
+}
+
+/// The reused keys. A retry that differs only in a timestamp has the same intent, so the marks must differ.
+pub fn shared_keys<M: Mark>(history: &History) -> impl Iterator<Item = [&OutsideWrite; 2]> {
+    keys::reuses(history).filter(|[first, second]| M::all_of(first) != M::all_of(second))
+}
+
+/// A run and its reference. Calls are identified by their indices.
+pub struct Comparison<'a, M> {
+    history: &'a History,
+    calls: &'a [Call<M>],
+    reference: Arc<History>,
+    /// The intents of each call in the reference.
+    intents: Vec<BTreeSet<String>>,
+}
+
+impl<'a, M: Mark> Comparison<'a, M> {
+    /// `calls` are in the order of the reference.
+    pub fn new(history: &'a History, calls: &'a [Call<M>]) -> Self {
+        // The reference has no operations, and pairs its compensations anew.
+        let alone = |write: &OutsideWrite| OutsideWrite {
+            call: None,
+            is_cancelled: false,
+            ..write.clone()
+        };
+        let writes = calls.iter().flat_map(Call::expected).map(alone).collect();
+        let reference = Arc::new(History::new(Observed { writes, ..Observed::default() }));
+        let intents = calls.iter().map(|call| call.usual_writes.iter().map(intent::<M>).collect());
+        Self { history, calls, reference, intents: intents.collect() }
+    }
+
+    /// An effect or an item of a batch that has landed more often than in the reference, after its call.
+    pub fn repetition(&self) -> Option<(usize, Violation<'a>)> {
+        self.repeated_intent().or_else(|| self.reworded_retry()).or_else(|| self.repeated_item())
+    }
+
+    fn repeated_intent(&self) -> Option<(usize, Violation<'a>)> {
+        let classes = count(&[&self.reference.writes[..]], intent::<M>);
+        let landed = group(effects(&self.history.writes), |effect| intent::<M>(effect));
+        effects(&self.reference.writes).find_map(|effect| {
+            let intent = intent::<M>(effect);
+            let alike = landed.get(&intent)?;
+            let class = classes.get(&intent)?;
+            // A reversal that the reference makes too may be an ordinary step, as the release of a payout is.
+            let usual = if effect.write.reverses && alike.len() > class.count {
+                class.count
+            } else {
+                exceeded(Some(class), alike, true)?
+            };
+            if self.is_uncertain(effect) {
+                return None;
+            }
+            let breach = Breach::Repeated { count: alike.len(), usual };
+            let violation = Violation::certain(breach, [alike[0], alike[alike.len() - 1]]);
+            Some((self.most_retried_cause(effect)?, violation))
+        })
+    }
+
+    /// A retry whose rewording has lost a mark has another intent, but is one too many on its route.
+    fn reworded_retry(&self) -> Option<(usize, Violation<'a>)> {
+        let usual_routes = group(effects(&self.reference.writes), |effect| effect.route());
+        let routes = group(effects(&self.history.writes), |effect| effect.route());
+        routes.into_iter().find_map(|(route, mut alike)| {
+            let usual = usual_routes.get(route)?.len();
+            if lasting(&alike) <= usual || alike.iter().any(|effect| self.is_uncertain(effect)) {
+                return None;
+            }
+            alike.retain(|effect| !effect.is_cancelled);
+            let [first, second] = alike.iter().enumerate().find_map(|(place, &second)| {
+                let mut pairs = alike[..place].iter().map(|&first| [first, second]);
+                pairs.rfind(|pair| self.is_rewording(*pair))
+            })?;
+            let breach = Breach::Repeated { count: alike.len(), usual };
+            Some((self.most_retried_cause(first)?, Violation::certain(breach, [first, second])))
+        })
+    }
+
+    fn is_rewording(&self, [first, second]: [&OutsideWrite; 2]) -> bool {
+        self.causes(first).next().is_some()
+            && self.causes(second).next().is_none()
+            && M::all_of(second).is_subset(&M::all_of(first))
+            && is_retry(self.history, [first, second])
+    }
+
+    fn repeated_item(&self) -> Option<(usize, Violation<'a>)> {
+        let baseline = Baseline::learn(vec![Arc::clone(&self.reference)]);
+        repeated_items(self.history, &baseline).into_iter().find_map(|violation| {
+            let [first, second] = violation.pair;
+            if self.is_uncertain(first) || self.is_uncertain(second) || self.resends_items(first) {
+                return None;
+            }
+            let shared = &listed_marks::<M>(first) & &listed_marks(second);
+            Some((self.calls.iter().position(|call| shared.contains(&call.mark))?, violation))
+        })
+    }
+
+    /// Whether the reference lists a call twice on this route. The counts then depend on the order of the calls.
+    fn resends_items(&self, batch: &OutsideWrite) -> bool {
+        let batches =
+            effects(&self.reference.writes).filter(|usual| usual.route() == batch.route());
+        let mut seen = BTreeSet::new();
+        !batches.flat_map(listed_marks::<M>).all(|mark| seen.insert(mark))
+    }
+
+    /// A write that a successful call has not made, after that call.
+    pub fn loss(&self) -> Option<(usize, &'a OutsideWrite)> {
+        let landed = || self.history.writes.iter().filter(|write| write.write.has_landed());
+        // Otherwise a call may have met another state, and rightly have written less.
+        let has_same_course =
+            self.calls.iter().all(|call| call.has_succeeded && call.client == self.calls[0].client);
+        let has_fewer = has_same_course && landed().count() < self.reference.writes.len();
+        let own = group(landed(), |write| intent::<M>(write));
+        let usual = group(&self.reference.writes, |write| intent::<M>(write));
+        let traces: BTreeSet<_> = landed().flat_map(M::all_of).collect();
+        let mut successful = self.calls.iter().enumerate().filter(|(_, call)| call.has_succeeded);
+        successful.find_map(|(index, call)| {
+            let missing = call.expected().find(|write| {
+                let intent = intent::<M>(write);
+                let [count, usual] = [&own, &usual].map(|all| all.get(&intent).map_or(0, Vec::len));
+                !traces.contains(&call.mark) && M::all_of(write).contains(&call.mark)
+                    || has_fewer && count < usual
+            })?;
+            Some((index, missing))
+        })
+    }
+
+    /// The overwrites in which one call had ended before the other began. Calls that overlap may land in either
+    /// order.
+    pub fn ordered_overwrites(&self) -> Vec<Overwrite<'a>> {
+        let all = stale::literal_overwrites(self.history).into_iter();
+        let ordered = all.filter_map(|(field, [replaced, last])| {
+            let replaced = (self.only_cause(replaced)?, replaced);
+            let last = (self.only_cause(last)?, last);
+            let [replaced_call, last_call] = [replaced, last].map(|(index, _)| &self.calls[index]);
+            // Only a call's own strings are known to be its data, rather than a time or a nonce.
+            let has_mark = |write: &OutsideWrite| {
+                Some(M::all_in(write.write.parameters.get(&field)?).contains(&replaced_call.mark))
+            };
+            let is_replaced = has_mark(replaced.1)? && !has_mark(last.1)?;
+            let is_stale = replaced_call.predecessors.contains(&last_call.mark);
+            let has_order = is_stale || last_call.predecessors.contains(&replaced_call.mark);
+            (is_replaced && has_order).then_some(Overwrite { replaced, last, is_stale })
+        });
+        ordered.collect()
+    }
+
+    /// Whether a call may have caused it that fails in the reference's order, but perhaps not in the run's.
+    fn is_uncertain(&self, effect: &OutsideWrite) -> bool {
+        let marks = M::all_of(effect);
+        self.calls.iter().any(|call| !call.usually_succeeds && marks.is_subset(&call.arguments))
+    }
+
+    /// The calls that have this write's intent in the reference.
+    fn causes(&self, write: &OutsideWrite) -> impl Iterator<Item = usize> {
+        let intent = intent::<M>(write);
+        (0..self.calls.len()).filter(move |index| self.intents[*index].contains(&intent))
+    }
+
+    fn only_cause(&self, write: &OutsideWrite) -> Option<usize> {
+        let causes: Vec<_> = self.causes(write).collect();
+        (causes.len() == 1).then(|| causes[0])
+    }
+
+    fn most_retried_cause(&self, write: &OutsideWrite) -> Option<usize> {
+        self.causes(write).max_by_key(|index| self.calls[*index].attempts)
+    }
+}
+
+fn intent<M: Mark>(write: &OutsideWrite) -> String {
+    let marks: Vec<_> = M::all_of(write).iter().map(M::to_string).collect();
+    format!("{}\0{}", write.route(), marks.join("\0"))
+}
+
+/// The marks in the items of a write's lists.
+fn listed_marks<M: Mark>(write: &OutsideWrite) -> BTreeSet<M> {
+    let items = write.fields().iter().filter(|(name, _)| list_item(name).is_some());
+    items.flat_map(|(_, value)| M::all_in(value)).collect()
+}

@@ -1,0 +1,150 @@
+//! Workloads whose calls have marks. Here the mark of call 1 is `c1`.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::{Fate, words};
+
+use crate::History;
+use crate::rules::Breach;
+use crate::rules::marked::{Call, Comparison, Mark, shared_keys};
+use crate::testing::Link::{LosesResponse, Works};
+use crate::testing::history;
+
+impl Mark for usize {
+    fn all_in(text: &str) -> BTreeSet<Self> {
+        words::tokens(text).filter_map(|word| word.strip_prefix('c')?.parse().ok()).collect()
+    }
+}
+
+/// `{id}` stands for the id that the previous request was issued. A request that ends in `?` loses its response.
+fn sent(requests: &[&str]) -> History {
+    history(&[], |script| {
+        let mut issued = 0;
+        for request in requests {
+            let request = request.replace("{id}", &issued.to_string());
+            let link = if request.ends_with('?') { LosesResponse } else { Works };
+            issued = script.call("adapter", request.trim_end_matches('?'), link).unwrap_or(0);
+        }
+    })
+}
+
+/// Successful calls of one client, each with its requests in the reference.
+fn calls(usual: &[&[&str]]) -> Vec<Call<usize>> {
+    let mut writes = sent(&usual.concat()).writes.into_iter();
+    let all = (1..).zip(usual).map(|(mark, requests)| Call {
+        mark,
+        client: 1,
+        arguments: [mark].into(),
+        predecessors: (1..mark).collect(),
+        attempts: 1,
+        has_succeeded: true,
+        usually_succeeds: true,
+        usual_writes: writes.by_ref().take(requests.len()).collect(),
+    });
+    all.collect()
+}
+
+fn repetition(calls: &[Call<usize>], run: &[&str]) -> Option<(usize, Breach)> {
+    let run = sent(run);
+    let (call, violation) = Comparison::new(&run, calls).repetition()?;
+    Some((call, violation.breach))
+}
+
+fn loss(calls: &[Call<usize>], run: &[&str]) -> Option<usize> {
+    let run = sent(run);
+    Comparison::new(&run, calls).loss().map(|(call, _)| call)
+}
+
+const FIRST: &str = r#"POST /charges {"amount":500,"note":"c1"}"#;
+const SECOND: &str = r#"POST /charges {"amount":500,"note":"c2"}"#;
+const TWICE: Breach = Breach::Repeated { count: 2, usual: 1 };
+
+#[test]
+fn a_second_effect_with_one_mark_fails_unless_all_of_it_is_taken_back() {
+    let calls = calls(&[&[FIRST], &[SECOND]]);
+    assert_eq!(repetition(&calls, &[SECOND, FIRST]), None);
+    assert_eq!(repetition(&calls, &[SECOND, SECOND]), Some((1, TWICE)));
+    let refund = r#"POST /refunds {"charge":"{id}"}"#;
+    assert_eq!(repetition(&calls, &[FIRST, refund, FIRST]), None);
+    let partial = r#"POST /refunds {"charge":"{id}","amount":100}"#;
+    assert_eq!(repetition(&calls, &[FIRST, partial, FIRST]), Some((0, TWICE)));
+}
+
+#[test]
+fn a_usual_reversal_excuses_no_repetition() {
+    let payout = [r#"POST /payouts {"note":"c1"}"#, "POST /payouts/{id}/release {}"];
+    let calls = calls(&[&payout]);
+    assert_eq!(repetition(&calls, &payout), None);
+    assert_eq!(repetition(&calls, &[payout, payout].concat()), Some((0, TWICE)));
+}
+
+#[test]
+fn a_call_that_fails_in_the_reference_may_have_succeeded() {
+    let mut calls = calls(&[&[FIRST], &[]]);
+    calls[1].arguments.insert(1);
+    assert_eq!(repetition(&calls, &[FIRST, FIRST]), Some((0, TWICE)));
+    calls[1].usually_succeeds = false;
+    assert_eq!(repetition(&calls, &[FIRST, FIRST]), None);
+}
+
+#[test]
+fn a_reworded_retry_fails_with_or_without_its_mark() {
+    let calls = calls(&[&[FIRST]]);
+    let unconfirmed = &format!("{FIRST}?");
+    let unmarked = r#"POST /charges {"amount":500,"note":"second try"}"#;
+    for retry in [r#"POST /charges {"amount":500,"note":"c1 again"}"#, unmarked] {
+        assert_eq!(repetition(&calls, &[unconfirmed, retry]), Some((0, TWICE)));
+        assert_eq!(repetition(&calls, &[retry]), None);
+    }
+    assert_eq!(repetition(&calls, &[unconfirmed, r#"POST /charges {"fee":"late"}"#]), None);
+    assert_eq!(repetition(&calls, &[unconfirmed, SECOND]), None);
+}
+
+#[test]
+fn an_item_in_two_batches_fails_unless_the_reference_resends_items() {
+    let first = r#"POST /mails {"to":["c1"]}"#;
+    let second = r#"POST /mails {"to":["c2"]}"#;
+    let both = r#"POST /mails {"to":["c1","c2"]}"#;
+    let separate = calls(&[&[first], &[second]]);
+    let breach = Breach::RepeatedItem { list: "to".into() };
+    assert_eq!(repetition(&separate, &[first, both]), Some((0, breach)));
+    assert_eq!(repetition(&separate, &[both]), None);
+    assert_eq!(repetition(&calls(&[&[first], &[both]]), &[second, both]), None);
+}
+
+#[test]
+fn a_successful_call_must_have_made_its_writes() {
+    let mail = r#"POST /mails {"text":"paid"}"#;
+    let mut calls = calls(&[&[FIRST], &[SECOND, mail]]);
+    assert_eq!(loss(&calls, &[FIRST, SECOND, mail]), None);
+    assert_eq!(loss(&calls, &[SECOND, mail]), Some(0));
+    assert_eq!(loss(&calls, &[FIRST, SECOND]), Some(1));
+    calls[0].has_succeeded = false;
+    assert_eq!(loss(&calls, &[SECOND]), None);
+}
+
+#[test]
+fn an_overwrite_is_stale_only_if_its_call_had_ended_first() {
+    let older = r#"PATCH /carts/7 {"order":"c1"}"#;
+    let newer = r#"PATCH /carts/7 {"order":"c2"}"#;
+    let staleness = |calls: &[Call<usize>], run: &[&str]| -> Vec<_> {
+        let run = sent(run);
+        Comparison::new(&run, calls).ordered_overwrites().iter().map(|one| one.is_stale).collect()
+    };
+    let mut calls = calls(&[&[older], &[newer]]);
+    assert_eq!(staleness(&calls, &[older, newer]), [false]);
+    assert_eq!(staleness(&calls, &[older, newer, older]), [true]);
+    calls[1].predecessors.clear();
+    assert!(staleness(&calls, &[newer, older]).is_empty());
+}
+
+#[test]
+fn a_reused_key_needs_two_calls() {
+    let count = |second| {
+        let mut run = sent(&[FIRST, second]);
+        run.writes[1].write.fate = Fate::KeyReused(run.writes[0].write.serial);
+        shared_keys::<usize>(&run).count()
+    };
+    assert_eq!(count(SECOND), 1);
+    assert_eq!(count(r#"POST /charges {"amount":500,"note":"c1","nonce":8}"#), 0);
+}
