@@ -4,6 +4,7 @@
 
 mod ablation;
 mod acceptance;
+mod acknowledgements;
 mod audits;
 mod blind_spots;
 mod cases;

@@ -83,7 +83,7 @@ impl RequestFault {
             OutageKind::ErrorsAfter if is_first => Self::Replace(502),
             OutageKind::Errors | OutageKind::ErrorsAfter => Self::Reject(503),
             OutageKind::TimeoutsAfter if is_first => Self::Outage(outage),
-            OutageKind::Timeouts | OutageKind::TimeoutsAfter => {
+            OutageKind::Timeouts | OutageKind::TimeoutsAfter | OutageKind::Silence => {
                 Self::Outage(Outage { kind: OutageKind::Timeouts, ..outage })
             }
             OutageKind::Refusals => return None,
@@ -159,7 +159,7 @@ impl RequestFault {
                 OutageKind::ErrorsAfter => 3,
                 OutageKind::Errors => 4,
                 OutageKind::TimeoutsAfter | OutageKind::Refusals => 6,
-                OutageKind::Timeouts => 7,
+                OutageKind::Timeouts | OutageKind::Silence => 7,
             },
         }
     }

@@ -48,7 +48,7 @@ pub use self::{
     protocols::{Protocol, http1, postgres, redis},
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},
-    retries::{Attempt, RequestReader, Retries},
+    retries::{Attempt, RequestReader, Retries, expects_redelivery},
     store_error::StoreError,
     transaction::TransactionFacts,
     transcript::{Answer, Segment, Transcript, Turn},

@@ -15,6 +15,8 @@ pub enum OutageKind {
     ErrorsAfter,
     /// Like `Timeouts`, but the server processes the first attempt.
     TimeoutsAfter,
+    /// Like `Timeouts`, but the attempts keep waiting while later requests pass, as those of concurrent jobs do.
+    Silence,
 }
 
 /// A fault that lasts for several attempts of one request.
@@ -33,8 +35,14 @@ pub struct Outage {
 
 impl OutageKind {
     /// Every kind.
-    pub const ALL: &'static [Self] =
-        &[Self::Errors, Self::Timeouts, Self::Refusals, Self::ErrorsAfter, Self::TimeoutsAfter];
+    pub const ALL: &'static [Self] = &[
+        Self::Errors,
+        Self::Timeouts,
+        Self::Refusals,
+        Self::ErrorsAfter,
+        Self::TimeoutsAfter,
+        Self::Silence,
+    ];
 
     /// Whether the server processes the first attempt.
     pub fn delivers_first(self) -> bool {
@@ -51,6 +59,7 @@ impl OutageKind {
             Self::Errors | Self::ErrorsAfter => "errors",
             Self::Timeouts | Self::TimeoutsAfter => "timeouts",
             Self::Refusals => "refusals",
+            Self::Silence => "silence",
         }
     }
 }
@@ -98,7 +107,9 @@ impl Outage {
         };
         let fate = match self.kind {
             OutageKind::Errors | OutageKind::ErrorsAfter => "got an error from a proxy",
-            OutageKind::Timeouts | OutageKind::TimeoutsAfter => "got no response",
+            OutageKind::Timeouts | OutageKind::TimeoutsAfter | OutageKind::Silence => {
+                "got no response"
+            }
             OutageKind::Refusals => "met a closed port",
         };
         if self.kind.delivers_first() {

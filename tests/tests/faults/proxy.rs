@@ -383,6 +383,44 @@ fn an_outage_fails_a_number_of_attempts_and_spares_other_paths() {
 }
 
 #[test]
+fn a_silent_attempt_keeps_waiting_while_another_passes() {
+    let outage = ProxyFaultKind::Outage(Outage::new(OutageKind::Silence, 1, 2_000_000));
+    let diary = run(&[(1, outage)], http_server, |diary| async move {
+        let other = async {
+            sleep(Duration::from_millis(100)).await;
+            attempt(&diary, "/a", 500).await;
+        };
+        tokio::join!(attempt(&diary, "/a", 1_000), other);
+    });
+    assert_eq!(notes(&diary, "got "), ["200", "nothing"]);
+    assert_eq!(notes(&diary, "served ").len(), 1);
+}
+
+#[test]
+fn an_unanswered_request_is_delivered_again_once_its_server_listens() {
+    // `None` is a server that answers the first delivery.
+    for (down_s, got, served) in
+        [(None, "200", 1), (Some(0), "200", 1), (Some(3), "200", 1), (Some(100), "Reset", 0)]
+    {
+        let server = move |diary: Diary| async move {
+            if let Some(down_s) = down_s {
+                let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+                let (mut stream, _) = listener.accept().await.unwrap();
+                assert!(stream.read(&mut [0; 99]).await.unwrap() > 0);
+                drop((stream, listener));
+                sleep(Duration::from_secs(down_s)).await;
+            }
+            http_server(diary).await;
+        };
+        let diary = run(&[(1, ProxyFaultKind::RetryRequest)], server, |diary| async move {
+            attempt(&diary, "/a", 90_000).await;
+        });
+        assert_eq!(notes(&diary, "got "), [got], "{down_s:?}");
+        assert_eq!(notes(&diary, "served ").len(), served, "{down_s:?}");
+    }
+}
+
+#[test]
 fn a_waiting_attempt_is_answered_when_its_outage_expires_or_heals() {
     for (for_us, patience_ms) in [(1_000_000, 2_000), (60_000_000, 6_000)] {
         let outage = ProxyFaultKind::Outage(Outage::new(OutageKind::Timeouts, 9, for_us));

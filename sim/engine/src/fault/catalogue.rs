@@ -142,6 +142,7 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::RedisLoading => REDIS_LOADING,
         ProxyFaultKind::RedisReadOnly => REDIS_READ_ONLY,
         ProxyFaultKind::ConcurrentRequest => CONCURRENT_REQUEST,
+        ProxyFaultKind::RetryRequest => RETRY_REQUEST,
         ProxyFaultKind::QuietPeriod(_) => QUIET_PERIOD,
         ProxyFaultKind::ReplicaLag(_) => REPLICA_LAG,
     }
@@ -573,6 +574,14 @@ const CONCURRENT_REQUEST: Entry = Entry {
     meaning: "The server or another replica receives a copy of an HTTP/1 request while it is being handled.",
     ranges: &[],
     real_case: "A double click, two deliveries of a webhook, a hedged request.",
+};
+
+const RETRY_REQUEST: Entry = Entry {
+    meaning: "If the server's connection ends before it responds to the next HTTP/1 request, delivers \
+              the request again once the server accepts connections. The client receives the second \
+              response.",
+    ranges: &[],
+    real_case: "A provider that delivers a webhook again, a load balancer that retries after a crash.",
 };
 
 const QUIET_PERIOD: Entry = Entry {

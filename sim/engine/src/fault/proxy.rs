@@ -70,6 +70,9 @@ pub enum ProxyFaultKind {
     EndStream(u16),
     /// MySQL refuses a statement that waits for a lock. Its transaction stays open.
     SqlLockTimeout,
+    /// If the server's connection ends before it responds, the HTTP/1 request is delivered again once the
+    /// server accepts connections. The client receives the second response.
+    RetryRequest,
 }
 
 impl ProxyFaultKind {
@@ -92,6 +95,7 @@ impl ProxyFaultKind {
         Self::CutResponse,
         Self::EndStream(1),
         Self::SqlLockTimeout,
+        Self::RetryRequest,
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -119,6 +123,7 @@ impl ProxyFaultKind {
             Self::RedisReadOnly => Some(RequestFault::Refuse(StoreError::ReadOnly)),
             Self::ForgetConnection
             | Self::ConcurrentRequest
+            | Self::RetryRequest
             | Self::QuietPeriod(_)
             | Self::ReplicaLag(_) => None,
         }
@@ -148,7 +153,7 @@ impl ProxyFaultKind {
         if let Self::Outage(outage) = self {
             return outage.kind != OutageKind::Refusals;
         }
-        self == Self::ConcurrentRequest
+        matches!(self, Self::ConcurrentRequest | Self::RetryRequest)
             || self.request_fault().is_some_and(|fault| fault.store_error().is_none())
     }
 
@@ -164,7 +169,7 @@ impl ProxyFaultKind {
             Some(Harm::LostResponse) => &[FaultKind::LoseResponse],
             Some(Harm::Redelivery) => &[FaultKind::Redeliver],
             None => match self {
-                Self::ConcurrentRequest => &[FaultKind::Redeliver],
+                Self::ConcurrentRequest | Self::RetryRequest => &[FaultKind::Redeliver],
                 Self::QuietPeriod(_) => &[FaultKind::Freeze],
                 Self::ReplicaLag(_) => &[FaultKind::Delay],
                 _ => &[FaultKind::Reset, FaultKind::Partition],
@@ -176,6 +181,7 @@ impl ProxyFaultKind {
     pub fn name(self) -> &'static str {
         match self {
             Self::ConcurrentRequest => "concurrent-request",
+            Self::RetryRequest => "retry-request",
             Self::QuietPeriod(_) => "quiet-period",
             Self::ReplicaLag(_) => "replica-lag",
             _ => self.request_fault().map_or("forget-connection", RequestFault::name),
@@ -251,6 +257,9 @@ impl ProxyFault {
                 ProxyFaultKind::ConcurrentRequest => {
                     format!("the request from {from} to {to} was sent twice at once")
                 }
+                ProxyFaultKind::RetryRequest => {
+                    format!("a proxy kept the request from {from} to {to} for a second delivery")
+                }
                 ProxyFaultKind::QuietPeriod(minutes) => {
                     format!("{from} fell quiet for {minutes} min")
                 }
@@ -274,6 +283,9 @@ impl fmt::Display for ProxyFault {
             None => match kind {
                 ProxyFaultKind::ConcurrentRequest => {
                     write!(f, "send a request {from} -> {to} twice at once")
+                }
+                ProxyFaultKind::RetryRequest => {
+                    write!(f, "retry an unanswered request {from} -> {to}")
                 }
                 ProxyFaultKind::QuietPeriod(minutes) => {
                     write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
@@ -333,11 +345,8 @@ impl Fault {
         };
         let form = |kind: &ProxyFaultKind| {
             if let ProxyFaultKind::Outage(outage) = kind {
-                let refusals = if outage.kind.delivers_first() { "" } else { "|refusals" };
-                return format!(
-                    "`{} errors|timeouts{refusals} ATTEMPTS MICROSECONDS`",
-                    kind.name()
-                );
+                let others = if outage.kind.delivers_first() { "" } else { "|refusals|silence" };
+                return format!("`{} errors|timeouts{others} ATTEMPTS MICROSECONDS`", kind.name());
             }
             let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
             format!("`{}{}`", kind.name(), number.unwrap_or_default())

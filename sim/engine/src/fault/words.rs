@@ -122,6 +122,7 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::RedisLoading,
         ProxyFaultKind::RedisReadOnly,
         ProxyFaultKind::ConcurrentRequest,
+        ProxyFaultKind::RetryRequest,
         ProxyFaultKind::QuietPeriod(COUNT),
         ProxyFaultKind::ReplicaLag(COUNT),
     ];

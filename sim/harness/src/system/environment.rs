@@ -142,7 +142,7 @@ impl Environment {
     /// | `disk.slow` | `disk.latency` |
     /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*`, `outage*` |
     /// | `lose-response` | `http-error-after`, `outage-after`, `cut-response`, `end-stream` |
-    /// | `redeliver` | `duplicate-request`, `concurrent-request` |
+    /// | `redeliver` | `duplicate-request`, `concurrent-request`, `retry-request` |
     /// | `reset` | `forget-connection` |
     #[must_use]
     pub fn without(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {

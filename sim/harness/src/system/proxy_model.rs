@@ -64,10 +64,12 @@ impl Exclusion {
     fn covers(&self, kind: ProxyFaultKind) -> bool {
         use ProxyFaultKind::{DuplicateRequest, HttpErrorAfter, HttpErrorBefore};
         let parts: &[_] = match kind {
-            // A server that never receives a request twice does not receive it twice at once.
-            ProxyFaultKind::ConcurrentRequest => &[DuplicateRequest],
+            // A server that never receives a request twice does not receive it at once, or after a crash.
+            ProxyFaultKind::ConcurrentRequest | ProxyFaultKind::RetryRequest => &[DuplicateRequest],
             ProxyFaultKind::Outage(outage) => match outage.kind {
-                OutageKind::Errors | OutageKind::Timeouts => &[HttpErrorBefore(503)],
+                OutageKind::Errors | OutageKind::Timeouts | OutageKind::Silence => {
+                    &[HttpErrorBefore(503)]
+                }
                 OutageKind::ErrorsAfter | OutageKind::TimeoutsAfter => {
                     &[HttpErrorAfter(502), HttpErrorBefore(503)]
                 }

@@ -3,7 +3,7 @@
 use super::{Cause, Core, ScheduledEvent};
 use crate::fault::{Fault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::kernel::packet::Packet;
-use crate::world::proxy::{DRAIN_NS, Flow, Output};
+use crate::world::proxy::{DRAIN_NS, Flow, Output, RECONNECT_NS};
 use crate::world::{RunEnd, Sight};
 
 impl Core {
@@ -14,7 +14,7 @@ impl Core {
         if let ProxyFaultKind::Outage(_) = kind {
             self.network.proxies.outages.watch(link);
         }
-        if kind.request_fault().is_some() {
+        if kind.request_fault().is_some() || kind == ProxyFaultKind::RetryRequest {
             self.network.proxies.watch(link);
         } else if kind == ProxyFaultKind::ConcurrentRequest {
             self.network.proxies.copies.watch(link);
@@ -93,7 +93,7 @@ impl Core {
         if self.pass_copies((from, to), &packet) {
             return;
         }
-        let Some(Output { packets, abort }) =
+        let Some(Output { packets, abort, reopen }) =
             self.network.proxies.intercept(self.now_ns, (from, to), &packet)
         else {
             return self.transmit_unless_lost((from, to), packet);
@@ -106,6 +106,10 @@ impl Core {
             // The server ignores it if the connection has ended by then.
             let at_ns = self.now_ns.saturating_add(DRAIN_NS);
             self.queue.push(at_ns, ScheduledEvent::Arrival { from, to: from, packet });
+        }
+        if let Some(packet) = reopen {
+            self.network.proxies.acted_ns = self.now_ns;
+            self.schedule_arrival(self.now_ns.saturating_add(RECONNECT_NS), (to, from), packet);
         }
     }
 

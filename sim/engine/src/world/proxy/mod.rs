@@ -20,8 +20,8 @@ pub(super) use self::drain::DRAIN_NS;
 pub(super) use self::flow::Flow;
 use self::nat::{Nat, Verdict};
 use self::outages::Outages;
-pub(super) use self::relay::Output;
 use self::relay::Relay;
+pub(super) use self::relay::{Output, RECONNECT_NS};
 use self::shared_relay::SharedRelay;
 use crate::fault::ProxyFaultKind;
 use crate::kernel::packet::{Packet, Signal};
@@ -129,15 +129,17 @@ impl Proxies {
             }
         }
         if let Some(packets) = self.pass_shared_relay(now_ns, hosts, packet) {
-            return Some(Output { packets, abort: None });
+            return Some(Output { packets, ..Output::default() });
         }
         let mut relay = self.relays.remove(&client_flow).unwrap_or_else(|| Relay::new(flow));
         if segment.is_from_opener {
-            if self.awaits_request()
-                && relay.can_take(packet.data())
-                && let Some(fault) = self.take_request_fault(now_ns, hosts)
-            {
-                relay.take(fault, &mut out);
+            if self.awaits_request() && relay.can_take(packet.data()) {
+                let is_retry = |kind| kind == ProxyFaultKind::RetryRequest;
+                if let Some(fault) = self.take_request_fault(now_ns, hosts) {
+                    relay.take(fault, &mut out);
+                } else if self.take_armed(now_ns, hosts, is_retry).is_some() {
+                    relay.keep_for_retry();
+                }
             }
             relay.receive_from_client(segment.signal.clone(), &mut out);
         } else {

@@ -100,6 +100,9 @@ impl Outages {
         let (flow, parts) = self.segment.as_ref()?;
         self.active.iter_mut().filter(|(_, active)| active.link == link).find_map(|(id, active)| {
             let fault = RequestFault::of_attempt(active.outage, active.failed.is_empty())?;
+            if active.outage.kind == OutageKind::Silence && active.is_spent() {
+                return None;
+            }
             match active.retries.start(parts) {
                 Attempt::Unrelated => None,
                 Attempt::Same if !active.is_spent() => {

@@ -11,6 +11,12 @@ use super::drain::Drain;
 use super::flow::{FIN, Flow, credit, data};
 use crate::kernel::packet::{Packet, Signal};
 
+/// The time between two attempts to reach a server that restarts.
+pub(in crate::world) const RECONNECT_NS: u64 = 250_000_000;
+
+/// A proxy waits about a minute for its server. The client's connection is then reset.
+const RECONNECTS_MAX: u16 = 240;
+
 pub(super) struct Relay {
     /// The connection as the client knows it.
     client: Flow,
@@ -28,6 +34,8 @@ pub(super) struct Relay {
     /// Whether an error waits for the end of an outage.
     holds_error: bool,
     cutter: Cutter,
+    /// The number of refused connections that the proxy will still replace.
+    reconnects_left: u16,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,6 +47,8 @@ enum Mode {
     Replace(u16),
     /// Awaits the response's head, to send the request again.
     Duplicate,
+    /// Forwards the request, to send it again if the server's connection ends before the response's head.
+    Keep,
     /// Awaits the head of the response to the second delivery.
     Retry,
     /// Forwards the response until it is cut.
@@ -57,6 +67,8 @@ pub(in crate::world) struct Output {
     pub(in crate::world) packets: Vec<Packet>,
     /// The reset for a server whose discarded response has not ended, to be delivered later.
     pub(in crate::world) abort: Option<Packet>,
+    /// The next attempt to connect to a server that has refused one, to arrive after [`RECONNECT_NS`].
+    pub(in crate::world) reopen: Option<Packet>,
 }
 
 impl Relay {
@@ -72,6 +84,7 @@ impl Relay {
             drains: Vec::new(),
             holds_error: false,
             cutter: Cutter::default(),
+            reconnects_left: 0,
         }
     }
 
@@ -121,6 +134,12 @@ impl Relay {
         };
     }
 
+    /// Keeps the request that starts with the client's next segment, in case its server dies.
+    pub(super) fn keep_for_retry(&mut self) {
+        self.mode = Mode::Keep;
+        self.backlog = Some(Vec::new());
+    }
+
     fn start_cut(&mut self, last_event: Option<u16>) -> Mode {
         (self.unfinished, self.cutter) = (None, Cutter::new(last_event));
         Mode::Cut
@@ -144,7 +163,8 @@ impl Relay {
             self.mode = Mode::Failed;
         }
         let is_to_upstream = matches!(self.mode, Mode::Replace(_) | Mode::Duplicate);
-        let is_forwarded = matches!(self.mode, Mode::Forward | Mode::Retry | Mode::Cut);
+        let is_forwarded =
+            matches!(self.mode, Mode::Forward | Mode::Keep | Mode::Retry | Mode::Cut);
         let unfinished = self.unfinished.filter(|flow| !self.has_closed(*flow));
         // A server that has responded early still learns that its request was abandoned.
         let ends_to = if is_to_upstream { Some(self.upstream) } else { unfinished };
@@ -167,6 +187,10 @@ impl Relay {
             _ => {}
         }
         match &mut self.backlog {
+            Some(backlog) if self.mode == Mode::Keep => {
+                backlog.push(signal.clone());
+                out.packets.push(self.upstream.to_server(signal));
+            }
             Some(backlog) => backlog.push(signal),
             None if is_forwarded => out.packets.push(self.upstream.to_server(signal)),
             None => {}
@@ -209,7 +233,15 @@ impl Relay {
             return drain.receive(&signal, &mut out.packets);
         }
         match signal {
+            Signal::Reset if self.mode == Mode::Keep => self.retry(&signal, spare, out),
+            Signal::Reset if self.reconnects_left > 0 => {
+                self.reconnects_left -= 1;
+                self.detach_server(&signal, out);
+                self.upstream = spare;
+                out.reopen = Some(spare.to_server(Signal::Open));
+            }
             Signal::Accept if self.mode == Mode::Retry => {
+                self.reconnects_left = 0;
                 let signals = self.backlog.take().into_iter().flatten();
                 let signals = std::iter::once(Signal::Confirm).chain(signals);
                 out.packets.extend(signals.map(|signal| flow.to_server(signal)));
@@ -241,19 +273,22 @@ impl Relay {
         while !bytes.is_empty() {
             let mut piece = bytes.clone();
             let mut rest = &*bytes;
-            let read = match self.mode {
-                Mode::Retry => self.framer.read_response(&mut rest),
-                _ => self.framer.read_discarded_response(&mut rest),
+            let is_for_client = matches!(self.mode, Mode::Keep | Mode::Retry);
+            let read = if is_for_client {
+                self.framer.read_response(&mut rest)
+            } else {
+                self.framer.read_discarded_response(&mut rest)
             };
             let is_final = read.is_final_head();
             let ends_head = is_final || matches!(read, Piece::Head(_));
             bytes = bytes.slice_ref(rest);
-            if is_final && self.mode != Mode::Retry {
+            if is_final && !is_for_client {
                 self.withheld.clear();
                 return self.discard_response(&Signal::Data { bytes, is_last }, spare, out);
             }
             if is_final {
                 self.mode = Mode::Forward;
+                self.backlog = None;
                 self.read_responses(&std::mem::take(&mut bytes));
             }
             piece.truncate(piece.len() - bytes.len());
@@ -265,9 +300,18 @@ impl Relay {
                     .extend(pieces.filter_map(data).map(|piece| self.client.to_client(piece)));
             }
         }
-        if is_last {
+        if is_last && self.mode == Mode::Keep {
+            self.retry(&FIN, spare, out);
+        } else if is_last {
             out.packets.push(self.client.to_client(FIN));
         }
+    }
+
+    /// Starts the second delivery of a kept request, whose server's connection has had this `end`.
+    fn retry(&mut self, end: &Signal, spare: Flow, out: &mut Output) {
+        self.withheld.clear();
+        self.reconnects_left = RECONNECTS_MAX;
+        self.discard_response(end, spare, out);
     }
 
     fn cut_response(&mut self, bytes: &Bytes, mut is_last: bool, out: &mut Output) {

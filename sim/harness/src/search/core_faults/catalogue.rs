@@ -52,6 +52,10 @@ pub(in crate::search) enum CoreFault {
     PowerLoss,
     /// The request is delayed, and its sender is killed once a later effect has landed.
     HeldWrite,
+    /// The concurrent job with this index is held at its effect, and its host stops once the others are done.
+    HeldJob(usize),
+    /// The sender is killed while it handles the request with this index, which is then delivered again.
+    KillAndRetry(usize),
     Refusal(StoreError),
     /// A copy of the request overtakes its handler's write with this index.
     Overlap(usize),
@@ -123,6 +127,8 @@ impl CoreFault {
             Self::ProcessPause => "pause of a process",
             Self::PowerLoss => "power loss",
             Self::HeldWrite => "write held back",
+            Self::HeldJob(_) => "job held back",
+            Self::KillAndRetry(_) => "kill and second delivery",
             Self::Refusal(StoreError::Deadlock) => "deadlock",
             Self::Refusal(StoreError::LockTimeout) => "lock timeout",
             Self::Refusal(StoreError::SerializationFailure) => "serialization failure",
@@ -452,6 +458,6 @@ fn restart_us() -> u64 {
     Ways::default().boot_us
 }
 
-fn kill(host: &str) -> Fault {
+pub(super) fn kill(host: &str) -> Fault {
     Fault::Kill { host: host.into(), restart_after_us: restart_us() }
 }

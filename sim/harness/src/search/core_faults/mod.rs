@@ -16,6 +16,7 @@ mod relation;
 pub(super) mod scenarios;
 pub(super) mod site;
 mod timing;
+mod unfinished;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -96,8 +97,8 @@ impl CoreFaults {
             depth::assign(&mut all, census, &|| system.rules(&plan.work).unwrap_or_default());
             let mut rules = system.rules(&plan.work).unwrap_or_default();
             let compares_results = !rules.result_commands().is_empty();
-            for (key, cell) in timing::cells(&all, census, &catalogue.environment, compares_results)
-            {
+            let timed = timing::cells(&all, census, &catalogue.environment, compares_results);
+            for (key, cell) in timed.into_iter().chain(unfinished::cells(&all, catalogue)) {
                 options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
             }
             for other in site::others(&all) {
@@ -215,6 +216,10 @@ fn order(cells: &mut [Choices], places: &Places) {
         options.retain(|(_, cell)| {
             (cell.depth, cell.leads) == (depth, leads) && cell.rank <= rank + 1
         });
+        // Concurrent jobs change places between scenarios, so only those of one are certain to differ.
+        if matches!(options[0].1.kind, CoreFault::HeldJob(_)) {
+            options.truncate(1);
+        }
         options[0].1.depth = places[key].0;
     }
     let group = |cell: &Cell| (cell.depth, cell.only_fails_client);

@@ -93,6 +93,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) interim_packets: usize,
     /// Equal for the occurrences of a request within one job.
     pub(super) series: Option<usize>,
+    /// For an effect, the time by which the jobs that run beside its own have been acknowledged.
+    pub(super) overtaken_us: Option<u64>,
 }
 
 impl<'a> Occurrence<'a> {
@@ -134,6 +136,7 @@ impl<'a> Occurrence<'a> {
             checked: None,
             interim_packets: 0,
             series: None,
+            overtaken_us: None,
         })
     }
 

@@ -80,7 +80,7 @@ struct Timing<'a> {
 }
 
 /// The sender and the recipient of a request.
-fn link<'a>(request: &Occurrence<'a>) -> (&'a str, &'a str) {
+pub(super) fn link<'a>(request: &Occurrence<'a>) -> (&'a str, &'a str) {
     let hosts = request.site.moment.hosts();
     (hosts[0], hosts[1])
 }

@@ -4,6 +4,7 @@
 //! cause. From each effect, the search follows the request that its host was handling, the job of the
 //! caller, and the queue from which that job came.
 
+mod concurrent;
 mod operations;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,6 +59,7 @@ pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn
         one.series = series[index];
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
+    concurrent::assign(all, &steps);
 }
 
 /// Tells the workload from start-up and housekeeping. A step of unknown cause counts as workload.
