@@ -26,6 +26,7 @@ mod host_keys;
 mod interrupts;
 mod known_failures;
 mod launchers;
+mod lost_work;
 mod may_fail;
 mod mcp;
 mod mcp_adapters;

@@ -285,3 +285,64 @@ fn a_late_attempt_is_stale_only_for_the_same_field() {
     assert!(breaks(shop("status"), "no-stale-overwrite").contains("If-Match"));
     holds(shop("mail"));
 }
+
+/// Acknowledges an order, and then charges it until that has worked or `attempts` are used up.
+async fn biller(attempts: u32) {
+    let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+    while let Ok((mut stream, _)) = listener.accept().await {
+        while stream.read_u8().await.is_ok_and(|byte| byte != b'}') {}
+        drop(stream.write_all(b"HTTP/1.0 202 \r\nContent-Length: 2\r\n\r\n{}").await);
+        drop(stream);
+        for _ in 0..attempts {
+            if attempt("api", "POST /charges", "order-7", &json!({})).await.is_some() {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn work_finishes_is_opt_in() {
+    let shop = |attempts: u32, is_checked: bool| {
+        let api = StandIn::new("api").idempotency(Idempotency::header("Key"));
+        let shop = holdover::system("shop", move |world| {
+            world.host_with("biller", OPTIONS, move || biller(attempts));
+            world.client_with("buyer", OPTIONS, || async {
+                sleep(SECOND).await;
+                attempt("biller", "POST /orders", "", &json!({})).await;
+                sleep(SECOND).await;
+            });
+        });
+        let losses = Environment::default().only([FaultKind::LoseRequest]);
+        shop.stand_in(api.work_finishes(is_checked)).environment(losses)
+    };
+    assert!(breaks(shop(1, true), "work-finishes").contains("Use an outbox"));
+    holds(shop(u32::MAX, true));
+    holds(shop(1, false));
+}
+
+#[test]
+fn a_repeated_addition_breaks_same_data() {
+    let shop = |is_fixed: bool| {
+        let shop = holdover::system("shop", move |world| {
+            world.client_with("buyer", OPTIONS, move || async move {
+                let mut cents = None;
+                loop {
+                    let account = send("GET /accounts/7", "", |_| json!({})).await;
+                    if !is_fixed || cents.is_none() {
+                        cents = Some(account["cents"].as_u64().unwrap_or(0) + 100);
+                    }
+                    let body = json!({ "cents": cents });
+                    if attempt("api", "PUT /accounts/7", "", &body).await.is_some() {
+                        break;
+                    }
+                }
+            });
+        });
+        shop.stand_in(StandIn::new("api").same_data(true))
+    };
+    assert!(
+        breaks(shop(false), "same-data").contains("ends with `cents=200`, but with `cents=100`")
+    );
+    holds(shop(true));
+}

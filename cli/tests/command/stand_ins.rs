@@ -90,11 +90,13 @@ fn a_known_site_hides_no_other_in_shards() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
-fn without_an_effect_only_another_rule_can_pass() {
+fn without_an_effect_only_another_rule_or_a_declaration_can_pass() {
+    let report = output(shop("call('GET', '/charges')", "").path(), "sweep --seeds 3", 1);
+    assert_has(&report, &["not checked, because no stand-in received an effect"]);
     let route = "[[hosts.pay.routes]]\nrequest = 'POST /charges'\neffect = false\nevent = 'charged'\nstream = [{ data = '${body.order}' }]\n";
     let script = format!("assert {CHARGE} == b'data: 7\\n\\n'");
-    let report = output(shop(&script, route).path(), "sweep --seeds 3", 1);
-    assert_has(&report, &["not checked, because no stand-in received an effect"]);
+    let report = output(shop(&script, route).path(), "sweep --seeds 3", 0);
+    assert_has(&report, &["rule effect-once: not checked"]);
     let rule = "[[rules]]\nname = 'mine'\nunique = { event = 'charged', by = 'order' }";
     let folder = shop(&script, &[route, rule].concat());
     assert_has(&output(folder.path(), "run", 0), &["rule mine: holds"]);

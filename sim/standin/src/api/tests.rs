@@ -362,3 +362,36 @@ fn a_wrong_description_names_its_place() {
     let deep = (0..OpenApi::DEPTH_MAX).fold(json!({}), |inner, _| json!({ "items": inner }));
     assert!(OpenApi::new(description(&deep)).unwrap_err().0.contains("levels"));
 }
+
+#[test]
+fn each_account_has_keys_of_its_own() {
+    let mut client = Client::with_keys(Idempotency::header("Idempotency-Key"));
+    let mut fate = |header: &str, amount: u32| {
+        let head = format!("POST /v1/charges|Idempotency-Key: order-7|{header}");
+        client.send(&head, &format!("amount={amount}")).write.unwrap().fate
+    };
+    assert_eq!(fate("Authorization: Bearer ann", 5), Fate::Landed);
+    assert_eq!(fate("Authorization: Bearer bob", 9), Fate::Landed);
+    assert_eq!(fate("Authorization: Bearer ann", 9), Fate::KeyReused(1));
+    // A retry with a new key of the same account.
+    assert_eq!(fate("Authorization: Bearer rotated", 5), Fate::Replayed);
+    assert_eq!(fate("Stripe-Context: cy", 5), Fate::Landed);
+    // A token that expires names no account.
+    assert_eq!(fate("Authorization: Bearer eyJa", 1), Fate::Landed);
+    assert!(matches!(fate("Authorization: Bearer eyJb", 2), Fate::KeyReused(_)));
+}
+
+#[test]
+fn a_new_item_is_an_effect_and_the_items_of_a_collection_are_no_object() {
+    let mut client = Client::new(Definition::default());
+    let mut write = |head: &str, body: &str| {
+        client.send(&format!("{head}|Content-Type: application/json"), body).write.unwrap()
+    };
+    let item = ["POST /|X-Amz-Target: DynamoDB_20120810.PutItem", r#"{"Item":{"id":{"S":"a"}}}"#];
+    assert!(write(item[0], item[1]).issued.is_some());
+    assert!(write(item[0], item[1]).issued.is_none());
+    let contacts = write("PUT /v3/contacts", r#"{"contacts":[{"email":"ann"}]}"#);
+    assert_eq!((contacts.object, contacts.basis), (None, Basis::Guessed));
+    let members = write("PUT /lists/7/members", r#"{"members":[{"email":"ann"}]}"#);
+    assert_eq!((members.object.is_some(), members.basis), (true, Basis::Promised));
+}

@@ -1,0 +1,121 @@
+//! `work-finishes`, the references of a test that has failed, and questions.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use super::{folder, holdover, json, text};
+
+/// The second order's charge is rejected.
+const REJECTED: &str = "reject a request shop -> pay with HTTP 503 at POST /charges (occurrence 2)";
+
+fn shop(mode: &str, workload: &str, tables: &str) -> TempDir {
+    let folder = folder();
+    let file = format!(
+        "name = 'shop'
+         [hosts.shop]
+         command = ['python3', '-S', 'shop.py', 'serve']
+         env = {{ MODE = '{mode}' }}
+         ready = {{ port = 80 }}
+         [clients.tests]
+         command = ['python3', '-S', 'shop.py', '{workload}']
+         after = 'shop'
+         may-fail = true
+         [hosts.pay]
+         service = 'http'
+         idempotency = {{ header = 'Key' }}
+         {tables}"
+    );
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("shop.py"), include_str!("lost_work/shop.py")).unwrap();
+    folder
+}
+
+/// Checks the exit code and the report of a run with one fault.
+#[track_caller]
+fn assert_run(folder: &Path, fault: &str, code: i32, parts: &[&str]) {
+    let output = holdover(folder, &["run", "--fault", fault]);
+    let report = text(&output.stderr) + &text(&output.stdout);
+    assert_eq!(output.status.code(), Some(code), "{report}");
+    let joined = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(joined.contains(part), "no {part:?} in {report}");
+    }
+}
+
+#[test]
+fn a_swallowed_error_loses_work() {
+    let parts = [
+        "FAILS shop: work-finishes",
+        "1. The request: tests sends `POST /orders` to shop, which acknowledged it with `200`",
+        "2. The first step that did not: shop sends `POST /charges` to pay",
+        "pay receives POST /charges order=bob. Return the error",
+        "shop takes step 2 at shop.py:17",
+    ];
+    assert_run(shop("swallows", "order", "").path(), REJECTED, 1, &parts);
+}
+
+#[test]
+fn an_error_that_is_returned_or_recorded_loses_nothing() {
+    let holds = "rule work-finishes: holds";
+    assert_run(shop("returns", "order", "").path(), REJECTED, 0, &[holds]);
+    let response = "takes the unusual response to `POST /orders` for the report";
+    assert_run(shop("says-so", "order", "").path(), REJECTED, 0, &[holds, response]);
+    let record = "takes `POST /alerts` to pay for the record";
+    assert_run(shop("alerts", "order", "").path(), REJECTED, 0, &[holds, record]);
+}
+
+#[test]
+fn a_host_or_a_known_failure_accepts_the_loss() {
+    let known = "[[known]]\nrule = 'work-finishes'\nsite = 'POST /charges'\nreason = 'It is rare.'";
+    for tables in ["work-finishes = false", known] {
+        assert_run(shop("swallows", "order", tables).path(), REJECTED, 0, &[]);
+    }
+}
+
+#[test]
+fn a_later_request_may_cancel_work_that_is_still_due() {
+    let rejected = "reject a request shop -> pay with HTTP 503 at POST /charges";
+    let note = "never took effect, because the later `POST /cancellations` came first";
+    assert_run(shop("later", "cancel", "").path(), rejected, 0, &[note]);
+    let killed = "kill shop, restart after 1s before POST /charges";
+    assert_run(shop("later", "cancel", "").path(), killed, 1, &["Use an outbox"]);
+}
+
+#[test]
+fn same_result_judges_the_requests_that_a_failed_test_has_sent() {
+    let rule = "[[rules]]\nname = 'orders'\nsame-result = ['python3', '-S', 'shop.py', 'dump']";
+    assert_run(shop("returns", "order", rule).path(), REJECTED, 0, &["rule orders: holds"]);
+    assert_run(shop("forgets", "order", rule).path(), REJECTED, 1, &["- ann placed"]);
+}
+
+#[test]
+fn each_answer_to_a_question_settles_it() {
+    let folder = folder();
+    let file = "name = 'cars'
+        [hosts.api]
+        service = 'http'
+        [clients.job]
+        command = ['python3', '-S', 'job.py']\n";
+    let job = "from shop import call
+while not call('api', 'POST', '/v1/messages', {'model': 'Corolla'}):
+    pass";
+    let library = include_str!("lost_work/shop.py").split("match sys.argv").next().unwrap();
+    fs::write(folder.path().join("shop.py"), library).unwrap();
+    fs::write(folder.path().join("job.py"), job).unwrap();
+    let sweep = |answer: &str, flags: &[&str]| {
+        fs::write(folder.path().join("holdover.toml"), [file, answer].concat()).unwrap();
+        holdover(folder.path(), &[&["sweep", "--seeds", "0..6", "--no-shrink"], flags].concat())
+    };
+    let asked = sweep("", &[]);
+    assert!(asked.status.success() && text(&asked.stdout).contains("NOT SETTLED: 1 open question"));
+    let question = &json(&sweep("", &["--json"]))["questions"][0];
+    assert_eq!(question["request"], "POST /v1/messages");
+    let yes = sweep(question["if_yes"].as_str().unwrap(), &["--json"]);
+    assert!(yes.status.success() && json(&yes)["questions"][0].is_null());
+    let no = sweep(question["if_no"].as_str().unwrap(), &[]);
+    assert!(text(&no.stdout).contains("FAILS cars: effect-once"));
+}
