@@ -163,6 +163,11 @@ impl Script {
         self.answer(index, class, "", Link::Works);
     }
 
+    /// Sets the response to the latest call.
+    pub(crate) fn returns(&mut self, data: &'static str) {
+        self.observed.operations.last_mut().unwrap().returned = vec![data.into()];
+    }
+
     pub(crate) fn kill(&mut self, name: &str) {
         let at_ns = self.tick();
         self.observed.stops_ns.entry(name.into()).or_default().push(at_ns);

@@ -17,7 +17,8 @@ use holdover_wire::ResponseClass;
 
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::operation::{Operation, SiteName};
+use crate::operation::{HostKind, Operation, SiteName};
+use crate::outside::OutsideWrite;
 use crate::request::ClientRequest;
 use crate::text::{Words, common, group, has_digit, is_name, words_of};
 
@@ -116,7 +117,8 @@ impl Workload {
     }
 
     /// Whether a successful response says something else than those without faults, as `{"paid": false}` does.
-    /// The response to a retry may differ, because it reports on the first attempt.
+    /// The response to a retry may differ, because it reports on the first attempt, and the status 202 promises
+    /// that the work will be done.
     fn is_reworded(&self, run: &History, request: &ClientRequest, sent: &Words) -> bool {
         let call = &run.operations[request.call];
         let Some(usual) = self.responses.get(&call.site_name()) else { return false };
@@ -131,25 +133,42 @@ impl Workload {
         let names = returned_names(call);
         let is_new =
             |ever: &Words| names.iter().any(|name| !ever.contains(name) && !sent.contains(name));
-        (!usual.always.is_subset(&names) || usual.ever.as_ref().is_some_and(is_new))
+        let is_promise = call.returned.first().is_some_and(|head| head.get(9..12) == Some(b"202"));
+        !is_promise
+            && (!usual.always.is_subset(&names) || usual.ever.as_ref().is_some_and(is_new))
             && !self.requests(run).into_iter().any(is_earlier_attempt)
     }
 }
 
-/// The sites of reads during each of which the server writes.
+/// The sites of the reads that make their server write: to a stand-in at least once, or anywhere each time.
 fn active_reads(runs: &[Arc<History>]) -> BTreeSet<SiteName> {
-    let mut sites = BTreeMap::new();
+    let mut active = BTreeSet::new();
+    let mut always_writes = BTreeMap::new();
     for run in runs {
         for read in &run.reads {
             let call = &run.operations[read.call];
-            let during =
-                run.operations[read.call..].iter().take_while(|other| other.at_ns <= call.end_ns());
-            let mut own = during.filter(|other| Some(&*other.host.name) == call.peer_name());
-            *sites.entry(call.site_name()).or_insert(true) &=
-                own.any(|other| other.is_write() && !other.is_idle);
+            let during = (read.call..run.operations.len())
+                .take_while(|index| run.operations[*index].at_ns <= call.end_ns());
+            let writes: Vec<_> = during
+                .filter(|index| {
+                    let other = &run.operations[*index];
+                    Some(&*other.host.name) == call.peer_name()
+                        && other.is_write()
+                        && !other.is_idle
+                })
+                .collect();
+            *always_writes.entry(call.site_name()).or_insert(true) &= !writes.is_empty();
+            if run
+                .writes
+                .iter()
+                .any(|write| write.call.is_some_and(|index| writes.contains(&index)))
+            {
+                active.insert(call.site_name());
+            }
         }
     }
-    sites.into_iter().filter(|(_, is_active)| *is_active).map(|(site, _)| site).collect()
+    active.extend(always_writes.into_iter().filter(|(_, always)| *always).map(|(site, _)| site));
+    active
 }
 
 /// Every word that the clients have sent.
@@ -162,7 +181,7 @@ pub(crate) fn sent_words(run: &History) -> Words {
 }
 
 /// Only HTTP has responses whose words are known to be the application's.
-fn returned_names(call: &Operation) -> Words {
+pub(crate) fn returned_names(call: &Operation) -> Words {
     if !call.returned.first().is_some_and(|data| data.starts_with(b"HTTP/1.")) {
         return Words::new();
     }
@@ -237,7 +256,8 @@ impl Alignment {
         }
         let is_covered = attempts.iter().all(|attempt| verdict(run, attempt) != Verdict::Success)
             && matcher.has_each_poll()
-            && !has_unreadable_failure(run);
+            && !has_unreadable_failure(run)
+            && !lacks_own_writes(run, reference);
         for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
             attempts.retain(|attempt| !matcher.fail(attempt, closeness));
         }
@@ -306,6 +326,16 @@ fn has_unreadable_failure(run: &History) -> bool {
         && run.requests.iter().any(|request| run.operations[request.call].request.is_none())
 }
 
+/// Whether the clients have written less to stand-ins than without faults, and servers may act on such writes. A
+/// reference cannot be denied them.
+fn lacks_own_writes(run: &History, reference: &History) -> bool {
+    let is_own = |write: &&OutsideWrite| write.sending.kind == Some(HostKind::Client);
+    let count = |history: &History| {
+        history.writes.iter().filter(is_own).filter(|write| write.write.has_landed()).count()
+    };
+    count(run) < count(reference) && !reference.writes.iter().all(|write| is_own(&write))
+}
+
 struct Matcher<'a> {
     run: &'a History,
     reference: &'a History,
@@ -330,12 +360,20 @@ impl Matcher<'_> {
     }
 
     fn acknowledge(&mut self, attempt: &ClientRequest, closeness: Closeness, sent: &Words) -> bool {
-        let is_free = |place: &usize| {
-            self.slots[*place].1 == Standing::Unsent && self.has_usual_outcome(attempt, *place)
-        };
-        let Some(place) = self.alike(attempt, closeness).find(is_free) else { return false };
         let is_reworded = verdict(self.run, attempt) == Verdict::Success
             && self.workload.is_reworded(self.run, attempt, sent);
+        let find = |standing: Standing| {
+            let mut places = self.alike(attempt, closeness);
+            places.find(|place| {
+                self.slots[*place].1 == standing && self.has_usual_outcome(attempt, *place)
+            })
+        };
+        // A client may also retry after a response that reports a failure in its body.
+        let retried = || {
+            find(Standing::Reworded)
+                .filter(|_| !is_reworded && matches!(closeness, Closeness::Values))
+        };
+        let Some(place) = find(Standing::Unsent).or_else(retried) else { return false };
         self.slots[place].1 =
             if is_reworded { Standing::Reworded } else { Standing::Acknowledged(attempt.call) };
         true

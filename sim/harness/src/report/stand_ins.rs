@@ -27,7 +27,11 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
     let mut lines: Vec<_> =
         hosts.iter().filter_map(|host| roles(facts, host, OPERATIONS_MAX, interface)).collect();
     let mut distinct: Vec<_> = facts.iter().collect();
-    distinct.dedup_by_key(|(host, operation, fact)| (host, operation, discriminant(fact)));
+    distinct.dedup_by_key(|(host, operation, fact)| {
+        let record =
+            if let Fact::RecordedFailure { record, .. } = fact { Some(record) } else { None };
+        (host, operation, discriminant(fact), record)
+    });
     distinct.retain(|(host, route, fact)| {
         *fact != Fact::Route
             || results.decides_coverage()
@@ -97,9 +101,10 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         Fact::Received(_) | Fact::MatchedRoute | Fact::DeclaredHarmless | Fact::Question(_) => {
             return None;
         }
-        Fact::RecordedFailure { record } => format!(
-            "note: after some faults, {request} never took effect. work-finishes takes {record} for the record of \
-             that failure"
+        Fact::RecordedFailure { record, faults } => format!(
+            "note: {request} never took effect in some runs, as when {}. work-finishes takes {record} for the \
+             record of that failure",
+            faults.join(", and ")
         ),
         Fact::RecordedState => format!(
             "note: after some faults, {request} left a state that no fault-free run has. same-data takes that for \

@@ -225,7 +225,10 @@ impl Check<'_> {
                 record.label(),
                 record.peer.as_ref().map_or("", |peer| &peer.role)
             );
-            self.note(missing[0], Fact::RecordedFailure { record });
+            self.note(
+                missing[0],
+                Fact::RecordedFailure { record, faults: self.course.faults_in_words() },
+            );
             return Some(Progress::Settled);
         }
         if deadline == Deadline::Ahead {

@@ -66,6 +66,8 @@ pub(crate) enum Fact {
     /// The write never landed, and this one has recorded the failure.
     RecordedFailure {
         record: String,
+        /// The faults of the run, in the past tense.
+        faults: Vec<String>,
     },
     /// The write has left a state that no fault-free run has, such as `failed`.
     RecordedState,

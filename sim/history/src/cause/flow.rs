@@ -49,6 +49,12 @@ impl Step<'_> {
         !self.values.is_disjoint(&other.values)
     }
 
+    /// The ids that its response has revealed to its host.
+    pub(crate) fn received_values(&self) -> Values {
+        let sent: Values = self.sent.iter().flat_map(|data| values::of(data)).collect();
+        &self.values - &sent
+    }
+
     /// Whether `later`, a step of this request's recipient, occurs while the request is handled.
     fn spans(&self, later: &Self) -> bool {
         let is_event = later.kind == Kind::Event;

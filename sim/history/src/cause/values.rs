@@ -11,7 +11,7 @@ const WORD_BYTES_MIN: usize = 5;
 /// A binary protocol may put a printable byte next to an id, so its long parts count by themselves.
 const PART_BYTES_MIN: usize = 8;
 
-pub(super) type Values = BTreeSet<Vec<u8>>;
+pub(crate) type Values = BTreeSet<Vec<u8>>;
 
 /// The words of `data` that contain a digit, apart from dates.
 pub(super) fn of(data: &[u8]) -> impl Iterator<Item = Vec<u8>> {

@@ -15,7 +15,7 @@ use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName, Store};
 use crate::text::{Words, has_digit, is_name, words_of};
-use crate::workload::sent_words;
+use crate::workload::{returned_names, sent_words};
 
 /// The longest time from an attempt to the write that records its failure. It exceeds the usual timeouts.
 const REACTION_NS: u64 = 125_000_000_000;
@@ -147,7 +147,7 @@ pub(super) fn ending(
             Novelty::Number => is_reaction && write.delivery.store == Some(Store::Sql),
             Novelty::Clear => is_reaction || stopped.shares_id_or_table(write),
         };
-        belongs && !stopped.is_resumed_after(*index)
+        belongs && (!stopped.is_resumed_after(*index) || stopped.is_told(*index, &vocabulary))
     });
     if let Some(record) = record {
         return Ending::Recorded(record);
@@ -176,6 +176,8 @@ impl Stopped<'_> {
             && call.is_write()
             && self.history.outcomes[index].is_applied
             && !(call.is_idle && call.delivery.store == Some(Store::Sql))
+            && (!call.goes_to(HostKind::StandIn)
+                || self.history.writes.iter().any(|write| write.call == Some(index)))
     }
 
     /// The last step of a stopped job that its sender saw fail, and never repeated with success.
@@ -237,26 +239,66 @@ impl Stopped<'_> {
         let later = &self.steps[index + 1..];
         let attempt_count =
             later.iter().filter(|call| self.goals.contains(&call.site_name())).count();
-        self.earlier.iter().any(|step| {
-            let site = step.site_name();
-            let count = |steps: &[Step<'_>]| {
-                steps
-                    .iter()
-                    .filter(|call| {
-                        call.rhythm != Rhythm::Periodic
-                            && call.answered_ns.is_some()
-                            && call.site_name() == site
-                    })
-                    .count()
-            };
-            // The job's own next steps, such as its acknowledgement, may share a site with earlier ones.
-            let is_also_later = self.later.iter().any(|other| other.site == step.site);
-            step.rhythm != Rhythm::Periodic
-                && !is_also_later
-                && self.goals.iter().any(|goal| goal.role == site.role)
-                && count(&self.steps) > count(self.usual_steps)
-                && count(later) > attempt_count
-        })
+        self.redelivery_count(index) > attempt_count
+            || self.earlier.iter().any(|step| {
+                let site = step.site_name();
+                let count = |steps: &[Step<'_>]| {
+                    steps
+                        .iter()
+                        .filter(|call| {
+                            call.rhythm != Rhythm::Periodic
+                                && call.answered_ns.is_some()
+                                && call.site_name() == site
+                        })
+                        .count()
+                };
+                // The job's own next steps, such as its acknowledgement, may share a site with earlier ones.
+                let is_also_later = self.later.iter().any(|other| other.site == step.site);
+                step.rhythm != Rhythm::Periodic
+                    && !is_also_later
+                    && self.goals.iter().any(|goal| goal.role == site.role)
+                    && count(&self.steps) > count(self.usual_steps)
+                    && count(later) > attempt_count
+            })
+    }
+
+    /// The number of writes after an operation that return a job which its role had received before. A script
+    /// that claims jobs responds in the same way to an empty queue, so it may not be known as a claim.
+    fn redelivery_count(&self, index: usize) -> usize {
+        let may_deliver = |step: &&Step<'_>| {
+            step.is_write()
+                && !step.goes_to(HostKind::StandIn)
+                && self.goals.iter().any(|goal| goal.role == step.host.role)
+        };
+        let usual = self
+            .usual_steps
+            .iter()
+            .filter(may_deliver)
+            .filter(|step| !step.received_values().is_empty());
+        let sites: BTreeSet<_> = usual.map(|step| step.site_name()).collect();
+        let jobs = |steps: &[Step<'_>]| -> Vec<_> {
+            let deliveries =
+                steps.iter().filter(may_deliver).filter(|step| sites.contains(&step.site_name()));
+            deliveries.map(Step::received_values).filter(|values| !values.is_empty()).collect()
+        };
+        let earlier = jobs(&self.steps[..index]);
+        // The time of the claim changes, and two jobs may have the same customer.
+        let is_known = |job: &&_| {
+            earlier.iter().any(|known| 2 * known.intersection(job).count() > known.len())
+        };
+        jobs(&self.steps[index + 1..]).iter().filter(is_known).count()
+    }
+
+    /// Whether a later response to a client has a word that a write has introduced. A retry that returns the
+    /// recorded `failed` has not resumed the job.
+    fn is_told(&self, index: usize, vocabulary: &Vocabulary) -> bool {
+        let mut introduced = words_of(&self.steps[index].sent);
+        introduced.retain(|word| {
+            is_name(word) && vocabulary.0.values().all(|usual| !usual.words.contains(word))
+        });
+        let mut later =
+            self.steps[index..].iter().filter(|call| call.host.kind == HostKind::Client);
+        later.any(|call| !returned_names(call).is_disjoint(&introduced))
     }
 
     fn has_unread_reaction(&self, attempt: usize) -> bool {

@@ -6,7 +6,7 @@
 pub(super) mod denial;
 mod recipe;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
@@ -162,19 +162,20 @@ pub(super) fn locate(
 ) -> Vec<(usize, FaultLocation)> {
     let mut recipe = Recipe { has_outputs: false, ..recipe.clone() };
     recipe.plan.heal_at_us = recipe.plan.heal_at_us.max(until_us + DENIAL_MARGIN_US);
+    let planned = Mutex::new(Vec::new());
     let prepare = |world: &mut World| {
         world.locate_faults();
-        for fault in faults {
-            let _ = world.plan(fault.clone());
-        }
+        let indices = faults.iter().map(|fault| world.plan(fault.clone()).ok());
+        planned.lock().expect("the lock is never poisoned").extend(indices);
     };
     let locations = |world: &mut World| {
         let fired = world.faults_fired();
-        // These faults are the first that were planned.
-        let located = world.fault_locations().into_iter();
-        let located = located
-            .filter_map(|location| Some((fired[location.fired_index].plan_index?, location)));
-        located.filter(|(index, _)| *index < faults.len()).collect()
+        let planned = planned.lock().expect("the lock is never poisoned");
+        let located = world.fault_locations().into_iter().filter_map(|location| {
+            let index = fired[location.fired_index].plan_index?;
+            Some((planned.iter().position(|own| *own == Some(index))?, location))
+        });
+        located.collect()
     };
     make(system, &recipe, &Pulse::default(), prepare, locations).1.unwrap_or_default()
 }

@@ -75,3 +75,25 @@ fn a_read_is_a_request_if_it_makes_the_server_write() {
     let alignment = Alignment::of(&history(&[], |_| ()), &baseline.runs[0], &baseline);
     assert_eq!(Vec::from_iter(alignment.denials(Bound::Most)), [(1, true)]);
 }
+
+#[test]
+fn a_retry_after_a_reported_failure_is_an_acknowledgement() {
+    let found = denied(|script| {
+        order(script, 1, Works, r#"{"status":"busy"}"#);
+        (1..=3).for_each(|number| order(script, number, Works, PAID));
+    });
+    assert_eq!(found, Some([vec![false; 3], vec![false; 3]]));
+}
+
+#[test]
+fn a_run_without_a_client_write_that_a_server_reacts_to_has_no_reference() {
+    let baseline = baseline(&[], |script| {
+        script.call("user", "POST /tickets {}", Works);
+        script.call("worker", "POST /replies {}", Works);
+    });
+    let is_covered = |link| {
+        let run = history(&[], |script| _ = script.call("user", "POST /tickets {}", link));
+        Alignment::of(&run, &baseline.runs[0], &baseline).is_covered()
+    };
+    assert!(is_covered(Works) && !is_covered(LosesRequest));
+}

@@ -185,3 +185,62 @@ fn a_client_owes_no_write_of_its_own() {
     assert_eq!(judge(sends("user", &[REPORT]), |_| ()), None);
     assert!(judge(sends("job", &[REPORT]), |_| ()).is_some());
 }
+
+#[test]
+fn a_retry_may_return_the_recorded_failure() {
+    let attempt = |script: &mut Script, link, state: &str| {
+        script.sql("web", "SELECT orders", 1);
+        script.call("web", "POST /charges {}", link);
+        script.sql("web", &format!("UPDATE orders | {state}"), 1);
+    };
+    let retry_returns = |response| {
+        judge(
+            |script| pay(script, Works, |script| attempt(script, Works, "paid")),
+            move |script| {
+                pay(script, Link::LosesResponse, |script| attempt(script, LosesRequest, "failed"));
+                script.request("POST /pay", Works, |script| {
+                    script.sql("web", "SELECT orders", 1);
+                    response
+                });
+            },
+        )
+    };
+    assert!(is_recorded(retry_returns("failed")));
+    assert!(!is_recorded(retry_returns("paid")));
+}
+
+#[test]
+fn a_search_records_nothing() {
+    let result = job(|script| {
+        attempt(script, LosesRequest, "done");
+        script.call("worker", "POST /reports/search {}", Works);
+    });
+    assert!(!is_recorded(result));
+}
+
+#[test]
+fn a_requeue_records_nothing_if_the_job_is_delivered_again() {
+    let poll = |script: &mut Script, job| {
+        script.sql("worker", "EVAL jobs claim", 1);
+        script.returns(job);
+    };
+    let worker = |work: &dyn Fn(&mut Script), script: &mut Script| {
+        poll(script, "job-71 order-4711");
+        work(script);
+        for _ in 0..6 {
+            script.wait(30);
+            poll(script, "");
+        }
+    };
+    let after_a_restart = |job| {
+        let report = |script: &mut Script| _ = script.call("worker", REPORT, Works);
+        let requeue = |script: &mut Script| {
+            script.kill("worker");
+            script.sql("worker", "EVAL jobs stalled", 1);
+            poll(script, job);
+        };
+        judge(|script| worker(&report, script), |script| worker(&requeue, script))
+    };
+    assert!(!is_recorded(after_a_restart("job-71 order-4711")));
+    assert!(is_recorded(after_a_restart("")));
+}
