@@ -163,6 +163,12 @@ impl Script {
         self.answer(index, class, "", Link::Works);
     }
 
+    /// Like [`sql`](Self::sql), for a store that has keys instead of tables.
+    pub(crate) fn redis(&mut self, from: &str, command: &str, results: usize) {
+        self.sql(from, command, results);
+        self.observed.operations.last_mut().unwrap().delivery.store = Some(Store::Other);
+    }
+
     /// Sets the response to the latest call.
     pub(crate) fn returns(&mut self, data: &'static str) {
         self.observed.operations.last_mut().unwrap().returned = vec![data.into()];

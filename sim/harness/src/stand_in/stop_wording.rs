@@ -25,7 +25,7 @@ impl StopWording<'_> {
         let lines = [
             request.map(|request| self.request(request)),
             last_step.as_ref().map(|index| format!("The last step that happened: {}", step(index))),
-            Some(format!("The first step that did not: {}", step(missing_step))),
+            Some(format!("The first step that did not: {}{}", step(missing_step), self.attempt())),
         ];
         let mut text = format!(
             "`{}` never took effect on {}, and nothing reported a failure:",
@@ -35,6 +35,15 @@ impl StopWording<'_> {
             text.extend([format!("\n  {number}. "), line]);
         }
         text + &format!("\nWithout faults, {} receives {}.", write.host, write.write.request())
+    }
+
+    /// What became of the last attempt at the missing step.
+    fn attempt(&self) -> String {
+        let Some(attempt) = self.stop.attempt else { return String::new() };
+        match &self.history.operations[attempt].delivery.reply {
+            Some(reply) => format!("; its last attempt got `{}`", reply.kind),
+            None => "; its last attempt got no response".into(),
+        }
     }
 
     fn request(&self, usual: usize) -> String {
@@ -62,6 +71,10 @@ impl StopWording<'_> {
             Remedy::ExpiringClaim => {
                 "Use a claim that expires: take a job again if it has been running for longer than its lease, or \
                  mark it as failed."
+            }
+            Remedy::RaisedError => {
+                "Return the error to the queue, so that it retries the job or records its failure. A retry must \
+                 not skip this step because of a marker that the failed attempt has set."
             }
             Remedy::LateAcknowledgement => {
                 "Acknowledge after the work: a job may leave its queue, or an offset may pass it, only once it \

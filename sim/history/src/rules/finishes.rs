@@ -165,13 +165,15 @@ pub enum Remedy {
     Outbox,
     /// The job is still claimed.
     ExpiringClaim,
-    /// The job has left its queue.
+    /// The step has failed, and the job has left its queue all the same.
+    RaisedError,
+    /// The job has left its queue before the step.
     LateAcknowledgement,
     /// The job is in its queue, and no worker takes it.
     ResumedPolling,
 }
 
-/// The place at which work has stopped. Apart from `acknowledged`, it refers to the reference.
+/// The place at which work has stopped. An index refers to the reference, unless it is said to be the run's.
 #[derive(Debug)]
 pub struct Stop<'a> {
     /// The first write that is missing because of it.
@@ -184,6 +186,8 @@ pub struct Stop<'a> {
     pub last_step: Option<usize>,
     /// The index of the first step that the run lacks.
     pub missing_step: usize,
+    /// The index of the run's last failed attempt at that step, if it made one.
+    pub attempt: Option<usize>,
     /// The index of the step that stands for the cause. One cause may stop many steps.
     pub site: usize,
     /// The change that fits.
@@ -254,6 +258,11 @@ impl Progress<'_> {
             self.steps[*claim].host.role == self.steps[missing_step].host.role
                 && self.steps[*claim].end_ns() <= self.steps[missing_step].end_ns()
         });
+        let attempt = self.failed_attempt(missing_step);
+        let has_survived = attempt.is_some_and(|attempt| {
+            let attempt = &self.history.operations[attempt];
+            !self.history.has_stopped(&attempt.host.name, [attempt.at_ns, self.history.end_ns])
+        });
         let (site, remedy) = match claim {
             Some(&(claim, _)) if claim == missing_step => (claim, Remedy::ResumedPolling),
             Some(&(claim, Some(acknowledgement)))
@@ -261,6 +270,7 @@ impl Progress<'_> {
             {
                 (claim, Remedy::ExpiringClaim)
             }
+            Some(_) if has_survived => (missing_step, Remedy::RaisedError),
             Some(&(claim, _)) => (claim, Remedy::LateAcknowledgement),
             None if acknowledged
                 .is_some_and(|request| self.has_failed_within(missing_step, request)) =>
@@ -275,6 +285,7 @@ impl Progress<'_> {
             acknowledged,
             last_step: last_place.map(|place| trail.steps[place]),
             missing_step,
+            attempt,
             site,
             remedy,
             overtakers: self.overtakers(write, trail.request),
@@ -288,6 +299,15 @@ impl Progress<'_> {
         // A poll that is not known to have returned work says nothing.
         self.steps[step].rhythm != Rhythm::Periodic
             && result_count(self.history, &site) >= result_count(self.reference, &site)
+    }
+
+    fn failed_attempt(&self, step: usize) -> Option<usize> {
+        let site = self.steps[step].site_name();
+        let mut calls = self.history.operations.iter().zip(&self.history.outcomes);
+        // A blocking read is still open when a run ends.
+        let last =
+            calls.rposition(|(call, outcome)| !outcome.is_applied && call.site_name() == site);
+        last.filter(|_| self.steps[step].rhythm != Rhythm::Claim)
     }
 
     /// Whether the run attempted a step in vain while it handled a request that then succeeded.

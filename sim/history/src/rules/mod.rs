@@ -14,6 +14,7 @@ pub mod stale;
 mod tests;
 mod variants;
 mod violation;
+mod vocabulary;
 
 pub use variants::{repeated_by_request, undeclared_repeats};
 pub use violation::{Breach, Doubt, Violation};

@@ -4,24 +4,25 @@
 //! dead-letter queue, `status = 'failed'` or a refund. Such a write is *novel*: it is at a new site, has a new
 //! word, or has a result at a site that otherwise finds nothing to do.
 //!
-//! Housekeeping after a restart is novel too, so the write must also belong to the job. It does if it follows
-//! the job's failed attempt on the same host, or shares an id or a table with the job's steps. And it is not the
-//! last act if the job is attempted or resumed afterwards.
+//! Housekeeping after a restart or a reconnection is novel too, so the write must also belong to the job. It does
+//! if it follows the job's failed call to another service, names the job, or changes the job's table. And it is
+//! not the last act if the job is attempted or resumed afterwards.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::vocabulary::{Novelty, Vocabulary};
 use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName, Store};
-use crate::text::{Words, has_digit, is_name, words_of};
+use crate::text::{Words, common, group, has_digit, is_name, words_of};
 use crate::workload::{returned_names, sent_words};
 
 /// The longest time from an attempt to the write that records its failure. It exceeds the usual timeouts.
 const REACTION_NS: u64 = 125_000_000_000;
 
-/// A longer number is an id or a time rather than a state.
-const STATE_DIGITS_MAX: usize = 2;
+/// A shorter number occurs everywhere.
+const ID_DIGITS_MIN: usize = 3;
 
 /// The end of work that has not finished.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,72 +35,13 @@ pub enum Ending {
     Unread(Arc<str>),
 }
 
-/// The writes of fault-free runs at one site.
-#[derive(Default)]
-struct UsualWrites {
-    words: Words,
-    has_result: bool,
-}
-
-/// What fault-free runs write.
-struct Vocabulary(BTreeMap<SiteName, UsualWrites>);
-
-/// The ways in which a write differs from those without faults.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Novelty {
-    None,
-    /// It has another small number, which may be a state or a gap in serial ids.
-    Number,
-    Clear,
-}
-
-impl Vocabulary {
-    fn learn(runs: &[&History]) -> Self {
-        let mut sites = BTreeMap::<_, UsualWrites>::new();
-        for write in runs.iter().flat_map(|run| &run.operations).filter(|call| call.is_write()) {
-            let usual = sites.entry(write.site_name()).or_default();
-            usual.words.extend(words_of(&write.sent));
-            usual.has_result |= !write.is_idle;
-        }
-        Self(sites)
-    }
-
-    /// `given` are the words of the clients' requests, which differ in every run.
-    fn novelty(&self, write: &Operation, given: &Words) -> Novelty {
-        let site = write.site_name();
-        let words = &words_of(&write.sent) - given;
-        let Some(usual) = self.0.get(&site) else {
-            // Timing decides which commands share a pipeline.
-            let is_pipeline = write.request.as_ref().is_some_and(|request| request.is_compound());
-            let to_peer = || {
-                self.0
-                    .iter()
-                    .filter(|(other, _)| other.role == site.role && other.peer == site.peer)
-            };
-            let is_known = |word: &String| to_peer().any(|(_, usual)| usual.words.contains(word));
-            let is_rearranged =
-                is_pipeline && words.iter().filter(|word| is_name(word)).all(is_known);
-            return if is_rearranged { Novelty::None } else { Novelty::Clear };
-        };
-        let new = &words - &usual.words;
-        if !write.is_idle && !usual.has_result || new.iter().any(|word| is_name(word)) {
-            Novelty::Clear
-        } else if new
-            .iter()
-            .any(|word| word.len() <= STATE_DIGITS_MAX && word.parse::<u8>().is_ok())
-        {
-            Novelty::Number
-        } else {
-            Novelty::None
-        }
-    }
-}
-
 /// A run, and the steps of its stopped jobs in the reference.
 struct Stopped<'a> {
     history: &'a History,
     steps: Vec<Step<'a>>,
     usual_steps: &'a [Step<'a>],
+    /// The sites of the requests that have caused the work.
+    requests: BTreeSet<SiteName>,
     /// The sites of the missing writes.
     goals: BTreeSet<SiteName>,
     /// The steps before them.
@@ -119,6 +61,10 @@ pub(super) fn ending(
         history,
         steps: cause::steps(&history.operations, history.end_ns),
         usual_steps,
+        requests: trails
+            .iter()
+            .filter_map(|trail| Some(usual_steps[trail.request?].site_name()))
+            .collect(),
         goals: BTreeSet::new(),
         earlier: Vec::new(),
         later: Vec::new(),
@@ -134,18 +80,22 @@ pub(super) fn ending(
     let attempt = stopped.last_open_attempt();
     let vocabulary = Vocabulary::learn(known);
     let given = sent_words(history);
+    let job_words = stopped.job_words();
+    // After an error of a store, a worker may only be setting up its connection again.
+    let failed_call =
+        attempt.filter(|attempt| history.operations[*attempt].delivery.store.is_none());
     let first = attempt.map_or(0, |attempt| attempt + 1);
     let record = (first..history.operations.len()).rev().find(|index| {
         let write = &stopped.steps[*index];
         if !stopped.has_changed_data(*index) {
             return false;
         }
-        let is_reaction = attempt
+        let is_reaction = failed_call
             .is_some_and(|attempt| stopped.reacts_to(attempt, &write.host.name, write.at_ns));
         let belongs = match vocabulary.novelty(write, &given) {
             Novelty::None => false,
             Novelty::Number => is_reaction && write.delivery.store == Some(Store::Sql),
-            Novelty::Clear => is_reaction || stopped.shares_id_or_table(write),
+            Novelty::Clear => is_reaction || stopped.is_about_job(*index, &vocabulary, &job_words),
         };
         belongs && (!stopped.is_resumed_after(*index) || stopped.is_told(*index, &vocabulary))
     });
@@ -218,19 +168,76 @@ impl Stopped<'_> {
             && !self.history.has_stopped(host, [attempt.at_ns, at_ns])
     }
 
-    fn shares_id_or_table(&self, write: &Step<'_>) -> bool {
-        let has_table = |step: &&Step<'_>| {
-            step.shares_target(write) && step.site_name().peer == write.site_name().peer
+    /// Whether a novel write is about a stopped job, although it follows no failed call. A refused connection
+    /// leaves no call, and neither does a crash.
+    fn is_about_job(&self, index: usize, vocabulary: &Vocabulary, job_words: &Words) -> bool {
+        let write = &self.steps[index];
+        let is_worker = self.goals.iter().any(|goal| goal.role == write.host.role);
+        if write.goes_to(HostKind::StandIn) {
+            return is_worker;
+        }
+        if write.delivery.store == Some(Store::Sql) {
+            let has_table = |step: &&Step<'_>| {
+                step.shares_target(write) && step.site_name().peer == write.site_name().peer
+            };
+            let has_restarted = self.history.has_stopped(&write.host.name, [0, write.at_ns]);
+            if self.earlier.iter().chain(&self.later).any(has_table) || is_worker && !has_restarted
+            {
+                return true;
+            }
+        }
+        // All jobs share the keys of a queue, so those say nothing.
+        let is_ending = self.later.iter().any(|step| step.site_name() == write.site_name());
+        let own = &words_of(&write.sent) & job_words;
+        let is_chosen =
+            is_ending || !own.is_empty() || vocabulary.is_always_idle(write) && is_worker;
+        is_chosen && (is_ending || !self.is_earlier_step(write)) && !self.moves_on(index, &own)
+    }
+
+    /// Whether the job with these words is delivered after a write, or makes its call in the same delivery.
+    fn moves_on(&self, index: usize, job_words: &Words) -> bool {
+        let is_delivery =
+            |step: &Step<'_>| step.rhythm == Rhythm::Claim && self.is_earlier_step(step);
+        let names_job = |step: &Step<'_>| !words_of(&step.returned).is_disjoint(job_words);
+        let latest = self.steps[..index]
+            .iter()
+            .rposition(is_delivery)
+            .filter(|at| names_job(&self.steps[*at]));
+        let has_succeeded = latest.is_some_and(|latest| {
+            let next = (index..self.steps.len()).find(|at| is_delivery(&self.steps[*at]));
+            (latest..next.unwrap_or(self.steps.len())).any(|at| {
+                self.history.outcomes[at].is_confirmed
+                    && self.goals.contains(&self.steps[at].site_name())
+            })
+        });
+        has_succeeded
+            || self.steps[index + 1..].iter().any(|step| is_delivery(step) && names_job(step))
+    }
+
+    /// The words by which the run's requests and enqueues tell their jobs apart. A single job has only its ids.
+    fn job_words(&self) -> Words {
+        let is_source = |step: &&Step<'_>| {
+            step.is_write()
+                && (self.requests.contains(&step.site_name())
+                    || self.is_earlier_step(step)
+                        && self.goals.iter().all(|goal| goal.role != step.host.role))
         };
-        let has_id = |step: &Step<'_>| {
-            step.at_ns < write.at_ns && step.shares_value(write) && self.is_earlier_step(step)
-        };
-        // Without a connection, a failed attempt leaves no trace.
-        let is_same_role =
-            |goal: &SiteName| goal.role == write.host.role && write.goes_to(HostKind::StandIn);
-        self.earlier.iter().chain(&self.later).any(has_table)
-            || self.steps.iter().any(has_id)
-            || self.goals.iter().any(is_same_role)
+        let mut words = Words::new();
+        for alike in group(self.steps.iter().filter(is_source), |step| step.site).into_values() {
+            let jobs: BTreeSet<_> = alike
+                .iter()
+                .map(|step| &words_of(&step.sent) | &words_of(&step.returned))
+                .collect();
+            let shared = common(jobs.iter().cloned());
+            let is_own = |word: &&String| {
+                if jobs.len() > 1 { !shared.contains(*word) } else { has_digit(word) }
+            };
+            words.extend(jobs.iter().flatten().filter(is_own).cloned());
+        }
+        words.retain(|word| {
+            word.len() >= ID_DIGITS_MIN || word.len() > 1 && word.parse::<u8>().is_err()
+        });
+        words
     }
 
     /// Whether a job was started again after an operation, and has skipped the missing write. Its steps then
@@ -293,9 +300,7 @@ impl Stopped<'_> {
     /// recorded `failed` has not resumed the job.
     fn is_told(&self, index: usize, vocabulary: &Vocabulary) -> bool {
         let mut introduced = words_of(&self.steps[index].sent);
-        introduced.retain(|word| {
-            is_name(word) && vocabulary.0.values().all(|usual| !usual.words.contains(word))
-        });
+        introduced.retain(|word| is_name(word) && !vocabulary.has(word));
         let mut later =
             self.steps[index..].iter().filter(|call| call.host.kind == HostKind::Client);
         later.any(|call| !returned_names(call).is_disjoint(&introduced))

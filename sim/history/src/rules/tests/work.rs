@@ -88,7 +88,7 @@ fn a_job_that_nobody_claims_is_reported_at_its_claim() {
 #[test]
 fn a_failed_job_must_not_be_marked_as_done() {
     let done = job(|script| attempt(script, LosesRequest, "done"));
-    assert_eq!(done, silent(Remedy::LateAcknowledgement, Some("UPDATE jobs"), "POST /reports"));
+    assert_eq!(done, silent(Remedy::RaisedError, Some("UPDATE jobs"), "POST /reports"));
     assert!(is_recorded(job(|script| attempt(script, LosesRequest, "failed"))));
     assert!(is_recorded(job(|script| attempt(script, LosesRequest, "3"))));
 }
@@ -243,4 +243,62 @@ fn a_requeue_records_nothing_if_the_job_is_delivered_again() {
     };
     assert!(!is_recorded(after_a_restart("job-71 order-4711")));
     assert!(is_recorded(after_a_restart("")));
+}
+
+/// Two jobs are queued in Redis. The worker does `work`, and then polls in vain.
+fn two_jobs(work: impl Fn(&mut Script)) -> impl Fn(&mut Script) {
+    move |script| {
+        for job in ["ann", "bob"] {
+            script.request(&format!("POST /jobs {job}"), Works, |script| {
+                script.redis("web", &format!("LPUSH jobs | {job}"), 1);
+                ""
+            });
+        }
+        script.wait(1);
+        work(script);
+        for _ in 0..6 {
+            script.wait(30);
+            script.redis("worker", "RPOP jobs", 0);
+        }
+    }
+}
+
+fn pop(script: &mut Script, job: &'static str) {
+    script.redis("worker", "RPOP jobs", 1);
+    script.returns(job);
+}
+
+fn charge(script: &mut Script, job: &'static str) {
+    pop(script, job);
+    script.call("worker", &format!(r#"POST /charges {{"to":"{job}"}}"#), Works);
+}
+
+#[test]
+fn in_a_shared_queue_only_a_write_about_the_lost_job_is_a_record() {
+    let after_losing_ann = |then: fn(&mut Script)| {
+        let usual =
+            two_jobs(|script| ["ann", "bob"].into_iter().for_each(|job| charge(script, job)));
+        judge(
+            usual,
+            two_jobs(move |script| {
+                pop(script, "ann");
+                script.kill("worker");
+                then(script);
+            }),
+        )
+    };
+    let reconnects = after_losing_ann(|script| {
+        script.redis("worker", "SREM jobs | binding", 1);
+        charge(script, "bob");
+    });
+    assert_eq!(reconnects, silent(Remedy::LateAcknowledgement, Some("RPOP jobs"), "POST /charges"));
+    assert!(!is_recorded(after_losing_ann(|script| {
+        script.redis("worker", "RPUSH jobs | bob redelivered", 1);
+        charge(script, "bob");
+        script.redis("worker", "SET results | bob redelivered", 1);
+    })));
+    assert!(is_recorded(after_losing_ann(|script| {
+        charge(script, "bob");
+        script.redis("worker", "LPUSH dead | ann", 1);
+    })));
 }
