@@ -69,7 +69,7 @@ match sys.argv[1]:
         print((call("shop", "GET", "/") or b"").decode())
     case "order":
         for name in ("ann", "bob", "cy"):
-            assert call("shop", "POST", "/orders", name)
+            assert call("shop", "POST", "/orders", name) == b"paid"
     case "cancel":
         assert call("shop", "POST", "/orders", "ann")
         time.sleep(2)
