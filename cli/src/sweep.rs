@@ -40,6 +40,7 @@ Examples (after the program name):
   sweep --seeds 13..14               run exactly one seed
   sweep --shard 2/8 --store results  run one eighth, with checkpoints
   sweep --quiet --junit results.xml  write results for CI")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct Arguments {
     #[command(flatten, next_help_heading = "What to run")]
     choice: SiteChoice,

@@ -77,7 +77,8 @@ pub(super) struct Host {
     pub(super) routes: Vec<Route>,
     /// For `service = "http"`: `false` lets writes to this API be lost, by turning off the rule `work-finishes`.
     pub(super) work_finishes: Option<bool>,
-    /// For `service = "http"`: `false` turns off the rule `same-data` for this API's objects.
+    /// For `service = "http"`: `false` turns off the rule `same-data` for this API's objects. With `true`, even
+    /// a number that may be a version must not differ.
     pub(super) same_data: Option<bool>,
     /// Makes this client a set of agents that call the tools of an MCP server.
     pub(super) mcp: Option<Mcp>,

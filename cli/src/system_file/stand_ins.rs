@@ -64,7 +64,8 @@ pub(super) fn all(
             };
             let plain = plain
                 .work_finishes(is_on(DefaultRule::WorkFinishes, host.work_finishes))
-                .same_data(is_on(DefaultRule::SameData, host.same_data));
+                .same_data(is_on(DefaultRule::SameData, host.same_data))
+                .exact_data(host.same_data == Some(true));
             all.push(if has_tls { plain.tls(holdover_tls::Tls) } else { plain });
         }
     }

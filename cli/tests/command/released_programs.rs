@@ -74,7 +74,7 @@ fn has_services() -> bool {
     let Err(reason) = Postgres::new().locate().and(Redis::new().locate()) else { return true };
     assert!(std::env::var_os("CI").is_none(), "{reason}");
     // `eprintln!` would be captured.
-    writeln!(std::io::stderr(), "SKIPPED released services: {reason}").unwrap();
+    let _ = writeln!(std::io::stderr(), "SKIPPED released services: {reason}");
     false
 }
 

@@ -15,6 +15,7 @@ use holdover_harness::system::AnySystem;
 
 /// The result of reproducing a counterexample in simulation.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "the fields' types are released")]
 pub enum InWorld {
     /// A plan reproduces it.
     Shown {

@@ -44,6 +44,8 @@ impl Baseline {
 pub(crate) struct Class {
     /// The most in one run.
     pub(crate) count: usize,
+    /// The most items in one run. See [`OutsideWrite::item_count`].
+    pub(crate) items: usize,
     /// The most that one run has not taken back.
     pub(crate) lasting: usize,
     /// The most in one run that differ only in their times.
@@ -134,7 +136,8 @@ pub(crate) fn count(
         });
         let is_stable =
             per_run.len() == runs.len() && per_run.iter().all(|(_, all)| all.len() == count);
-        (key, Class { count, lasting: most(&lasting), equal, is_stable })
+        let items = most(&|writes| writes.iter().map(|write| write.item_count()).sum());
+        (key, Class { count, items, lasting: most(&lasting), equal, is_stable })
     });
     classes.collect()
 }

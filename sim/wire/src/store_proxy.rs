@@ -279,7 +279,7 @@ impl<S: Store> StoreProxy<S> {
             None | Some(Due::Forward) => self.forward(Side::Server, &response),
             Some(Due::Trim) => self.forward(Side::Server, &S::trim(&response)),
             Some(Due::Reword(refused)) => {
-                self.forward(Side::Server, &S::reword(&refused, &response))
+                self.forward(Side::Server, &S::reword(&refused, &response));
             }
         }
         if self.due.is_empty() && self.active == Some(StoreError::Loading) {

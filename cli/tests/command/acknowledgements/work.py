@@ -88,7 +88,7 @@ def tasks(batch):
                 writer.write(message(*effect(offset)))
                 if body_of(await asyncio.wait_for(reader.read(), 5)) is not None:
                     return offset
-            except (OSError, asyncio.TimeoutError):
+            except OSError:
                 pass
             await asyncio.sleep(1)
 

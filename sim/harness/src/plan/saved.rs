@@ -64,6 +64,7 @@ pub struct Expected {
 
 impl SavedPlan {
     /// Combines a plan with its result. `told` describes the plan in the file's opening comment.
+    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn new(
         system: &str,
         told: &str,

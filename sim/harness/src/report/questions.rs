@@ -39,7 +39,7 @@ impl Asked<'_> {
     /// The question and its answers, on several lines.
     pub(super) fn text(&self) -> String {
         let indented = |text: &str, margin: &str| -> String {
-            text.lines().map(|line| format!("{margin}{}\n", one_line(line))).collect()
+            text.lines().map(|line| [margin, &one_line(line), "\n"].concat()).collect()
         };
         [
             one_line(&format!("QUESTION {}", self.question)) + "\n",

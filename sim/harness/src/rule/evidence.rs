@@ -85,8 +85,7 @@ impl Rules {
 
     /// Whether an event opens a liveness goal of `rule`.
     pub(crate) fn opens_goal(rules: &dyn Fn() -> Self, rule: &str, event: &Record) -> bool {
-        rules().only(rule).are_settled()
-            && rules().only(rule).is_settled_by(&[event]) == Some(false)
+        rules().only(rule).are_settled() && rules().only(rule).settles_with(&[event]) == Some(false)
     }
 
     /// The index of the event that meets the goal which another has opened. It may have come first.
@@ -98,12 +97,12 @@ impl Rules {
     ) -> Option<usize> {
         (opening + 1..records.len()).chain((0..opening).rev()).find(|other| {
             let pair = [opening.min(*other), opening.max(*other)].map(|index| &records[index]);
-            rules().only(rule).is_settled_by(&pair) == Some(true)
+            rules().only(rule).settles_with(&pair) == Some(true)
         })
     }
 
     /// Whether every goal is met after these events. `None` if a rule rejects them.
-    fn is_settled_by(mut self, events: &[&Record]) -> Option<bool> {
+    fn settles_with(mut self, events: &[&Record]) -> Option<bool> {
         quietly(|| {
             events.iter().try_for_each(|event| self.sees(&revealed(event))).ok()?;
             Some(self.are_settled())

@@ -46,10 +46,10 @@ impl Sights {
                 }
             }
             Sight::Syncs { at_ns, host } => {
-                self.syncs_ns.entry(host.into()).or_default().push(at_ns)
+                self.syncs_ns.entry(host.into()).or_default().push(at_ns);
             }
             Sight::Down { at_ns, host } => {
-                self.stops_ns.entry(host.into()).or_default().push(at_ns)
+                self.stops_ns.entry(host.into()).or_default().push(at_ns);
             }
             _ => {}
         }
@@ -101,10 +101,13 @@ pub(super) fn of(world: &World, calls: &[Call], sights: &Sights, stand_ins: &[St
     })
 }
 
+/// The roles of a call's sender and recipient, and its request.
+type SiteKey = (Arc<str>, Arc<str>, Option<Arc<Request>>);
+
 /// Turns calls into operations, and numbers their sites and connections.
 struct Converter<'a> {
     hosts: BTreeMap<&'a str, Host>,
-    sites: BTreeMap<(Arc<str>, Arc<str>, Option<Arc<Request>>), usize>,
+    sites: BTreeMap<SiteKey, usize>,
     connections: BTreeMap<ConnectionId, usize>,
 }
 

@@ -187,7 +187,7 @@ impl Course {
             }
         }
         violations.append(&mut findings.violations);
-        self.sort_out(&stand_ins, system, violations, findings.facts)
+        self.sort_out(&stand_ins, system, &violations, findings.facts)
     }
 
     pub(super) fn count_as_judged(&mut self, rule: DefaultRule) {
@@ -237,13 +237,13 @@ impl Course {
         &self,
         stand_ins: &StandIns,
         system: &AnySystem,
-        violations: Vec<Violation<'_>>,
+        violations: &[Violation<'_>],
         mut facts: Facts,
     ) -> Vec<Broken> {
         let wording = Wording { stand_ins: &stand_ins.all, interface: system.interface() };
         let records = self.world.records();
         let mut broken = Vec::new();
-        for violation in &violations {
+        for violation in violations {
             let rule = DefaultRule::of(&violation.breach);
             let second = violation.pair[1];
             let site = || self.site_of_write(second);
@@ -252,7 +252,11 @@ impl Course {
             {
                 continue;
             }
-            match violation.doubt {
+            let is_exact =
+                stand_ins.all.iter().any(|one| one.has_exact_data && *one.name == *second.host);
+            match violation.doubt.filter(|doubt| {
+                !(is_exact && *doubt == holdover_history::rules::Doubt::Bookkeeping)
+            }) {
                 None => broken.push(wording.broken(violation, &records)),
                 Some(doubt) => {
                     let question = Question {
@@ -278,14 +282,12 @@ impl Course {
     }
 
     fn site_of_write(&self, write: &holdover_history::OutsideWrite) -> Option<Offender> {
-        match write.record {
-            Some(record) => self.triage.site_of(&self.world.records()[record]),
-            None => {
-                let mut calls = self.triage.labelled_calls();
-                calls.retain(super::history::is_own_call);
-                Some(Offender::of_call(&calls[write.call?], &calls))
-            }
+        if let Some(record) = write.record {
+            return self.triage.site_of(&self.world.records()[record]);
         }
+        let mut calls = self.triage.labelled_calls();
+        calls.retain(super::history::is_own_call);
+        Some(Offender::of_call(&calls[write.call?], &calls))
     }
 
     pub(super) fn faults_in_words(&self) -> Vec<String> {

@@ -339,7 +339,7 @@ impl Survey {
         let is_alike = match (original, &trigger) {
             (Trigger::At { at_us }, _) => {
                 let is_early = *at_us < self.busy_moments.first()?.at_us;
-                return is_early.then(|| Trigger::At { at_us: moment.at_us });
+                return is_early.then_some(Trigger::At { at_us: moment.at_us });
             }
             (Trigger::BeforePacket { .. }, Trigger::BeforePacket { .. }) => true,
             (Trigger::Point { name, .. }, Trigger::Point { name: other, .. }) => name == other,

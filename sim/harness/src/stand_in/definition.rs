@@ -25,6 +25,7 @@ pub struct StandIn {
     pub(crate) has_rules: bool,
     checks_work: bool,
     checks_data: bool,
+    pub(crate) has_exact_data: bool,
 }
 
 impl StandIn {
@@ -38,6 +39,7 @@ impl StandIn {
             has_rules: true,
             checks_work: false,
             checks_data: false,
+            has_exact_data: false,
         }
     }
 
@@ -86,6 +88,12 @@ impl StandIn {
     /// faults. It is off by default.
     pub fn same_data(self, is_checked: bool) -> Self {
         Self { checks_data: is_checked, ..self }
+    }
+
+    /// Makes a number that may be a version break [`same-data`](Self::same_data) if it differs. Otherwise a
+    /// sweep asks about it.
+    pub fn exact_data(self, is_exact: bool) -> Self {
+        Self { has_exact_data: is_exact, ..self }
     }
 
     /// Whether a default rule judges its writes.

@@ -71,7 +71,14 @@ impl Question {
 
     /// The lines that make the run fail.
     pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
-        self.route_table(host, operation, &EFFECT, interface)
+        match self.doubt {
+            // As an effect, the update could no longer be repeated.
+            Doubt::Bookkeeping if interface.is_file() => {
+                format!("# Add this line to [hosts.{}]\nsame-data = true", toml_key(host))
+            }
+            Doubt::Bookkeeping => ".exact_data(true)".into(),
+            _ => self.route_table(host, operation, &EFFECT, interface),
+        }
     }
 
     fn route_table(

@@ -181,7 +181,8 @@ impl Shared {
             activity.add_boot_seed(boot_seed);
         }
         if let Some(sites) = sweep.guide.survey().map(Survey::sites) {
-            activity.name_sites_as_in(&Vec::from_iter(sites.iter().map(|site| &*site.label)));
+            let labels: Vec<_> = sites.iter().map(|site| &*site.label).collect();
+            activity.name_sites_as_in(&labels);
         }
         let examined = self.guarded(|| {
             let feedback = self.search.feedback(number, (origin, &plan), &run, recording);

@@ -38,6 +38,10 @@ impl Field<'_> {
     fn last(&self) -> &Value {
         &self.writes[self.writes.len() - 1].1
     }
+
+    fn object(&self) -> Option<&str> {
+        self.writes[0].0.write.object.as_deref()
+    }
 }
 
 type Fields<'a> = BTreeMap<FieldName, Vec<Field<'a>>>;
@@ -152,14 +156,34 @@ pub fn differences<'a>(
     let steady = steady_fields(baseline);
     let usual: Vec<_> = references.iter().map(|reference| fields(reference)).collect();
     let mut differences = Differences::default();
+    let kept = usual.iter().take(1).flatten().filter(|(name, _)| steady.contains(*name));
+    for (name, objects) in kept {
+        for field in objects {
+            let has_field = |all: &Fields<'_>| {
+                all.get(name).into_iter().flatten().any(|one| one.object() == field.object())
+            };
+            if usual.iter().all(has_field) {
+                differences.violations.extend(removal(history, &name.1, field, references));
+            }
+        }
+    }
     for (name, objects) in fields(history) {
-        let usual: Vec<_> = usual.iter().filter_map(|all| all.get(&name)).flatten().collect();
+        let per_reference: Vec<_> = usual.iter().filter_map(|all| all.get(&name)).collect();
+        let usual: Vec<_> = per_reference.iter().copied().flatten().collect();
         if usual.is_empty() || !steady.contains(&name) {
             continue;
         }
-        for field in objects {
+        for field in &objects {
+            let count =
+                |all: &[Field<'_>]| all.iter().filter(|one| one.last() == field.last()).count();
+            let most = per_reference.iter().map(|all| count(all)).max().unwrap_or(0);
+            let mut same = usual.clone();
+            same.retain(|other| other.object() == field.object());
+            // Objects may swap their ids, so another one's value is right unless too many have it.
+            let is_surplus = (1..count(&objects)).contains(&most) && !same.is_empty();
+            let usual = if is_surplus { &same } else { &usual };
             if usual.iter().all(|other| other.last() != field.last()) {
-                differences.add(history, &field, &usual, references);
+                differences.add(history, field, usual, references);
             }
         }
     }
@@ -219,6 +243,36 @@ impl<'a> Differences<'a> {
             }
         }
     }
+}
+
+/// The violation if the run's last update of an object has removed a field that `usual` keeps.
+fn removal<'a>(
+    history: &'a History,
+    name: &str,
+    usual: &Field<'_>,
+    references: &[&History],
+) -> Option<Violation<'a>> {
+    let (model, _) = usual.writes[usual.writes.len() - 1];
+    let mut updates = history.writes.iter().rev().filter(|write| {
+        write.host == model.host && write.write.updated_object() == model.write.updated_object()
+    });
+    let has_field = |write: &&OutsideWrite| values(write).contains_key(name);
+    let last =
+        updates.next().filter(|last| last.write.change == Change::Replaces && !has_field(last))?;
+    let previous = updates.find(has_field)?;
+    // A new word may record a failure, and an older request is left to `no-stale-overwrite`.
+    let known = || references.iter().flat_map(|reference| &reference.writes);
+    let is_new =
+        |word: &String| is_name(word) && known().all(|write| !write.words().contains(word));
+    if last.words().iter().any(is_new) || known().any(|write| write.timeless == last.timeless) {
+        return None;
+    }
+    let breach = Breach::Value {
+        field: usual.parameter.into(),
+        usual: model.write.field(usual.parameter),
+        is_interleaved: false,
+    };
+    Some(Violation::certain(breach, [previous, last]))
 }
 
 /// Whether a field is a number that has grown a little, beside other data.

@@ -20,7 +20,7 @@ use crate::baseline::Baseline;
 use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Operation, SiteName};
-use crate::outside::OutsideWrite;
+use crate::outside::{OutsideWrite, list_item};
 use crate::text::{Words, common, group, request_line};
 use crate::workload::Alignment;
 
@@ -70,17 +70,90 @@ pub fn missing<'a>(
     let mut missing = Vec::new();
     for (route, usual) in landed(reference) {
         let own = own.get(route).map_or(&[][..], Vec::as_slice);
-        if !steady.contains(route) || item_count(own) >= item_count(&usual) {
+        let is_short =
+            item_count(own) < item_count(&usual) || has_shorter_list(route, own, &usual, baseline);
+        if !steady.contains(route) || !is_short {
             continue;
         }
         let mut unpaired = unpaired(own, &usual, baseline);
-        if !is_merged(own, &usual, &unpaired, baseline) {
+        if !is_merged(own, &usual, &unpaired, baseline) && !has_same_total(own, &usual) {
             unpaired.retain(|write| !is_superseded(write, reference));
             missing.extend(unpaired.first());
         }
     }
+    for update in &reference.writes {
+        if steady.contains(update.route())
+            && missing.iter().all(|other: &&OutsideWrite| other.route() != update.route())
+            && is_lost_return(update, history, reference)
+        {
+            missing.push(update);
+        }
+    }
     missing.sort_by_key(|write: &&OutsideWrite| write.at_ns);
     missing
+}
+
+/// The number of items in each list of some effects.
+fn list_sizes<'a>(writes: &[&'a OutsideWrite]) -> BTreeMap<&'a str, usize> {
+    let mut sizes = BTreeMap::new();
+    let effects = writes.iter().filter(|write| write.write.updated_object().is_none());
+    for (list, items) in effects.flat_map(|write| write.lists()) {
+        *sizes.entry(list).or_default() += items.len();
+    }
+    sizes
+}
+
+/// Whether as many writes have fewer items in a list of steady size. A longer list, of tags for example, hides
+/// that from the item count.
+fn has_shorter_list(
+    route: &str,
+    own: &[&OutsideWrite],
+    usual: &[&OutsideWrite],
+    baseline: &Baseline,
+) -> bool {
+    let is_steady = |list: &str| {
+        let sizes = baseline.runs.iter().map(|run| {
+            landed(run).get(route).and_then(|writes| list_sizes(writes).get(list).copied())
+        });
+        sizes.collect::<BTreeSet<_>>().len() == 1
+    };
+    own.len() == usual.len() && shorter_lists(own, usual).into_iter().any(is_steady)
+}
+
+/// The lists that both have, and of which `own` has fewer items.
+fn shorter_lists<'a>(own: &[&OutsideWrite], usual: &[&'a OutsideWrite]) -> Vec<&'a str> {
+    let own = list_sizes(own);
+    let mut sizes = list_sizes(usual);
+    sizes.retain(|list, size| own.get(*list).is_some_and(|own_size| *own_size < *size));
+    sizes.into_keys().collect()
+}
+
+/// Whether an update sets an earlier value again, as in `on`, `off`, `on`, and the run has stopped before it.
+fn is_lost_return(update: &OutsideWrite, history: &History, reference: &History) -> bool {
+    let Some(object) = update.write.updated_object() else { return false };
+    let count = |run: &History| {
+        let landed = run.writes.iter().filter(|write| write.write.has_landed());
+        landed.filter(|write| write.timeless == update.timeless).count()
+    };
+    let overlaps = |other: &&OutsideWrite| {
+        other.host == update.host
+            && other.write.updated_object() == Some(object)
+            && (other.write.change != Change::Merges
+                || update.write.change != Change::Merges
+                || update
+                    .write
+                    .parameters
+                    .keys()
+                    .any(|name| other.write.parameters.contains_key(name)))
+    };
+    update.sending.kind != Some(HostKind::Client)
+        && (1..count(reference)).contains(&count(history))
+        && !is_superseded(update, reference)
+        && history
+            .writes
+            .iter()
+            .rfind(overlaps)
+            .is_some_and(|last| last.timeless != update.timeless)
 }
 
 /// The usual writes that are left once each of the run's has taken the most similar one. A batch that has lost
@@ -94,7 +167,12 @@ fn unpaired<'a>(
         write
             .row
             .iter()
-            .map(|(name, value)| (name.clone(), baseline.effects.constant_part(value)))
+            .map(|(name, value)| {
+                // An item may have another place in another batch.
+                let name = list_item(name)
+                    .map_or_else(|| name.clone(), |(list, _, rest)| format!("{list}..{rest}"));
+                (name, baseline.effects.constant_part(value))
+            })
             .collect()
     };
     let usual_fields: Vec<_> = usual.iter().map(|write| constant_fields(write)).collect();
@@ -114,7 +192,10 @@ fn unpaired<'a>(
         }
     }
     let left = usual.iter().zip(partners).filter(|(write, partner)| {
-        partner.is_none_or(|partner| item_count(&[partner]) < item_count(&[write]))
+        partner.is_none_or(|partner| {
+            item_count(&[partner]) < item_count(&[write])
+                || !shorter_lists(&[partner], &[write]).is_empty()
+        })
     });
     left.map(|(write, _)| *write).collect()
 }
@@ -137,6 +218,17 @@ fn is_merged(
     longest(own) > longest(usual)
         && !distinctive.is_empty()
         && distinctive.is_subset(&all_words(own))
+}
+
+/// Whether fewer writes add up to the same positive amounts, as reports of usage do.
+fn has_same_total(own: &[&OutsideWrite], usual: &[&OutsideWrite]) -> bool {
+    let total = |writes: &[&OutsideWrite], name: &str| -> Option<u128> {
+        let amount = |write: &&OutsideWrite| write.write.parameters.get(name)?.parse::<u64>().ok();
+        writes.iter().map(|write| amount(write).filter(|amount| *amount > 0).map(u128::from)).sum()
+    };
+    let mut names = own.iter().take(1).flat_map(|write| write.write.parameters.keys());
+    own.len() < usual.len()
+        && names.any(|name| total(own, name).is_some_and(|sum| total(usual, name) == Some(sum)))
 }
 
 /// Whether later updates replace all that an update has set.
@@ -222,10 +314,10 @@ pub fn stoppage<'a>(
         alignment: Alignment::of(history, reference, baseline),
         reference,
     };
-    let mut stops: Vec<_> =
+    let mut causes: Vec<_> =
         trails.iter().map(|(write, trail)| progress.stop(write, trail)).collect();
     let mut sites = BTreeSet::new();
-    stops.retain(|stop| sites.insert(steps[stop.site].site));
+    causes.retain(|stop| sites.insert(steps[stop.site].site));
     let trails: Vec<_> = trails.into_iter().map(|(_, trail)| trail).collect();
     let known =
         baseline.runs.iter().map(|run| &**run).chain(usual.iter().copied()).chain([reference]);
@@ -235,7 +327,7 @@ pub fn stoppage<'a>(
         }
         other => other,
     };
-    Stoppage { stops, ending }
+    Stoppage { stops: causes, ending }
 }
 
 /// A run beside the steps of its reference.
@@ -333,7 +425,11 @@ impl Progress<'_> {
         // A refused connection leaves no attempt.
         let has_failed =
             attempts().any(|(call, outcome)| !outcome.is_confirmed && span.contains(&call.at_ns));
-        is_handler && !is_late && (has_failed || !has_earlier_attempt)
+        // A proxy's second delivery is no attempt of the client, but the first one has ended with its handler.
+        let was_interrupted = request.peer.as_ref().is_some_and(|handler| {
+            self.history.has_stopped(&handler.name, [request.at_ns, request.end_ns()])
+        });
+        is_handler && !is_late && (has_failed || !(has_earlier_attempt || was_interrupted))
     }
 
     /// The acknowledged requests that follow a background write in the reference. Another creation at the

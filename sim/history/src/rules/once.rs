@@ -94,10 +94,21 @@ pub(super) fn repetitions<'a>(
         let total = effects(writes).filter(|effect| effect.route() == route).count();
         (total > usual.routes.get(route)?.count).then_some((alike, count))
     });
-    let all = equal.chain(intents).chain(outlines).map(|(alike, usual)| {
+    // Timing may divide the same items among more batches.
+    let counts = intents.chain(outlines).filter(|(alike, _)| {
+        let route = alike[0].route();
+        alike[0].lists().is_empty()
+            || usual.routes.get(route).is_none_or(|class| item_total(writes, route) > class.items)
+    });
+    let all = equal.chain(counts).map(|(alike, usual)| {
         Violation::certain(Breach::Repeated { count: alike.len(), usual }, likeliest_pair(&alike))
     });
     all.collect()
+}
+
+/// The number of items in the effects on a route.
+pub(super) fn item_total(writes: &[OutsideWrite], route: &str) -> usize {
+    effects(writes).filter(|effect| effect.route() == route).map(OutsideWrite::item_count).sum()
 }
 
 /// The usual number of some effects, if there are more. Unless the run `is_whole`, those that fault-free runs take

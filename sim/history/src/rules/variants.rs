@@ -6,7 +6,7 @@
 
 use holdover_standin::Role;
 
-use super::once::{likeliest_pair, repetitions};
+use super::once::{item_total, likeliest_pair, repetitions};
 use super::violation::{Breach, Doubt, Violation};
 use crate::baseline::Baseline;
 use crate::comparison::mask_times;
@@ -44,7 +44,9 @@ pub fn repeated_by_request<'a, R: AsRef<History>>(
         let counts = references.iter().map(|reference| count_in(reference.as_ref(), route));
         let usual = counts.max().unwrap_or(baseline.effects.routes[*route].count);
         let alike: Vec<_> = alike.iter().copied().filter(|effect| !effect.is_cancelled).collect();
-        (alike.len() > usual).then(|| {
+        let totals = references.iter().map(|one| item_total(&one.as_ref().writes, route));
+        let usual_items = totals.max().unwrap_or(baseline.effects.routes[*route].items);
+        (alike.len() > usual && item_total(&history.writes, route) > usual_items).then(|| {
             let breach = Breach::Repeated { count: alike.len(), usual };
             let pair = likeliest_pair(&alike);
             if is_retry(history, pair) {

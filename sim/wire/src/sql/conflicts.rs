@@ -29,7 +29,7 @@ struct Transaction {
     is_open: bool,
     locked_tables: BTreeSet<String>,
     has_written: bool,
-    /// Whether a plain read has fixed the data that InnoDB shows to it.
+    /// Whether a plain read has fixed the data that `InnoDB` shows to it.
     has_snapshot: bool,
     isolation: Option<Isolation>,
 }

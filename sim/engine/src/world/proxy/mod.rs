@@ -175,8 +175,11 @@ impl Proxies {
         let armed = self.armed.iter().filter(|(link, _)| *link == hosts);
         let armed: Vec<_> = armed.filter_map(|(_, kind)| kind.request_fault()).collect();
         let is_request = segment.is_from_opener && packet.has_data();
-        let aimed = self.aimed.extract_if(.., |(link, _)| is_request && *link == hosts);
-        relay.arm(&armed, &aimed.filter_map(|(_, kind)| kind.request_fault()).collect::<Vec<_>>());
+        let targeted = self.aimed.extract_if(.., |(link, _)| is_request && *link == hosts);
+        relay.arm(
+            &armed,
+            &targeted.filter_map(|(_, kind)| kind.request_fault()).collect::<Vec<_>>(),
+        );
         let packets = relay.receive(now_ns, (flow, from), &segment.signal, || {
             let spare = self.spare(client_flow);
             self.opened.insert(spare, client_flow);

@@ -192,7 +192,8 @@ fn record(system: &AnySystem, plan: &Plan) -> (Run, Census) {
             recorder.finish().after(run)
         }
     };
-    run_with_epilogue(system, plan, prepare).unwrap()
+    let (run, _, census) = run_with_epilogue(system, plan, prepare).unwrap();
+    (run, census)
 }
 
 /// Returns the number of requests that have no response.

@@ -226,7 +226,7 @@ impl KnownSites {
         let label = &written.label;
         let choices: BTreeSet<_> = moments.iter().map(|(words, _)| &**words).collect();
         if choices.len() > 1 {
-            let choices = Vec::from_iter(choices.into_iter().take(LISTED_MAX)).join(" or ");
+            let choices = choices.into_iter().take(LISTED_MAX).collect::<Vec<_>>().join(" or ");
             return Some(Err(Miss::Ambiguous(format!("`{label}` is ambiguous; write {choices}"))));
         }
         let found = moments.iter().zip(1..).find(|(_, count)| *count == written.occurrence);

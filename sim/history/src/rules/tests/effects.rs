@@ -68,6 +68,8 @@ fn an_item_may_move_to_another_batch_but_not_be_in_two() {
     let usual = [r#"POST /mails {"to":["ann","bob"]}"#, r#"POST /mails {"to":["cy"]}"#];
     let merged = r#"POST /mails {"to":["ann","bob","cy"]}"#;
     assert_eq!(judge(&[], sends(&usual), sends(&[merged])), []);
+    let split = [r#"POST /mails {"to":["ann"]}"#, r#"POST /mails {"to":["bob"]}"#, usual[1]];
+    assert_eq!(judge(&[], sends(&usual), sends(&split)), []);
     let found = judge(&[], sends(&usual), sends(&[r#"POST /mails {"to":["ann","bob"]}?"#, merged]));
     assert_eq!(found, [(Breach::RepeatedItem { list: "to".into() }, None)]);
 }
@@ -168,6 +170,26 @@ fn an_effect_that_only_faults_cause_must_not_name_the_same_order() {
 
 fn value(field: &str, usual: &str, is_interleaved: bool) -> Breach {
     Breach::Value { field: field.into(), usual: format!("{field}={usual}"), is_interleaved }
+}
+
+#[test]
+fn the_value_of_another_object_excuses_no_doubled_change() {
+    let usual = [r#"PUT /accounts/7 {"cents":100}"#, r#"PUT /accounts/8 {"cents":250}"#];
+    let doubled = [usual[0], r#"PUT /accounts/7 {"cents":250}"#, usual[1]];
+    assert_eq!(judge(&[], sends(&usual), sends(&doubled)), [(value("cents", "100", false), None)]);
+    let swapped = [r#"PUT /accounts/7 {"cents":250}"#, r#"PUT /accounts/8 {"cents":100}"#];
+    assert_eq!(judge(&[], sends(&usual), sends(&swapped)), []);
+}
+
+#[test]
+fn a_replacement_must_keep_the_other_fields() {
+    let usual = [
+        r#"PUT /accounts/7 {"cents":0,"plan":"pro"}"#,
+        r#"PUT /accounts/7 {"cents":100,"plan":"pro"}"#,
+    ];
+    let wiped = [usual[0], r#"PUT /accounts/7 {"cents":100}"#];
+    assert_eq!(judge(&[], sends(&usual), sends(&wiped)), [(value("plan", "pro", false), None)]);
+    assert_eq!(judge(&[], sends(&usual), sends(&[usual[0], usual[1], usual[1]])), []);
 }
 
 #[test]

@@ -73,7 +73,7 @@ fn a_read_is_a_request_if_it_makes_the_server_write() {
         });
     });
     let alignment = Alignment::of(&history(&[], |_| ()), &baseline.runs[0], &baseline);
-    assert_eq!(Vec::from_iter(alignment.denials(Bound::Most)), [(1, true)]);
+    assert_eq!(alignment.denials(Bound::Most).collect::<Vec<_>>(), [(1, true)]);
 }
 
 #[test]

@@ -27,12 +27,13 @@ fn judge(
     (!missing.is_empty()).then(|| (stoppage.ending, stops.collect()))
 }
 
+#[expect(clippy::unnecessary_wraps, reason = "it is compared with the result of `judge`")]
 fn silent(remedy: Remedy, last: Option<&str>, missing: &str) -> Option<(Ending, Vec<Stop>)> {
     Some((Ending::Silent, vec![(remedy, last.map(Into::into), missing.into())]))
 }
 
 fn is_recorded(result: Option<(Ending, Vec<Stop>)>) -> bool {
-    matches!(result, Some((Ending::Recorded(_), _)))
+    result.is_some_and(|(ending, _)| matches!(ending, Ending::Recorded(_)))
 }
 
 /// A job is queued, the worker does `work`, and then it polls in vain.
@@ -178,6 +179,47 @@ fn batches_digests_and_coalesced_updates_lose_nothing() {
     let updates = [r#"PUT /rules/a {"to":"blue"}"#, r#"PUT /rules/a {"to":"green"}"#];
     assert!(!is_missing(&updates, &updates[1..]));
     assert!(is_missing(&updates, &[updates[0], updates[0]]));
+}
+
+#[test]
+fn a_total_may_be_reported_in_fewer_parts() {
+    let usual = [r#"POST /usage {"calls":10}"#, r#"POST /usage {"calls":23}"#];
+    assert_eq!(judge(sends("job", &usual), sends("job", &[r#"POST /usage {"calls":33}"#])), None);
+    assert!(judge(sends("job", &usual), sends("job", &usual[1..])).is_some());
+}
+
+#[test]
+fn a_longer_list_hides_no_lost_item() {
+    let usual = [r#"POST /mails {"to":["ann","bob"],"tags":["x","y","z"]}"#];
+    let run = [r#"POST /mails {"to":["ann"],"tags":["x","y","z"]}"#];
+    assert!(judge(sends("job", &usual), sends("job", &run)).is_some());
+    assert_eq!(judge(sends("job", &usual), sends("job", &usual)), None);
+}
+
+#[test]
+fn an_update_that_restores_a_value_is_owed() {
+    let [on, off] = [r#"PATCH /lamps/a {"is":"on"}"#, r#"PATCH /lamps/a {"is":"off"}"#];
+    let usual = [on, off, on];
+    assert!(judge(sends("job", &usual), sends("job", &[on, off])).is_some());
+    assert_eq!(judge(sends("job", &usual), sends("job", &[off, on])), None);
+}
+
+#[test]
+fn a_handler_that_was_killed_has_no_error_to_return() {
+    let usual = |script: &mut Script| {
+        pay(script, Works, |script| {
+            script.sql("web", "UPDATE users", 1);
+            script.call("web", "POST /mails {}", Works);
+        });
+    };
+    let delivered_again = judge(usual, |script| {
+        pay(script, Works, |script| {
+            script.sql("web", "UPDATE users", 1);
+            script.kill("web");
+            script.sql("web", "UPDATE users", 0);
+        });
+    });
+    assert_eq!(delivered_again, silent(Remedy::Outbox, Some("UPDATE users"), "POST /mails"));
 }
 
 #[test]
