@@ -246,7 +246,7 @@ impl Stopped<'_> {
         let later = &self.steps[index + 1..];
         let attempt_count =
             later.iter().filter(|call| self.goals.contains(&call.site_name())).count();
-        self.redelivery_count(index) > attempt_count
+        self.has_idle_redelivery(index)
             || self.earlier.iter().any(|step| {
                 let site = step.site_name();
                 let count = |steps: &[Step<'_>]| {
@@ -269,19 +269,18 @@ impl Stopped<'_> {
             })
     }
 
-    /// The number of writes after an operation that return a job which its role had received before. A script
-    /// that claims jobs responds in the same way to an empty queue, so it may not be known as a claim.
-    fn redelivery_count(&self, index: usize) -> usize {
+    /// Whether a write after an operation returns a job which its role had received before, and no attempt at
+    /// the missing write follows from it. An attempt belongs to the latest delivery that has none.
+    ///
+    /// A script that claims jobs responds in the same way to an empty queue, so it may not be known as a claim.
+    fn has_idle_redelivery(&self, index: usize) -> bool {
         let may_deliver = |step: &&Step<'_>| {
             step.is_write()
                 && !step.goes_to(HostKind::StandIn)
                 && self.goals.iter().any(|goal| goal.role == step.host.role)
         };
-        let usual = self
-            .usual_steps
-            .iter()
-            .filter(may_deliver)
-            .filter(|step| !step.received_values().is_empty());
+        // Without faults, a poll may never find a job, because each acknowledgement returns the next one.
+        let usual = self.usual_steps.iter().filter(may_deliver);
         let sites: BTreeSet<_> = usual.map(|step| step.site_name()).collect();
         let jobs = |steps: &[Step<'_>]| -> Vec<_> {
             let deliveries =
@@ -290,10 +289,17 @@ impl Stopped<'_> {
         };
         let earlier = jobs(&self.steps[..index]);
         // The time of the claim changes, and two jobs may have the same customer.
-        let is_known = |job: &&_| {
-            earlier.iter().any(|known| 2 * known.intersection(job).count() > known.len())
-        };
-        jobs(&self.steps[index + 1..]).iter().filter(is_known).count()
+        let is_known =
+            |job: &_| earlier.iter().any(|known| 2 * known.intersection(job).count() > known.len());
+        let mut idle = Vec::new();
+        for step in &self.steps[index + 1..] {
+            if self.goals.contains(&step.site_name()) {
+                idle.pop();
+            } else {
+                idle.extend(jobs(std::slice::from_ref(step)));
+            }
+        }
+        idle.iter().any(is_known)
     }
 
     /// Whether a later response to a client has a word that a write has introduced. A retry that returns the

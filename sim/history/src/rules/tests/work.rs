@@ -285,6 +285,24 @@ fn a_requeue_records_nothing_if_the_job_is_delivered_again() {
     };
     assert!(!is_recorded(after_a_restart("job-71 order-4711")));
     assert!(is_recorded(after_a_restart("")));
+
+    // Another job's attempt is not that of the redelivered one.
+    let other_job = |script: &mut Script| {
+        poll(script, "job-93 order-5822");
+        script.call("worker", REPORT, Works);
+    };
+    let both = |script: &mut Script| {
+        script.call("worker", REPORT, Works);
+        other_job(script);
+    };
+    let requeue = |script: &mut Script| {
+        script.kill("worker");
+        script.sql("worker", "EVAL jobs stalled", 1);
+        other_job(script);
+        poll(script, "job-71 order-4711");
+    };
+    let result = judge(|script| worker(&both, script), |script| worker(&requeue, script));
+    assert_eq!(result.unwrap().0, Ending::Silent);
 }
 
 /// Two jobs are queued in Redis. The worker does `work`, and then polls in vain.
