@@ -231,8 +231,10 @@ fn verdict(run: &History, request: &ClientRequest) -> Verdict {
 pub struct Alignment {
     /// The index of each request's operation in the fault-free run, in order.
     standings: Vec<(usize, Standing)>,
-    /// Whether the fault-free run has every request that the other one's clients saw succeed.
+    /// Whether the fault-free run has every request that the other one's clients saw succeed as usual.
     is_covered: bool,
+    /// Whether it lacks a request that has succeeded with another response.
+    lacks_reworded: bool,
 }
 
 impl Alignment {
@@ -254,7 +256,11 @@ impl Alignment {
             attempts.retain(|attempt| !matcher.acknowledge(attempt, closeness, &sent));
             attempts.retain(|attempt| !matcher.repeats_acknowledged(attempt, closeness));
         }
-        let is_covered = attempts.iter().all(|attempt| verdict(run, attempt) != Verdict::Success)
+        let successes = attempts.iter().filter(|attempt| verdict(run, attempt) == Verdict::Success);
+        let (reworded, ordinary): (Vec<&&ClientRequest>, Vec<_>) =
+            successes.partition(|attempt| workload.is_reworded(run, attempt, &sent));
+        let lacks_reworded = !reworded.is_empty();
+        let is_covered = ordinary.is_empty()
             && matcher.has_each_poll()
             && !has_unreadable_failure(run)
             && !lacks_own_writes(run, reference);
@@ -262,12 +268,12 @@ impl Alignment {
             attempts.retain(|attempt| !matcher.fail(attempt, closeness));
         }
         let standings = matcher.slots.iter().map(|(request, standing)| (request.call, *standing));
-        Self { standings: standings.collect(), is_covered }
+        Self { standings: standings.collect(), is_covered, lacks_reworded }
     }
 
     /// Whether a reference can be made from this fault-free run, by denying it some requests.
-    pub fn is_covered(&self) -> bool {
-        self.is_covered
+    pub fn is_covered(&self, bound: Bound) -> bool {
+        self.is_covered && (bound == Bound::Least || !self.lacks_reworded)
     }
 
     /// Each request of the fault-free run, by the index of its operation, and whether a reference must not

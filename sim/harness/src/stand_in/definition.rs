@@ -17,6 +17,7 @@ type EnableTls = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
 /// [`System::stand_ins`](crate::system::System::stand_ins).
 #[derive(Clone)]
 #[must_use]
+#[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
 pub struct StandIn {
     pub(crate) name: String,
     aliases: Vec<String>,

@@ -112,7 +112,11 @@ impl References<'_> {
                 .map(|(call, is_denied)| (&observation.triggers[&call], is_denied));
             let mut faults = denial::faults(&requests.collect::<Vec<_>>());
             if faults.is_empty() {
-                return alignment.is_covered().then_some(Matched { recipe, observation, history });
+                return alignment.is_covered(bound).then_some(Matched {
+                    recipe,
+                    observation,
+                    history,
+                });
             }
             faults.retain(|fault| !recipe.denials.contains(fault));
             if faults.is_empty() {

@@ -327,7 +327,9 @@ impl Catalogue {
             return cells.add(CoreFault::LoseRequest, 2, request, lose);
         };
         let lose = Fault::LoseRequest { from: from.into(), to: to.into() };
-        cells.add(CoreFault::LoseRequest, effect + 4, request, lose);
+        // An effect that never arrives is the simplest way to lose work.
+        let delay = if occurrence.relation.part == Part::Effect { 1 } else { 4 };
+        cells.add(CoreFault::LoseRequest, effect + delay, request, lose);
         if let Some(response) = response {
             let lose = Fault::LoseResponse { from: from.into(), to: to.into() };
             cells.add(CoreFault::LoseResponse, effect, response, lose);

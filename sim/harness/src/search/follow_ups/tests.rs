@@ -112,7 +112,7 @@ fn script(random: &mut ChaCha8Rng, port: u16) -> Script {
         }
     };
     let turns = (0..=port % 4).map(turn).collect();
-    Script { caller: *choose(random, &CALLERS), server, port, turns }
+    Script { caller: choose::<&str>(random, &CALLERS), server, port, turns }
 }
 
 async fn send(stream: &mut TcpStream, data: &[u8], is_split: bool) -> io::Result<()> {

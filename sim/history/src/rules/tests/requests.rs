@@ -16,7 +16,7 @@ fn denied(run: impl FnOnce(&mut Script)) -> Option<[Vec<bool>; 2]> {
         baseline(&[], |script| (1..=3).for_each(|number| order(script, number, Works, PAID)));
     let alignment = Alignment::of(&history(&[], run), &baseline.runs[0], &baseline);
     let denied = |bound| alignment.denials(bound).map(|(_, is_denied)| is_denied).collect();
-    alignment.is_covered().then(|| [Bound::Least, Bound::Most].map(denied))
+    alignment.is_covered(Bound::Most).then(|| [Bound::Least, Bound::Most].map(denied))
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_run_without_a_client_write_that_a_server_reacts_to_has_no_reference() {
     });
     let is_covered = |link| {
         let run = history(&[], |script| _ = script.call("user", "POST /tickets {}", link));
-        Alignment::of(&run, &baseline.runs[0], &baseline).is_covered()
+        Alignment::of(&run, &baseline.runs[0], &baseline).is_covered(Bound::Most)
     };
     assert!(is_covered(Works) && !is_covered(LosesRequest));
 }
