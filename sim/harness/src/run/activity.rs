@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::horizon::Reach;
 use super::offender::Offender;
-use super::stopped_work::StoppedWork;
+use super::stoppage::StoppedWork;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::stand_in::facts::Facts;

@@ -15,7 +15,8 @@ use serde_json::Value;
 
 use super::behind::is_handled_at;
 use super::offender::Offender;
-use super::references::{self, Recipe};
+use super::recipe::Recipe;
+use super::references;
 use crate::plan::Plan;
 use crate::rule::clues::Clues;
 use crate::rule::{Rules, fields_of};

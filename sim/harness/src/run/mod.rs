@@ -25,9 +25,11 @@ mod missing_work;
 mod offender;
 mod own_panic;
 mod quiet;
+mod recipe;
 mod references;
 mod same_result;
 mod stand_ins;
+mod stoppage;
 mod stopped_work;
 mod triage;
 #[doc(hidden)]
@@ -60,9 +62,10 @@ pub(crate) use horizon::Reach;
 use horizon::Routine;
 pub(crate) use offender::Offender;
 use quiet::Quiet;
-use references::{Collected, Recipe};
+use recipe::Recipe;
+use references::Collected;
 use stand_ins::StandIns;
-use stopped_work::StoppedWork;
+use stoppage::StoppedWork;
 use triage::Triage;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.

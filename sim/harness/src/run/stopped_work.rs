@@ -12,8 +12,10 @@ use holdover_history::{Alignment, Baseline, Bound, History, OutsideWrite};
 
 use super::finding::Finding;
 use super::offender::Offender;
-use super::references::{self, Matched, Recipe, References, denial};
+use super::recipe::Recipe;
+use super::references::{self, Matched, References, denial};
 use super::stand_ins::StandIns;
+use super::stoppage::StoppedWork;
 use super::{Course, Purpose, execute, watchdog};
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
@@ -28,18 +30,6 @@ use crate::world::World;
 use crate::world::guest::SourceLine;
 
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
-
-/// A violation of `work-finishes`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct StoppedWork {
-    pub(super) broken: Broken,
-    pub(super) site: Offender,
-    /// The reference, which has all the steps that the explanation lists.
-    recipe: Recipe,
-    /// A harmless fault at each of those steps.
-    steps: Vec<PlannedFault>,
-    last_step_us: u64,
-}
 
 impl StoppedWork {
     /// The host and the source line of each step of the explanation, by its number. Finding them takes a run.

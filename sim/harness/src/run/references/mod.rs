@@ -4,18 +4,15 @@
 //! from a whole one, and loses the other requests on the client's link. Most runs share a few, so all are cached.
 
 pub(super) mod denial;
-mod recipe;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
 
-pub(crate) use recipe::Recipe;
-pub(super) use recipe::{ALL_TIMINGS, WAIT};
-
 use super::finding::Finding;
 use super::history::{self, is_own_call};
+use super::recipe::{Recipe, WAIT};
 use super::{Course, Purpose, Run, execute, watchdog};
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::plan::Plan;

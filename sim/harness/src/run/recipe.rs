@@ -10,7 +10,7 @@ use crate::system::AnySystem;
 use crate::world::{HostFacts, LinkProfile, Order};
 
 /// The time that a reference gives jobs which outlast their clients. The settle timeout limits it.
-pub(in crate::run) const WAIT: Duration = Duration::from_secs(60);
+pub(super) const WAIT: Duration = Duration::from_secs(60);
 
 /// Different waits reveal values that keep changing, such as a heartbeat.
 const WAIT_STEP: Duration = Duration::from_millis(1_300);
@@ -39,7 +39,7 @@ const TIMINGS: [Timing; 9] = [
 ];
 
 /// The indices of all timings.
-pub(in crate::run) const ALL_TIMINGS: [u8; 9] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
+pub(super) const ALL_TIMINGS: [u8; 9] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
 
 /// Everything that determines a reference.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,20 +49,20 @@ pub(crate) struct Recipe {
     /// The faults on the clients' links, each of which denies the servers one attempt of a request.
     pub(super) denials: Vec<PlannedFault>,
     /// The time for jobs after the clients have finished.
-    pub(in crate::run) wait: Duration,
+    pub(super) wait: Duration,
     /// The run lasts at least until this time.
-    pub(in crate::run) until: Duration,
+    pub(super) until: Duration,
     /// How far the clocks are set.
-    pub(in crate::run) clock_step_us: i64,
+    pub(super) clock_step_us: i64,
     /// Whether it runs the commands of `same-result` rules.
-    pub(in crate::run) has_outputs: bool,
+    pub(super) has_outputs: bool,
     /// Whether other runs have its boot seed, so that boot images pay.
     pub(super) shares_boots: bool,
 }
 
 impl Recipe {
     /// A workload's fault-free run with one of [`ALL_TIMINGS`], and seeds of its own.
-    pub(in crate::run) fn timed(
+    pub(super) fn timed(
         system: &AnySystem,
         plan: &Plan,
         hosts: &[HostFacts],
@@ -99,12 +99,7 @@ impl Recipe {
 
     /// A plan without its faults. Its clients draw the same random workload, and it lasts at least `until` this
     /// time, so that a periodic job runs as often.
-    pub(in crate::run) fn twin(
-        system: &AnySystem,
-        plan: &Plan,
-        wait: Duration,
-        until: Duration,
-    ) -> Self {
+    pub(super) fn twin(system: &AnySystem, plan: &Plan, wait: Duration, until: Duration) -> Self {
         let mut recipe = Self::timed(system, plan, &[], 0, wait);
         recipe.plan.seed = plan.seed;
         recipe.plan.work = plan.work.clone();
