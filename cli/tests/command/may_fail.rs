@@ -123,11 +123,12 @@ fn a_stand_in_without_a_request_is_a_blind_spot() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
-fn the_result_of_half_a_workload_is_not_compared() {
+fn the_result_of_half_a_workload_is_compared() {
     let rest = "may-fail = true\n[[rules]]\nname = 'same'\n\
                 same-result = ['/usr/bin/python3', '-S', 'web.py', 'dump']";
-    let report = output(shop("exit", rest, true).path(), "sweep --seeds 2", 1);
-    assert!(report.contains("the rule same was not checked, because a client failed"), "{report}");
+    let report = output(shop("exit", rest, true).path(), "sweep --seeds 2", 0);
+    assert!(report.contains("a client failed or hung in 2 of 2 runs"), "{report}");
+    assert!(report.contains("each rule could judge: same 2"), "{report}");
 }
 
 #[test]
