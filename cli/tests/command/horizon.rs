@@ -230,6 +230,16 @@ fn a_periodic_request_that_differs_only_in_a_number_hides_no_late_retry() {
 }
 
 #[test]
+fn a_periodic_request_hides_no_late_retry_with_a_new_nonce() {
+    let biller = Jobs::biller("job", "retry=21600 hourly=/charges");
+    biller.edit("biller.py", "\"book\"", "1017");
+    biller.edit("biller.py", "\"subscription\"", "2044");
+    biller.edit("biller.py", "import json", "import json, os");
+    biller.edit("biller.py", "json.dumps(body)", "json.dumps(body | {'nonce': os.urandom(8).hex()})");
+    biller.run(ERROR_AT_STAND_IN, 1, &["FAILED effect-once", "order=1017"]);
+}
+
+#[test]
 fn the_events_and_rows_of_a_periodic_job_hide_no_late_retry() {
     for (rule, damage) in [(UNIQUE_BY_JOB, "job=1 occurred"), (SAME_WITH_REPORTS, "+ charges: 2")] {
         Jobs::new("sleep=16000 reports=1", &[rule]).run(ERROR_AFTER, 1, &["FAILED rule-1", damage]);

@@ -253,11 +253,7 @@ impl Course {
             {
                 continue;
             }
-            let is_exact =
-                stand_ins.all.iter().any(|one| one.has_exact_data && *one.name == *second.host);
-            match violation.doubt.filter(|doubt| {
-                !(is_exact && *doubt == holdover_history::rules::Doubt::Bookkeeping)
-            }) {
+            match violation.doubt {
                 None => broken.push(wording.broken(violation, &records)),
                 Some(doubt) => {
                     let question = Question {
@@ -312,8 +308,11 @@ fn compare<'a>(
     let mut findings = Findings::default();
     let is_checked = |host: &str| stand_ins.checks(DefaultRule::SameData, host);
     if data::applies(baseline, is_checked) && !data::has_second_request(history) {
-        let differs =
-            |reference: &History| !data::differences(history, &[reference], baseline).is_empty();
+        let is_exact =
+            |host: &str| stand_ins.all.iter().any(|one| one.has_exact_data && one.name == host);
+        let differences =
+            |references: &[&History]| data::differences(history, references, baseline, &is_exact);
+        let differs = |reference: &History| !differences(&[reference]).is_empty();
         let matched = references.both(whole, history, baseline, &differs);
         let usual: Vec<_> = matched.iter().map(|one| &*one.history).collect();
         // With several uncertain requests, any subset of them gives a right value.
@@ -322,7 +321,7 @@ fn compare<'a>(
             !differs(most) || uncertain_count == 0 || uncertain_count == 1 && usual.len() == 2
         });
         if findings.has_compared_data {
-            let differences = data::differences(history, &usual, baseline);
+            let differences = differences(&usual);
             further.extend(
                 differences.violations.into_iter().filter(|one| is_checked(&one.pair[1].host)),
             );

@@ -15,9 +15,8 @@ use crate::plan::Plan;
 use crate::rule::{
     Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
 };
-use crate::stand_in::sender::call_of;
 use crate::system::AnySystem;
-use crate::wire::{Anchors, Call, Capture, Labels, ResponseClass};
+use crate::wire::{Anchors, Call, Capture, Labels};
 use crate::world::{Record, World};
 
 pub(super) struct Triage {
@@ -75,14 +74,6 @@ impl Triage {
     /// See [`Offender::coarse`].
     pub(super) fn coarse_site_of(&self, event: &Record) -> Option<Offender> {
         Some(Offender::coarse(event, self.capture.as_ref()?))
-    }
-
-    /// Whether the sender of the request behind a stand-in's event has received a successful response.
-    pub(super) fn was_acknowledged(&self, event: &Record) -> bool {
-        let Some(capture) = &self.capture else { return false };
-        let calls = capture.calls_of(&event.host);
-        let response = call_of(event, &calls).and_then(|call| call.received.as_ref());
-        response.is_some_and(|response| !matches!(response.class, ResponseClass::Error(_)))
     }
 
     pub(super) fn calls(&self) -> Vec<Call> {

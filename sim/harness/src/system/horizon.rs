@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::History;
+use holdover_history::rules::late::{Recurrences, Repetition};
 
 use super::memo::Memo;
 
@@ -37,8 +38,8 @@ pub(crate) struct Symptom {
     pub(crate) site: Option<String>,
     /// Its keys, values or rows. Empty if those are unknown.
     pub(crate) details: BTreeSet<String>,
-    /// The workload's write to a stand-in that it repeats exactly, if the sender of that saw no success.
-    pub(crate) retried: Option<String>,
+    /// Set if it may be the retry of one of the workload's writes to a stand-in.
+    pub(crate) retried: Option<Repetition>,
 }
 
 impl Symptom {
@@ -73,9 +74,7 @@ pub(crate) struct Control {
     drifts: BTreeMap<(String, Option<String>), Drift>,
     /// The actions that occurred during the workload, and never again.
     pub(crate) work: BTreeSet<Action>,
-    /// The writes to stand-ins that occurred only once. Time alone does not explain a retry of one, even if only
-    /// an id tells it from a periodic job's.
-    pub(crate) single_writes: BTreeSet<String>,
+    pub(crate) recurrences: Recurrences,
     /// All of the run, if the system has stand-ins.
     pub(crate) history: Option<Arc<History>>,
 }
@@ -101,7 +100,7 @@ impl Control {
 
     /// The time by which the fault-free run had all of this symptom, if it did.
     pub(crate) fn broken_at(&self, symptom: &Symptom) -> Option<Duration> {
-        if symptom.retried.as_ref().is_some_and(|write| self.single_writes.contains(write)) {
+        if symptom.retried.as_ref().is_some_and(|retry| !self.recurrences.explain(retry)) {
             return None;
         }
         let drift = self.drift(symptom)?;

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::{Basis, Change, words};
+use holdover_wire::expects_redelivery;
 
 use super::violation::{Breach, Doubt, Violation};
 use crate::baseline::Baseline;
@@ -122,12 +123,11 @@ pub fn applies(baseline: &Baseline, is_checked: impl Fn(&str) -> bool) -> bool {
     all.any(|(name, objects)| steady.contains(&name) && is_checked(&objects[0].writes[0].0.host))
 }
 
-/// Whether a proxy has sent a copy of a request without an idempotency key. That is a second request, which no
-/// reference has.
+/// Whether a proxy has sent a copy of a request that has neither an idempotency key nor a webhook's signature.
+/// That is a second request, which no reference has.
 pub fn has_second_request(history: &History) -> bool {
     history.requests.iter().map(|request| &history.operations[request.call]).any(|call| {
-        let text = String::from_utf8_lossy(&call.sent.concat()).to_lowercase();
-        call.delivery.packet.is_none() && !text.contains("idempotency")
+        call.delivery.packet.is_none() && !expects_redelivery(call.sent.iter().map(|data| &**data))
     })
 }
 
@@ -147,11 +147,13 @@ impl Differences<'_> {
     }
 }
 
-/// Compares a run with references that have its requests.
+/// Compares a run with references that have its requests. At a stand-in that `is_exact`, no value may be
+/// bookkeeping.
 pub fn differences<'a>(
     history: &'a History,
     references: &[&History],
     baseline: &Baseline,
+    is_exact: &dyn Fn(&str) -> bool,
 ) -> Differences<'a> {
     let steady = steady_fields(baseline);
     let usual: Vec<_> = references.iter().map(|reference| fields(reference)).collect();
@@ -183,7 +185,7 @@ pub fn differences<'a>(
             let is_surplus = (1..count(&objects)).contains(&most) && !same.is_empty();
             let usual = if is_surplus { &same } else { &usual };
             if usual.iter().all(|other| other.last() != field.last()) {
-                differences.add(history, field, usual, references);
+                differences.add(history, field, usual, references, is_exact);
             }
         }
     }
@@ -197,6 +199,7 @@ impl<'a> Differences<'a> {
         field: &Field<'a>,
         usual: &[&Field<'_>],
         references: &[&History],
+        is_exact: &dyn Fn(&str) -> bool,
     ) {
         let (last, value) = &field.writes[field.writes.len() - 1];
         let (previous, _) = field.writes[field.writes.len().saturating_sub(2)];
@@ -233,6 +236,7 @@ impl<'a> Differences<'a> {
             self.recorded.push(last);
         } else if is_interleaved
             || field.writes.len() > most_writes && !may_be_counter(field, model)
+            || field.writes.len() >= model.writes.len() && is_exact(&last.host)
         {
             self.violations.push(Violation::certain(breach, pair));
         } else if field.writes.len() >= model.writes.len() {

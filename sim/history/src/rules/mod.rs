@@ -6,6 +6,7 @@
 pub mod data;
 pub mod finishes;
 pub mod keys;
+pub mod late;
 pub mod marked;
 pub mod once;
 mod recorded;

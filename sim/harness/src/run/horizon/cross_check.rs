@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::History;
+use holdover_history::rules::late::Recurrences;
 
 use super::pacer::{Pacer, Search};
 use super::schedule::{self, HORIZON};
 use super::skipper::{Inspections, Skipper, Stop};
-use super::violation::{Source, Violation, single_writes};
+use super::violation::{Source, Violation};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::run::references::References;
@@ -107,9 +108,11 @@ impl Skipper<'_> {
             }
         }
         control.work = &control.work - &self.routine.borrow().actions_since(idle_from);
-        control.single_writes = single_writes(&self.course.world.records());
-        let is_read = !checks_state && self.course.stand_ins.is_some();
-        control.history = is_read.then(|| Arc::new(self.course.history()));
+        if self.course.stand_ins.is_some() {
+            let history = self.course.history();
+            control.recurrences = Recurrences::of(&history, self.workload_records);
+            control.history = (!checks_state).then(|| Arc::new(history));
+        }
         control
     }
 

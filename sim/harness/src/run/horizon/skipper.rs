@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
+use holdover_history::rules::late::Repetition;
+
 use super::routine::Routine;
-use super::violation::{Violation, exact_write};
+use super::violation::Violation;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
 use crate::run::{Course, Finding};
@@ -84,7 +86,7 @@ pub(super) struct Skipper<'a> {
     /// The rules that are no longer checked.
     dropped: BTreeSet<String>,
     /// The number of records before the first skip.
-    workload_records: usize,
+    pub(super) workload_records: usize,
     /// The number of records whose violations have been dealt with.
     judged_records: usize,
 }
@@ -250,6 +252,10 @@ impl<'a> Skipper<'a> {
 
     fn check_writes(&mut self) -> Vec<Violation> {
         let all = self.course.stand_in_violations(self.system, self.plan);
+        if all.is_empty() {
+            return Vec::new();
+        }
+        let history = self.course.history();
         let Course { world, triage, .. } = &*self.course;
         let records = world.records();
         let hosts = world.hosts();
@@ -259,12 +265,8 @@ impl<'a> Skipper<'a> {
                 crate::stand_in::rules::evidence(&broken, &records).unwrap_or_default();
             let site = evidence.last().and_then(|last| triage.coarse_site_of(&records[*last]));
             let retried = match evidence[..] {
-                [first, second]
-                    if first < self.workload_records
-                        && exact_write(&records[first]) == exact_write(&records[second])
-                        && !triage.was_acknowledged(&records[first]) =>
-                {
-                    exact_write(&records[first])
+                [first, second] if first < self.workload_records => {
+                    Repetition::of_retry(&history, [first, second])
                 }
                 _ => None,
             };

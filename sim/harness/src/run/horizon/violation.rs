@@ -1,6 +1,6 @@
 //! The violations that a run finds while it looks ahead, each with its [`Symptom`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use holdover_history::comparison::{changed_rows, replace_words};
 use holdover_standin::Write;
@@ -70,21 +70,6 @@ impl Violation {
         violation.symptom.site = site;
         violation
     }
-}
-
-/// The request behind a stand-in's event, with its exact values.
-pub(super) fn exact_write(record: &Record) -> Option<String> {
-    let Write { operation, path, parameters, .. } = record.event.get()?;
-    Some(format!("{} {operation} {path} {parameters:?}", record.host))
-}
-
-/// The [exact writes](exact_write) that occur once among `records`.
-pub(super) fn single_writes(records: &[Record]) -> BTreeSet<String> {
-    let mut counts = BTreeMap::<_, usize>::new();
-    for write in records.iter().filter_map(exact_write) {
-        *counts.entry(write).or_default() += 1;
-    }
-    counts.into_iter().filter(|(_, count)| *count == 1).map(|(write, _)| write).collect()
 }
 
 /// A text without what faults may change in a correct system: numbers, ids, times and the choice of a replica.

@@ -3,7 +3,7 @@
 use holdover_standin::Route;
 
 use crate::History;
-use crate::rules::{Breach, Doubt, data, once, repeated_by_request, undeclared_repeats};
+use crate::rules::{Breach, Doubt, Violation, data, once, repeated_by_request, undeclared_repeats};
 use crate::testing::Link::{LosesRequest, LosesResponse, Works};
 use crate::testing::{Script, baseline, history};
 
@@ -17,7 +17,7 @@ fn judge(routes: &[Route], usual: impl Fn(&mut Script), run: impl FnOnce(&mut Sc
         all.extend(repeated_by_request(&run, &baseline, |_| Vec::<Box<History>>::new()));
     }
     all.extend(undeclared_repeats(&run, &baseline));
-    all.extend(data::differences(&run, &[&baseline.runs[0]], &baseline).violations);
+    all.extend(data::differences(&run, &[&baseline.runs[0]], &baseline, &|_| false).violations);
     let mut found: Found = all.into_iter().map(|one| (one.breach, one.doubt)).collect();
     found.dedup();
     found
@@ -226,8 +226,26 @@ fn an_epoch_is_a_question_and_a_failed_state_is_none() {
         [(value("epoch", "1", false), Some(Doubt::Bookkeeping))]
     );
     assert_eq!(judge(&[route("PUT /rules/a").repeatable()], sends(&usual), sends(&later)), []);
+    let repeatable = [route("PUT /rules/a").repeatable()];
+    let references = baseline(&repeatable, sends(&usual));
+    let run = history(&repeatable, sends(&later));
+    let exact = data::differences(&run, &[&references.runs[0]], &references, &|_| true);
+    assert!(matches!(exact.violations[..], [Violation { doubt: None, .. }]));
     let failed = [r#"PUT /rules/a {"to":"blue","epoch":1,"state":"failed"}"#];
     assert_eq!(judge(&[], sends(&usual), sends(&failed)), []);
+}
+
+#[test]
+fn a_copy_of_a_webhook_or_of_a_keyed_request_is_the_same_request() {
+    let is_second = |rest: &str| {
+        let mut run = history(&[], |script| script.request("POST /hooks", Works, |_| "ok"));
+        run.operations[0].sent = vec![format!("POST /hooks HTTP/1.1\r\n{rest}").into()];
+        run.operations[0].delivery.packet = None;
+        data::has_second_request(&run)
+    };
+    assert!(!is_second("Stripe-Signature: t=1\r\n\r\n"));
+    assert!(!is_second("Idempotency-Key: a\r\n\r\n"));
+    assert!(is_second("Content-Length: 11\r\n\r\nidempotency"));
 }
 
 #[test]
