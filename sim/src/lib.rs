@@ -92,11 +92,11 @@ pub use holdover_engine::{emit, ensure, fault, fs, net, point, time, world};
 pub use holdover_engine::{evidence, message, random};
 /// The built-in event schema and its invariants.
 pub use holdover_events as events;
+#[doc(inline)]
+pub use holdover_harness::{database, rule, stand_in, sweep, system};
 #[cfg(not(feature = "reference"))]
 #[doc(hidden)]
 pub use holdover_harness::{report, search, shrink};
-#[doc(inline)]
-pub use holdover_harness::{rule, stand_in, sweep, system};
 #[doc(hidden)]
 pub use holdover_harness::{run, trace};
 /// Designs and the model checker.

@@ -103,7 +103,10 @@ impl Baseline {
             return None;
         }
         let rules = self.system.rules(&plan.work).ok()?;
-        Some(rules.demands().into_iter().map(|rule| rule.name).collect())
+        let declared = rules.demands().into_iter().map(|rule| rule.name);
+        let of_rows = run.heard.iter().filter_map(|(entry, _)| DefaultRule::subscribed_as(entry));
+        let names: BTreeSet<_> = declared.chain(of_rows.map(|rule| rule.name().into())).collect();
+        Some(names.into_iter().collect())
     }
 
     /// Describes the failure with every host's last output, if the run failed.

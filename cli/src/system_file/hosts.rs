@@ -1,10 +1,11 @@
 //! The programs that `[hosts]` and `[clients]` describe.
 
+use std::borrow::Cow;
 use std::num::NonZeroU16;
 use std::path::Path;
 use std::sync::Arc;
 
-use holdover::process::{Limits, Mapping, Postgres, Program, Redis};
+use holdover::process::{Limits, Mapping, MySql, Postgres, Program, Redis};
 use holdover::world::{RestartPolicy, World};
 use signal_hook::consts::signal;
 
@@ -34,6 +35,7 @@ pub(super) struct Group {
     may_fail: bool,
     pub(super) program: Program,
     restart: Option<Restart>,
+    is_postgres: bool,
 }
 
 impl Group {
@@ -74,6 +76,18 @@ impl Group {
             may_fail: host.may_fail,
             program,
             restart: host.restart,
+            is_postgres: matches!(host.service, Some(Service::Postgres)),
+        })
+    }
+
+    /// This group in a run whose rows are read. The times of commits tell its own rows from the prepared ones.
+    pub(super) fn with_commit_times(&self) -> Cow<'_, Self> {
+        if !self.is_postgres {
+            return Cow::Borrowed(self);
+        }
+        Cow::Owned(Self {
+            program: self.program.clone().arg("-ctrack_commit_timestamp=on"),
+            ..self.clone()
         })
     }
 
@@ -177,6 +191,14 @@ impl Context<'_> {
         let prepared = match service {
             Service::Postgres => {
                 let server = init.iter().fold(Postgres::new(), Postgres::init_file);
+                let server =
+                    mounts.fold(server, |server, (source, target)| server.mount(source, target));
+                settings
+                    .fold(server, |server, (name, value)| server.setting(name, &value))
+                    .prepare()
+            }
+            Service::Mysql => {
+                let server = init.iter().fold(MySql::new(), MySql::init_file);
                 let server =
                     mounts.fold(server, |server, (source, target)| server.mount(source, target));
                 settings

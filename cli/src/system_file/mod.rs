@@ -7,6 +7,7 @@ mod baseline;
 #[doc(hidden)]
 pub mod command;
 mod compose;
+mod databases;
 mod env_file;
 mod error;
 mod event_rule;

@@ -75,11 +75,19 @@ pub(super) struct Host {
     /// For `service = "http"`: the responses to some requests. The first route that matches applies.
     #[serde(default)]
     pub(super) routes: Vec<Route>,
-    /// For `service = "http"`: `false` lets writes to this API be lost, by turning off the rule `work-finishes`.
+    /// For a stand-in or a database: `false` lets writes to it be lost, by turning off the rule `work-finishes`.
     pub(super) work_finishes: Option<bool>,
-    /// For `service = "http"`: `false` turns off the rule `same-data` for this API's objects. With `true`, even
+    /// For a stand-in or a database: `false` turns off the rule `same-data` for its objects or rows. With `true`, even
     /// a number that may be a version must not differ.
     pub(super) same_data: Option<bool>,
+    /// For a database: `false` turns off the rule `effect-recorded` for its rows. With `true`, its questions are failures.
+    pub(super) effect_recorded: Option<bool>,
+    /// For a database: the tables and columns that are not compared, such as "audit_log" and "jobs.attempts". "*" is all.
+    #[serde(default)]
+    pub(super) ignore: Names,
+    /// For a database: the values in which a row waits for a person, by their column, such as "orders.status".
+    #[serde(default)]
+    pub(super) needs_operator: BTreeMap<String, Names>,
     /// Makes this client a set of agents that call the tools of an MCP server.
     pub(super) mcp: Option<Mcp>,
     /// A file of SQL or Redis commands that prepares the service's data.
@@ -211,6 +219,7 @@ pub(super) struct ConfiguredServer {
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Service {
     Postgres,
+    Mysql,
     Redis,
     Http,
 }

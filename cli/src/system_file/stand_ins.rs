@@ -41,8 +41,6 @@ pub(super) fn all(
                 ("idempotency", host.idempotency.is_some()),
                 ("openapi", host.openapi.is_some()),
                 ("routes", !host.routes.is_empty()),
-                ("work-finishes", host.work_finishes.is_some()),
-                ("same-data", host.same_data.is_some()),
             ];
             Invalid::reject_without("`service = \"http\"`", &own).map_err(locate)?;
         } else if section == "clients" {

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover::database::Database;
 use holdover::events::design::guarantee::Guarantee;
 use holdover::plan::Plan;
 use holdover::proptest::sample::select;
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::adapter::Discovery;
 use super::agents::{self, Agents, Surroundings};
+use super::databases::{self, Databases};
 use super::error::{self, Invalid};
 use super::event_rule::EventRule;
 use super::hosts::{Context, Group};
@@ -42,6 +44,7 @@ pub(super) struct ProgramSystem {
     variables: Variables,
     groups: Arc<[Group]>,
     stand_ins: Vec<StandIn>,
+    databases: Databases,
     pub(super) agents: Option<Agents>,
     environment: Environment,
     settle_timeout: Option<Duration>,
@@ -77,6 +80,9 @@ pub(super) struct Work {
     /// Whether a late retry may finish the workload. Earlier releases' plans keep failing without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     late_recovery: bool,
+    /// Whether a run queries its database servers at the end. Earlier releases' plans keep their digests without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reads_rows: bool,
     /// The time without any activity after which the run may end before its faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
     quiet_us: Option<u64>,
@@ -197,6 +203,12 @@ impl ProgramSystem {
             stand_ins = stand_ins.into_iter().map(StandIn::without_rules).collect();
         }
 
+        let mut databases = databases::all(file)?;
+        // Agents compare the state through the tools that read it.
+        if file.clients.values().any(|client| client.mcp.is_some()) {
+            databases = Databases::default();
+        }
+
         let context =
             Context { directory, mapping: &mapping, names: &names, variables: &variables };
         let command_rules =
@@ -229,6 +241,7 @@ impl ProgramSystem {
                 long_startups: true,
                 // The agents' final inspection cannot be repeated.
                 late_recovery: agents.is_none(),
+                reads_rows: !databases.servers.is_empty(),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
@@ -238,6 +251,7 @@ impl ProgramSystem {
             variables,
             groups: groups.into(),
             stand_ins,
+            databases,
             agents,
             environment,
             settle_timeout: file.settle_timeout.map(|time| time.0),
@@ -302,7 +316,13 @@ impl System for ProgramSystem {
             world.use_long_startups();
         }
         self.variables.add_to(world);
-        self.groups.iter().for_each(|group| group.add_to(world));
+        for group in self.groups.iter() {
+            if work.reads_rows {
+                group.with_commit_times().add_to(world)
+            } else {
+                group.add_to(world)
+            }
+        }
         if let Some(agents) = &self.agents {
             agents.add_to(world, &work.calls, work.on_timeout, work.surveyed);
         }
@@ -322,6 +342,11 @@ impl System for ProgramSystem {
 
     fn stand_ins(&self) -> Vec<StandIn> {
         self.stand_ins.clone()
+    }
+
+    fn databases(&self, work: &Work) -> Vec<Database> {
+        let Databases { servers, files } = &self.databases;
+        servers.iter().filter(|_| work.reads_rows).chain(files).cloned().collect()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
@@ -377,6 +402,7 @@ impl System for ProgramSystem {
             "late_recovery",
             "long_startups",
             "quiet_us",
+            "reads_rows",
             "start_time",
             "on_timeout",
             "surveyed",

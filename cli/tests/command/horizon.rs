@@ -235,7 +235,11 @@ fn a_periodic_request_hides_no_late_retry_with_a_new_nonce() {
     biller.edit("biller.py", "\"book\"", "1017");
     biller.edit("biller.py", "\"subscription\"", "2044");
     biller.edit("biller.py", "import json", "import json, os");
-    biller.edit("biller.py", "json.dumps(body)", "json.dumps(body | {'nonce': os.urandom(8).hex()})");
+    biller.edit(
+        "biller.py",
+        "json.dumps(body)",
+        "json.dumps(body | {'nonce': os.urandom(8).hex()})",
+    );
     biller.run(ERROR_AT_STAND_IN, 1, &["FAILED effect-once", "order=1017"]);
 }
 

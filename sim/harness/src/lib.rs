@@ -7,6 +7,7 @@
 pub mod accept;
 mod assert;
 mod count;
+pub mod database;
 pub mod plan;
 mod policy;
 pub mod report;

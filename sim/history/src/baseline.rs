@@ -11,6 +11,8 @@ use holdover_standin::words;
 use crate::comparison::{RecordMasks, is_generated, replace_words};
 use crate::history::History;
 use crate::outside::{OutsideWrite, effects, lasting};
+use crate::rows::kinds::WriteKinds;
+use crate::rows::layout::Layout;
 use crate::text::{common, group};
 use crate::workload::Workload;
 
@@ -23,6 +25,8 @@ pub struct Baseline {
     /// The classes of the requests that only a guess makes repeatable.
     pub(crate) guessed: Classes,
     pub(crate) workload: Workload,
+    pub(crate) layout: Layout,
+    pub(crate) write_kinds: WriteKinds,
 }
 
 impl Baseline {
@@ -34,6 +38,8 @@ impl Baseline {
             effects: Classes::learn(&writes),
             guessed: Classes::learn(&guessed),
             workload: Workload::learn(&runs),
+            layout: Layout::learn(&runs),
+            write_kinds: WriteKinds::learn(&runs),
             runs,
         }
     }

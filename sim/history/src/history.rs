@@ -9,6 +9,9 @@ use crate::compensation::mark_cancelled;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
+use crate::rows::table::Table;
+use crate::rows::write::{RowWrite, statements};
+use crate::text::Words;
 use crate::transaction::transactions;
 
 /// What an observer has recorded of a run.
@@ -18,6 +21,10 @@ pub struct Observed {
     pub operations: Vec<Operation>,
     /// The requests that stand-ins have received, apart from plain reads, in the order of their arrival.
     pub writes: Vec<OutsideWrite>,
+    /// The writes to SQLite files.
+    pub file_writes: Vec<RowWrite>,
+    /// The servers with names such as `worker-1`, which may occur in values.
+    pub replicas: Vec<String>,
     /// The times at which each host synced its disk.
     pub syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
     /// The times at which each host's process ended.
@@ -44,6 +51,11 @@ pub struct History {
     pub operations: Vec<Operation>,
     /// The effects and updates at stand-ins, in the order of their arrival.
     pub writes: Vec<OutsideWrite>,
+    /// The committed writes to tables, in the order in which they were made.
+    pub row_writes: Vec<RowWrite>,
+    /// The committed rows at the end. `None` if they were not read.
+    pub tables: Option<Vec<Table>>,
+    pub(crate) replicas: Vec<String>,
     /// The requests that only a guess makes repeatable, as if each were an effect.
     pub(crate) guessed: Vec<OutsideWrite>,
     /// The clients' writes to servers.
@@ -61,8 +73,16 @@ pub struct History {
 impl History {
     /// Derives the outcomes, the clients' requests and the compensations.
     pub fn new(observed: Observed) -> Self {
-        let Observed { operations, mut writes, syncs_ns, stops_ns, has_failed_client, end_ns } =
-            observed;
+        let Observed {
+            operations,
+            mut writes,
+            file_writes,
+            replicas,
+            syncs_ns,
+            stops_ns,
+            has_failed_client,
+            end_ns,
+        } = observed;
         for write in &mut writes {
             if let Some(index) = write.call {
                 write.sending = Sending::of(&operations[index]);
@@ -80,10 +100,17 @@ impl History {
         let requests = operations.iter().enumerate().filter(|(_, operation)| is_request(operation));
         let requests = requests.map(|(index, operation)| ClientRequest::of(index, operation));
         let (requests, reads) = requests.partition(|request| operations[request.call].writes);
+        let outcomes = outcomes(&operations);
+        let mut row_writes = statements(&operations, |index| outcomes[index].is_applied);
+        row_writes.extend(file_writes);
+        row_writes.sort_by_key(|write| write.at_ns);
         Self {
+            row_writes,
+            tables: None,
+            replicas,
             requests,
             reads,
-            outcomes: outcomes(&operations),
+            outcomes,
             operations,
             writes,
             guessed,
@@ -99,6 +126,34 @@ impl History {
     pub fn has_only_requests(&self) -> bool {
         let is_own_write = |write: &OutsideWrite| write.sending.kind == Some(HostKind::Client);
         !self.requests.is_empty() && !self.writes.iter().any(is_own_write)
+    }
+
+    /// The time of the clients' last call to a server.
+    pub fn last_request_ns(&self) -> u64 {
+        let calls = self.requests.iter().chain(&self.reads);
+        calls.map(|request| self.operations[request.call].at_ns).max().unwrap_or(0)
+    }
+
+    /// Every word that the clients have sent.
+    pub(crate) fn sent_words(&self) -> Words {
+        let calls = self.requests.iter().chain(&self.reads);
+        calls.flat_map(|request| request.tokens.iter().cloned()).collect()
+    }
+
+    /// Whether a client has seen a write fail that had reached its server.
+    pub(crate) fn has_failed_attempt(&self) -> bool {
+        self.requests.iter().any(|request| {
+            let delivery = &self.operations[request.call].delivery;
+            delivery.packet.is_some()
+                && delivery.arrived_ns.is_some()
+                && !self.outcomes[request.call].is_confirmed
+        })
+    }
+
+    /// Whether a time is between the clients' requests, so that the next could overtake the work done then.
+    pub(crate) fn is_overtakable(&self, at_ns: u64) -> bool {
+        let mut requests = self.requests.iter().map(|request| &self.operations[request.call]);
+        requests.find(|request| request.end_ns() >= at_ns).is_some_and(|next| next.at_ns > at_ns)
     }
 
     /// Whether a host's process ended between two times.

@@ -17,6 +17,8 @@ mod operation;
 mod outside;
 mod request;
 #[doc(hidden)]
+pub mod rows;
+#[doc(hidden)]
 pub mod rules;
 #[cfg(test)]
 mod testing;

@@ -55,7 +55,7 @@ type Likeness = (Arc<str>, SiteName, Words);
 
 impl Workload {
     pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
-        let constants = common(runs.iter().map(|run| sent_words(run)));
+        let constants = common(runs.iter().map(|run| run.sent_words()));
         let mut workload = Self { constants, active_reads: active_reads(runs), ..Self::default() };
         let mut counts = BTreeMap::<_, Vec<_>>::new();
         let mut responses = BTreeMap::<_, Vec<Vec<Words>>>::new();
@@ -171,15 +171,6 @@ fn active_reads(runs: &[Arc<History>]) -> BTreeSet<SiteName> {
     active
 }
 
-/// Every word that the clients have sent.
-pub(crate) fn sent_words(run: &History) -> Words {
-    run.requests
-        .iter()
-        .chain(&run.reads)
-        .flat_map(|request| request.tokens.iter().cloned())
-        .collect()
-}
-
 /// Only HTTP has responses whose words are known to be the application's.
 pub(crate) fn returned_names(call: &Operation) -> Words {
     if !call.returned.first().is_some_and(|data| data.starts_with(b"HTTP/1.")) {
@@ -251,7 +242,7 @@ impl Alignment {
             slots: received.map(|request| (request, Standing::Unsent)).collect(),
         };
         let mut attempts = own_attempts(run, workload);
-        let sent = sent_words(run);
+        let sent = run.sent_words();
         for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
             attempts.retain(|attempt| !matcher.acknowledge(attempt, closeness, &sent));
             attempts.retain(|attempt| !matcher.repeats_acknowledged(attempt, closeness));

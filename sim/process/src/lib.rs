@@ -69,5 +69,5 @@ pub use plan_files::reserve_for_plans;
 pub use prepared::Preparation;
 pub use program::{Limits, Program};
 pub use remark::Remark;
-pub use service::{Postgres, Redis, ServiceError};
+pub use service::{MySql, Postgres, Redis, ServiceError};
 pub use sources::Sources;

@@ -43,8 +43,8 @@ impl RequestReader {
     }
 }
 
-/// Whether the HTTP/1 request in these packets has the signature of a webhook or an idempotency key. Its
-/// server then has to expect a second delivery.
+/// Whether the HTTP/1 request in these packets has an idempotency key, or the signature or the path of a webhook.
+/// Its server then has to expect a second delivery.
 pub fn expects_redelivery<'a>(packets: impl IntoIterator<Item = &'a [u8]>) -> bool {
     let is_marker = |word: &String| matches!(&**word, "signature" | "hmac" | "idempotency");
     let mut reader = http1::Reader::default();
@@ -52,11 +52,23 @@ pub fn expects_redelivery<'a>(packets: impl IntoIterator<Item = &'a [u8]>) -> bo
         while !bytes.is_empty() {
             if let http1::Piece::Head(head) = reader.read(&mut bytes, http1::Message::Request) {
                 let mut names = head.headers.iter().map(|(name, _)| field_name::split(name));
-                return names.any(|words| words.iter().any(is_marker));
+                return names.any(|words| words.iter().any(is_marker))
+                    || is_webhook_path(&head.target);
             }
         }
     }
     false
+}
+
+/// Whether a path is like `/webhook` or `/webhooks/stripe`. One that only ends in the plural manages subscriptions.
+fn is_webhook_path(target: &str) -> bool {
+    let path = target.split('?').next().unwrap_or_default().trim_end_matches('/');
+    let mut segments = path.rsplit('/');
+    let last = segments.next().unwrap_or_default();
+    let is_provider =
+        last.chars().all(|letter| letter.is_ascii_lowercase() || "-_".contains(letter));
+    field_name::split(last).last().is_some_and(|word| word == "webhook")
+        || is_provider && matches!(segments.next(), Some("webhook" | "webhooks"))
 }
 
 /// The relation of a new request to the attempts so far.

@@ -1,6 +1,7 @@
 //! A host's disk: its files, active faults and backups.
 
 mod access;
+mod tap;
 
 use libc::{EIO, ENOSPC};
 use std::io;
@@ -73,6 +74,8 @@ pub(super) struct Disk {
     /// `None` unless the plan restores this disk.
     backups: Option<Backups>,
     restores: u32,
+    /// The files' number of changes when taps last saw them.
+    reported_changes: Option<u64>,
 }
 
 struct Write {
@@ -203,6 +206,7 @@ impl Disk {
     /// Applies a kill or a power loss, once the dead process has been dropped.
     pub(super) fn apply_losses(&mut self, now_ns: u64) {
         self.files.world_ns = now_ns;
+        self.reported_changes = None;
         if let Some(snapshot) = self.at_death.take() {
             self.files.roll_back(snapshot);
         }

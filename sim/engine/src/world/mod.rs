@@ -159,6 +159,8 @@ use context::ThreadClaim;
 use engine::Core;
 use process::{Boot, Process};
 
+#[doc(hidden)]
+pub use crate::kernel::file::DiskFiles;
 pub use crate::kernel::file::Filesystem;
 pub use crate::kernel::socket::Capacity;
 pub use crate::kernel::socket::tls::TlsTerminator;

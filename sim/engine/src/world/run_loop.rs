@@ -114,8 +114,12 @@ impl World {
             let Core { scheduler, hosts, .. } = &mut *core;
             let next = scheduler.pop(hosts);
             drop(core);
-            if let Some(end) = next.and_then(|host| self.run_host(host)) {
-                return Some(end);
+            if let Some(host) = next {
+                let end = self.run_host(host);
+                self.core.borrow_mut().report_disk(host);
+                if end.is_some() {
+                    return end;
+                }
             }
         }
     }

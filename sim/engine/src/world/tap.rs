@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::kernel::file::DiskFiles;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
 /// An observation passed to [`World::tap`](super::World::tap).
@@ -75,11 +76,13 @@ pub enum StreamEnd {
 
 type Tap = Box<dyn FnMut(&Tapped)>;
 type ArrivalTap = Box<dyn FnMut(&ArrivedPacket)>;
+type DiskTap = Box<dyn FnMut(&str, u64, &DiskFiles<'_>)>;
 
 #[derive(Default)]
 pub(super) struct Taps {
     pub(super) senders: Vec<Tap>,
     pub(super) arrivals: Vec<ArrivalTap>,
+    pub(super) disks: Vec<DiskTap>,
 }
 
 impl Taps {

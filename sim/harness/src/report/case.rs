@@ -13,6 +13,7 @@ use crate::accept::{Status, Table};
 use crate::count::counted;
 use crate::rule::Demand;
 use crate::run::{Finding, Offender};
+use crate::stand_in::DefaultRule;
 use crate::sweep::records::{FailureRecord, ReplayRecord};
 use crate::sweep::verdict::{INACTIVE, ONLY_FALLIBLE_CLIENTS};
 use crate::sweep::{ClassRecord, Example, Outcome, PlanStatus, Replayed, Results};
@@ -134,6 +135,11 @@ pub fn of_results(results: &Results) -> Vec<Case> {
 
 fn of_rules(results: &Results, group: &str) -> Vec<Case> {
     let mut rules = results.definition.rules.clone();
+    for rule in results.own_rules().into_iter().filter_map(DefaultRule::named) {
+        if rules.iter().all(|(name, _)| name != rule.name()) {
+            rules.push((rule.name().into(), rule.meaning().into()));
+        }
+    }
     // An `ensure!` check becomes known only when it fails.
     for failure in results.first_failures() {
         if rules.iter().all(|(name, _)| *name != failure.finding) {

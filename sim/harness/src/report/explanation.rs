@@ -292,13 +292,8 @@ impl<'a> Explanation<'a> {
     /// The broken rule and its statement.
     fn demanded(&self) -> String {
         let class = self.finding.class();
-        let demands = Finding::demanded(self.system, &self.plan.work);
-        let demand = demands.into_iter().find(|demand| demand.name == class);
-
-        match demand {
-            Some(demand) => {
-                format!("This breaks `{class}`: {}", demand.meaning)
-            }
+        match self.finding.meaning(self.system, &self.plan.work) {
+            Some(meaning) => format!("This breaks `{class}`: {meaning}"),
             None => format!("This breaks `{class}`."),
         }
     }

@@ -17,6 +17,7 @@ pub mod case;
 mod class;
 mod clients;
 mod core_faults;
+mod databases;
 #[doc(hidden)]
 pub mod count {
     pub use crate::count::counted;

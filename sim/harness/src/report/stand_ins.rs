@@ -42,6 +42,7 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
             .iter()
             .filter_map(|(host, operation, fact)| remark(host, operation, fact, interface)),
     );
+    lines.extend(super::databases::lines(results));
     lines
 }
 
@@ -98,7 +99,20 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         )
     };
     Some(match fact {
-        Fact::Received(_) | Fact::MatchedRoute | Fact::DeclaredHarmless | Fact::Question(_) => {
+        Fact::Received(_)
+        | Fact::MatchedRoute
+        | Fact::DeclaredHarmless
+        | Fact::Question(_)
+        | Fact::ComparedTable
+        | Fact::VaryingTable
+        | Fact::DriftingTable
+        | Fact::LargeTable
+        | Fact::RecordedRow
+        | Fact::WaitingRow
+        | Fact::OvertakenRow { .. }
+        | Fact::UnknownColumn
+        | Fact::UnreadRows { .. }
+        | Fact::UnreadStore => {
             return None;
         }
         Fact::RecordedFailure { record, faults } => format!(

@@ -227,6 +227,9 @@ fn verdict(results: &Results) -> String {
             let hosts = one_line(&unreached.join(", "));
             let _ = write!(remaining, "\nNOT CHECKED: the calls to {hosts}, which no run made");
         }
+        if let Some(line) = super::databases::unread_stores(results) {
+            let _ = write!(remaining, "\n{}", one_line(&line));
+        }
         if let Some(count) = questions::count(results) {
             let _ = write!(remaining, "\nNOT SETTLED: {count}, which the lines above would answer");
         }

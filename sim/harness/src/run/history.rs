@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use holdover_history::rows::RowWrite;
 use holdover_history::{
     Delivery, History, Host, HostKind, Kind, Observed, Operation, OutsideWrite, Reply, Store,
 };
@@ -62,7 +63,13 @@ pub(super) fn is_own_call(call: &Call) -> bool {
 }
 
 /// The history of a world with these calls. Its operations are the [own](is_own_call) ones, in order.
-pub(super) fn of(world: &World, calls: &[Call], sights: &Sights, stand_ins: &[StandIn]) -> History {
+pub(super) fn of(
+    world: &World,
+    calls: &[Call],
+    sights: &Sights,
+    stand_ins: &[StandIn],
+    file_writes: Vec<RowWrite>,
+) -> History {
     let hosts = world.hosts();
     let replicas = replicas(&hosts);
     let mut places = Vec::new();
@@ -94,6 +101,8 @@ pub(super) fn of(world: &World, calls: &[Call], sights: &Sights, stand_ins: &[St
     History::new(Observed {
         operations,
         writes,
+        file_writes,
+        replicas,
         syncs_ns: sights.syncs_ns.clone(),
         stops_ns: sights.stops_ns.clone(),
         has_failed_client: world.has_failed_client(),
@@ -193,7 +202,12 @@ fn number<K: Ord>(numbers: &mut BTreeMap<K, usize>, key: K) -> usize {
 
 /// The servers with names such as `worker-1` and `worker-2`. Clients are not interchangeable.
 pub(super) fn replicas(hosts: &[HostFacts]) -> Vec<String> {
-    let servers = || hosts.iter().filter(|host| !host.is_client).map(|host| &host.name);
+    let servers = || {
+        hosts
+            .iter()
+            .filter(|host| !host.is_client && !is_inspector(&host.name))
+            .map(|host| &host.name)
+    };
     let numbered = || servers().filter(|name| name[site_role(name).len()..].starts_with('-'));
     let has_twin = |name: &&String| {
         numbered().any(|other| other != *name && site_role(other) == site_role(name))

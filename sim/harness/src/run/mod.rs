@@ -27,6 +27,7 @@ mod own_panic;
 mod quiet;
 mod recipe;
 mod references;
+mod rows;
 mod same_result;
 mod stand_ins;
 mod stoppage;
@@ -64,6 +65,8 @@ pub(crate) use offender::Offender;
 use quiet::Quiet;
 use recipe::Recipe;
 use references::Collected;
+use rows::RowCheck;
+use rows::reading::Databases;
 use stand_ins::StandIns;
 use stoppage::StoppedWork;
 use triage::Triage;
@@ -86,6 +89,12 @@ pub(crate) const RULE_HOST: &str = "rule-command-";
 /// Whether a host only checks the final state, and is not part of the system.
 pub fn is_inspector(host: &str) -> bool {
     host == INSPECTOR || host.starts_with(RULE_HOST)
+}
+
+/// The name of a further host for a check. `count` is the number of those so far.
+fn next_rule_host(count: &mut usize) -> String {
+    *count += 1;
+    format!("{RULE_HOST}{count}")
 }
 
 /// The result of one run.
@@ -247,6 +256,7 @@ fn execute(
     if let Some(stand_ins) = &course.stand_ins {
         activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
     }
+    activity.stand_ins.extend(course.rows.facts(run.finding.is_some()).cloned());
     if course.is_stopped_work(run.finding.as_ref()) {
         activity.stopped_work = course.stopped_work.take().map(Box::new);
         activity.offender = activity.stopped_work.as_ref().map(|stopped| stopped.site.clone());
@@ -325,6 +335,10 @@ struct Course {
     runner: Rc<RuleRunner>,
     triage: Rc<Triage>,
     stand_ins: Option<Rc<StandIns>>,
+    databases: Option<Rc<Databases>>,
+    rows: RowCheck,
+    /// The time at which the run began to look ahead.
+    looks_ahead_from_ns: u64,
     has_clients: bool,
     policy: Policy,
     settles_within: Duration,
@@ -334,13 +348,13 @@ struct Course {
     settled_at: Duration,
     /// The activity until the final checks began.
     activity: Option<Activity>,
-    /// The number of hosts that have run a rule's program.
+    /// The number of hosts that have run a rule's program, or read rows.
     rule_hosts: usize,
     /// The subscriptions of the rules that have compared a result.
     compared: BTreeSet<String>,
     /// Whether each rule that compares with references could judge this run.
     judged: BTreeMap<String, bool>,
-    /// Stays empty without stand-ins.
+    /// Stays empty without stand-ins and databases.
     sights: Rc<RefCell<Sights>>,
     stopped_work: Option<StoppedWork>,
     /// See [`Purpose::Isolate`].
@@ -390,12 +404,20 @@ impl Course {
         let policy = Policy::of(&world);
         let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let stand_ins = StandIns::attach(system, &mut world);
-        let sights = if stand_ins.is_some() { Sights::watch(&mut world) } else { Rc::default() };
+        let databases = Databases::new(system.databases(&plan.work)).map(Rc::new);
+        let sights = if stand_ins.is_some() || databases.is_some() {
+            Sights::watch(&mut world)
+        } else {
+            Rc::default()
+        };
         Ok(Self {
             world,
             runner,
             triage,
             stand_ins,
+            databases,
+            rows: RowCheck::default(),
+            looks_ahead_from_ns: 0,
             has_clients,
             policy,
             settles_within,
@@ -418,6 +440,11 @@ impl Course {
         let mut heard = runner.rules.borrow().heard();
         for (subscription, was_received) in &mut heard {
             *was_received |= compared.contains(subscription);
+        }
+        for subscription in compared {
+            if heard.iter().all(|(declared, _)| declared != subscription) {
+                heard.push((subscription.clone(), true));
+            }
         }
         let (secrets, mut records) = (world.secrets(), world.records().to_vec());
         for record in &mut records {
@@ -444,6 +471,11 @@ impl Course {
         mut purpose: Purpose<'_>,
     ) -> Result<(), Finding> {
         let is_reference = matches!(purpose, Purpose::Refer { .. });
+        if let Some(databases) = &self.databases
+            && (is_reference || !system.skips_verdict())
+        {
+            databases.watch_files(&mut self.world);
+        }
         let settles_within = self.settles_within;
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
@@ -566,17 +598,12 @@ impl Course {
         within: Duration,
     ) -> Result<(), Finding> {
         for (rule, add) in programs {
-            let host = self.next_rule_host();
+            let host = next_rule_host(&mut self.rule_hosts);
             add(&mut self.world, &host);
             let result = self.finish_command(&rule, within);
             self.triage.sift(&rule, result)?;
         }
         Ok(())
-    }
-
-    fn next_rule_host(&mut self) -> String {
-        self.rule_hosts += 1;
-        format!("{RULE_HOST}{}", self.rule_hosts)
     }
 
     /// Waits for a rule's program, whose failure breaks that rule.

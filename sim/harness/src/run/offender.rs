@@ -17,7 +17,7 @@ const MISSING: &str = " (missing)";
 /// The site of a failure. Two are equal if they are the same operation, however their reports abbreviate it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Offender {
-    /// The name of the request or, if no decoded one is behind the event, `event NAME`.
+    /// The name of the request or, if no decoded one is behind the failure, `event NAME` or `table NAME`.
     pub(crate) label: String,
     /// The role that received the request.
     server: Option<String>,
@@ -44,6 +44,12 @@ impl Offender {
         let label = names.iter().find(|name| !taken.contains(*name)).unwrap_or(&own.text).clone();
         let server = Some(site_role(&call.server).into());
         Self { label, server, names, is_missing: false, released: None }
+    }
+
+    /// The site of rows that are wrong.
+    pub(super) fn of_table(name: &str) -> Self {
+        let label = format!("table {name}");
+        Self { label, server: None, names: Vec::new(), is_missing: false, released: None }
     }
 
     /// The request that an event's host was handling, or else its own last write.

@@ -12,6 +12,9 @@ use crate::world::{HostFacts, LinkProfile, Order};
 /// The time that a reference gives jobs which outlast their clients. The settle timeout limits it.
 pub(super) const WAIT: Duration = Duration::from_secs(60);
 
+/// Denials can be injected for this long after the last request of the whole workload.
+pub(super) const DENIAL_MARGIN_US: u64 = 60_000_000;
+
 /// Different waits reveal values that keep changing, such as a heartbeat.
 const WAIT_STEP: Duration = Duration::from_millis(1_300);
 
@@ -46,7 +49,7 @@ pub(super) const ALL_TIMINGS: [u8; 9] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
 pub(crate) struct Recipe {
     /// Its faults only produce the timing, and need not be in the fault model.
     pub(super) plan: Plan,
-    /// The faults on the clients' links, each of which denies the servers one attempt of a request.
+    /// The faults on the clients' links, each of which denies the servers one attempt of a request, or repeats it.
     pub(super) denials: Vec<PlannedFault>,
     /// The time for jobs after the clients have finished.
     pub(super) wait: Duration,
@@ -95,6 +98,18 @@ impl Recipe {
             has_outputs: true,
             shares_boots: index == 0,
         }
+    }
+
+    /// Adds faults on the clients' links. The workload's last request is at `last_request_ns`.
+    pub(super) fn deny(
+        &mut self,
+        faults: impl IntoIterator<Item = PlannedFault>,
+        last_request_ns: u64,
+    ) {
+        if self.denials.is_empty() {
+            self.plan.heal_at_us += last_request_ns / 1_000 + DENIAL_MARGIN_US;
+        }
+        self.denials.extend(faults);
     }
 
     /// A plan without its faults. Its clients draw the same random workload, and it lasts at least `until` this

@@ -129,7 +129,7 @@ impl Course {
         !self.world.faults_fired().is_empty() || self.is_looking_ahead()
     }
 
-    fn is_looking_ahead(&self) -> bool {
+    pub(super) fn is_looking_ahead(&self) -> bool {
         self.runner.muted.borrow().is_some()
     }
 

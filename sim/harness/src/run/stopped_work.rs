@@ -15,9 +15,8 @@ use super::offender::Offender;
 use super::recipe::Recipe;
 use super::references::{self, Matched, References, denial};
 use super::stand_ins::StandIns;
-use super::stoppage::StoppedWork;
+use super::stoppage::{Deadline, Progress, StoppedWork};
 use super::{Course, Purpose, execute, watchdog};
-use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::stand_in::DefaultRule;
@@ -34,6 +33,9 @@ const RULE: DefaultRule = DefaultRule::WorkFinishes;
 impl StoppedWork {
     /// The host and the source line of each step of the explanation, by its number. Finding them takes a run.
     pub(crate) fn source_lines(&self, system: &AnySystem) -> Vec<(usize, String, SourceLine)> {
+        if self.steps.is_empty() {
+            return Vec::new();
+        }
         let located = references::locate(system, &self.recipe, &self.steps, self.last_step_us);
         let mut lines: Vec<_> = located
             .into_iter()
@@ -43,22 +45,6 @@ impl StoppedWork {
         lines.dedup_by_key(|(number, ..)| *number);
         lines
     }
-}
-
-/// The state of a run's work at one moment.
-pub(super) enum Progress {
-    /// It has finished, has failed on record, or cannot be judged.
-    Settled,
-    /// Some write is missing, and may still come.
-    Open,
-    Stopped(Box<StoppedWork>),
-}
-
-/// Whether the work has had its time.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Deadline {
-    Ahead,
-    Passed,
 }
 
 impl Course {
@@ -86,9 +72,10 @@ impl Course {
         self.stopped_work.insert(stopped).broken.clone()
     }
 
-    /// Whether a finding is this run's violation of `work-finishes`.
+    /// Whether a finding is this run's stopped work.
     pub(super) fn is_stopped_work(&self, finding: Option<&Finding>) -> bool {
-        self.stopped_work.is_some() && finding.is_some_and(|finding| finding.class() == RULE.name())
+        let both = self.stopped_work.as_ref().zip(finding);
+        both.is_some_and(|(stopped, finding)| finding.class() == stopped.broken.rule)
     }
 
     /// Whether some write was missing at the latest check.
@@ -96,7 +83,29 @@ impl Course {
         self.stand_ins.as_ref().is_some_and(|stand_ins| stand_ins.has_open_work.get())
     }
 
+    /// Rows are looked at once the effects have settled, because they follow from those.
     pub(super) fn progress(
+        &mut self,
+        system: &AnySystem,
+        plan: &Plan,
+        deadline: Deadline,
+    ) -> Progress {
+        match self.effect_progress(system, plan, deadline) {
+            Progress::Settled => self.row_progress(system, plan, deadline),
+            unsettled => unsettled,
+        }
+    }
+
+    /// The progress of the work that had stopped before the run looked ahead. Time has changed the other rows.
+    pub(super) fn late_progress(&mut self, system: &AnySystem, plan: &Plan) -> Progress {
+        if self.stopped_work.as_ref().is_some_and(|stopped| stopped.is_of_rows) {
+            self.row_progress(system, plan, Deadline::Passed)
+        } else {
+            self.effect_progress(system, plan, Deadline::Passed)
+        }
+    }
+
+    pub(super) fn effect_progress(
         &mut self,
         system: &AnySystem,
         plan: &Plan,
@@ -196,11 +205,12 @@ impl Check<'_> {
             return Some(Progress::Settled);
         }
         self.stand_ins.has_open_work.set(true);
-        let mut stoppage = finishes::stoppage(history, &least.history, &missing, baseline, &[]);
+        let mut stoppage =
+            finishes::stoppage_of_effects(history, &least.history, &missing, baseline, &[]);
         if let Ending::Recorded(_) = stoppage.ending {
             // Housekeeping may also start after the references have ended.
             let lasting = self.course.lasting_history(references);
-            stoppage = finishes::stoppage(
+            stoppage = finishes::stoppage_of_effects(
                 history,
                 &least.history,
                 &missing,
@@ -208,13 +218,16 @@ impl Check<'_> {
                 &Vec::from_iter(lasting.as_deref()),
             );
         }
-        if let Ending::Recorded(record) = stoppage.ending {
-            let record = &history.operations[record];
-            let record = format!(
-                "`{}` to {}",
-                record.label(),
-                record.peer.as_ref().map_or("", |peer| &peer.role)
-            );
+        let record = match &stoppage.ending {
+            Ending::Recorded(record) => {
+                let record = &history.operations[*record];
+                let peer = record.peer.as_ref().map_or("", |peer| &peer.role);
+                Some(format!("`{}` to {peer}", record.label()))
+            }
+            Ending::RecordedInFile { host, label } => Some(format!("`{label}` on {host}")),
+            Ending::Silent | Ending::Unread(_) => None,
+        };
+        if let Some(record) = record {
             self.note(
                 missing[0],
                 Fact::RecordedFailure { record, faults: self.course.faults_in_words() },
@@ -224,8 +237,10 @@ impl Check<'_> {
         if deadline == Deadline::Ahead {
             return Some(Progress::Open);
         }
-        let stopped =
-            stoppage.stops.iter().find_map(|stop| self.stopped(stop, &stoppage.ending, &least));
+        let stopped = stoppage.stops.iter().find_map(|stop| {
+            let write = missing.iter().find(|write| write.call == Some(stop.goal))?;
+            self.stopped(stop, write, &stoppage.ending, &least)
+        });
         Some(stopped.map_or(Progress::Settled, |stopped| Progress::Stopped(Box::new(stopped))))
     }
 
@@ -237,7 +252,8 @@ impl Check<'_> {
     /// The violation at a stop, unless it is known, cancelled or doubtful.
     fn stopped(
         &self,
-        stop: &Stop<'_>,
+        stop: &Stop,
+        write: &OutsideWrite,
         ending: &Ending,
         reference: &Matched,
     ) -> Option<StoppedWork> {
@@ -246,59 +262,56 @@ impl Check<'_> {
         if self.course.triage.accepts_at(RULE.name(), Some(&site)) {
             return None;
         }
-        if let Some(first) = stop.overtakers.first().filter(|_| !self.stops_alone(&stop.overtakers))
-        {
-            let request = self.history.operations[*first].label().into();
-            self.note(stop.write, Fact::Overtaken { request });
+        if let Some(request) = self.course.overtaker(&self.references, self.history, stop) {
+            self.note(write, Fact::Overtaken { request });
             return None;
         }
-        let interface = self.references.system.interface();
-        let wording =
-            StopWording { stop, history: self.history, reference: &reference.history, interface };
+        let wording = StopWording { stop, history: self.history, reference: &reference.history };
         if let Ending::Unread(_) = ending {
             let question = Question {
                 doubt: Doubt::UnreadStore,
                 rule: RULE.name().into(),
                 site: Some(site.entry(&BTreeSet::new())),
-                route: stop.write.write.route.clone(),
+                route: write.write.route.clone(),
                 faults: self.course.faults_in_words(),
-                evidence: wording.evidence(),
+                evidence: wording.evidence(write),
             };
-            self.note(stop.write, Fact::Question(Box::new(question)));
+            self.note(write, Fact::Question(Box::new(question)));
             return None;
         }
-        let steps = wording.steps().map(|index| &reference.history.operations[index]);
-        let probes = steps.map(|step| {
-            let from = step.host.name.to_string();
-            let to = step.peer_name().unwrap_or_default().to_owned();
-            let trigger = Trigger::BeforePacket {
-                from: from.clone(),
-                to: to.clone(),
-                nth: step.delivery.packet.unwrap_or(u64::MAX),
-            };
-            PlannedFault { trigger, fault: Fault::Late { from, to, extra_us: 1 } }
-        });
-        Some(StoppedWork {
-            broken: Broken {
-                rule: RULE.name().into(),
-                host: None,
-                explanation: wording.explanation(),
-                subject: Box::default(),
-            },
-            site,
-            recipe: reference.recipe.clone(),
-            steps: probes.collect(),
-            last_step_us: stop.write.at_ns / 1_000,
-        })
+        let explanation = wording.explanation(write, self.references.system.interface());
+        let broken =
+            Broken { rule: RULE.name().into(), host: None, explanation, subject: Box::default() };
+        let steps: Vec<_> = wording.steps().collect();
+        Some(StoppedWork::new(broken, site, &reference.recipe, &reference.history, &steps))
+    }
+}
+
+impl Course {
+    /// The label of a later request that has cancelled the work, if the work finishes without those.
+    pub(super) fn overtaker(
+        &self,
+        references: &References<'_>,
+        history: &History,
+        stop: &Stop,
+    ) -> Option<String> {
+        let first = *stop.overtakers.first()?;
+        let is_cancelled = !self.stops_alone(references, history, &stop.overtakers);
+        is_cancelled.then(|| history.operations[first].label().into())
     }
 
     /// Whether the plan also breaks the rule if the servers never receive these later requests.
-    fn stops_alone(&self, overtakers: &[usize]) -> bool {
-        if self.course.is_isolated {
+    fn stops_alone(
+        &self,
+        references: &References<'_>,
+        history: &History,
+        overtakers: &[usize],
+    ) -> bool {
+        if self.is_isolated {
             return true;
         }
-        let References { system, plan, pulse, .. } = &self.references;
-        let triggers = self.course.request_triggers(self.history);
+        let References { system, plan, pulse, .. } = references;
+        let triggers = self.request_triggers(history);
         let requests = triggers.iter().map(|(call, trigger)| (trigger, overtakers.contains(call)));
         let denials = denial::faults(&requests.collect::<Vec<_>>());
         let key = format!("{} {plan:?} {denials:?}", system.calibration_key(plan.work.clone()));

@@ -35,7 +35,9 @@ impl Triage {
         world: &mut World,
         reference_wait: Duration,
     ) -> Rc<Self> {
-        let has_sites = !world.programs().is_empty() || !system.stand_ins().is_empty();
+        let has_sites = !world.programs().is_empty()
+            || !system.stand_ins().is_empty()
+            || !system.databases(&plan.work).is_empty();
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);

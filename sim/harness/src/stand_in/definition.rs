@@ -107,6 +107,7 @@ impl StandIn {
                 | DefaultRule::NoStaleOverwrite => true,
                 DefaultRule::WorkFinishes => self.checks_work,
                 DefaultRule::SameData => self.checks_data,
+                DefaultRule::EffectRecorded => false,
             }
     }
 

@@ -79,6 +79,29 @@ pub(crate) enum Fact {
     Overtaken {
         request: String,
     },
+    /// The workload writes this table, and its rows are compared. The facts from here on are about databases.
+    ComparedTable,
+    /// Fault-free runs end with different rows in it.
+    VaryingTable,
+    /// Time alone changes it.
+    DriftingTable,
+    LargeTable,
+    /// A row of it records a failure, or is left from a failed attempt.
+    RecordedRow,
+    /// A row of it waits for a person.
+    WaitingRow,
+    /// Its work never finished, because this later request of a client came first.
+    OvertakenRow {
+        request: String,
+    },
+    /// A setting names this table or column, which does not exist.
+    UnknownColumn,
+    /// The rows of a database server could not be read.
+    UnreadRows {
+        reason: String,
+    },
+    /// The workload writes to a store whose data is never read.
+    UnreadStore,
 }
 
 impl From<Gap> for Fact {
@@ -91,7 +114,7 @@ impl From<Gap> for Fact {
     }
 }
 
-/// Facts, each after its stand-in and its operation or route.
+/// Facts, each after its host and its operation, route or table.
 pub(crate) type Facts = BTreeSet<(String, String, Fact)>;
 
 struct Guess {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::interface::Interface;
 
-/// A question about one operation of a stand-in.
+/// A question about one operation of a stand-in, or about a table or column of a database.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct Question {
     pub(crate) doubt: Doubt,
@@ -50,6 +50,10 @@ impl Question {
             Doubt::Bookkeeping => {
                 format!("May this field of {request} differ after a fault, as a version does?")
             }
+            Doubt::Rows => format!("May `{operation}` on {host} differ like this after a fault?"),
+            Doubt::Unrecorded => format!(
+                "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
+            ),
             Doubt::UnreadStore => format!(
                 "Is the failure of {request} recorded? Its sender then wrote to a file or a store that holdover cannot read."
             ),
@@ -62,9 +66,10 @@ impl Question {
             Doubt::Update | Doubt::Bookkeeping => REPEATABLE,
             Doubt::NoEffect | Doubt::Notice => NO_EFFECT,
             // Another class would also hide the route's real duplicates.
-            Doubt::Reversal | Doubt::OtherEffect | Doubt::UnreadStore => {
+            Doubt::Reversal | Doubt::OtherEffect | Doubt::UnreadStore | Doubt::Unrecorded => {
                 return self.known(interface);
             }
+            Doubt::Rows => return in_host(host, &ignore_line(operation, interface), interface),
         };
         self.route_table(host, operation, &class, interface)
     }
@@ -73,10 +78,14 @@ impl Question {
     pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
         match self.doubt {
             // As an effect, the update could no longer be repeated.
-            Doubt::Bookkeeping if interface.is_file() => {
-                format!("# Add this line to [hosts.{}]\nsame-data = true", toml_key(host))
+            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded => {
+                let line = if interface.is_file() {
+                    format!("{} = true", self.rule)
+                } else {
+                    ".exact_data(true)".into()
+                };
+                in_host(host, &line, interface)
             }
-            Doubt::Bookkeeping => ".exact_data(true)".into(),
             _ => self.route_table(host, operation, &EFFECT, interface),
         }
     }
@@ -113,6 +122,24 @@ impl Question {
             "[[known]]\nrule = \"{rule}\"\n{}reason = \"It is intended.\"",
             site.collect::<String>()
         )
+    }
+}
+
+/// A line for a host's table in a system file, or a call in Rust.
+fn in_host(host: &str, line: &str, interface: Interface) -> String {
+    if interface.is_file() {
+        format!("# Add this line to [hosts.{}]\n{line}", toml_key(host))
+    } else {
+        line.into()
+    }
+}
+
+/// The setting that leaves out a table or a column.
+pub(crate) fn ignore_line(entry: &str, interface: Interface) -> String {
+    if interface.is_file() {
+        format!("ignore = [{}]", toml::Value::from(entry))
+    } else {
+        format!(".ignore({entry:?})")
     }
 }
 

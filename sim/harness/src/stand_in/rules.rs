@@ -9,7 +9,7 @@ use holdover_standin::Write;
 use crate::rule::{Broken, Demand, Judge};
 use crate::world::Record;
 
-/// A rule that stand-ins bring.
+/// A rule that stand-ins or databases bring.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub enum DefaultRule {
@@ -18,16 +18,26 @@ pub enum DefaultRule {
     NoStaleOverwrite,
     WorkFinishes,
     SameData,
+    EffectRecorded,
 }
 
 impl DefaultRule {
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::EffectOnce,
         Self::OneIntentPerKey,
         Self::NoStaleOverwrite,
         Self::WorkFinishes,
         Self::SameData,
+        Self::EffectRecorded,
     ];
+
+    /// Those that databases bring. A run declares each once it has found rows to which that applies.
+    pub(crate) const OF_ROWS: [Self; 3] =
+        [Self::WorkFinishes, Self::SameData, Self::EffectRecorded];
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|rule| rule.name() == name)
+    }
 
     pub(crate) fn of(breach: &Breach) -> Self {
         match breach {
@@ -47,6 +57,7 @@ impl DefaultRule {
             Self::NoStaleOverwrite => "no-stale-overwrite",
             Self::WorkFinishes => "work-finishes",
             Self::SameData => "same-data",
+            Self::EffectRecorded => "effect-recorded",
         }
     }
 
@@ -59,13 +70,18 @@ impl DefaultRule {
         Self::ALL.into_iter().find(|rule| rule.subscription() == entry)
     }
 
-    fn meaning(self) -> &'static str {
+    pub(crate) fn meaning(self) -> &'static str {
         match self {
             Self::EffectOnce => "No intent takes effect more often than without faults.",
             Self::OneIntentPerKey => "An idempotency key is used for only one intent.",
             Self::NoStaleOverwrite => "An older write does not replace a newer one.",
             Self::WorkFinishes => "Accepted work takes effect, unless its failure is recorded.",
-            Self::SameData => "Each object ends with values that it ends with without faults.",
+            Self::SameData => {
+                "Each object and row ends with values that it ends with without faults."
+            }
+            Self::EffectRecorded => {
+                "The rows say that an effect has landed if, and only if, it has."
+            }
         }
     }
 
@@ -78,6 +94,7 @@ impl DefaultRule {
                 "no server makes a fixed number of writes to a stand-in without faults"
             }
             Self::SameData => "fault-free runs update no object to a fixed value",
+            Self::EffectRecorded => "no write to a table follows an effect without faults",
         }
     }
 }

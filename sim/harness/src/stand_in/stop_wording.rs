@@ -1,15 +1,14 @@
 //! The explanation of work that has stopped, with the remedy that fits.
 
 use holdover_history::rules::finishes::{Remedy, Stop};
-use holdover_history::{History, Kind, Operation};
+use holdover_history::{History, Kind, Operation, OutsideWrite};
 
 use crate::interface::Interface;
 
 pub(crate) struct StopWording<'a> {
-    pub(crate) stop: &'a Stop<'a>,
+    pub(crate) stop: &'a Stop,
     pub(crate) history: &'a History,
     pub(crate) reference: &'a History,
-    pub(crate) interface: Interface,
 }
 
 impl StopWording<'_> {
@@ -18,23 +17,31 @@ impl StopWording<'_> {
         [self.stop.request, self.stop.last_step, Some(self.stop.missing_step)].into_iter().flatten()
     }
 
-    /// The problem, and the numbered steps.
-    pub(crate) fn evidence(&self) -> String {
-        let Stop { write, request, last_step, missing_step, .. } = self.stop;
+    /// The problem of a missing write to a stand-in, and the numbered steps.
+    pub(crate) fn evidence(&self, missing: &OutsideWrite) -> String {
+        let OutsideWrite { write, host, .. } = missing;
+        format!(
+            "`{}` never took effect on {host}, and nothing reported a failure:{}\nWithout faults, {host} receives {}.",
+            write.operation,
+            self.numbered_steps(),
+            write.request()
+        )
+    }
+
+    /// Each step starts with a line break.
+    pub(crate) fn numbered_steps(&self) -> String {
+        let Stop { request, last_step, missing_step, .. } = self.stop;
         let step = |index: &usize| describe(&self.reference.operations[*index]);
         let lines = [
             request.map(|request| self.request(request)),
             last_step.as_ref().map(|index| format!("The last step that happened: {}", step(index))),
             Some(format!("The first step that did not: {}{}", step(missing_step), self.attempt())),
         ];
-        let mut text = format!(
-            "`{}` never took effect on {}, and nothing reported a failure:",
-            write.write.operation, write.host
-        );
+        let mut text = String::new();
         for (number, line) in (1..).zip(lines.into_iter().flatten()) {
             text.extend([format!("\n  {number}. "), line]);
         }
-        text + &format!("\nWithout faults, {} receives {}.", write.host, write.write.request())
+        text
     }
 
     /// What became of the last attempt at the missing step.
@@ -58,8 +65,8 @@ impl StopWording<'_> {
         }
     }
 
-    pub(crate) fn explanation(&self) -> String {
-        let remedy = match self.stop.remedy {
+    pub(crate) fn remedy(&self) -> &'static str {
+        match self.stop.remedy {
             Remedy::ReturnError => {
                 "Return the error: a request may succeed only once this step is confirmed, or is stored to be \
                  retried."
@@ -84,16 +91,23 @@ impl StopWording<'_> {
                 "No worker takes the job. Give the worker's requests a timeout, and let it reconnect and look for \
                  waiting jobs after an error."
             }
-        };
-        let host = &self.stop.write.host;
-        let exemption = if self.interface.is_file() {
+        }
+    }
+
+    pub(crate) fn explanation(&self, missing: &OutsideWrite, interface: Interface) -> String {
+        let host = &missing.host;
+        let exemption = if interface.is_file() {
             format!(
                 "set `work-finishes = false` in [hosts.{host}], or list the failure under [[known]]"
             )
         } else {
             "use `StandIn::work_finishes(false)` or a `KnownFailure`".into()
         };
-        format!("{} {remedy} If this write may be lost, {exemption}.", self.evidence())
+        format!(
+            "{} {} If this write may be lost, {exemption}.",
+            self.evidence(missing),
+            self.remedy()
+        )
     }
 }
 

@@ -226,7 +226,7 @@ impl Results {
         rules
     }
 
-    fn stand_in_facts(&self) -> impl Iterator<Item = &(String, String, Fact)> {
+    pub(crate) fn stand_in_facts(&self) -> impl Iterator<Item = &(String, String, Fact)> {
         self.counts.situations.activity().into_iter().flat_map(|activity| &activity.stand_ins)
     }
 
@@ -326,7 +326,7 @@ impl Results {
         }
     }
 
-    /// The system's rules, with the built-in invariants that its events activated.
+    /// The system's rules, with the built-in invariants that its events activated, and those for its rows.
     pub(crate) fn own_rules(&self) -> Vec<&str> {
         let built_in = Finding::always_demanded();
         let declared = self.definition.rules.iter().map(|(name, _)| name.as_str());
@@ -335,6 +335,10 @@ impl Results {
         for entry in self.counts.subscriptions.keys() {
             if let Subscription::Invariant { rule } = Subscription::decode(entry) {
                 rules.push(rule);
+            } else if let Some(rule) = DefaultRule::subscribed_as(entry)
+                && !rules.contains(&rule.name())
+            {
+                rules.push(rule.name());
             }
         }
         rules

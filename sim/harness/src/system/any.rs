@@ -13,6 +13,7 @@ use super::calibrations::Calibrations;
 use super::horizon::Horizon;
 use super::references::ReferenceCache;
 use super::{Environment, Scope, System, isolation, probe};
+use crate::database::Database;
 use crate::fault::{Microseconds, PlannedFault};
 use crate::interface::Interface;
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
@@ -68,6 +69,7 @@ trait Erased: Send + Sync {
     fn tell(&self, work: &Value) -> Option<String>;
     fn fixed(&self) -> Vec<String>;
     fn stand_ins(&self) -> Vec<StandIn>;
+    fn databases(&self, work: &Value) -> Vec<Database>;
     fn known_failures(&self) -> Vec<KnownFailure>;
     fn situations(&self) -> Vec<Situation>;
     fn environment(&self) -> Environment;
@@ -127,6 +129,10 @@ impl<S: System> Erased for S {
 
     fn stand_ins(&self) -> Vec<StandIn> {
         System::stand_ins(self)
+    }
+
+    fn databases(&self, work: &Value) -> Vec<Database> {
+        S::Work::deserialize(work).map(|work| System::databases(self, &work)).unwrap_or_default()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
@@ -258,6 +264,11 @@ impl AnySystem {
     /// See [`System::stand_ins`].
     pub fn stand_ins(&self) -> Vec<StandIn> {
         self.erased.stand_ins()
+    }
+
+    /// See [`System::databases`].
+    pub(crate) fn databases(&self, work: &Value) -> Vec<Database> {
+        self.erased.databases(work)
     }
 
     /// See [`System::known_failures`].

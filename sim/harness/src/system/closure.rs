@@ -8,6 +8,7 @@ use proptest::strategy::{Just, Strategy};
 use serde::de::DeserializeOwned;
 
 use super::{Environment, Safeguard, System, isolation};
+use crate::database::Database;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::stand_in::StandIn;
@@ -30,6 +31,7 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
         build: Arc::new(build),
         rules: Vec::new(),
         stand_ins: Vec::new(),
+        databases: Vec::new(),
         known_failures: Vec::new(),
         situations: Vec::new(),
         safeguards: Vec::new(),
@@ -49,6 +51,7 @@ pub struct Closure {
     build: Build,
     rules: Vec<MakeRules>,
     stand_ins: Vec<StandIn>,
+    databases: Vec<Database>,
     known_failures: Vec<KnownFailure>,
     situations: Vec<Situation>,
     safeguards: Vec<(String, Build)>,
@@ -104,6 +107,13 @@ impl Closure {
     #[must_use]
     pub fn stand_in(mut self, stand_in: StandIn) -> Self {
         self.stand_ins.push(stand_in);
+        self
+    }
+
+    /// Compares the rows of a [database](crate::database) with those of fault-free runs.
+    #[must_use]
+    pub fn database(mut self, database: Database) -> Self {
+        self.databases.push(database);
         self
     }
 
@@ -167,6 +177,10 @@ impl System for Closure {
 
     fn rules(&self, (): &()) -> Rules {
         self.rules.iter().fold(Rules::none(), |rules, make| rules.with(make()))
+    }
+
+    fn databases(&self, _: &Self::Work) -> Vec<Database> {
+        self.databases.clone()
     }
 
     fn stand_ins(&self) -> Vec<StandIn> {

@@ -66,6 +66,7 @@ pub use memo::Memo;
 pub use scope::Depth;
 pub(crate) use scope::Scope;
 
+use crate::database::Database;
 use crate::random::Seed;
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
@@ -147,6 +148,11 @@ pub trait System: Send + Sync + 'static {
 
     /// The stand-ins for outside APIs. Each run gets their hosts after [`build`](Self::build), and their rules.
     fn stand_ins(&self) -> Vec<StandIn> {
+        Vec::new()
+    }
+
+    /// The hosts whose rows must end as they do without faults. Each brings its rules.
+    fn databases(&self, _work: &Self::Work) -> Vec<Database> {
         Vec::new()
     }
 

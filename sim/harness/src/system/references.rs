@@ -7,6 +7,7 @@ use holdover_history::{Baseline, History};
 
 use super::memo::Memo;
 use crate::fault::{ClockRange, Trigger};
+use crate::stand_in::facts::Facts;
 use crate::wire::Call;
 use crate::world::Record;
 
@@ -23,6 +24,8 @@ pub(crate) struct Observation {
     pub(crate) records: Vec<Record>,
     /// For each call of a client, by the index of its operation, the trigger at its site.
     pub(crate) triggers: BTreeMap<usize, Trigger>,
+    /// The databases that it could not read, and the settings that named nothing.
+    pub(crate) row_facts: Facts,
     /// `None` if the run failed.
     pub(crate) outputs: Option<(Outputs, ClockRange)>,
     /// The rule that the run broke, or the reason why it did not start.

@@ -149,11 +149,9 @@ fn hosts(run: &Run, events: &[Event]) -> Vec<String> {
 
 fn found(system: &AnySystem, plan: &Plan, run: &Run, place: Place) -> Option<Found> {
     let finding = run.finding.as_ref()?;
-    let demands = Finding::demanded(system, &plan.work);
-    let broken = demands.into_iter().find(|demand| demand.name == finding.class());
     Some(Found {
         rule: finding.class().to_owned(),
-        statement: broken.map(|demand| demand.meaning),
+        statement: finding.meaning(system, &plan.work),
         explanation: finding.explanation(),
         host: finding.host().map(str::to_owned),
         place,

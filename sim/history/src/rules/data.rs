@@ -10,8 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::{Basis, Change, words};
-use holdover_wire::expects_redelivery;
 
+use super::copies::second_requests;
 use super::violation::{Breach, Doubt, Violation};
 use crate::baseline::Baseline;
 use crate::comparison::{is_generated, replace_words};
@@ -20,7 +20,7 @@ use crate::outside::{OutsideWrite, list_item};
 use crate::text::{group, has_digit, is_name, request_line};
 
 /// A version, an epoch or a serial id exceeds its fault-free value by at most this.
-const COUNTER_STEPS_MAX: i64 = 20;
+pub(super) const COUNTER_STEPS_MAX: i64 = 20;
 
 /// The words of a value, in alphabetical order.
 type Value = Vec<String>;
@@ -123,12 +123,9 @@ pub fn applies(baseline: &Baseline, is_checked: impl Fn(&str) -> bool) -> bool {
     all.any(|(name, objects)| steady.contains(&name) && is_checked(&objects[0].writes[0].0.host))
 }
 
-/// Whether a proxy has sent a copy of a request that has neither an idempotency key nor a webhook's signature.
-/// That is a second request, which no reference has.
+/// Whether a proxy has sent a second request in the name of a client. No reference has that.
 pub fn has_second_request(history: &History) -> bool {
-    history.requests.iter().map(|request| &history.operations[request.call]).any(|call| {
-        call.delivery.packet.is_none() && !expects_redelivery(call.sent.iter().map(|data| &**data))
-    })
+    second_requests(history).iter().any(|second| second.is_of_client)
 }
 
 /// The fields that end as in no reference.

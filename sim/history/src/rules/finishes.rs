@@ -10,11 +10,13 @@
 //! the number of requests, so a list counts as its items, and an update only if no later one replaces it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use holdover_standin::{Change, Role};
 
 pub use super::recorded::Ending;
 use super::recorded::ending;
+use super::rows::recorded_in_file;
 use super::violation::is_declared_effect;
 use crate::baseline::Baseline;
 use crate::cause::{self, Rhythm, Step, Trail};
@@ -267,9 +269,9 @@ pub enum Remedy {
 
 /// The place at which work has stopped. An index refers to the reference, unless it is said to be the run's.
 #[derive(Debug)]
-pub struct Stop<'a> {
-    /// The first write that is missing because of it.
-    pub write: &'a OutsideWrite,
+pub struct Stop {
+    /// The index of the first write that is missing because of it.
+    pub goal: usize,
     /// The index of the request that caused the work. `None` if a server started it by itself.
     pub request: Option<usize>,
     /// The index of that request in the run.
@@ -290,24 +292,23 @@ pub struct Stop<'a> {
 
 /// Where and how a run's work has stopped.
 #[derive(Debug)]
-pub struct Stoppage<'a> {
+pub struct Stoppage {
     /// One for each cause.
-    pub stops: Vec<Stop<'a>>,
+    pub stops: Vec<Stop>,
     /// Whether the system has taken note.
     pub ending: Ending,
 }
 
-/// Explains the [`missing`] writes. `usual` are further fault-free runs, whose writes record no failure.
-pub fn stoppage<'a>(
+/// Explains the missing writes, which have these indices in the reference. `usual` are further fault-free runs, whose writes record no failure.
+pub fn stoppage(
     history: &History,
     reference: &History,
-    missing: &[&'a OutsideWrite],
+    goals: &[usize],
     baseline: &Baseline,
     usual: &[&History],
-) -> Stoppage<'a> {
+) -> Stoppage {
     let steps = cause::steps(&reference.operations, reference.end_ns);
-    let trails: Vec<_> =
-        missing.iter().filter_map(|write| Some((*write, Trail::of(&steps, write.call?)))).collect();
+    let trails: Vec<_> = goals.iter().map(|goal| Trail::of(&steps, *goal)).collect();
     let progress = Progress {
         history,
         steps: &steps,
@@ -315,19 +316,33 @@ pub fn stoppage<'a>(
         reference,
     };
     let mut causes: Vec<_> =
-        trails.iter().map(|(write, trail)| progress.stop(write, trail)).collect();
+        goals.iter().zip(&trails).map(|(goal, trail)| progress.stop(*goal, trail)).collect();
     let mut sites = BTreeSet::new();
     causes.retain(|stop| sites.insert(steps[stop.site].site));
-    let trails: Vec<_> = trails.into_iter().map(|(_, trail)| trail).collect();
     let known =
         baseline.runs.iter().map(|run| &**run).chain(usual.iter().copied()).chain([reference]);
-    let ending = match ending(history, &steps, &trails, &known.collect::<Vec<_>>()) {
-        Ending::Unread(_) if missing.iter().any(|write| is_declared_effect(write)) => {
-            Ending::Silent
+    Stoppage { stops: causes, ending: ending(history, &steps, &trails, &known.collect::<Vec<_>>()) }
+}
+
+/// The [`stoppage`] of the [`missing`] writes to stand-ins.
+pub fn stoppage_of_effects(
+    history: &History,
+    reference: &History,
+    missing: &[&OutsideWrite],
+    baseline: &Baseline,
+    usual: &[&History],
+) -> Stoppage {
+    let goals: Vec<_> = missing.iter().filter_map(|write| write.call).collect();
+    let mut stoppage = stoppage(history, reference, &goals, baseline, usual);
+    if let Ending::Unread(host) = &stoppage.ending {
+        if let Some(label) = recorded_in_file(history, host, baseline) {
+            stoppage.ending =
+                Ending::RecordedInFile { host: Arc::clone(host), label: label.into() };
+        } else if missing.iter().any(|write| is_declared_effect(write)) {
+            stoppage.ending = Ending::Silent;
         }
-        other => other,
-    };
-    Stoppage { stops: causes, ending }
+    }
+    stoppage
 }
 
 /// A run beside the steps of its reference.
@@ -339,7 +354,7 @@ struct Progress<'a> {
 }
 
 impl Progress<'_> {
-    fn stop<'a>(&self, write: &'a OutsideWrite, trail: &Trail) -> Stop<'a> {
+    fn stop(&self, goal: usize, trail: &Trail) -> Stop {
         let earlier = &trail.steps[..trail.steps.len() - 1];
         let last_place = earlier.iter().rposition(|step| self.has_happened(*step));
         let missing_step = trail.steps[last_place.map_or(0, |place| place + 1)];
@@ -372,7 +387,7 @@ impl Progress<'_> {
             None => (missing_step, Remedy::Outbox),
         };
         Stop {
-            write,
+            goal,
             request: trail.request,
             acknowledged,
             last_step: last_place.map(|place| trail.steps[place]),
@@ -380,7 +395,7 @@ impl Progress<'_> {
             attempt,
             site,
             remedy,
-            overtakers: self.overtakers(write, trail.request),
+            overtakers: self.overtakers(goal, trail.request),
         }
     }
 
@@ -434,9 +449,11 @@ impl Progress<'_> {
 
     /// The acknowledged requests that follow a background write in the reference. Another creation at the
     /// site of the work's own request is another piece of work.
-    fn overtakers(&self, write: &OutsideWrite, request: Option<usize>) -> Vec<usize> {
+    fn overtakers(&self, goal: usize, request: Option<usize>) -> Vec<usize> {
+        let write = &self.reference.operations[goal];
+        let landed_ns = write.delivery.arrived_ns.unwrap_or(write.at_ns);
         let request = request.map(|request| &self.reference.operations[request]);
-        if request.is_some_and(|request| request.end_ns() >= write.at_ns) {
+        if request.is_some_and(|request| request.end_ns() >= landed_ns) {
             return Vec::new();
         }
         let is_sibling = |later: &Operation| {
@@ -445,9 +462,7 @@ impl Progress<'_> {
         };
         let later = self.alignment.acknowledged().filter(|(usual, own)| {
             let usual = &self.reference.operations[*usual];
-            usual.at_ns > write.at_ns
-                && !is_sibling(usual)
-                && self.history.outcomes[*own].is_applied
+            usual.at_ns > landed_ns && !is_sibling(usual) && self.history.outcomes[*own].is_applied
         });
         later.map(|(_, own)| own).collect()
     }

@@ -10,7 +10,6 @@ use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::text::has_digit;
-use crate::workload::sent_words;
 
 /// A shorter number may be in two messages by chance.
 const ID_CHARS_MIN: usize = 3;
@@ -38,9 +37,10 @@ impl Repetition {
         let second = write(records[1])?;
         let without_ids = |write: &OutsideWrite| replace_words(&write.timeless, is_generated);
         let is_id = |word: &String| has_digit(word) && word.len() >= ID_CHARS_MIN;
-        let is_requested = first.words().intersection(&sent_words(history)).any(is_id);
+        let is_requested = first.words().intersection(&history.sent_words()).any(is_id);
         let may_be_retried = !first.sending.was_accepted() || is_requested;
-        (may_be_retried && without_ids(first) == without_ids(second)).then(|| Self::of(first, second))
+        (may_be_retried && without_ids(first) == without_ids(second))
+            .then(|| Self::of(first, second))
     }
 }
 
@@ -64,7 +64,9 @@ impl Recurrences {
 
     /// Whether time alone causes this repetition.
     pub fn explain(&self, retry: &Repetition) -> bool {
-        self.0.iter().any(|usual| usual.route == retry.route && usual.fields.is_superset(&retry.fields))
+        self.0
+            .iter()
+            .any(|usual| usual.route == retry.route && usual.fields.is_superset(&retry.fields))
     }
 }
 
@@ -104,7 +106,8 @@ mod tests {
 
     #[test]
     fn a_write_that_succeeded_is_retried_only_for_a_request() {
-        let retry = |request| Repetition::of_retry(&charges(request, Works, &[FIRST, AGAIN]), [0, 1]);
+        let retry =
+            |request| Repetition::of_retry(&charges(request, Works, &[FIRST, AGAIN]), [0, 1]);
         assert!(retry("POST /pay/1017").is_some());
         assert_eq!(retry("POST /pay"), None);
     }

@@ -3,6 +3,7 @@
 //! A guess may not excuse a violation in silence. If only a guess makes a run acceptable, a rule returns the
 //! violation with a [`Doubt`], and the report asks a question.
 
+pub mod copies;
 pub mod data;
 pub mod finishes;
 pub mod keys;
@@ -10,6 +11,7 @@ pub mod late;
 pub mod marked;
 pub mod once;
 mod recorded;
+pub mod rows;
 pub mod stale;
 #[cfg(test)]
 mod tests;

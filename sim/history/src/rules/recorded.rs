@@ -16,7 +16,7 @@ use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName, Store};
 use crate::text::{Words, common, group, has_digit, is_name, words_of};
-use crate::workload::{returned_names, sent_words};
+use crate::workload::returned_names;
 
 /// The longest time from an attempt to the write that records its failure. It exceeds the usual timeouts.
 const REACTION_NS: u64 = 125_000_000_000;
@@ -31,6 +31,13 @@ pub enum Ending {
     Silent,
     /// The operation with this index has recorded the failure.
     Recorded(usize),
+    /// A write to a SQLite file has recorded it.
+    RecordedInFile {
+        /// The host that has the file.
+        host: Arc<str>,
+        /// Such as `UPDATE orders`.
+        label: String,
+    },
     /// After its failed attempt, this host has written to its disk or sent undecoded traffic.
     Unread(Arc<str>),
 }
@@ -79,7 +86,7 @@ pub(super) fn ending(
     }
     let attempt = stopped.last_open_attempt();
     let vocabulary = Vocabulary::learn(known);
-    let given = sent_words(history);
+    let given = history.sent_words();
     let job_words = stopped.job_words();
     // After an error of a store, a worker may only be setting up its connection again.
     let failed_call =

@@ -72,6 +72,10 @@ pub enum Doubt {
     Bookkeeping,
     /// The failure may be recorded in a store that is not read.
     UnreadStore,
+    /// The rows may be bookkeeping, or the result of another right order.
+    Rows,
+    /// The row that should record an effect may wait for a retry.
+    Unrecorded,
 }
 
 impl<'a> Violation<'a> {

@@ -3,12 +3,19 @@
 use holdover_engine::world::guest::{Guest, IntoGuest, Kernel};
 
 use super::error::ServiceError;
+use super::mysql::MySql;
 use super::postgres::Postgres;
 use super::redis::Redis;
 use crate::failure::Failure;
 use crate::program::Program;
 
 impl IntoGuest<Program> for Postgres {
+    fn into_guest(self) -> Box<dyn Guest> {
+        self.prepare().map_or_else(unavailable, Program::into_guest)
+    }
+}
+
+impl IntoGuest<Program> for MySql {
     fn into_guest(self) -> Box<dyn Guest> {
         self.prepare().map_or_else(unavailable, Program::into_guest)
     }

@@ -17,6 +17,7 @@ mod path;
 mod stop;
 #[cfg(test)]
 mod tests;
+mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -39,6 +40,7 @@ pub use memory::Memory;
 use node::{Directory, Kind, Node};
 use path::{AtEnd, Resolved};
 pub(crate) use stop::Snapshot;
+pub use view::DiskFiles;
 
 /// The maximum file size, 1 GiB. Files are held in memory.
 const LENGTH_MAX: u64 = 1 << 30;

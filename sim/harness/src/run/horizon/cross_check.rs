@@ -108,7 +108,9 @@ impl Skipper<'_> {
             }
         }
         control.work = &control.work - &self.routine.borrow().actions_since(idle_from);
-        if self.course.stand_ins.is_some() {
+        if self.course.stand_ins.is_some()
+            || self.course.databases.as_ref().is_some_and(|all| all.exist())
+        {
             let history = self.course.history();
             control.recurrences = Recurrences::of(&history, self.workload_records);
             control.history = (!checks_state).then(|| Arc::new(history));

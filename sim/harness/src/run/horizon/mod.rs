@@ -18,11 +18,12 @@ use std::time::Duration;
 pub(crate) use reach::Reach;
 pub(super) use routine::Routine;
 
-use super::stopped_work::{Deadline, Progress};
+use super::stoppage::{Deadline, Progress};
 use super::{Course, EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with, watchdog};
 use crate::fault::Fault;
 use crate::plan::Plan;
 use crate::rule::Broken;
+use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
 use crate::system::horizon::{LookAhead, Rerun, Symptom};
 use cross_check::Sighting;
@@ -37,7 +38,7 @@ enum Overdue {
     Goal,
     /// A rule's command rejects the state.
     State,
-    /// A write to a stand-in is missing.
+    /// A write to a stand-in or a table is missing.
     Work,
 }
 
@@ -86,7 +87,8 @@ impl Course {
             return None;
         }
         if self.is_stopped_work(run.finding.as_ref()) {
-            return Some(Overdue::Work);
+            // An expiry could remove a doubled row, and that would be no recovery.
+            return (rule != DefaultRule::SameData.name()).then_some(Overdue::Work);
         }
         if rule == EVERYTHING_SETTLES || !self.runner.rules.borrow().are_settled() {
             return Some(Overdue::Goal);
@@ -199,7 +201,12 @@ impl Scout<'_> {
     /// of a failure may only have postponed it.
     fn check_work(&mut self, is_new: bool) -> bool {
         let Skipper { course, system, plan, .. } = &mut self.skipper;
-        let Progress::Stopped(stopped) = course.progress(system, plan, Deadline::Passed) else {
+        let progress = if is_new {
+            course.effect_progress(system, plan, Deadline::Passed)
+        } else {
+            course.late_progress(system, plan)
+        };
+        let Progress::Stopped(stopped) = progress else {
             return false;
         };
         if is_new {
@@ -309,7 +316,10 @@ impl Scout<'_> {
         }
     }
 
-    fn report_violation(&mut self, Violation { broken, source, symptom }: Violation) {
+    fn report_violation(&mut self, Violation { broken, source, symptom, rows }: Violation) {
+        if let Some(rows) = rows {
+            self.skipper.course.fail_with(*rows);
+        }
         self.report(Finding::Broken(broken), &self.sighting(symptom, source));
     }
 

@@ -14,7 +14,7 @@ use crate::rule::{Broken, Rules};
 use crate::run::{Course, Finding};
 use crate::system::AnySystem;
 use crate::system::horizon::Action;
-use crate::world::{CLIENT_SUCCEEDS, RunEnd, World};
+use crate::world::{CLIENT_SUCCEEDS, RunEnd, World, nanoseconds};
 
 /// The skips after unusual activity, in seconds. They are short, so that a job keeps its lease.
 const SHORT_SKIPS_S: [u64; 9] = [1, 2, 2, 5, 5, 5, 5, 10, 25];
@@ -97,6 +97,7 @@ impl<'a> Skipper<'a> {
         let routine = Rc::clone(&course.routine);
         let steps_max = course.world.steps() + STEPS_MAX;
         let judged_records = course.world.records().len();
+        course.looks_ahead_from_ns = nanoseconds(course.world.now());
         let skipper = Self {
             course,
             system,
@@ -225,6 +226,8 @@ impl<'a> Skipper<'a> {
     /// Repeats the final checks of the rules that are not dropped, and returns the violations.
     pub(super) fn check_state(&mut self, inspections: Inspections) -> Result<Vec<Violation>, Stop> {
         let mut violations = self.check_writes();
+        let doubled = self.course.late_row_violations(self.system, self.plan);
+        violations.extend(doubled.into_iter().map(Violation::of_rows));
         let mut rules = self.replayed_rules();
         let programs = rules.final_programs();
         let commands = rules.result_commands();
@@ -311,7 +314,7 @@ impl<'a> Skipper<'a> {
         let pending = Cell::new(Some(inspection));
         let complaint = Rc::new(Cell::new(None));
         let outcome = Rc::clone(&complaint);
-        let host = self.course.next_rule_host();
+        let host = crate::run::next_rule_host(&mut self.course.rule_hosts);
         self.course.world.client(&host, move || {
             let inspection = pending.take();
             let outcome = Rc::clone(&outcome);

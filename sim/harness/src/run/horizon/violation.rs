@@ -6,6 +6,7 @@ use holdover_history::comparison::{changed_rows, replace_words};
 use holdover_standin::Write;
 
 use crate::rule::Broken;
+use crate::run::stoppage::StoppedWork;
 use crate::system::horizon::Symptom;
 use crate::wire::role_of;
 use crate::world::{HostFacts, Record};
@@ -25,12 +26,14 @@ pub(super) struct Violation {
     pub(super) broken: Broken,
     pub(super) source: Source,
     pub(super) symptom: Symptom,
+    /// Set if it is about rows.
+    pub(super) rows: Option<Box<StoppedWork>>,
 }
 
 impl Violation {
     fn new(broken: Broken, source: Source, details: BTreeSet<String>) -> Self {
         let symptom = Symptom { details, ..Symptom::of_rule(&broken.rule) };
-        Self { broken, source, symptom }
+        Self { broken, source, symptom, rows: None }
     }
 
     /// A command or an inspection reports only its first complaint, so its violations are all alike.
@@ -45,6 +48,13 @@ impl Violation {
         let added = added.into_iter().map(|row| format!("+{}", outline(row, hosts)));
         let details = missing.chain(added).collect();
         Self::new(broken, Source::State, details)
+    }
+
+    /// The site is the table.
+    pub(super) fn of_rows(rows: StoppedWork) -> Self {
+        let mut violation = Self::of_state(rows.broken.clone());
+        violation.symptom.site = Some(rows.site.to_string());
+        Self { rows: Some(rows.into()), ..violation }
     }
 
     /// The detail is the explanation, which names the key. The site of an event is only a guess, and would

@@ -12,7 +12,7 @@ use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
 
 use super::finding::Finding;
 use super::history::{self, is_own_call};
-use super::recipe::{Recipe, WAIT};
+use super::recipe::{DENIAL_MARGIN_US, Recipe, WAIT};
 use super::{Course, Purpose, Run, execute, watchdog};
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::plan::Plan;
@@ -30,9 +30,6 @@ const BASELINE_RUNS_MIN: usize = 2;
 
 /// The most runs in which requests are denied until the rest are those of the compared run.
 const ROUNDS_MAX: usize = 6;
-
-/// Denials can be injected for this long after the last request of the whole workload.
-const DENIAL_MARGIN_US: u64 = 60_000_000;
 
 /// The references of one run. Of its plan and hosts, they use only what the workload determines.
 pub(super) struct References<'a> {
@@ -119,12 +116,9 @@ impl References<'_> {
             if faults.is_empty() {
                 return None;
             }
-            if recipe.denials.is_empty() {
-                let last_ns =
-                    alignment.denials(bound).map(|(call, _)| history.operations[call].at_ns).max();
-                recipe.plan.heal_at_us += last_ns.unwrap_or(0) / 1_000 + DENIAL_MARGIN_US;
-            }
-            recipe.denials.extend(faults);
+            let last_ns =
+                alignment.denials(bound).map(|(call, _)| history.operations[call].at_ns).max();
+            recipe.deny(faults, last_ns.unwrap_or(0));
         }
         None
     }
@@ -274,7 +268,11 @@ impl Course {
         }
         // Hosts with plain timers can use up the step limit in a long wait.
         if matches!(result, Ok(()) | Err(Finding::OutOfSteps { .. })) {
-            let history = self.history();
+            let mut history = self.history();
+            if let Ok(reading) = self.read_rows() {
+                history.tables = reading.tables;
+                observation.row_facts = reading.facts;
+            }
             observation.triggers = self.request_triggers(&history).into_iter().collect();
             observation.history = Some(Arc::new(history));
         }
@@ -284,7 +282,14 @@ impl Course {
     /// The run up to now.
     pub(super) fn history(&self) -> History {
         let stand_ins = self.stand_ins.as_ref().map_or(&[][..], |stand_ins| &stand_ins.all);
-        history::of(&self.world, &self.triage.calls(), &self.sights.borrow(), stand_ins)
+        let file_writes = self.databases.as_ref().map(|all| all.file_writes()).unwrap_or_default();
+        history::of(
+            &self.world,
+            &self.triage.calls(),
+            &self.sights.borrow(),
+            stand_ins,
+            file_writes,
+        )
     }
 
     /// The trigger at each call of a client, after the index of its operation.

@@ -94,7 +94,9 @@ impl CoreFaults {
             }
             let mut counts = BTreeMap::new();
             let mut all: Vec<_> = site::occurrences(census).collect();
-            depth::assign(&mut all, census, &|| system.rules(&plan.work).unwrap_or_default());
+            depth::assign(&mut all, census, &system.databases(&plan.work), &|| {
+                system.rules(&plan.work).unwrap_or_default()
+            });
             let mut rules = system.rules(&plan.work).unwrap_or_default();
             let compares_results = !rules.result_commands().is_empty();
             let timed = timing::cells(&all, census, &catalogue.environment, compares_results);

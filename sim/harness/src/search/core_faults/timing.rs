@@ -13,6 +13,9 @@ use crate::wire::ResponseClass;
 /// These faults follow the first plans of each effect.
 const RANK: usize = 3;
 
+/// A double click is a common trigger, and no single fault has its result.
+const DOUBLE_CLICK_RANK: usize = 1;
+
 /// The number of a handler's writes before which a second request overtakes the first.
 const OVERLAPS_MAX: usize = 2;
 
@@ -104,9 +107,19 @@ impl<'a> Timing<'a> {
     }
 
     fn add(&mut self, site: &Occurrence<'_>, kind: CoreFault, faults: Vec<PlannedFault>) {
+        self.add_ranked(site, kind, faults, RANK);
+    }
+
+    fn add_ranked(
+        &mut self,
+        site: &Occurrence<'_>,
+        kind: CoreFault,
+        faults: Vec<PlannedFault>,
+        rank: usize,
+    ) {
         let (at_us, depth) = (site.end_us(), site.relation.depth);
         let cell =
-            Cell { kind, rank: RANK, faults, at_us, depth, leads: false, only_fails_client: false };
+            Cell { kind, rank, faults, at_us, depth, leads: false, only_fails_client: false };
         self.cells.push((site.key.clone(), cell));
     }
 
@@ -134,7 +147,18 @@ impl<'a> Timing<'a> {
                 None if index == 0 => vec![copy.clone()],
                 None => break,
             };
-            self.add(request, CoreFault::Overlap(index), faults);
+            // A test's request is not at the first depth, although the write that it causes is.
+            let site = if write.relation.depth < request.relation.depth { write } else { request };
+            let is_own = |(key, cell): &&(SiteKey, Cell)| {
+                *key == site.key && matches!(cell.kind, CoreFault::Overlap(_))
+            };
+            let number = self.cells.iter().filter(is_own).count();
+            let rank = if index == 0 && site.relation.depth == Depth::Effects {
+                DOUBLE_CLICK_RANK
+            } else {
+                RANK
+            };
+            self.add_ranked(site, CoreFault::Overlap(number), faults, rank);
         }
         if writes.is_empty() {
             // The handler keeps its state in memory or in files.

@@ -18,7 +18,7 @@ fn judge(
     let reference = &baseline.runs[0];
     let run = history(&[], run);
     let missing = finishes::missing(&run, reference, &baseline);
-    let stoppage = finishes::stoppage(&run, reference, &missing, &baseline, &[]);
+    let stoppage = finishes::stoppage_of_effects(&run, reference, &missing, &baseline, &[]);
     let label = |index: usize| reference.operations[index].label().to_owned();
     let stops = stoppage
         .stops

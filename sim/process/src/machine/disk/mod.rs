@@ -195,6 +195,10 @@ impl Disk {
             return Ok(());
         }
         path.parent().map(|parent| self.adopt(kernel, parent)).transpose()?;
+        // SQLite may change only its log, which cannot be read without the database.
+        if let Some(database) = path.to_str().and_then(|path| path.strip_suffix("-wal")) {
+            self.adopt(kernel, Path::new(database))?;
+        }
         let entry = self.view.entry(path).map_err(errno)?;
         let Ok(real) = fs::symlink_metadata(&entry) else { return Ok(()) };
         let (what, content) = match real.mode() & libc::S_IFMT {

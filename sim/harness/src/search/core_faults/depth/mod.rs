@@ -2,7 +2,7 @@
 //!
 //! An effect is an event that a rule watches or, if no server prints one, a write that the clients
 //! cause. From each effect, the search follows the request that its host was handling, the job of the
-//! caller, and the queue from which that job came.
+//! caller, and the queue from which that job came. A write to a compared table is an effect too.
 
 mod concurrent;
 mod operations;
@@ -11,9 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::HostKind;
 use holdover_history::cause::{self, Job, Rhythm, Step, series};
+use holdover_wire::expects_redelivery;
 
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
+use crate::database::{Database, Engine};
 use crate::rule::Rules;
 use crate::search::census::{Census, TimedMoment};
 use crate::search::sites::TRAILING_US;
@@ -36,7 +38,12 @@ const ALIKE_MAX: usize = 3;
 const REORDERED_MAX: usize = 64;
 
 /// Sets the relation of every occurrence of a run. `rules` returns rules that have seen no event.
-pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn() -> Rules) {
+pub(super) fn assign(
+    all: &mut [Occurrence<'_>],
+    census: &Census,
+    databases: &[Database],
+    rules: &dyn Fn() -> Rules,
+) {
     let operations = operations::of(all, census);
     let steps = cause::steps(&operations, census.injectable_until_us.saturating_mul(1_000));
     let mut marks = Marks {
@@ -51,6 +58,7 @@ pub(super) fn assign(all: &mut [Occurrence<'_>], census: &Census, rules: &dyn Fn
     };
     marks.effects(rules);
     marks.progress_events();
+    marks.rows(databases);
     let series = series::starts(&steps);
     let Marks { relations, mut early_writes, mut checks, interim_packets, .. } = marks;
     for (index, (one, relation)) in all.iter_mut().zip(relations).enumerate() {
@@ -220,6 +228,40 @@ impl Marks<'_> {
                 self.mark(*check, Part::Other, 0, 1);
             }
             self.read_before(&job, index, 0);
+        }
+    }
+
+    /// Marks the writes to compared tables that belong to no other effect's job. Their faults follow those.
+    fn rows(&mut self, databases: &[Database]) {
+        const HOPS: usize = 1;
+        let steps = self.steps;
+        let writes = self.sample(|index| {
+            let step = &steps[index];
+            let committed = self.all[index].exchange.iter().flat_map(|exchange| &exchange.commits);
+            let mut tables = committed.chain(&step.request).map(|request| &request.target);
+            let is_compared = |database: &Database| {
+                database.is_read()
+                    && database.engine != Engine::Sqlite
+                    && step.peer_name().is_some_and(|peer| database.is_on(peer))
+                    && tables.any(|table| !table.is_empty() && database.is_effect_table(table))
+            };
+            self.relations[index].depth == Depth::Workload
+                && step.is_write()
+                && !step.is_idle
+                && (step.rhythm != Rhythm::Periodic || step.parent.is_some())
+                && databases.iter().any(is_compared)
+        });
+        for index in writes {
+            let part = if self.all[index].is_uncommitted() { Part::Other } else { Part::Effect };
+            self.mark(index, part, HOPS, 0);
+            self.read_before(&Job::around(steps, index), index, HOPS);
+            // A test that may fail does not retry, but a provider does.
+            if let Some(parent) = steps[index].parent
+                && (!self.census.fallible.contains(&*steps[parent].host.name)
+                    || expects_redelivery(steps[parent].sent.iter().map(|data| &**data)))
+            {
+                self.mark(parent, Part::Effect, HOPS, 0);
+            }
         }
     }
 

@@ -1,0 +1,85 @@
+//! The hosts whose rows are compared, and their settings.
+
+use holdover::database::Database;
+use holdover::stand_in::DefaultRule;
+
+use super::error::Invalid;
+use super::schema::{Host, Service, SystemFile};
+
+/// The databases of a file.
+#[derive(Clone, Default)]
+pub(super) struct Databases {
+    /// PostgreSQL and MariaDB. Reading them is a part of a run.
+    pub(super) servers: Vec<Database>,
+    /// Any program may turn out to have a SQLite file.
+    pub(super) files: Vec<Database>,
+}
+
+pub(super) fn all(file: &SystemFile) -> Result<Databases, Invalid> {
+    let mut all = Databases::default();
+    for (section, name, host) in file.host_tables().filter(|(.., host)| !host.is_stand_in()) {
+        let locate = |error: Invalid| error.within(name).within(section);
+        let (list, database) = match host.service {
+            _ if section == "clients" => {
+                reject_keys(host).map_err(locate)?;
+                continue;
+            }
+            Some(Service::Redis | Service::Http) => {
+                reject_keys(host).map_err(locate)?;
+                continue;
+            }
+            Some(Service::Postgres) => (&mut all.servers, Database::postgres(name)),
+            Some(Service::Mysql) => (&mut all.servers, Database::mysql(name)),
+            None => (&mut all.files, Database::sqlite(name)),
+        };
+        list.push(configure(database, host, file).map_err(locate)?);
+    }
+    Ok(all)
+}
+
+fn reject_keys(host: &Host) -> Result<(), Invalid> {
+    let keys = [
+        ("ignore", !host.ignore.is_empty()),
+        ("needs-operator", !host.needs_operator.is_empty()),
+        ("same-data", host.same_data.is_some()),
+        ("effect-recorded", host.effect_recorded.is_some()),
+        ("work-finishes", host.work_finishes.is_some()),
+    ];
+    Invalid::reject_without("a host with PostgreSQL, MySQL or SQLite files", &keys)
+}
+
+fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<Database, Invalid> {
+    if let Some(port) = host.settings.get("port").and_then(|port| port.to_string().parse().ok()) {
+        database = database.port(port);
+    }
+    for name in host.ignore.iter() {
+        if name.split('.').any(|part| part.trim().is_empty()) {
+            let message = format!(
+                "`ignore`: expected a table such as \"audit_log\" or a column such as \"jobs.attempts\", found {name:?}"
+            );
+            return Err(Invalid::at("ignore", message));
+        }
+        database = database.ignore(name);
+    }
+    for (column, values) in &host.needs_operator {
+        if !column.contains('.') || values.is_empty() {
+            let message = format!(
+                "`needs-operator`: expected a column with its values, such as {{ \"orders.status\" = [\"review\"] }}, \
+                 found {column:?}"
+            );
+            return Err(Invalid::at("needs-operator", message));
+        }
+        database = database.needs_operator(column, values.iter());
+    }
+    // A file may have had a rule of its own with one of these names before they were built in.
+    let is_on = |rule: DefaultRule, setting: Option<bool>| {
+        setting != Some(false) && file.rules.iter().all(|own| own.name != rule.name())
+    };
+    Ok(database
+        .same_data(is_on(DefaultRule::SameData, host.same_data))
+        .effect_recorded(is_on(DefaultRule::EffectRecorded, host.effect_recorded))
+        .work_finishes(is_on(DefaultRule::WorkFinishes, host.work_finishes))
+        .exact_data(
+            [host.same_data, host.effect_recorded, host.work_finishes].contains(&Some(true)),
+        ))
+}

@@ -1,0 +1,27 @@
+//! Shows the harness a host's files whenever they have changed. That never changes a run.
+
+use crate::kernel::file::DiskFiles;
+use crate::world::World;
+use crate::world::engine::Core;
+
+impl World {
+    /// Calls `tap` with a host's name, the time and its files, when it has changed them and become idle.
+    #[doc(hidden)]
+    pub fn tap_disks(&mut self, tap: impl FnMut(&str, u64, &DiskFiles<'_>) + 'static) {
+        self.core.borrow_mut().observers.taps.disks.push(Box::new(tap));
+    }
+}
+
+impl Core {
+    pub(in crate::world) fn report_disk(&mut self, host: usize) {
+        let host = &mut self.hosts[host];
+        let change_count = host.disk.files.change_count();
+        // A dead process may have written on, and that is undone later.
+        if host.disk.reported_changes != Some(change_count) && host.disk.at_death.is_none() {
+            host.disk.reported_changes = Some(change_count);
+            for tap in &mut self.observers.taps.disks {
+                tap(&host.name, self.now_ns, &DiskFiles(&host.disk.files));
+            }
+        }
+    }
+}

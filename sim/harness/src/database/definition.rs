@@ -1,0 +1,223 @@
+//! The settings of a database.
+
+use holdover_history::rows::{Table, is_bookkeeping_table, names_table};
+
+use crate::stand_in::rules::DefaultRule;
+use crate::wire::site_role;
+
+/// In place of a name, it stands for every table.
+const EVERY_TABLE: &str = "*";
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Engine {
+    Postgres,
+    MySql,
+    Sqlite,
+}
+
+/// A host whose committed rows are compared with those of fault-free runs.
+///
+/// Add it with [`Closure::database`](crate::system::Closure::database) or
+/// [`System::databases`](crate::system::System::databases). The name `db` also stands for `db-1`, `db-2` and so on.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Database {
+    pub(crate) host: String,
+    pub(crate) engine: Engine,
+    pub(crate) port: u16,
+    ignored: Vec<String>,
+    /// Each column with the values that wait for a person.
+    waiting: Vec<(String, Vec<String>)>,
+    disabled: Vec<DefaultRule>,
+    pub(crate) is_exact: bool,
+}
+
+impl Database {
+    fn new(host: &str, engine: Engine, port: u16) -> Self {
+        Self {
+            host: host.into(),
+            engine,
+            port,
+            ignored: Vec::new(),
+            waiting: Vec::new(),
+            disabled: Vec::new(),
+            is_exact: false,
+        }
+    }
+
+    /// A PostgreSQL server that admits the user `postgres` without a password, as the preset does.
+    ///
+    /// A table of more than 1 MB is compared only if the server has `track_commit_timestamp = on`.
+    pub fn postgres(host: &str) -> Self {
+        Self::new(host, Engine::Postgres, 5432)
+    }
+
+    /// A MariaDB or MySQL server that admits the user `root` without a password, as the preset does.
+    pub fn mysql(host: &str) -> Self {
+        Self::new(host, Engine::MySql, 3306)
+    }
+
+    /// The SQLite files that a host writes, wherever they are on its disk.
+    pub fn sqlite(host: &str) -> Self {
+        Self::new(host, Engine::Sqlite, 0)
+    }
+
+    /// Sets the port of a server that does not use the standard one.
+    pub fn port(self, port: u16) -> Self {
+        Self { port, ..self }
+    }
+
+    /// Leaves out a table, such as `audit_log`, or a column, such as `jobs.attempts`. A table's name may start
+    /// with its schema. `queue.*` is every table of that schema, and `*` every table.
+    pub fn ignore(mut self, name: &str) -> Self {
+        self.ignored.push(name.into());
+        self
+    }
+
+    /// Declares that a row waits for a person if a column, such as `orders.status`, has one of these values. Its
+    /// work then need not finish, and its effects need not be recorded.
+    pub fn needs_operator(
+        mut self,
+        column: &str,
+        values: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Self {
+        self.waiting.push((column.into(), values.into_iter().map(Into::into).collect()));
+        self
+    }
+
+    /// Turns the rule `same-data` on or off: no change is doubled, lost or overwritten by an older one.
+    pub fn same_data(self, is_checked: bool) -> Self {
+        self.with_rule(DefaultRule::SameData, is_checked)
+    }
+
+    /// Turns the rule `effect-recorded` on or off: the rows say that an effect has landed if, and only if, it has.
+    pub fn effect_recorded(self, is_checked: bool) -> Self {
+        self.with_rule(DefaultRule::EffectRecorded, is_checked)
+    }
+
+    /// Turns the rule `work-finishes` on or off: servers make each write that they make without faults, unless
+    /// they record a failure or return it to the client.
+    pub fn work_finishes(self, is_checked: bool) -> Self {
+        self.with_rule(DefaultRule::WorkFinishes, is_checked)
+    }
+
+    /// Makes a difference that may be intended, such as a count of attempts, break its rule. Otherwise a sweep asks
+    /// about it.
+    pub fn exact_data(self, is_exact: bool) -> Self {
+        Self { is_exact, ..self }
+    }
+
+    fn with_rule(mut self, rule: DefaultRule, is_checked: bool) -> Self {
+        self.disabled.retain(|other| *other != rule);
+        if !is_checked {
+            self.disabled.push(rule);
+        }
+        self
+    }
+
+    pub(crate) fn has_rule(&self, rule: DefaultRule) -> bool {
+        !self.disabled.contains(&rule)
+    }
+
+    /// Whether anything needs its rows.
+    pub(crate) fn is_read(&self) -> bool {
+        DefaultRule::OF_ROWS.into_iter().any(|rule| self.has_rule(rule))
+            && self.ignored.iter().all(|name| name != EVERY_TABLE)
+    }
+
+    pub(crate) fn is_on(&self, host: &str) -> bool {
+        host == self.host
+            || site_role(host) == self.host && host[self.host.len()..].starts_with('-')
+    }
+
+    pub(crate) fn has_role(&self, role: &str) -> bool {
+        site_role(&self.host) == role
+    }
+
+    /// Whether the search takes a statement that names this table for an effect.
+    pub(crate) fn is_effect_table(&self, name: &str) -> bool {
+        !is_bookkeeping_table(name) && !self.ignored.iter().any(|entry| covers(entry, name))
+    }
+
+    /// Applies the settings to the tables that were read. Returns the entries that name nothing in them.
+    pub(crate) fn select(&self, tables: &mut Vec<Table>) -> Vec<String> {
+        let is_column =
+            |entry: &str, path: &str, name: &str| names_table(entry, &format!("{path}.{name}"));
+        let is_used = |entry: &&String| {
+            tables.iter().any(|table| {
+                let mut columns = table.columns.iter();
+                covers(entry, &table.path)
+                    || columns.any(|column| is_column(entry, &table.path, &column.name))
+            })
+        };
+        let entries = self.ignored.iter().chain(self.waiting.iter().map(|(column, _)| column));
+        let unused = entries.filter(|entry| !is_used(entry)).cloned().collect();
+        tables.retain(|table| !self.ignored.iter().any(|entry| covers(entry, &table.path)));
+        for table in tables {
+            let path = table.path.clone();
+            // A bare name is a table's, although a column may have it too.
+            let is_ignored = |name: &str| {
+                self.ignored
+                    .iter()
+                    .any(|entry| entry.contains('.') && is_column(entry, &path, name))
+            };
+            table.retain_columns(|name| !is_ignored(name));
+            for column in &mut table.columns {
+                let own =
+                    self.waiting.iter().filter(|(entry, _)| is_column(entry, &path, &column.name));
+                column.waiting_values = own.flat_map(|(_, values)| values.clone()).collect();
+            }
+        }
+        unused
+    }
+}
+
+/// Whether an entry of `ignore` names a whole table.
+fn covers(entry: &str, path: &str) -> bool {
+    match (entry.strip_suffix(".*"), path.rsplit_once('.')) {
+        (Some(schema), Some((container, _))) => names_table(schema, container),
+        _ => entry == EVERY_TABLE || names_table(entry, path),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use holdover_history::rows::{Column, Extent};
+
+    use super::*;
+
+    fn table(path: &str) -> Table {
+        let column = |name: &str| Column { name: name.into(), ..Column::default() };
+        Table {
+            role: "db".into(),
+            path: path.into(),
+            name: path.into(),
+            columns: vec![column("state"), column("attempts")],
+            rows: vec![vec![Some("done".into()), Some("1".into())]],
+            extent: Extent::Whole,
+        }
+    }
+
+    #[test]
+    fn settings_name_tables_columns_and_schemas() {
+        let mut tables =
+            ["app.public.jobs", "app.public.audit", "app.queue.jobs"].map(table).into();
+        let database = ["audit", "jobs.attempts", "queue.*", "jbos"]
+            .into_iter()
+            .fold(Database::postgres("db"), Database::ignore)
+            .needs_operator("jobs.state", ["review"]);
+        assert_eq!(database.select(&mut tables), ["jbos"]);
+        let [Table { path, columns, rows, .. }] = &tables[..] else { panic!("{tables:?}") };
+        assert_eq!((&**path, &rows[0][..]), ("app.public.jobs", &[Some("done".into())][..]));
+        assert_eq!(columns[0].waiting_values, ["review"]);
+    }
+
+    #[test]
+    fn a_name_stands_for_its_replicas() {
+        let hosts = ["db", "db-2", "db2", "db-old"];
+        assert_eq!(
+            hosts.map(|host| Database::sqlite("db").is_on(host)),
+            [true, true, false, false]
+        );
+    }
+}

@@ -1,0 +1,25 @@
+//! The databases of a system, whose rows must end as they do without faults.
+//!
+//! A [`Database`] names a host that has rows. It brings the rules `same-data`, `effect-recorded` and
+//! `work-finishes`, which need no change to the application.
+//!
+//! ```
+//! use holdover::database::Database;
+//!
+//! let shop = holdover::system("shop", |world| {
+//!     // The hosts `db` and `web`, and a client.
+//! #   world.client("buyer", || async {});
+//! });
+//! let orders = Database::postgres("db").ignore("audit_log").needs_operator("orders.status", ["review"]);
+//! let shop = shop.database(orders);
+//! ```
+
+mod definition;
+mod mysql;
+mod postgres;
+mod query;
+pub(crate) mod server;
+pub(crate) mod wording;
+
+pub use definition::Database;
+pub(crate) use definition::Engine;

@@ -1,0 +1,73 @@
+//! The part of a summary on databases: which rows were compared, and which were not.
+
+use std::collections::BTreeSet;
+
+use holdover_history::rows::ROWS_MAX;
+
+use crate::stand_in::facts::Fact;
+use crate::sweep::Results;
+
+/// More tables of one kind are only counted.
+const TABLES_MAX: usize = 12;
+
+pub(super) fn lines(results: &Results) -> Vec<String> {
+    let hosts: BTreeSet<_> = results.stand_in_facts().map(|(host, ..)| host).collect();
+    let mut lines = Vec::new();
+    for host in hosts {
+        let own = || results.stand_in_facts().filter(move |(other, ..)| other == host);
+        let kinds: BTreeSet<_> = own().map(|(.., fact)| fact).collect();
+        for kind in kinds {
+            let tables = own().filter(|(.., fact)| fact == kind);
+            let mut names: Vec<_> = tables.map(|(_, table, _)| format!("`{table}`")).collect();
+            if let more @ 1.. = names.len().saturating_sub(TABLES_MAX) {
+                names.splice(TABLES_MAX.., [format!("and {more} more")]);
+            }
+            lines.extend(line(kind, host, &names.join(", ")));
+        }
+    }
+    lines
+}
+
+fn line(fact: &Fact, host: &str, tables: &str) -> Option<String> {
+    let skipped = |reason: &str| format!("did not compare {tables} on {host}, because {reason}");
+    Some(match fact {
+        Fact::ComparedTable => {
+            format!("compared the rows of {host}, where the workload writes {tables}")
+        }
+        Fact::VaryingTable => {
+            format!("note: {}", skipped("fault-free runs end with different rows"))
+        }
+        Fact::DriftingTable => {
+            format!("note: some runs {}", skipped("time alone changes the rows"))
+        }
+        Fact::LargeTable => {
+            format!("warning: {}", skipped(&format!("the limit is {ROWS_MAX} rows")))
+        }
+        Fact::RecordedRow => format!(
+            "note: after some faults, {tables} on {host} had rows that record a failure, or that a failed \
+             attempt had left"
+        ),
+        Fact::WaitingRow => {
+            format!("note: after some faults, a row of {tables} on {host} waited for a person")
+        }
+        Fact::OvertakenRow { request } => format!(
+            "note: after some faults, the work on {tables} never finished, because the later `{request}` came first"
+        ),
+        Fact::UnknownColumn => format!(
+            "warning: the settings of {host} name {tables}, but it has no such table or column"
+        ),
+        Fact::UnreadRows { reason } => {
+            format!("warning: the rows of {host} were not read: {reason}")
+        }
+        _ => return None,
+    })
+}
+
+/// The line of a verdict for the stores whose data no rule has seen.
+pub(super) fn unread_stores(results: &Results) -> Option<String> {
+    let is_unread = |fact: &Fact| matches!(fact, Fact::UnreadStore | Fact::UnreadRows { .. });
+    let unread = results.stand_in_facts().filter(|(.., fact)| is_unread(fact));
+    let hosts: BTreeSet<_> = unread.map(|(host, ..)| host.as_str()).collect();
+    (!hosts.is_empty())
+        .then(|| format!("NOT COMPARED: the data in {}", Vec::from_iter(hosts).join(", ")))
+}

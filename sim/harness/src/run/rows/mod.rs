@@ -1,0 +1,253 @@
+//! The check of the rules for rows, which follows that of `work-finishes` for effects.
+//!
+//! A table counts only if it differs at every look, also from the run's own seed without faults, and if time alone
+//! does not change it.
+
+mod bounds;
+pub(super) mod reading;
+mod verdict;
+
+use std::collections::BTreeSet;
+
+use holdover_history::rows::{Extent, TableId};
+use holdover_history::rules::rows::{self, RowBreach};
+use holdover_history::{Baseline, History};
+
+use super::Course;
+use super::finding::Finding;
+use super::recipe::Recipe;
+use super::references::References;
+use super::stoppage::{Deadline, Progress, StoppedWork};
+use crate::fault::ProxyFaultKind;
+use crate::plan::Plan;
+use crate::stand_in::DefaultRule;
+use crate::stand_in::facts::{Fact, Facts};
+use crate::system::AnySystem;
+use bounds::RowReferences;
+use reading::{Databases, Reading};
+use verdict::Verdict;
+
+/// What the earlier looks at a run's rows have found.
+#[derive(Default)]
+pub(super) struct RowCheck {
+    /// The tables that have differed at every look. `None` before the first.
+    suspects: Option<BTreeSet<TableId>>,
+    /// The facts of the fault-free runs.
+    usual_facts: Facts,
+    /// The facts of the latest look.
+    facts: Facts,
+}
+
+impl RowCheck {
+    /// A run that fails has not shown how its work ends.
+    pub(super) fn facts(&self, has_failed: bool) -> impl Iterator<Item = &(String, String, Fact)> {
+        self.usual_facts.iter().chain(self.facts.iter().filter(move |_| !has_failed))
+    }
+}
+
+impl Course {
+    pub(super) fn read_rows(&mut self) -> Result<Reading, Finding> {
+        let Some(databases) = self.databases.clone() else { return Ok(Reading::default()) };
+        let rule_hosts = &mut self.rule_hosts;
+        let reader = databases.start_reading(&mut self.world, || super::next_rule_host(rule_hosts));
+        self.part(|world| reader.wait(world))?;
+        Ok(databases.finish_reading(&reader))
+    }
+
+    fn history_with_rows(&mut self) -> Option<History> {
+        let tables = self.read_rows().ok()?.tables?;
+        let mut history = self.history();
+        history.tables = Some(tables);
+        Some(history)
+    }
+
+    /// Whether the rows may be compared. Data that expires by design differs after a quiet period.
+    fn compares_rows(&self, system: &AnySystem) -> bool {
+        let kinds = self
+            .world
+            .faults_fired()
+            .into_iter()
+            .filter_map(|fired| fired.fault.as_proxy().map(|fault| fault.kind));
+        let was_quiet =
+            kinds.into_iter().any(|kind| matches!(kind, ProxyFaultKind::QuietPeriod(_)));
+        self.databases.as_ref().is_some_and(|all| all.exist())
+            && !system.skips_verdict()
+            && !was_quiet
+    }
+
+    pub(super) fn row_progress(
+        &mut self,
+        system: &AnySystem,
+        plan: &Plan,
+        deadline: Deadline,
+    ) -> Progress {
+        let Some(databases) = self.databases.clone().filter(|_| self.compares_rows(system)) else {
+            return Progress::Settled;
+        };
+        let references = self.references(system, plan);
+        let baseline = references.baseline();
+        self.rows.usual_facts = describe(&databases, &references, &baseline);
+        let rules = applicable_rules(&databases, &baseline);
+        if rules.is_empty() {
+            return Progress::Settled;
+        }
+        let progress = if self.is_compared() {
+            self.compare_rows(&databases, &references, &baseline, deadline)
+        } else {
+            Some(Progress::Settled)
+        };
+        for rule in rules {
+            self.judged.entry(rule.name().into()).or_default();
+            self.compared.insert(rule.subscription());
+            if progress.is_some() {
+                self.count_as_judged(rule);
+            }
+        }
+        // A failure stands until a look shows that it is mended.
+        let standing = self.stopped_work.clone().filter(|stopped| stopped.is_of_rows);
+        progress.unwrap_or_else(|| {
+            standing.map_or(Progress::Settled, |stopped| Progress::Stopped(stopped.into()))
+        })
+    }
+
+    /// `None` if the run cannot be judged.
+    fn compare_rows(
+        &mut self,
+        databases: &Databases,
+        references: &References<'_>,
+        baseline: &Baseline,
+        deadline: Deadline,
+    ) -> Option<Progress> {
+        self.rows.facts.clear();
+        let history = self.history_with_rows()?;
+        let mut whole = references.timed(0);
+        if deadline == Deadline::Passed && self.rows.suspects.is_some() {
+            if !self.is_looking_ahead() {
+                self.drop_drifting_tables(references, baseline);
+            }
+            whole = references.twin(std::time::Duration::ZERO);
+        }
+        let compared = RowReferences::of(self, references, &whole, &history, baseline)?;
+        let mut suspects = compared.differing_tables(&history, baseline)?;
+        if let Some(earlier) = &self.rows.suspects {
+            suspects.retain(|table| earlier.contains(table));
+        }
+        let judgement = rows::judge(&history, compared.bounds(), baseline, &suspects)?;
+        let verdict = Verdict {
+            course: self,
+            databases,
+            references,
+            baseline,
+            history: &history,
+            compared: &compared,
+        };
+        let mut facts = Facts::new();
+        let progress = verdict.progress(judgement, deadline, &mut facts);
+        self.rows.facts = facts;
+        if !self.is_looking_ahead() {
+            self.rows.suspects = Some(suspects);
+        }
+        Some(progress)
+    }
+
+    /// Leaves out the tables that a fault-free run changes if it lasts as long as this one.
+    fn drop_drifting_tables(&mut self, references: &References<'_>, baseline: &Baseline) {
+        let short = references.timed(0);
+        let until = self.twin_length(references.plan, self.world.now());
+        let long = Recipe { until, has_outputs: false, ..short.clone() };
+        let [short, long] = [short, long].map(|recipe| references.observe(&recipe).history.clone());
+        let drifting = short
+            .zip(long)
+            .and_then(|(short, long)| rows::differing_tables(&long, &short, baseline));
+        for (role, path) in drifting.unwrap_or_default() {
+            if self
+                .rows
+                .suspects
+                .as_mut()
+                .is_some_and(|all| all.remove(&(role.clone(), path.clone())))
+            {
+                self.rows.usual_facts.insert((role.to_string(), path, Fact::DriftingTable));
+            }
+        }
+    }
+
+    /// The changes that a late retry has doubled. Anything else may be the work of time alone.
+    pub(super) fn late_row_violations(
+        &mut self,
+        system: &AnySystem,
+        plan: &Plan,
+    ) -> Vec<StoppedWork> {
+        self.repeated_rows(system, plan).unwrap_or_default()
+    }
+
+    fn repeated_rows(&mut self, system: &AnySystem, plan: &Plan) -> Option<Vec<StoppedWork>> {
+        let databases = self.databases.clone().filter(|_| self.compares_rows(system))?;
+        let references = self.references(system, plan);
+        let baseline = references.baseline();
+        if !rows::has_late_repetition(&self.history(), self.looks_ahead_from_ns, &baseline) {
+            return None;
+        }
+        let history = self.history_with_rows()?;
+        let compared =
+            RowReferences::of(self, &references, &references.timed(0), &history, &baseline)?;
+        let tables = compared.differing_tables(&history, &baseline)?;
+        let mut violations =
+            rows::judge(&history, compared.bounds(), &baseline, &tables)?.violations;
+        violations.retain(|violation| matches!(violation.breach, RowBreach::Repeated));
+        let verdict = Verdict {
+            course: self,
+            databases: &databases,
+            references: &references,
+            baseline: &baseline,
+            history: &history,
+            compared: &compared,
+        };
+        let failures =
+            violations.iter().filter_map(|violation| verdict.failure(violation, &mut Facts::new()));
+        Some(failures.collect())
+    }
+}
+
+/// The rules that could fail.
+fn applicable_rules(databases: &Databases, baseline: &Baseline) -> Vec<DefaultRule> {
+    let applies = |rule: &DefaultRule| {
+        let mut writes = rows::compared_writes(baseline).filter(|write| {
+            databases.of_role(&write.store).is_some_and(|database| database.has_rule(*rule))
+        });
+        match rule {
+            DefaultRule::EffectRecorded => writes.next().is_some() && rows::has_records(baseline),
+            DefaultRule::WorkFinishes => {
+                writes.any(|write| write.writer.kind == holdover_history::HostKind::Server)
+            }
+            _ => writes.next().is_some(),
+        }
+    };
+    DefaultRule::OF_ROWS.into_iter().filter(applies).collect()
+}
+
+/// What is compared, and what is not.
+fn describe(databases: &Databases, references: &References<'_>, baseline: &Baseline) -> Facts {
+    let mut facts = references.observe(&references.timed(0)).row_facts.clone();
+    let written: Vec<_> = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes).collect();
+    for (table, is_compared) in rows::tables(baseline) {
+        let fact = if table.extent == Extent::TooLarge {
+            Fact::LargeTable
+        } else if !is_compared {
+            Fact::VaryingTable
+        } else if written.iter().any(|write| write.goes_to(&table.role, &table.path)) {
+            Fact::ComparedTable
+        } else {
+            continue;
+        };
+        facts.insert((table.role.to_string(), table.name.clone(), fact));
+    }
+    for call in baseline.runs.iter().take(1).flat_map(|run| &run.operations) {
+        if let Some(store) = call.peer.as_ref().filter(|store| !databases.has_server(&store.role))
+            && call.delivery.store.is_some()
+            && call.is_write()
+        {
+            facts.insert((store.role.to_string(), String::new(), Fact::UnreadStore));
+        }
+    }
+    facts
+}

@@ -1,0 +1,190 @@
+//! The rows in which a run differs from a reference.
+//!
+//! Tables are multisets of masked rows, so neither their order nor their ids matter. An extra row and a missing one
+//! that have the same key, or mostly the same values, are two versions of one row.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::layout::{Layout, MASK, Masked, Noise, TableId, TableLayout, id_of, tables_by_id};
+use super::table::{Column, Row, Table};
+use crate::history::History;
+
+/// Pairing is quadratic, so further rows stay extra or missing.
+const PAIRED_ROWS_MAX: usize = 200;
+
+/// The columns of a row, each with its value as it was read.
+pub type Fields = Vec<(Column, Option<String>)>;
+
+/// One row that differs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RowDifference {
+    /// The row in the run. `None` if it is missing.
+    pub own: Option<Fields>,
+    /// The row in the reference. `None` if it is extra.
+    pub usual: Option<Fields>,
+    /// The columns that differ, if both have it.
+    pub columns: Vec<String>,
+    /// Whether it is extra, and equal to a row of the reference.
+    pub is_copy: bool,
+    /// The compared values of `own`, or else of `usual`.
+    pub(crate) values: Row,
+}
+
+impl RowDifference {
+    /// The value of a column in the run and in the reference.
+    pub fn values_of(&self, name: &str) -> [Option<&str>; 2] {
+        [&self.own, &self.usual].map(|fields| {
+            let mut fields = fields.iter().flatten();
+            fields.find(|(column, _)| column.name == name)?.1.as_deref()
+        })
+    }
+
+    /// Whether any compared value says more than that it is present.
+    pub(crate) fn has_content(&self) -> bool {
+        self.values.iter().flatten().any(|value| value != MASK)
+    }
+}
+
+/// The rows of one table that differ.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TableDifference {
+    /// The role of the host that has it.
+    pub role: Arc<str>,
+    /// See [`Table::path`]. Generated parts are masked.
+    pub path: String,
+    /// See [`Table::name`].
+    pub name: String,
+    /// The rows.
+    pub rows: Vec<RowDifference>,
+    /// Whether the reference has any row in it.
+    pub(crate) is_used: bool,
+}
+
+impl TableDifference {
+    /// Its identity in any run.
+    pub fn id(&self) -> TableId {
+        (Arc::clone(&self.role), self.path.clone())
+    }
+}
+
+/// The compared tables that differ. `None` unless the rows of both were read.
+pub(crate) fn between(
+    run: &History,
+    reference: &History,
+    layout: &Layout,
+) -> Option<Vec<TableDifference>> {
+    let own = tables_by_id(run)?;
+    let usual = tables_by_id(reference)?;
+    let has_shifted_ids = serial_ids(&own) != serial_ids(&usual);
+    let noise = Noise { replicas: &run.replicas, has_shifted_ids };
+    let mut differences = Vec::new();
+    for (id, layout) in &layout.compared {
+        // A fault may keep a test from creating or dropping its tables.
+        let (Some(own), Some(usual)) = (own.get(id), usual.get(id)) else { continue };
+        if own.iter().any(|table| table.extent != usual[0].extent) {
+            continue;
+        }
+        let usual_rows = layout.mask(usual, noise);
+        let rows = differing_rows(&layout.mask(own, noise), &usual_rows, layout);
+        if !rows.is_empty() {
+            let (role, path) = id_of(usual[0]);
+            let name = usual[0].name.clone();
+            let is_used = !usual_rows.is_empty();
+            differences.push(TableDifference { role, path, name, rows, is_used });
+        }
+    }
+    Some(differences)
+}
+
+fn serial_ids<'a>(
+    all: &BTreeMap<TableId, Vec<&'a Table>>,
+) -> BTreeSet<(&'a str, &'a Option<String>)> {
+    let mut ids = BTreeSet::new();
+    for table in all.values().flatten() {
+        for row in &table.rows {
+            let serials = table.columns.iter().zip(row).filter(|(column, _)| column.is_serial);
+            ids.extend(serials.map(|(_, value)| (table.name.as_str(), value)));
+        }
+    }
+    ids
+}
+
+fn differing_rows(
+    own: &[Masked<'_>],
+    usual: &[Masked<'_>],
+    layout: &TableLayout,
+) -> Vec<RowDifference> {
+    let extra = unmatched(own, usual);
+    let mut missing = unmatched(usual, own);
+    let known: BTreeSet<_> = usual.iter().map(|row| &row.values).collect();
+    let mut rows = Vec::new();
+    for row in extra {
+        let partner =
+            if rows.len() < PAIRED_ROWS_MAX { take_version(row, &mut missing) } else { None };
+        let columns = partner.into_iter().flat_map(|partner| {
+            let values = layout.columns().zip(row.values.iter().zip(&partner.values));
+            values.filter(|(_, (own, usual))| own != usual).map(|(name, _)| name.clone())
+        });
+        rows.push(RowDifference {
+            own: Some(fields(row)),
+            usual: partner.map(fields),
+            columns: columns.collect(),
+            is_copy: partner.is_none() && known.contains(&row.values),
+            values: row.values.clone(),
+        });
+    }
+    rows.extend(missing.into_iter().map(|row| RowDifference {
+        own: None,
+        usual: Some(fields(row)),
+        columns: Vec::new(),
+        is_copy: false,
+        values: row.values.clone(),
+    }));
+    rows
+}
+
+/// The rows that are left once each of `others` has taken an equal one. A row that is also equal before masking
+/// is taken first, so that a report shows the right ids.
+fn unmatched<'a, 'b>(rows: &'a [Masked<'b>], others: &[Masked<'_>]) -> Vec<&'a Masked<'b>> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for other in others {
+        *counts.entry(&other.values).or_default() += 1;
+    }
+    let keyed: BTreeSet<_> = others.iter().map(|other| (key(other), &other.values)).collect();
+    let mut left: Vec<_> = rows.iter().collect();
+    left.sort_by_cached_key(|row| !keyed.contains(&(key(row), &row.values)));
+    left.retain(|row| match counts.get_mut(&row.values) {
+        Some(count) if *count > 0 => {
+            *count -= 1;
+            false
+        }
+        _ => true,
+    });
+    left
+}
+
+fn key<'a>(row: &Masked<'a>) -> Vec<&'a Option<String>> {
+    let values = row.table.columns.iter().zip(row.row);
+    values.filter(|(column, _)| column.is_key).map(|(_, value)| value).collect()
+}
+
+/// Removes the candidate that is most probably another version of a row.
+fn take_version<'a, 'b>(
+    row: &Masked<'_>,
+    candidates: &mut Vec<&'a Masked<'b>>,
+) -> Option<&'a Masked<'b>> {
+    let scores =
+        candidates.iter().take(PAIRED_ROWS_MAX).enumerate().filter_map(|(place, other)| {
+            let equal =
+                row.values.iter().zip(&other.values).filter(|(own, other)| own == other).count();
+            let has_key = !key(row).is_empty() && key(row) == key(other);
+            (has_key || 2 * equal >= row.values.len()).then_some(((equal, has_key), place))
+        });
+    let (_, place) = scores.max()?;
+    Some(candidates.remove(place))
+}
+
+fn fields(row: &Masked<'_>) -> Fields {
+    row.table.columns.iter().cloned().zip(row.row.iter().cloned()).collect()
+}

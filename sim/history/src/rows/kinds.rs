@@ -1,0 +1,91 @@
+//! Counts the writes to tables by their kind.
+//!
+//! A write's *kind* is its role, its statement and its constant words. An ORM sets `paid` and `failed` with one
+//! statement, so the statement alone would not do.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::difference::TableDifference;
+use super::write::RowWrite;
+use crate::history::History;
+use crate::text::{Words, common, group};
+
+type Kind = (Arc<str>, String, String, Words);
+
+/// What the writes of fault-free runs have in common.
+#[derive(Default)]
+pub(crate) struct WriteKinds {
+    /// The names that every run writes.
+    constants: Words,
+    /// The names that any run writes, or that its clients send.
+    known: Words,
+    /// The kinds whose number varies, such as a heartbeat.
+    erratic: BTreeSet<Kind>,
+}
+
+impl WriteKinds {
+    pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
+        let names = |run: &Arc<History>| -> Words {
+            run.row_writes.iter().flat_map(|write| write.names.iter().cloned()).collect()
+        };
+        let mut kinds = Self {
+            constants: common(runs.iter().map(names)),
+            known: runs.iter().flat_map(|run| &names(run) | &run.sent_words()).collect(),
+            erratic: BTreeSet::new(),
+        };
+        let counts = runs.iter().map(|run| {
+            let alike = group(&run.row_writes, |write| kinds.kind(write)).into_iter();
+            alike.map(|(kind, writes)| (kind, writes.len())).collect::<BTreeMap<_, _>>()
+        });
+        let counts: Vec<_> = counts.collect();
+        let varies = |kind: &&Kind| counts.iter().any(|run| run.get(*kind) != counts[0].get(*kind));
+        kinds.erratic = counts.iter().flat_map(BTreeMap::keys).filter(varies).cloned().collect();
+        kinds
+    }
+
+    fn kind(&self, write: &RowWrite) -> Kind {
+        let role = Arc::clone(&write.writer.role);
+        (role, write.label.clone(), write.shape.clone(), &write.names & &self.constants)
+    }
+
+    pub(crate) fn is_steady(&self, write: &RowWrite) -> bool {
+        !self.erratic.contains(&self.kind(write))
+    }
+
+    /// The number of a run's writes that are of this one's kind.
+    pub(crate) fn count(&self, run: &History, model: &RowWrite) -> usize {
+        let kind = self.kind(model);
+        let alike = run
+            .row_writes
+            .iter()
+            .filter(|write| write.shape == model.shape && write.label == model.label);
+        alike.filter(|write| self.kind(write) == kind).count()
+    }
+
+    pub(crate) fn last_of_each<'a>(
+        &self,
+        writes: impl Iterator<Item = &'a RowWrite>,
+    ) -> Vec<&'a RowWrite> {
+        let last: BTreeMap<_, _> = writes.map(|write| (self.kind(write), write)).collect();
+        last.into_values().collect()
+    }
+
+    /// The names in a write that no fault-free run has, such as `failed`.
+    pub(crate) fn new_names(&self, write: &RowWrite) -> Words {
+        &write.names - &self.known
+    }
+}
+
+/// The writes of a run that name a table or, if there are none, those that may change it through a function.
+pub(crate) fn writes_to<'a, 'b>(
+    run: &'a History,
+    table: &'b TableDifference,
+) -> impl Iterator<Item = &'a RowWrite> + use<'a, 'b> {
+    let is_direct = |write: &RowWrite| write.goes_to(&table.role, &table.path);
+    let has_direct_write = run.row_writes.iter().any(is_direct);
+    run.row_writes.iter().filter(move |write| {
+        // A trigger or a cascade makes any statement indirect.
+        if has_direct_write { is_direct(write) } else { write.store == table.role }
+    })
+}

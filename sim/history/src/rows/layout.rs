@@ -1,0 +1,162 @@
+//! The parts of each table on which a workload's fault-free runs agree.
+//!
+//! A column is compared by its values if all runs end with the same ones. Otherwise it is compared only by whether
+//! it is `NULL`, or not at all. Times and ids never have their values compared, because a fault changes them in a
+//! correct system too. A table whose number of rows varies is left out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use holdover_standin::words;
+use holdover_wire::field_name;
+
+use super::table::{Column, Extent, Row, Table};
+use crate::comparison::{hide_replicas, is_generated, replace_words};
+use crate::history::History;
+use crate::text::group;
+
+/// Stands for a value that is not compared.
+pub(super) const MASK: &str = "*";
+
+/// Unix times have ten digits, and the ids that stand-ins issue have nine.
+const GENERATED_DIGITS_MIN: usize = 9;
+
+/// The role that has a table, and its path without generated parts. Replicas share it.
+pub type TableId = (Arc<str>, String);
+
+pub(crate) fn id_of(table: &Table) -> TableId {
+    (Arc::clone(&table.role), replace_words(&table.path, is_generated))
+}
+
+/// How much of a column is compared.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Precision {
+    Value,
+    Presence,
+    Nothing,
+}
+
+/// The compared columns of one table.
+#[derive(Debug)]
+pub(crate) struct TableLayout(Vec<(String, Precision)>);
+
+/// A row as it was read, and its compared values in the order of the layout.
+pub(super) struct Masked<'a> {
+    pub(super) table: &'a Table,
+    pub(super) row: &'a Row,
+    pub(super) values: Row,
+}
+
+/// What a comparison of two runs must overlook in any text.
+#[derive(Clone, Copy)]
+pub(super) struct Noise<'a> {
+    pub(super) replicas: &'a [String],
+    /// Whether the runs have different serial ids, which a text may quote.
+    pub(super) has_shifted_ids: bool,
+}
+
+impl TableLayout {
+    /// `runs` has the replicas of the table in each run.
+    fn learn(runs: &[Vec<&Table>], noise: Noise<'_>) -> Option<Self> {
+        let model = runs[0][0];
+        let agrees = |layout: &Self| {
+            let sorted = |tables: &Vec<&Table>| {
+                let rows = layout.mask(tables, noise).into_iter().map(|masked| masked.values);
+                let mut rows: Vec<_> = rows.collect();
+                rows.sort();
+                rows
+            };
+            let first = sorted(&runs[0]);
+            runs[1..].iter().all(|tables| sorted(tables) == first)
+        };
+        let is_alike = |table: &&Table| table.extent == model.extent;
+        if model.extent == Extent::TooLarge || !runs.iter().flatten().all(is_alike) {
+            return None;
+        }
+        let mut columns = Vec::new();
+        for column in &model.columns {
+            let precisions = [Precision::Value, Precision::Presence, Precision::Nothing];
+            let precision = precisions
+                .into_iter()
+                .skip(usize::from(column.is_time || is_id(column, &runs[0])))
+                .find(|precision| agrees(&Self(vec![(column.name.clone(), *precision)])))?;
+            columns.push((column.name.clone(), precision));
+        }
+        Some(Self(columns)).filter(agrees)
+    }
+
+    pub(super) fn columns(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().map(|(name, _)| name)
+    }
+
+    pub(super) fn mask<'a>(&self, replicas: &[&'a Table], noise: Noise<'_>) -> Vec<Masked<'a>> {
+        let mut rows = Vec::new();
+        for table in replicas {
+            let place = |name: &String| table.columns.iter().position(|own| own.name == *name);
+            let places: Vec<_> = self.columns().map(place).collect();
+            for row in &table.rows {
+                let values = self.0.iter().zip(&places).map(|((_, precision), place)| {
+                    let value = row.get((*place)?)?.as_deref()?;
+                    match precision {
+                        Precision::Value => Some(mask_value(value, noise)),
+                        Precision::Presence => Some(MASK.into()),
+                        Precision::Nothing => None,
+                    }
+                });
+                rows.push(Masked { table, row, values: values.collect() });
+            }
+        }
+        rows
+    }
+}
+
+/// Whether a column has numbers that name a row, whether or not its schema says so.
+fn is_id(column: &Column, replicas: &[&Table]) -> bool {
+    let is_named = field_name::split(&column.name).last().is_some_and(|word| word == "id");
+    let has_only_numbers = replicas.iter().all(|table| {
+        let place = table.columns.iter().position(|own| own.name == column.name);
+        let mut values = table.rows.iter().filter_map(|row| row.get(place?)?.as_ref());
+        values.all(|value| value.parse::<i64>().is_ok())
+    });
+    column.is_serial || (column.is_link || is_named) && has_only_numbers
+}
+
+fn mask_value(value: &str, noise: Noise<'_>) -> String {
+    let is_number = value.parse::<f64>().is_ok();
+    let is_masked = |word: &str| {
+        if word.parse::<f64>().is_err() {
+            return is_generated(word);
+        }
+        let digits = words::tokens(word).next().map_or(0, str::len);
+        digits >= GENERATED_DIGITS_MIN || noise.has_shifted_ids && !is_number
+    };
+    replace_words(&hide_replicas(value, noise.replicas), is_masked)
+}
+
+/// The tables that fault-free runs have.
+#[derive(Default, Debug)]
+pub(crate) struct Layout {
+    pub(crate) compared: BTreeMap<TableId, TableLayout>,
+}
+
+impl Layout {
+    pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
+        let read: Vec<_> = runs.iter().filter_map(|run| tables_by_id(run)).collect();
+        // One run does not show what varies.
+        if read.len() < 2 {
+            return Self::default();
+        }
+        let noise = Noise { replicas: &runs[0].replicas, has_shifted_ids: false };
+        let ids: BTreeSet<_> = read.iter().flat_map(BTreeMap::keys).collect();
+        let layouts = ids.into_iter().filter_map(|id| {
+            let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();
+            Some((id.clone(), TableLayout::learn(&tables?, noise)?))
+        });
+        Self { compared: layouts.collect() }
+    }
+}
+
+/// The replicas of each table of a run, if its rows were read.
+pub(super) fn tables_by_id(run: &History) -> Option<BTreeMap<TableId, Vec<&Table>>> {
+    Some(group(run.tables.as_ref()?, |table| id_of(table)))
+}

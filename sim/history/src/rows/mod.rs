@@ -1,0 +1,13 @@
+//! The committed rows of a run's databases, and the writes that changed them.
+
+pub(crate) mod difference;
+pub(crate) mod kinds;
+pub(crate) mod layout;
+pub mod sqlite;
+pub(crate) mod table;
+pub(crate) mod write;
+
+pub use difference::{Fields, RowDifference, TableDifference};
+pub use layout::TableId;
+pub use table::{Column, Extent, ROWS_MAX, Row, Table, is_bookkeeping_table, names_table};
+pub use write::{RowWrite, changes};

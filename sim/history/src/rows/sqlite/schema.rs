@@ -1,0 +1,145 @@
+//! The columns of a table, which a database keeps only as its `CREATE TABLE` statement.
+
+use crate::rows::table::{Column, Row};
+
+const CONSTRAINTS: [&str; 5] = ["CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"];
+
+enum Token {
+    Word(String),
+    Quoted(String),
+    /// The parts of a list in parentheses.
+    List(Vec<Vec<Token>>),
+}
+
+impl Token {
+    fn is(&self, keyword: &str) -> bool {
+        matches!(self, Self::Word(word) if word.eq_ignore_ascii_case(keyword))
+    }
+
+    fn name(&self) -> Option<&str> {
+        match self {
+            Self::Word(name) | Self::Quoted(name) => Some(name),
+            Self::List(_) => None,
+        }
+    }
+
+    fn parts(&self) -> Option<&[Vec<Self>]> {
+        if let Self::List(parts) = self { Some(parts) } else { None }
+    }
+}
+
+/// The stored columns of a table.
+pub(super) struct Definition {
+    pub(super) columns: Vec<Column>,
+    /// The column of each value in a record.
+    order: Vec<usize>,
+}
+
+impl Definition {
+    pub(super) fn parse(statement: &str) -> Option<Self> {
+        let tokens = tokens(statement)?;
+        let list = tokens.iter().position(|token| token.parts().is_some())?;
+        let has_row_ids = !tokens[list..].iter().any(|token| token.is("WITHOUT"));
+        let mut columns = Vec::<Column>::new();
+        let mut integers = Vec::new();
+        let mut key = Vec::new();
+        for part in tokens[list].parts()? {
+            let has = |keyword| part.iter().any(|token| token.is(keyword));
+            if CONSTRAINTS.iter().any(|keyword| part.first().is_some_and(|first| first.is(keyword)))
+            {
+                let listed = listed_columns(part, &columns);
+                if has("PRIMARY") {
+                    key = listed;
+                } else if has("FOREIGN") {
+                    for place in listed {
+                        columns[place].is_link = true;
+                    }
+                }
+            } else if !has("AS") || has("STORED") {
+                let kind = part.get(1).and_then(Token::name).unwrap_or_default().to_uppercase();
+                if has("PRIMARY") {
+                    key = vec![columns.len()];
+                }
+                // SQLite makes an exception for this one spelling.
+                if kind == "INTEGER" && !has("DESC") {
+                    integers.push(columns.len());
+                }
+                columns.push(Column {
+                    name: part.first()?.name()?.into(),
+                    is_link: has("REFERENCES"),
+                    is_time: kind.contains("DATE") || kind.contains("TIME"),
+                    ..Column::default()
+                });
+            }
+        }
+        for place in &key {
+            columns[*place].is_key = true;
+            columns[*place].is_serial = has_row_ids && key.len() == 1 && integers.contains(place);
+        }
+        // Without row ids, a record starts with its key.
+        let mut order = if has_row_ids { Vec::new() } else { key };
+        let others: Vec<_> = (0..columns.len()).filter(|place| !order.contains(place)).collect();
+        order.extend(others);
+        Some(Self { columns, order })
+    }
+
+    /// The row of a record. One that is older than a column lacks it.
+    pub(super) fn row(&self, row_id: Option<i64>, values: Row) -> Row {
+        let mut row = vec![None; self.columns.len()];
+        for (place, value) in self.order.iter().zip(values) {
+            let is_row_id = self.columns[*place].is_serial;
+            row[*place] = if is_row_id { row_id.map(|id| id.to_string()) } else { value };
+        }
+        row
+    }
+}
+
+/// The places of the columns in a constraint's first list.
+fn listed_columns(constraint: &[Token], columns: &[Column]) -> Vec<usize> {
+    let parts = constraint.iter().find_map(Token::parts).unwrap_or_default();
+    let names = parts.iter().filter_map(|part| part.first()?.name());
+    let place = |name: &str| columns.iter().position(|own| own.name.eq_ignore_ascii_case(name));
+    names.filter_map(place).collect()
+}
+
+/// `None` if a quote or a parenthesis is not closed.
+fn tokens(mut text: &str) -> Option<Vec<Token>> {
+    /// Deeper lists are left out, because nothing needs them.
+    const DEPTH_MAX: usize = 2;
+    let mut open = vec![vec![Vec::new()]];
+    while let Some(first) = text.chars().next() {
+        let mut length = first.len_utf8();
+        let mut token = None;
+        match first {
+            '-' if text.starts_with("--") => length = text.find('\n').unwrap_or(text.len()),
+            '/' if text.starts_with("/*") => {
+                length = text[2..].find("*/").map_or(text.len(), |end| end + 4);
+            }
+            '"' | '\'' | '`' | '[' => {
+                let closing = if first == '[' { ']' } else { first };
+                length += text[length..].find(closing)? + 1;
+                while first != '[' && text[length..].starts_with(closing) {
+                    length += text[length + 1..].find(closing)? + 2;
+                }
+                let doubled = String::from_iter([closing; 2]);
+                token = Some(Token::Quoted(text[1..length - 1].replace(&doubled, &doubled[..1])));
+            }
+            '(' => open.push(vec![Vec::new()]),
+            ')' => token = Some(Token::List(open.pop()?)).filter(|_| open.len() <= DEPTH_MAX),
+            ',' => open.last_mut()?.push(Vec::new()),
+            _ if is_word_part(first) => {
+                length = text.find(|letter| !is_word_part(letter)).unwrap_or(text.len());
+                token = Some(Token::Word(text[..length].into()));
+            }
+            _ => {}
+        }
+        open.last_mut()?.last_mut()?.extend(token);
+        text = &text[length..];
+    }
+    let [outermost] = <[_; 1]>::try_from(open).ok()?;
+    Some(outermost.into_iter().flatten().collect())
+}
+
+fn is_word_part(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || "_$".contains(letter) || !letter.is_ascii()
+}

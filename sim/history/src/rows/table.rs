@@ -1,0 +1,113 @@
+//! A table, as it was read from a database.
+
+use std::sync::Arc;
+
+use holdover_standin::words;
+use holdover_wire::field_name;
+
+/// The most rows that are read from one table.
+pub const ROWS_MAX: usize = 10_000;
+
+/// The last words in the names of tables that describe the work, rather than hold its result.
+const BOOKKEEPING_TABLES: &str = "session sessions log logs audit audits history attempt attempts lock locks \
+    lease leases heartbeat heartbeats token tokens cache";
+
+/// The values of a row, as text. `None` is `NULL`.
+pub type Row = Vec<Option<String>>;
+
+/// One column of a table.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Column {
+    /// Its name.
+    pub name: String,
+    /// Whether it is a part of the primary key.
+    pub is_key: bool,
+    /// Whether the database numbers it. A rollback leaves a gap.
+    pub is_serial: bool,
+    /// Whether it has a foreign key.
+    pub is_link: bool,
+    /// Whether its type is a date or a time.
+    pub is_time: bool,
+    /// The values that the user has declared to wait for a person.
+    pub waiting_values: Vec<String>,
+}
+
+/// The part of a table that was read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Extent {
+    /// All rows.
+    Whole,
+    /// The rows that the run has inserted or updated.
+    Changed,
+    /// None, because there are more than [`ROWS_MAX`].
+    TooLarge,
+}
+
+/// The committed rows of one table.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Table {
+    /// The role of the host that has it.
+    pub role: Arc<str>,
+    /// Its database, schema and name, or its file and name, joined by dots.
+    pub path: String,
+    /// Its name in reports, which has a schema or database only if that is not the default.
+    pub name: String,
+    /// Its columns.
+    pub columns: Vec<Column>,
+    /// Its rows, in any order.
+    pub rows: Vec<Row>,
+    /// The rows that were read.
+    pub extent: Extent,
+}
+
+impl Table {
+    /// Removes the columns that are not selected.
+    pub fn retain_columns(&mut self, is_selected: impl Fn(&str) -> bool) {
+        let selection: Vec<_> =
+            self.columns.iter().map(|column| is_selected(&column.name)).collect();
+        self.columns.retain(|column| is_selected(&column.name));
+        for row in &mut self.rows {
+            let mut is_kept = selection.iter();
+            row.retain(|_| is_kept.next() == Some(&true));
+        }
+    }
+}
+
+/// Whether `name` ends a dotted path, as `orders` and `public.orders` end `shop.public.orders`. As in SQL, case
+/// and quotes do not matter.
+pub fn names_table(name: &str, path: &str) -> bool {
+    let plain = |text: &str| text.replace(['"', '`'], "").to_lowercase();
+    let path = plain(path);
+    let rest = path.strip_suffix(&plain(name));
+    rest.is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+}
+
+/// Whether a table's name suggests that faults may rightly add or leave rows, as in `audit_log`. It is a guess.
+pub fn is_bookkeeping_table(name: &str) -> bool {
+    field_name::split(name).last().is_some_and(|word| words::is_among(word, BOOKKEEPING_TABLES))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_matches_whole_parts_at_the_end_of_a_path() {
+        for name in ["orders", "public.orders", "\"Orders\"", "shop.public.orders"] {
+            assert!(names_table(name, "shop.public.orders"), "{name}");
+        }
+        for name in ["ders", "public", "other.orders"] {
+            assert!(!names_table(name, "shop.public.orders"), "{name}");
+        }
+    }
+
+    #[test]
+    fn only_the_last_word_makes_a_table_bookkeeping() {
+        assert!(
+            ["django_session", "AuditLog", "job_attempts"].map(is_bookkeeping_table) == [true; 3]
+        );
+        assert!(
+            ["catalog", "session_bookings", "token_ledger"].map(is_bookkeeping_table) == [false; 3]
+        );
+    }
+}

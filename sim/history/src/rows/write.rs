@@ -1,0 +1,137 @@
+//! The committed writes to tables. Those to a server are its statements, and those to a file are the differences
+//! between its versions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use holdover_standin::words;
+
+use super::table::{Extent, Row, Table, names_table};
+use crate::operation::{Host, Kind, Operation, Store};
+use crate::text::{Words, is_name, words_of};
+
+/// The statements whose label names the table that they change.
+const DIRECT_VERBS: [&str; 4] = ["INSERT ", "UPDATE ", "DELETE ", "MERGE "];
+
+/// A write that has changed rows.
+#[derive(Clone, Debug)]
+pub struct RowWrite {
+    /// The host that made it.
+    pub writer: Host,
+    /// The role of the host that has the table.
+    pub store: Arc<str>,
+    /// The table or function that it names.
+    pub table: String,
+    /// The index of its statement. A write to a file has none.
+    pub call: Option<usize>,
+    /// Such as `UPDATE orders`.
+    pub label: String,
+    /// The time at which it was made.
+    pub at_ns: u64,
+    /// Whether it calls a function or a procedure, which may write any table.
+    pub(crate) is_indirect: bool,
+    /// Tells it from other writes with the same label.
+    pub(crate) shape: String,
+    /// The values that look written rather than generated, such as `paid`.
+    pub(crate) names: Words,
+}
+
+impl RowWrite {
+    /// Whether it names the table with this role and path.
+    pub fn goes_to(&self, role: &str, path: &str) -> bool {
+        *self.store == *role && names_table(&self.table, path)
+    }
+}
+
+/// The statements that have changed rows. `is_committed` takes the index of an operation.
+pub(crate) fn statements(
+    operations: &[Operation],
+    is_committed: impl Fn(usize) -> bool,
+) -> Vec<RowWrite> {
+    let mut writes = Vec::new();
+    for (index, call) in operations.iter().enumerate() {
+        let (Some(request), Some(peer)) = (&call.request, &call.peer) else { continue };
+        let is_sql = call.kind == Kind::Call && call.delivery.store == Some(Store::Sql);
+        if !is_sql || !call.is_write() || call.is_idle || !is_committed(index) {
+            continue;
+        }
+        // Only the first execution of a prepared statement has its text.
+        let syntax: Words = words::tokens(&request.shape).map(str::to_lowercase).collect();
+        let mut names = words_of(&call.sent);
+        names.retain(|word| is_name(word) && !syntax.contains(&word.to_lowercase()));
+        writes.push(RowWrite {
+            writer: call.host.clone(),
+            store: Arc::clone(&peer.role),
+            table: request.target.clone(),
+            call: Some(index),
+            label: request.text.clone(),
+            at_ns: call.at_ns,
+            is_indirect: !DIRECT_VERBS.iter().any(|verb| request.text.contains(verb)),
+            shape: request.shape.clone(),
+            names,
+        });
+    }
+    writes
+}
+
+/// The writes that turn one version of a host's file into the next.
+pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> Vec<RowWrite> {
+    let mut writes = Vec::new();
+    for table in after.iter().filter(|table| table.extent == Extent::Whole) {
+        let earlier = before.iter().find(|earlier| earlier.path == table.path);
+        let earlier = earlier.map_or(&[][..], |earlier| &earlier.rows);
+        if earlier == table.rows {
+            continue;
+        }
+        let mut removed = surplus(earlier, &table.rows);
+        let mut add = |verb: &str, values: Vec<&String>| {
+            let tokens = values.into_iter().flat_map(|value| words::tokens(value));
+            writes.push(RowWrite {
+                writer: writer.clone(),
+                store: Arc::clone(&table.role),
+                table: table.path.clone(),
+                call: None,
+                label: format!("{verb} {}", table.name),
+                at_ns,
+                is_indirect: false,
+                shape: String::new(),
+                names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
+            });
+        };
+        for row in surplus(&table.rows, earlier) {
+            if let Some(place) = removed.iter().position(|old| has_same_key(table, old, row)) {
+                let old = removed.remove(place);
+                let changed = row.iter().zip(old).filter(|(new, old)| new != old);
+                add("UPDATE", changed.filter_map(|(new, _)| new.as_ref()).collect());
+            } else {
+                add("INSERT", row.iter().flatten().collect());
+            }
+        }
+        for _ in removed {
+            add("DELETE", Vec::new());
+        }
+    }
+    writes
+}
+
+/// The rows that occur more often in `rows` than in `others`.
+fn surplus<'a>(rows: &'a [Row], others: &'a [Row]) -> Vec<&'a Row> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for row in others {
+        *counts.entry(row).or_default() += 1;
+    }
+    let is_surplus = |row: &&'a Row| match counts.get_mut(*row) {
+        Some(count) if *count > 0 => {
+            *count -= 1;
+            false
+        }
+        _ => true,
+    };
+    rows.iter().filter(is_surplus).collect()
+}
+
+/// In a table without a key, any row may be a version of any other.
+fn has_same_key(table: &Table, old: &Row, new: &Row) -> bool {
+    let mut values = table.columns.iter().zip(old.iter().zip(new));
+    values.all(|(column, (old, new))| !column.is_key || old == new)
+}

@@ -1,0 +1,319 @@
+//! The rules `same-data`, `effect-recorded` and `work-finishes`, for the rows of databases.
+//!
+//! A run is right if its tables end as those of a reference do. Otherwise its writes say what went wrong:
+//!
+//! * An effect landed more often than the write that records it: `effect-recorded`.
+//! * A write of the reference never happened: `work-finishes`.
+//! * A write happened too often, or two requests interleaved: `same-data`.
+//!
+//! A difference without such evidence may be another right order of the work, so it only raises a question. A
+//! request that its client saw fail may be half done. In the tables that it writes, only what it doubles counts.
+
+mod claims;
+mod unrecorded;
+mod values;
+
+use std::collections::BTreeSet;
+
+use super::violation::Doubt;
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::operation::HostKind;
+use crate::outside::OutsideWrite;
+use crate::rows::layout::{TableId, id_of};
+use crate::rows::{RowWrite, Table, TableDifference, difference, is_bookkeeping_table, kinds};
+use claims::Claims;
+use values::Reading;
+
+/// The references of one run.
+#[derive(Clone, Copy)]
+pub struct Bounds<'a> {
+    /// It has every request that the run may have carried out.
+    pub most: &'a History,
+    /// It lacks those that a client saw fail. `None` if there are none.
+    pub least: Option<&'a History>,
+    /// Whether a proxy has sent a copy of a request, and `most` has the two in sequence.
+    pub has_copy: bool,
+}
+
+/// The ways in which rows can be wrong.
+#[derive(Debug)]
+pub enum RowBreach<'a> {
+    /// A change was made twice, or an older one was made again.
+    Repeated,
+    /// A request and its copy have interleaved.
+    Interleaved,
+    /// The writes do not show why the rows differ.
+    Unexplained,
+    /// These writes of the reference never happened.
+    Unfinished(Vec<&'a RowWrite>),
+    /// This effect of the reference has landed, and the rows do not say so.
+    Unrecorded(&'a OutsideWrite),
+    /// The rows say that this effect has landed, and it has not.
+    Unfounded(&'a OutsideWrite),
+}
+
+/// A table that ends wrong.
+#[derive(Debug)]
+pub struct RowViolation<'a> {
+    /// What is wrong.
+    pub breach: RowBreach<'a>,
+    /// The rows that differ.
+    pub table: TableDifference,
+    /// The write that sets those rows in the reference, if it is known.
+    pub write: Option<&'a RowWrite>,
+    /// Whether that reference is [`Bounds::least`].
+    pub is_against_least: bool,
+    /// The guess that would make the run acceptable, if there is one.
+    pub doubt: Option<Doubt>,
+}
+
+/// The result of a comparison.
+#[derive(Default, Debug)]
+pub struct Judgement<'a> {
+    /// Those that break a rule, or raise a question.
+    pub violations: Vec<RowViolation<'a>>,
+    /// The tables in which the run has recorded a failure, or a failed attempt has left rows.
+    pub recorded: Vec<TableDifference>,
+    /// The tables with a row that waits for a person.
+    pub waiting: Vec<TableDifference>,
+}
+
+/// The tables of the first fault-free run, each with whether it is compared.
+pub fn tables(baseline: &Baseline) -> impl Iterator<Item = (&Table, bool)> {
+    let tables = baseline.runs.iter().find_map(|run| run.tables.as_ref());
+    let is_compared = |table| baseline.layout.compared.contains_key(&id_of(table));
+    tables.into_iter().flatten().map(move |table| (table, is_compared(table)))
+}
+
+/// The writes of the first fault-free run that may change a compared table.
+pub fn compared_writes(baseline: &Baseline) -> impl Iterator<Item = &RowWrite> {
+    let writes = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes);
+    writes.filter(|write| {
+        let own = || tables(baseline).filter(|(table, _)| table.role == write.store);
+        match own().find(|(table, _)| write.goes_to(&table.role, &table.path)) {
+            Some((_, is_compared)) => is_compared,
+            // A function may write any table.
+            None => write.is_indirect && own().any(|(_, is_compared)| is_compared),
+        }
+    })
+}
+
+/// Whether a server's write follows an effect in the fault-free runs, so that `effect-recorded` could fail.
+pub fn has_records(baseline: &Baseline) -> bool {
+    baseline.runs.first().is_some_and(|run| !unrecorded::records(run, baseline).is_empty())
+}
+
+/// The compared tables in which two runs differ. `None` unless the rows of both were read.
+pub fn differing_tables(
+    run: &History,
+    reference: &History,
+    baseline: &Baseline,
+) -> Option<BTreeSet<TableId>> {
+    let differences = difference::between(run, reference, &baseline.layout)?;
+    Some(differences.iter().map(TableDifference::id).collect())
+}
+
+/// The label of a host's write to its own file that has a word which no fault-free run writes, such as `failed`.
+pub(super) fn recorded_in_file<'a>(
+    run: &'a History,
+    host: &str,
+    baseline: &Baseline,
+) -> Option<&'a str> {
+    let mut own = run.row_writes.iter().filter(|write| *write.writer.name == *host);
+    let record = own
+        .rfind(|write| write.call.is_none() && !baseline.write_kinds.new_names(write).is_empty());
+    Some(&record?.label)
+}
+
+/// Whether a run has made a write after some time that fault-free runs make a fixed number of times, and at least once.
+pub fn has_late_repetition(run: &History, since_ns: u64, baseline: &Baseline) -> bool {
+    let kinds = &baseline.write_kinds;
+    let mut late = run.row_writes.iter().filter(|write| write.at_ns >= since_ns);
+    late.any(|write| {
+        kinds.is_steady(write)
+            && baseline.runs.first().is_some_and(|usual| kinds.count(usual, write) > 0)
+            && kinds.count(run, write) > 1
+    })
+}
+
+/// Compares the tables that are `selected`. `None` unless the rows of all runs were read.
+pub fn judge<'a>(
+    run: &History,
+    bounds: Bounds<'a>,
+    baseline: &Baseline,
+    selected: &BTreeSet<TableId>,
+) -> Option<Judgement<'a>> {
+    let claims = Claims::of(bounds.most);
+    let against = |reference| {
+        let mut tables = difference::between(run, reference, &baseline.layout)?;
+        for table in &mut tables {
+            claims.drop_bookkeeping(table);
+        }
+        tables.retain(|table| selected.contains(&table.id()) && !table.rows.is_empty());
+        Some(tables)
+    };
+    let against_most = against(bounds.most)?;
+    let comparison = Comparison { run, bounds, baseline, claims: &claims };
+    let owed = match bounds.least {
+        Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
+        None => against_most.clone(),
+    };
+    let mut judgement = Judgement::default();
+    judgement.waiting.extend(against_most.iter().filter(|table| values::waits(table)).cloned());
+    if judgement.waiting.is_empty() {
+        judgement.violations.extend(unrecorded::violations(&comparison, &against_most));
+    }
+    let reference = bounds.least.unwrap_or(bounds.most);
+    let lacking = comparison.lacking_writes(reference, &owed);
+    for table in &owed {
+        comparison.read_values(table, !lacking.is_empty(), &mut judgement);
+    }
+    if judgement.waiting.is_empty() && judgement.violations.iter().all(|one| one.doubt.is_some()) {
+        comparison.add_unfinished(lacking, &owed, &mut judgement);
+    }
+    Some(judgement)
+}
+
+struct Comparison<'a, 'b> {
+    run: &'b History,
+    bounds: Bounds<'a>,
+    baseline: &'b Baseline,
+    claims: &'b Claims,
+}
+
+impl<'a> Comparison<'a, '_> {
+    /// The differences that no outcome of the uncertain requests explains.
+    fn beyond_both(
+        &self,
+        against_most: &[TableDifference],
+        against_least: Vec<TableDifference>,
+        least: &History,
+    ) -> Vec<TableDifference> {
+        let most = self.bounds.most;
+        let affected = differing_tables(most, least, self.baseline).unwrap_or_default();
+        let mut owed = Vec::new();
+        for table in against_least {
+            let Some(other) = against_most.iter().find(|other| other.id() == table.id()) else {
+                continue;
+            };
+            let count = |reference| kinds::writes_to(reference, &table).count();
+            if !affected.contains(&table.id()) && count(most) == count(least) {
+                owed.push(table);
+            } else if self.has_extra_write(other) {
+                let mut doubled = other.clone();
+                doubled.rows.retain(|row| values::exceeds_both(row, &table));
+                owed.extend(Some(doubled).filter(|doubled| !doubled.rows.is_empty()));
+            }
+        }
+        owed
+    }
+
+    /// Whether the run has made one of the reference's writes to a table more often.
+    fn has_extra_write(&self, table: &TableDifference) -> bool {
+        let kinds = &self.baseline.write_kinds;
+        let most = self.bounds.most;
+        kinds::writes_to(most, table).any(|write| {
+            kinds.is_steady(write) && kinds.count(self.run, write) > kinds.count(most, write)
+        })
+    }
+
+    /// The last write of each kind that servers make less often than in the reference, in order.
+    fn lacking_writes(
+        &self,
+        reference: &'a History,
+        tables: &[TableDifference],
+    ) -> Vec<&'a RowWrite> {
+        let kinds = &self.baseline.write_kinds;
+        let mut lacking = Vec::new();
+        for table in tables {
+            let writes = kinds::writes_to(reference, table).filter(|write| {
+                write.writer.kind == HostKind::Server
+                    && kinds.is_steady(write)
+                    && kinds.count(self.run, write) < kinds.count(reference, write)
+            });
+            lacking.extend(kinds.last_of_each(writes));
+        }
+        lacking.sort_by_key(|write| write.at_ns);
+        lacking
+    }
+
+    fn add_unfinished(
+        &self,
+        lacking: Vec<&'a RowWrite>,
+        tables: &[TableDifference],
+        judgement: &mut Judgement<'a>,
+    ) {
+        let reference = self.bounds.least.unwrap_or(self.bounds.most);
+        let causes = tables.iter().filter_map(|table| {
+            let is_own =
+                |write: &RowWrite| kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write));
+            let write = lacking.iter().copied().find(|write| is_own(write))?;
+            // A row that was not cleaned up is often harmless.
+            let is_minor = is_bookkeeping_table(&table.name)
+                || table.rows.iter().all(|row| row.usual.is_none());
+            Some((is_minor, write, table))
+        });
+        let Some((is_minor, write, table)) =
+            causes.min_by_key(|(is_minor, write, _)| (*is_minor, write.at_ns))
+        else {
+            return;
+        };
+        if write.call.is_none()
+            && recorded_in_file(self.run, &write.writer.name, self.baseline).is_some()
+        {
+            return judgement.recorded.push(table.clone());
+        }
+        // Without statements, nothing shows whether a later request has cancelled the work.
+        let may_be_cancelled = write.call.is_none() && reference.is_overtakable(write.at_ns);
+        judgement.violations.push(RowViolation {
+            breach: RowBreach::Unfinished(lacking),
+            table: table.clone(),
+            write: Some(write),
+            is_against_least: self.bounds.least.is_some(),
+            doubt: (is_minor || may_be_cancelled).then_some(Doubt::Rows),
+        });
+    }
+
+    /// Adds what the values of a table show. If work is `unfinished`, only a repetition is another finding.
+    fn read_values(
+        &self,
+        table: &TableDifference,
+        is_unfinished: bool,
+        judgement: &mut Judgement<'a>,
+    ) {
+        let kinds = &self.baseline.write_kinds;
+        let writes = self.run.row_writes.iter().filter(|write| write.store == table.role);
+        let evidence = values::Evidence {
+            has_extra_write: self.has_extra_write(table) && !is_unfinished,
+            has_copy: self.bounds.has_copy,
+            has_failed_attempt: self.run.has_failed_attempt(),
+            is_queue: self.claims.is_queue(table),
+            new_names: writes.flat_map(|write| kinds.new_names(write)).collect(),
+        };
+        let (breach, doubt) = match values::read(table, &evidence) {
+            _ if is_unfinished
+                && !table.rows.iter().any(|row| row.is_copy && self.has_extra_write(table)) =>
+            {
+                return;
+            }
+            Reading::Recorded => return judgement.recorded.push(table.clone()),
+            Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),
+            Reading::MayBeRepeated => (RowBreach::Repeated, Some(Doubt::Rows)),
+            Reading::Repeated => (RowBreach::Repeated, None),
+            Reading::Interleaved => (RowBreach::Interleaved, None),
+        };
+        let most = self.bounds.most;
+        let writes = kinds::writes_to(most, table);
+        let write =
+            writes.max_by_key(|write| kinds.count(self.run, write) > kinds.count(most, write));
+        let table = table.clone();
+        judgement.violations.push(RowViolation {
+            breach,
+            table,
+            write,
+            is_against_least: false,
+            doubt,
+        });
+    }
+}

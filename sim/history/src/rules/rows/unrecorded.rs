@@ -1,0 +1,119 @@
+//! The rule `effect-recorded`.
+//!
+//! The *record* of an effect is the next write of its job to a compared table. A run must have as many of each as
+//! its reference, whatever its clients saw. For example, a card is charged, and the server dies before it inserts the
+//! order. The counts only select a table: if another write has made its rows right, the run passes.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+
+use super::{Comparison, RowBreach, RowViolation, compared_writes};
+use crate::baseline::Baseline;
+use crate::cause::{self, Job};
+use crate::history::History;
+use crate::operation::HostKind;
+use crate::outside::{OutsideWrite, effects};
+use crate::rows::{RowWrite, TableDifference, difference, is_bookkeeping_table};
+use crate::rules::violation::Doubt;
+use crate::text::Words;
+
+/// A write to a file has no job, so it records an effect only if it follows within this time.
+const REACTION_NS: u64 = 500_000_000;
+
+/// The effects of a reference's servers, each with its record.
+pub(super) fn records<'a>(
+    reference: &'a History,
+    baseline: &Baseline,
+) -> Vec<(&'a OutsideWrite, &'a RowWrite)> {
+    let mut lasting = effects(&reference.writes)
+        .filter(|effect| !effect.is_cancelled && effect.sending.kind == Some(HostKind::Server))
+        .peekable();
+    if lasting.peek().is_none() {
+        return Vec::new();
+    }
+    let tables: BTreeSet<_> = compared_writes(baseline).map(|write| &write.table).collect();
+    let candidates = || {
+        let writes = reference.row_writes.iter();
+        writes.filter(|write| tables.contains(&write.table) && !is_bookkeeping_table(&write.table))
+    };
+    let steps = cause::steps(&reference.operations, reference.end_ns);
+    let pairs = lasting.filter_map(|effect| {
+        let job = Job::around(&steps, effect.call?);
+        let follows = |write: &&RowWrite| match write.call {
+            Some(call) => job.after.contains(&call),
+            None => {
+                write.writer.name == effect.sending.client
+                    && (effect.at_ns..effect.at_ns + REACTION_NS).contains(&write.at_ns)
+            }
+        };
+        let record = candidates().find(follows)?;
+        baseline.write_kinds.is_steady(record).then_some((effect, record))
+    });
+    pairs.collect()
+}
+
+/// The number of a run's effects on a route that were not taken back.
+fn landed(run: &History, model: &OutsideWrite) -> usize {
+    effects(&run.writes)
+        .filter(|effect| effect.route() == model.route() && !effect.is_cancelled)
+        .count()
+}
+
+/// The first effect on whose record the run and its reference disagree.
+pub(super) fn violations<'a>(
+    comparison: &Comparison<'a, '_>,
+    against_most: &[TableDifference],
+) -> Option<RowViolation<'a>> {
+    let Comparison { run, bounds, baseline, .. } = *comparison;
+    let kinds = &baseline.write_kinds;
+    records(bounds.most, baseline).into_iter().find_map(|(effect, record)| {
+        // An effect that is missing is not a recorded one, so both counts are compared as shortfalls.
+        let missing_effects = landed(bounds.most, effect).checked_sub(landed(run, effect))?;
+        let missing_records =
+            kinds.count(bounds.most, record).saturating_sub(kinds.count(run, record));
+        let is_of_record = |table: &&TableDifference| record.goes_to(&table.role, &table.path);
+        let table = against_most.iter().find(is_of_record);
+        let violation = |breach, table: &TableDifference, is_against_least, doubt| RowViolation {
+            breach,
+            table: table.clone(),
+            write: Some(record),
+            is_against_least,
+            doubt,
+        };
+        if landed(run, effect) > 0 && missing_records > missing_effects {
+            let table = table.filter(|table| table.rows.iter().any(|row| row.usual.is_some()))?;
+            // The effect of an acknowledged request, or of one whose client never learned more.
+            let is_owed =
+                bounds.least.is_none_or(|least| landed(run, effect) <= landed(least, effect));
+            let doubt = doubt(comparison, table, is_owed);
+            return Some(violation(RowBreach::Unrecorded(effect), table, false, doubt));
+        }
+        // If the request was acknowledged, `work-finishes` reports the missing effect.
+        let least = bounds.least.filter(|least| landed(run, effect) >= landed(least, effect))?;
+        if table.is_some() || missing_effects <= missing_records {
+            return None;
+        }
+        let against_least = difference::between(run, least, &baseline.layout)?;
+        let table = against_least.iter().find(is_of_record)?;
+        Some(violation(RowBreach::Unfounded(effect), table, true, None))
+    })
+}
+
+/// A row that is only behind may wait for its client's retry, and a job's state is not about one effect.
+fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool) -> Option<Doubt> {
+    let kinds = &comparison.baseline.write_kinds;
+    let new_names: Words =
+        comparison.run.row_writes.iter().flat_map(|write| kinds.new_names(write)).collect();
+    let contradicts = table.rows.iter().any(|row| {
+        let mut values = row.columns.iter().filter_map(|column| row.values_of(column)[0]);
+        values.any(|value| words::tokens(value).any(|word| new_names.contains(word)))
+    });
+    let is_absent = table.rows.iter().any(|row| row.own.is_none());
+    let is_certain = if comparison.claims.is_queue(table) {
+        is_owed && !contradicts
+    } else {
+        is_owed || contradicts || is_absent
+    };
+    (!is_certain).then_some(Doubt::Unrecorded)
+}
