@@ -362,6 +362,7 @@ const LAYERS: &[&str] = &[
     "situation",
     "rule",
     "stand_in",
+    "database",
     "plan",
     "row",
     "system",

@@ -36,7 +36,7 @@ fn shop(mode: &str, workload: &str, tables: &str) -> TempDir {
 
 /// Checks the exit code and the report of a run with one fault.
 #[track_caller]
-fn assert_run(folder: &Path, fault: &str, code: i32, parts: &[&str]) {
+pub(super) fn assert_run(folder: &Path, fault: &str, code: i32, parts: &[&str]) {
     let output = holdover(folder, &["run", "--fault", fault]);
     let report = text(&output.stderr) + &text(&output.stdout);
     assert_eq!(output.status.code(), Some(code), "{report}");

@@ -45,6 +45,7 @@ mod released;
 mod released_programs;
 mod repairs;
 mod rollouts;
+mod rows;
 mod run_once;
 mod runs;
 mod same_result;

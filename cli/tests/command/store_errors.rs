@@ -30,7 +30,7 @@ pub(super) fn is_installed<T>(server: Result<T, impl std::fmt::Display>) -> bool
     let Err(reason) = server else { return true };
     assert!(env::var_os("CI").is_none(), "{reason}");
     // `eprintln!` would be captured.
-    let _ = writeln!(std::io::stderr(), "SKIPPED errors of a store: {reason}");
+    let _ = writeln!(std::io::stderr(), "SKIPPED a test of a store: {reason}");
     false
 }
 

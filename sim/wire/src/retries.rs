@@ -157,6 +157,16 @@ mod tests {
     }
 
     #[test]
+    fn a_path_marks_a_webhook_but_not_its_subscription() {
+        for path in ["/webhook", "/api/stripe-webhook/?v=2", "/webhooks/stripe"] {
+            assert!(is_webhook_path(path), "{path}");
+        }
+        for path in ["/webhooks", "/webhooks/17", "/webhook_rotations", "/orders?next=/webhook"] {
+            assert!(!is_webhook_path(path), "{path}");
+        }
+    }
+
+    #[test]
     fn a_signature_or_a_key_marks_a_request_that_may_come_again() {
         let is_marked = |header: &str| {
             let rest = format!("{header}: signature\r\nContent-Length: 4\r\n\r\nhmac");

@@ -129,7 +129,9 @@ impl Entry {
             return Self::Plan;
         }
         let Ok(document) = DeTable::parse(text.trim_start_matches('\u{feff}')) else {
-            return if has_line("[plan]") { Self::Plan } else { Self::Unreadable };
+            let is_template = ["{{", "{%", "<%", "${"].iter().any(|mark| text.contains(mark));
+            let other = if is_template { Self::Data } else { Self::Unreadable };
+            return if has_line("[plan]") { Self::Plan } else { other };
         };
         let keys = document.get_ref();
         let plan_keys = ["format", "system", "plan", "expected"];
@@ -170,7 +172,7 @@ mod tests {
 
     #[test]
     fn plans_go_to_seeds_unless_the_project_uses_it() {
-        let cases: [(Files<'_>, &str); 11] = [
+        let cases: [(Files<'_>, &str); 12] = [
             (&[], DEFAULT),
             (&[("seeds/a.toml", PLAN)], DEFAULT),
             (&[("seeds/a.toml", PLAN), ("seeds/.gitkeep", ""), ("seeds/README.md", "")], DEFAULT),
@@ -180,6 +182,7 @@ mod tests {
             (&[("seeds/.gitkeep", "")], SUBSTITUTE),
             (&[("seeds/development/", "")], SUBSTITUTE),
             (&[("seeds/users.toml", "name = 'ann'")], SUBSTITUTE),
+            (&[("seeds/users.toml", "name = {{ name }}")], SUBSTITUTE),
             (&[("seeds/pricing.toml", "[plan]\nname = 'pro'")], SUBSTITUTE),
             (&[("seeds/a.toml", PLAN), ("seeds/users.js", "")], SUBSTITUTE),
         ];

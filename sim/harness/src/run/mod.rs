@@ -91,12 +91,6 @@ pub fn is_inspector(host: &str) -> bool {
     host == INSPECTOR || host.starts_with(RULE_HOST)
 }
 
-/// The name of a further host for a check. `count` is the number of those so far.
-fn next_rule_host(count: &mut usize) -> String {
-    *count += 1;
-    format!("{RULE_HOST}{count}")
-}
-
 /// The result of one run.
 #[derive(Clone, Debug)]
 pub struct Run {
@@ -348,7 +342,7 @@ struct Course {
     settled_at: Duration,
     /// The activity until the final checks began.
     activity: Option<Activity>,
-    /// The number of hosts that have run a rule's program, or read rows.
+    /// The number of hosts that have run a rule's program.
     rule_hosts: usize,
     /// The subscriptions of the rules that have compared a result.
     compared: BTreeSet<String>,
@@ -598,12 +592,17 @@ impl Course {
         within: Duration,
     ) -> Result<(), Finding> {
         for (rule, add) in programs {
-            let host = next_rule_host(&mut self.rule_hosts);
+            let host = self.next_rule_host();
             add(&mut self.world, &host);
             let result = self.finish_command(&rule, within);
             self.triage.sift(&rule, result)?;
         }
         Ok(())
+    }
+
+    fn next_rule_host(&mut self) -> String {
+        self.rule_hosts += 1;
+        format!("{RULE_HOST}{}", self.rule_hosts)
     }
 
     /// Waits for a rule's program, whose failure breaks that rule.

@@ -131,7 +131,7 @@ impl Course {
 
     /// Runs a command on a new host. Its secrets are already masked when a watcher sees a line.
     fn output(&mut self, rule: &str, add: &ResultCommand) -> Result<String, Finding> {
-        let name = super::next_rule_host(&mut self.rule_hosts);
+        let name = self.next_rule_host();
         let output = Rc::new(RefCell::new(String::new()));
         add(&mut self.world, &name);
         let lines = Rc::clone(&output);

@@ -31,7 +31,7 @@ pub(crate) use call::{Call, ConnectionId};
 pub(crate) use exchange::{Exchange, TlsRecord};
 pub(crate) use lookup::{KnownSites, Miss};
 pub use role::role_of;
-pub(crate) use role::site_role;
+pub(crate) use role::{ROW_READER, site_role};
 pub(crate) use site::Site;
 pub(crate) use words::{When, WrittenFault, WrittenSite};
 
@@ -44,12 +44,18 @@ pub(crate) struct Capture {
     secrets: Arc<Mutex<Secrets>>,
 }
 
+fn is_captured(packet: &SentPacket) -> bool {
+    !packet.from.starts_with(ROW_READER) && !packet.to.starts_with(ROW_READER)
+}
+
 impl Capture {
     pub(crate) fn attach(&self, world: &mut World) {
         *self.secrets.lock().expect("the lock is never poisoned") = world.secrets();
         let packets = Arc::clone(&self.packets);
         world.tap(move |tapped| {
-            if let Tapped::Packet(packet) = tapped {
+            if let Tapped::Packet(packet) = tapped
+                && is_captured(packet)
+            {
                 packets.lock().expect("the lock is never poisoned").push(packet.clone());
             }
         });
@@ -60,6 +66,9 @@ impl Capture {
         self.attach(world);
         let (packets, arrivals) = (Arc::clone(&self.packets), Arc::clone(&self.arrivals));
         world.tap_arrivals(move |arrival| {
+            if !is_captured(&arrival.packet) {
+                return;
+            }
             let sent_count = packets.lock().expect("the lock is never poisoned").len();
             arrivals
                 .lock()

@@ -18,3 +18,6 @@ pub(crate) fn site_role(host: &str) -> &str {
     let role = host.trim_end_matches(|c: char| c.is_ascii_digit()).trim_end_matches('-');
     if role.is_empty() { host } else { role }
 }
+
+/// The start of the names of the hosts that read databases. Their traffic has the rows, so it is never captured.
+pub(crate) const ROW_READER: &str = "rule-command-rows-";

@@ -1,7 +1,7 @@
 //! The rows in which a run differs from a reference.
 //!
 //! Tables are multisets of masked rows, so neither their order nor their ids matter. An extra row and a missing one
-//! that have the same key, or mostly the same values, are two versions of one row.
+//! that have the same key, mostly the same values or no other candidate are two versions of one row.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -118,10 +118,16 @@ fn differing_rows(
     let extra = unmatched(own, usual);
     let mut missing = unmatched(usual, own);
     let known: BTreeSet<_> = usual.iter().map(|row| &row.values).collect();
+    let is_only_pair = extra.len() == 1 && missing.len() == 1;
     let mut rows = Vec::new();
     for row in extra {
-        let partner =
-            if rows.len() < PAIRED_ROWS_MAX { take_version(row, &mut missing) } else { None };
+        let partner = if is_only_pair {
+            missing.pop()
+        } else if rows.len() < PAIRED_ROWS_MAX {
+            take_version(row, &mut missing)
+        } else {
+            None
+        };
         let columns = partner.into_iter().flat_map(|partner| {
             let values = layout.columns().zip(row.values.iter().zip(&partner.values));
             values.filter(|(_, (own, usual))| own != usual).map(|(name, _)| name.clone())

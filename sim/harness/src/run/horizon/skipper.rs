@@ -314,7 +314,7 @@ impl<'a> Skipper<'a> {
         let pending = Cell::new(Some(inspection));
         let complaint = Rc::new(Cell::new(None));
         let outcome = Rc::clone(&complaint);
-        let host = crate::run::next_rule_host(&mut self.course.rule_hosts);
+        let host = self.course.next_rule_host();
         self.course.world.client(&host, move || {
             let inspection = pending.take();
             let outcome = Rc::clone(&outcome);

@@ -48,8 +48,7 @@ impl RowCheck {
 impl Course {
     pub(super) fn read_rows(&mut self) -> Result<Reading, Finding> {
         let Some(databases) = self.databases.clone() else { return Ok(Reading::default()) };
-        let rule_hosts = &mut self.rule_hosts;
-        let reader = databases.start_reading(&mut self.world, || super::next_rule_host(rule_hosts));
+        let reader = databases.start_reading(&mut self.world);
         self.part(|world| reader.wait(world))?;
         Ok(databases.finish_reading(&reader))
     }

@@ -14,7 +14,7 @@ use holdover_history::{Host, HostKind};
 use crate::database::server::{self, READ_TIMEOUT, Unread};
 use crate::database::{Database, Engine};
 use crate::stand_in::facts::{Fact, Facts};
-use crate::wire::site_role;
+use crate::wire::{ROW_READER, site_role};
 use crate::world::{DiskFiles, RunEnd, World};
 
 /// The latest committed version of a SQLite file.
@@ -112,11 +112,7 @@ impl Databases {
     }
 
     /// Starts to read the servers from a new host, if there are any.
-    pub(in crate::run) fn start_reading(
-        &self,
-        world: &mut World,
-        name: impl FnOnce() -> String,
-    ) -> Reader {
+    pub(in crate::run) fn start_reading(&self, world: &mut World) -> Reader {
         let hosts = world.hosts();
         let mut servers = Vec::new();
         for database in self.all.iter().filter(|database| database.engine != Engine::Sqlite) {
@@ -126,8 +122,9 @@ impl Databases {
         let reader = Reader { count: servers.len(), results: Rc::default() };
         if !servers.is_empty() {
             let results = Rc::clone(&reader.results);
-            world
-                .built_in_host(&name(), move || read_servers(servers.clone(), Rc::clone(&results)));
+            world.built_in_host(&format!("{ROW_READER}{}", hosts.len()), move || {
+                read_servers(servers.clone(), Rc::clone(&results))
+            });
         }
         reader
     }

@@ -7,6 +7,8 @@
 
 mod pages;
 mod schema;
+#[cfg(test)]
+mod tests;
 mod tree;
 
 use std::sync::Arc;

@@ -246,8 +246,9 @@ impl<'a> Comparison<'a, '_> {
     ) {
         let reference = self.bounds.least.unwrap_or(self.bounds.most);
         let causes = tables.iter().filter_map(|table| {
-            let is_own =
-                |write: &RowWrite| kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write));
+            let is_own = |write: &RowWrite| {
+                kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write))
+            };
             let write = lacking.iter().copied().find(|write| is_own(write))?;
             // A row that was not cleaned up is often harmless.
             let is_minor = is_bookkeeping_table(&table.name)

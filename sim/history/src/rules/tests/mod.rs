@@ -3,4 +3,5 @@
 mod effects;
 mod marked;
 mod requests;
+mod rows;
 mod work;

@@ -1,0 +1,151 @@
+//! Compares the reader with SQLite itself.
+
+use std::fs;
+
+use rand_chacha::ChaCha8Rng;
+use rand_core::{Rng as _, SeedableRng as _};
+use rusqlite::Connection;
+use rusqlite::types::ValueRef;
+
+use super::*;
+use crate::rows::Row;
+
+const SCHEMA: &str = r#"
+CREATE TABLE plain (item, amount REAL DEFAULT (1 + (2)), /* a, (comment */ data BLOB);
+CREATE TABLE "odd ""name" ([id] integer NOT NULL, `note` text CHECK (note <> 'a,b)'), -- more, (
+    parent int, twice AS (id * 2), made DATETIME, CONSTRAINT own PRIMARY KEY (id), FOREIGN KEY (parent) REFERENCES plain);
+CREATE TABLE keyed (body text, second int, first text, PRIMARY KEY (first, second DESC)) WITHOUT ROWID;
+CREATE INDEX by_item ON plain (item);
+CREATE VIEW items AS SELECT item FROM plain;
+CREATE VIRTUAL TABLE search USING fts5(body);
+WITH RECURSIVE numbers(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 300)
+INSERT INTO plain SELECT (n - 150) * n * n * n * n * n * n, n + 0.5, CASE WHEN n % 9 THEN x'00ff' END FROM numbers;
+INSERT INTO "odd ""name" (id, note) SELECT item * 2 + rowid, printf('%.*c', rowid * 9, 'é') FROM plain;
+INSERT INTO keyed SELECT printf('%.*c', rowid * 5, 'x'), rowid % 2, 'key ' || rowid FROM plain;
+DELETE FROM plain WHERE rowid % 7 = 0;
+ALTER TABLE plain ADD COLUMN later text;
+UPDATE plain SET later = 'set' WHERE rowid % 5 = 0;
+"#;
+
+struct Database {
+    connection: Connection,
+    directory: tempfile::TempDir,
+}
+
+impl Database {
+    fn new(settings: &str) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let connection = Connection::open(directory.path().join("app.db")).unwrap();
+        connection
+            .execute_batch(&format!("PRAGMA foreign_keys = OFF; {settings}; {SCHEMA}"))
+            .unwrap();
+        Self { connection, directory }
+    }
+
+    fn bytes(&self) -> [Vec<u8>; 3] {
+        ["app.db", "app.db-wal", "app.db-journal"]
+            .map(|name| fs::read(self.directory.path().join(name)).unwrap_or_default())
+    }
+
+    fn rows(&self, table: &Table) -> Vec<Row> {
+        let names: Vec<_> = table.columns.iter().map(|column| column.name.as_str()).collect();
+        let query = format!("SELECT {} FROM [{}]", names.join(", "), table.name);
+        let text = |value: ValueRef<'_>| match value {
+            ValueRef::Null => None,
+            ValueRef::Integer(number) => Some(number.to_string()),
+            ValueRef::Real(number) => Some(number.to_string()),
+            ValueRef::Text(text) => Some(String::from_utf8(text.into()).unwrap()),
+            ValueRef::Blob(_) => Some("\\x00ff".into()),
+        };
+        let mut statement = self.connection.prepare(&query).unwrap();
+        let rows = statement.query_map([], |row| {
+            Ok((0..names.len()).map(|at| text(row.get_ref_unwrap(at))).collect())
+        });
+        rows.unwrap().map(Result::unwrap).collect()
+    }
+}
+
+fn read([main, log, journal]: &[Vec<u8>; 3]) -> Option<Vec<Table>> {
+    tables(&"app".into(), "app.db", Files { main, log, journal })
+}
+
+#[test]
+fn the_rows_are_those_that_sqlite_returns() {
+    for page_bytes in [512, 4096, 65_536] {
+        for mode in ["DELETE", "PERSIST", "WAL"] {
+            let database = Database::new(&format!(
+                "PRAGMA page_size = {page_bytes}; PRAGMA journal_mode = {mode}"
+            ));
+            let mut tables = read(&database.bytes()).unwrap();
+            tables.sort_by_key(|table| table.name.clone());
+            let names: Vec<_> =
+                tables.iter().map(|table| (&*table.name, table.columns.len())).collect();
+            assert_eq!(names, [("keyed", 3), ("odd \"name", 4), ("plain", 4)]);
+            for table in &mut tables {
+                let mut expected = database.rows(table);
+                expected.sort();
+                table.rows.sort();
+                assert!(table.rows == expected, "{} in mode {mode} with {page_bytes}", table.name);
+            }
+            let facts = tables[1]
+                .columns
+                .iter()
+                .map(|column| (column.is_serial, column.is_link, column.is_time));
+            let none = (false, false, false);
+            assert_eq!(
+                Vec::from_iter(facts),
+                [(true, false, false), none, (false, true, false), (false, false, true)]
+            );
+        }
+    }
+}
+
+#[test]
+fn an_open_transaction_is_never_read() {
+    for mode in ["DELETE", "WAL"] {
+        // A small cache makes SQLite write before the commit.
+        let database =
+            Database::new(&format!("PRAGMA journal_mode = {mode}; PRAGMA cache_size = 2"));
+        let before = database.bytes();
+        database.connection.execute_batch("BEGIN; UPDATE keyed SET body = body || 'y'").unwrap();
+        let during = database.bytes();
+        assert_ne!(during[..2], before[..2]);
+        assert!(read(&during) == read(&before).filter(|_| mode == "WAL"), "{mode}");
+        database.connection.execute_batch("COMMIT").unwrap();
+        assert!(read(&database.bytes()).is_some_and(|after| Some(after) != read(&before)));
+    }
+}
+
+#[test]
+fn a_table_beyond_the_limit_is_named_without_rows() {
+    let database = Database::new("PRAGMA journal_mode = OFF");
+    database
+        .connection
+        .execute_batch("CREATE TABLE large AS SELECT 1 FROM keyed, keyed AS other LIMIT 10001")
+        .unwrap();
+    let large =
+        read(&database.bytes()).unwrap().into_iter().find(|table| table.name == "large").unwrap();
+    assert_eq!((large.extent, large.rows.len()), (Extent::TooLarge, 0));
+}
+
+#[test]
+fn damaged_files_cause_no_panic() {
+    let mut random = ChaCha8Rng::seed_from_u64(0);
+    let database = Database::new("PRAGMA page_size = 512");
+    database.connection.execute_batch("DELETE FROM keyed WHERE length(body) > 600; DELETE FROM [odd \"name] WHERE length(note) > 90; VACUUM").unwrap();
+    let whole = database.bytes();
+    let mut rejected_count = 0;
+    for round in 0..600 {
+        let mut files = whole.clone();
+        // The first pages have the header and the schema.
+        let span = if round % 2 == 0 { 2048 } else { files[0].len() };
+        for _ in 0..4 {
+            files[0][random.next_u32() as usize % span] = random.next_u32().to_le_bytes()[0];
+        }
+        if round % 10 == 0 {
+            files[0].truncate(random.next_u32() as usize % span);
+        }
+        rejected_count += usize::from(read(&files).is_none());
+    }
+    assert!((60..600).contains(&rejected_count), "{rejected_count}");
+}

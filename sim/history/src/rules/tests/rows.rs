@@ -1,0 +1,208 @@
+//! Rows that are doubled, left behind or at odds with an effect.
+
+use std::sync::Arc;
+
+use crate::rows::{Column, Extent, Table};
+use crate::rules::Doubt;
+use crate::rules::rows::{self, Bounds, RowBreach};
+use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
+use crate::testing::{Script, history};
+use crate::{Baseline, History};
+
+/// `name: column column`, and then each row after a comma. `id` is a serial key, and `review` waits for a person.
+fn table(text: &str) -> Table {
+    let (name, rest) = text.split_once(": ").unwrap();
+    let mut lines = rest.split(", ").map(|line| line.split(' '));
+    let column = |name: &str| Column {
+        name: name.into(),
+        is_key: name == "id",
+        is_serial: name == "id",
+        waiting_values: vec!["review".into()],
+        ..Column::default()
+    };
+    let value = |text: &str| (text != "NULL").then(|| text.to_owned());
+    Table {
+        role: "db".into(),
+        path: format!("app.public.{name}"),
+        name: name.into(),
+        columns: lines.next().unwrap().map(column).collect(),
+        rows: lines.map(|values| values.map(value).collect()).collect(),
+        extent: Extent::Whole,
+    }
+}
+
+fn run(tables: &[&str], write: impl FnOnce(&mut Script)) -> History {
+    let mut run = history(&[], write);
+    run.tables = Some(tables.iter().map(|text| table(text)).collect());
+    run
+}
+
+/// One request, whose handler sends these statements. `charge` is a call to the stand-in.
+fn handles<'a>(link: Link, steps: &'a [&str]) -> impl Fn(&mut Script) + 'a {
+    move |script| {
+        script.request("POST /orders mug", link, |script| {
+            for step in steps {
+                match *step {
+                    "charge" => drop(script.call("web", r#"POST /charges {"item":"mug"}"#, Works)),
+                    statement => script.sql("web", statement, 1),
+                }
+            }
+            ""
+        });
+    }
+}
+
+/// The kind of each violation. That of a question ends with `?`.
+fn judge_with(
+    own: &History,
+    usual: [History; 2],
+    least: Option<&History>,
+    has_copy: bool,
+) -> Vec<String> {
+    let baseline = Baseline::learn(usual.map(Arc::new).into());
+    let bounds = Bounds { most: &baseline.runs[0], least, has_copy };
+    let all = baseline.layout.compared.keys().cloned().collect();
+    let violations = rows::judge(own, bounds, &baseline, &all).unwrap().violations;
+    let names = violations.iter().map(|violation| {
+        let name = match violation.breach {
+            RowBreach::Repeated => "repeated",
+            RowBreach::Interleaved => "interleaved",
+            RowBreach::Unexplained => "unexplained",
+            RowBreach::Unfinished(_) => "unfinished",
+            RowBreach::Unrecorded(_) => "unrecorded",
+            RowBreach::Unfounded(_) => "unfounded",
+        };
+        name.to_owned() + violation.doubt.map_or("", |_: Doubt| "?")
+    });
+    names.collect()
+}
+
+/// Each side is its final tables and its handler's steps.
+type Side<'a> = (&'a [&'a str], &'a [&'a str]);
+
+fn acknowledged((tables, steps): Side<'_>) -> History {
+    run(tables, handles(Works, steps))
+}
+
+fn judge(usual: Side<'_>, own: Side<'_>) -> Vec<String> {
+    judge_with(&acknowledged(own), [usual; 2].map(acknowledged), None, false)
+}
+
+/// The client of `own` has seen its request fail. `without` are the tables if it is absent.
+fn judge_failed(usual: Side<'_>, without: &[&str], (tables, steps): Side<'_>) -> Vec<String> {
+    let least = run(without, handles(LosesRequest, &[]));
+    judge_with(
+        &run(tables, handles(LosesResponse, steps)),
+        [usual; 2].map(acknowledged),
+        Some(&least),
+        false,
+    )
+}
+
+const NOTHING: [&str; 0] = [];
+const INSERT: &str = "INSERT orders | mug";
+const GRANT: &str = "UPDATE users | 100";
+const PAY: &str = "UPDATE orders | paid";
+
+#[test]
+fn a_second_copy_of_a_row_is_a_repetition_whatever_its_id() {
+    let usual: Side<'_> = (&["orders: id item, 1 mug"], &[INSERT]);
+    assert_eq!(judge(usual, (&["orders: id item, 1 mug, 2 mug"], &[INSERT, INSERT])), ["repeated"]);
+    assert_eq!(judge(usual, (&["orders: id item, 2 mug"], &[INSERT])), NOTHING);
+}
+
+#[test]
+fn a_gap_in_ids_changes_neither_a_link_nor_a_text() {
+    let steps = &[INSERT, "INSERT notes | order"];
+    let usual = ["orders: id item, 1 mug", "notes: order_id text, 1 order-1"];
+    let own = ["orders: id item, 2 mug", "notes: order_id text, 2 order-2"];
+    assert_eq!(judge((&usual, steps), (&own, steps)), NOTHING);
+}
+
+#[test]
+fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_question() {
+    let twice = |usual, own| judge((&[usual], &[GRANT]), (&[own], &[GRANT, GRANT]));
+    assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 200"), ["repeated"]);
+    assert_eq!(twice("users: id stock, 1 9", "users: id stock, 1 8"), ["repeated"]);
+    assert_eq!(twice("users: id runs, 1 1", "users: id runs, 1 2"), ["repeated?"]);
+    assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 100"), NOTHING);
+}
+
+#[test]
+fn a_second_line_in_a_log_is_a_question() {
+    let write = "INSERT audit_log | login";
+    let own: Side<'_> = (&["audit_log: what, login, login"], &[write, write]);
+    assert_eq!(judge((&["audit_log: what, login"], &[write]), own), ["repeated?"]);
+}
+
+#[test]
+fn values_that_vary_without_faults_are_not_compared() {
+    let side = |text| acknowledged((&[text], &[INSERT]));
+    let usual = || ["orders: item code, mug ash", "orders: item code, mug elm"].map(side);
+    assert_eq!(judge_with(&side("orders: item code, mug oak"), usual(), None, false), NOTHING);
+    assert_eq!(
+        judge_with(&side("orders: item code, mug NULL"), usual(), None, false),
+        ["unexplained?"]
+    );
+}
+
+#[test]
+fn another_value_from_the_same_writes_fails_only_if_a_request_had_a_copy() {
+    let side = |text| acknowledged((&[text], &[GRANT, GRANT]));
+    let judge = |has_copy| {
+        judge_with(
+            &side("users: id credits, 1 100"),
+            ["users: id credits, 1 200"; 2].map(side),
+            None,
+            has_copy,
+        )
+    };
+    assert_eq!(judge(true), ["interleaved"]);
+    assert_eq!(judge(false), ["unexplained?"]);
+}
+
+#[test]
+fn an_acknowledged_request_owes_its_writes_unless_its_row_waits_for_a_person() {
+    let usual: Side<'_> = (&["orders: id state, 1 paid"], &[INSERT, PAY]);
+    assert_eq!(judge(usual, (&["orders: id state, 1 open"], &[INSERT])), ["unfinished"]);
+    assert_eq!(judge(usual, (&["orders: id state, 1 review"], &[INSERT])), NOTHING);
+}
+
+#[test]
+fn a_failed_request_may_be_half_done_but_not_doubled() {
+    let usual: Side<'_> = (&["orders: id state, 1 paid"], &[INSERT, PAY]);
+    let without = ["orders: id state"];
+    assert_eq!(judge_failed(usual, &without, (&["orders: id state, 1 open"], &[INSERT])), NOTHING);
+    let doubled: Side<'_> = (&["orders: id state, 1 paid, 2 paid"], &[INSERT, PAY, INSERT, PAY]);
+    assert_eq!(judge_failed(usual, &without, doubled), ["repeated"]);
+    let grant = |own, steps| {
+        judge_failed(
+            (&["users: id credits, 1 100"], &[GRANT]),
+            &["users: id credits, 1 0"],
+            (&[own], steps),
+        )
+    };
+    assert_eq!(grant("users: id credits, 1 200", &[GRANT, GRANT]), ["repeated"]);
+    assert_eq!(grant("users: id credits, 1 0", &[]), NOTHING);
+}
+
+#[test]
+fn an_effect_needs_its_row_even_if_the_client_saw_a_failure() {
+    let usual: Side<'_> = (&["orders: id item, 1 mug"], &["charge", INSERT]);
+    let empty = ["orders: id item"];
+    assert_eq!(judge_failed(usual, &empty, (&empty, &["charge"])), ["unrecorded"]);
+    assert_eq!(judge_failed(usual, &empty, (usual.0, &[INSERT])), ["unfounded"]);
+    assert_eq!(judge_failed(usual, &empty, (&empty, &[])), NOTHING);
+    assert_eq!(judge_failed(usual, &empty, usual), NOTHING);
+}
+
+#[test]
+fn a_row_may_lag_behind_its_effect_but_not_contradict_it() {
+    let usual: Side<'_> = (&["orders: id state, 1 paid"], &["charge", PAY]);
+    let open = ["orders: id state, 1 open"];
+    assert_eq!(judge_failed(usual, &open, (&open, &["charge"])), ["unrecorded?"]);
+    let failed: Side<'_> = (&["orders: id state, 1 failed"], &["charge", "UPDATE orders | failed"]);
+    assert_eq!(judge_failed(usual, &open, failed), ["unrecorded"]);
+    let review: Side<'_> = (&["orders: id state, 1 review"], &["charge", "UPDATE orders | review"]);
+    assert_eq!(judge(usual, review), NOTHING);
+}
