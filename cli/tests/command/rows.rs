@@ -104,6 +104,29 @@ fn work_that_a_crash_interrupts_is_unfinished() {
 }
 
 #[test]
+fn neither_a_log_line_nor_a_new_file_hides_what_a_crash_has_lost() {
+    let kill = "kill shop, restart after 1s at 1.2s";
+    assert_run(shop("ships logs", "").path(), kill, 1, &["FAILS shop: work-finishes"]);
+    assert_run(
+        shop("forgets", "").path(),
+        kill,
+        0,
+        &["QUESTION May `orders` on shop differ", "missing"],
+    );
+}
+
+#[test]
+fn a_saved_plan_still_tests_its_rule_after_the_fix() {
+    let broken = shop("", "");
+    holdover(broken.path(), &["run", "--fault", RETRY, "--save", "seeds"]);
+    fs::copy(shop("once", "").path().join("holdover.toml"), broken.path().join("holdover.toml"))
+        .unwrap();
+    let output = holdover(broken.path(), &["sweep", "--seeds", "1"]);
+    let report = text(&output.stdout) + &text(&output.stderr);
+    assert!(output.status.success() && !report.contains("stale:"), "{report}");
+}
+
+#[test]
 fn a_late_retry_doubles_an_amount() {
     let fault = "replace a response pay -> shop with HTTP 500 at POST /reports";
     let parts = ["FAILS shop: same-data", "this run | 200 reference | 100", "found by skipping"];

@@ -32,7 +32,7 @@ enum Place {
     LastWord,
 }
 
-const CREDENTIALS: [(&str, Place, Likelihood); 25] = {
+const CREDENTIALS: [(&str, Place, Likelihood); 26] = {
     use Likelihood::{Certain, Likely, Possible, Rare};
     use Place::{Anywhere, End, LastWord};
     [
@@ -49,6 +49,7 @@ const CREDENTIALS: [(&str, Place, Likelihood); 25] = {
         ("privatekey", End, Certain),
         ("cvc", LastWord, Certain),
         ("cvv", LastWord, Certain),
+        ("otp", LastWord, Certain),
         ("pin", LastWord, Certain),
         ("pwd", LastWord, Certain),
         ("token", End, Likely),

@@ -43,8 +43,12 @@ def reward(db):
 
 
 def serve():
+    if "forgets" in MODE and os.path.exists("shop.db"):
+        os.remove("shop.db")
     db = sqlite3.connect("shop.db", isolation_level=None)
     db.executescript(SCHEMA)
+    if "logs" in MODE and db.execute("SELECT 1 FROM orders").fetchone():
+        db.executescript("CREATE TABLE IF NOT EXISTS app_log (line); INSERT INTO app_log VALUES ('unclean shutdown')")
     listener = socket.create_server(("", 80))
     while True:
         with contextlib.suppress(OSError), listener.accept()[0] as peer:

@@ -136,7 +136,11 @@ impl Database {
 
     /// Whether the search takes a statement that names this table for an effect.
     pub(crate) fn is_effect_table(&self, name: &str) -> bool {
-        !is_bookkeeping_table(name) && !self.ignored.iter().any(|entry| covers(entry, name))
+        !is_bookkeeping_table(name) && !self.ignores_table(name)
+    }
+
+    pub(crate) fn ignores_table(&self, path: &str) -> bool {
+        self.ignored.iter().any(|entry| covers(entry, path))
     }
 
     /// Applies the settings to the tables that were read. Returns the entries that name nothing in them.
@@ -152,7 +156,7 @@ impl Database {
         };
         let entries = self.ignored.iter().chain(self.waiting.iter().map(|(column, _)| column));
         let unused = entries.filter(|entry| !is_used(entry)).cloned().collect();
-        tables.retain(|table| !self.ignored.iter().any(|entry| covers(entry, &table.path)));
+        tables.retain(|table| !self.ignores_table(&table.path));
         for table in tables {
             let path = table.path.clone();
             // A bare name is a table's, although a column may have it too.

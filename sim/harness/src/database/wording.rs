@@ -1,7 +1,7 @@
 //! The explanation of rows that differ, with a small table of them.
 
 use holdover_events::text::one_line;
-use holdover_history::rows::{RowDifference, RowWrite, TableDifference};
+use holdover_history::rows::{Column, RowDifference, RowWrite, TableDifference, date_of};
 use holdover_history::rules::rows::{RowBreach, RowViolation};
 use holdover_wire::field_name;
 
@@ -13,6 +13,13 @@ use crate::stand_in::question::{ignore_line, toml_key};
 const ROWS_SHOWN_MAX: usize = 4;
 const COLUMNS_SHOWN_MAX: usize = 5;
 const VALUE_CHARS_MAX: usize = 24;
+
+/// A wider table would be wrapped.
+const WIDTH_CHARS_MAX: usize = 80;
+
+/// A random value of this length may be a session's id or a token. Its start is enough to tell rows apart.
+const TOKEN_CHARS_MIN: usize = 16;
+const TOKEN_CHARS_SHOWN: usize = 4;
 
 /// The reference with which a run was compared.
 #[derive(Clone, Copy)]
@@ -145,7 +152,15 @@ impl RowWording<'_> {
 
     fn rows(&self, table: &TableDifference) -> String {
         let shown = &table.rows[..table.rows.len().min(ROWS_SHOWN_MAX)];
-        let columns = shown_columns(shown);
+        let columns = shown_columns(shown, |name| {
+            let values = shown.iter().flat_map(|row| row.values_of(name));
+            values
+                .map(|value| self.value(name, value))
+                .chain([cut(name)])
+                .map(|cell| cell.chars().count())
+                .max()
+                .unwrap_or(0)
+        });
         let mut lines = vec![("", columns.iter().map(|name| cut(name)).collect::<Vec<_>>())];
         for row in shown {
             let values = |side: usize| {
@@ -180,7 +195,10 @@ impl RowWording<'_> {
     fn value(&self, column: &str, value: Option<&str>) -> String {
         match value {
             None => "NULL".into(),
-            Some(value) if has_credential(column, value) => Secrets::marker(column),
+            Some(value) if has_credential(column, value) => "<masked>".into(),
+            Some(value) if may_be_token(value) => {
+                cut(&format!("{:.TOKEN_CHARS_SHOWN$}...", self.secrets.mask(value)))
+            }
             Some(value) => cut(&self.secrets.mask(value)),
         }
     }
@@ -195,13 +213,23 @@ fn has_credential(column: &str, value: &str) -> bool {
         || names.any(field_name::is_credential_setting)
 }
 
+fn may_be_token(value: &str) -> bool {
+    let is_random = |word: &str| {
+        let has = |test: fn(char) -> bool| word.contains(test);
+        word.len() >= TOKEN_CHARS_MIN
+            && has(char::is_alphabetic)
+            && (has(char::is_numeric) || has(char::is_uppercase))
+    };
+    date_of(value).is_none() && value.split([' ', '@', '/', '"']).any(is_random)
+}
+
 fn cut(text: &str) -> String {
     let dots = if text.chars().count() > VALUE_CHARS_MAX { "..." } else { "" };
     one_line(&format!("{text:.VALUE_CHARS_MAX$}{dots}"))
 }
 
 /// The columns that differ, then the key, and then the others. They keep their order in the table.
-fn shown_columns(rows: &[RowDifference]) -> Vec<&str> {
+fn shown_columns(rows: &[RowDifference], width_chars: impl Fn(&str) -> usize) -> Vec<&str> {
     let fields = rows.iter().find_map(|row| row.own.as_ref().or(row.usual.as_ref()));
     let mut columns: Vec<_> =
         fields.into_iter().flatten().map(|(column, _)| column).enumerate().collect();
@@ -210,6 +238,10 @@ fn shown_columns(rows: &[RowDifference]) -> Vec<&str> {
         (!differs, !column.is_key, column.is_time)
     });
     columns.truncate(COLUMNS_SHOWN_MAX);
+    let cell_chars = |(_, column): &(usize, &Column)| width_chars(&column.name) + " | ".len();
+    while columns.len() > 1 && columns.iter().map(cell_chars).sum::<usize>() > WIDTH_CHARS_MAX {
+        columns.pop();
+    }
     columns.sort_by_key(|(place, _)| *place);
     columns.into_iter().map(|(_, column)| column.name.as_str()).collect()
 }

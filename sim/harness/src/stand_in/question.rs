@@ -69,7 +69,14 @@ impl Question {
             Doubt::Reversal | Doubt::OtherEffect | Doubt::UnreadStore | Doubt::Unrecorded => {
                 return self.known(interface);
             }
-            Doubt::Rows => return in_host(host, &ignore_line(operation, interface), interface),
+            Doubt::Rows if interface.is_file() => {
+                let line = ignore_line(operation, interface);
+                return format!(
+                    "# Add this line to [hosts.{}], or its entry to that list\n{line}",
+                    toml_key(host)
+                );
+            }
+            Doubt::Rows => return ignore_line(operation, interface),
         };
         self.route_table(host, operation, &class, interface)
     }
@@ -78,14 +85,10 @@ impl Question {
     pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
         match self.doubt {
             // As an effect, the update could no longer be repeated.
-            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded => {
-                let line = if interface.is_file() {
-                    format!("{} = true", self.rule)
-                } else {
-                    ".exact_data(true)".into()
-                };
-                in_host(host, &line, interface)
+            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded if interface.is_file() => {
+                format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)
             }
+            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded => ".exact_data(true)".into(),
             _ => self.route_table(host, operation, &EFFECT, interface),
         }
     }
@@ -122,15 +125,6 @@ impl Question {
             "[[known]]\nrule = \"{rule}\"\n{}reason = \"It is intended.\"",
             site.collect::<String>()
         )
-    }
-}
-
-/// A line for a host's table in a system file, or a call in Rust.
-fn in_host(host: &str, line: &str, interface: Interface) -> String {
-    if interface.is_file() {
-        format!("# Add this line to [hosts.{}]\n{line}", toml_key(host))
-    } else {
-        line.into()
     }
 }
 

@@ -19,6 +19,7 @@ use crate::policy::Policy;
 use crate::rule::{Absence, is_subscription_of};
 use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
+use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
 use crate::wire::Site;
 use crate::world::own_panic::HOLDOVER_BUG;
@@ -214,7 +215,10 @@ impl<'a> Reach<'a> {
         let is_undeclared = is_assertion
             || finding == HOLDOVER_BUG
             || Finding::always_demanded().iter().any(|demand| demand.name == *finding);
+        let has_rows = DefaultRule::named(finding)
+            .is_some_and(|rule| run.heard.contains(&(rule.subscription(), true)));
         match system.rules(&self.saved.plan.work).ok()?.absence(finding) {
+            None if has_rows => None,
             None => (!is_undeclared).then(|| "the system has no rule of that name".into()),
             Some(Absence::IsAllowed) => None,
             Some(_) => (self.has_event == Some(false)).then(|| "the rule receives no event".into()),

@@ -6,12 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::layout::{Layout, MASK, Masked, Noise, TableId, TableLayout, id_of, tables_by_id};
-use super::table::{Column, Row, Table};
+use super::layout::{
+    Layout, MASK, Masked, Noise, TableId, TableLayout, id_of, issued_ids, tables_by_id,
+};
+use super::table::{Column, Row, Table, date_of};
 use crate::history::History;
 
 /// Pairing is quadratic, so further rows stay extra or missing.
 const PAIRED_ROWS_MAX: usize = 200;
+
+/// A fault, a clock step or looking ahead moves a date that follows from the present by at most this.
+const DRIFT_HOURS_MAX: i64 = 48;
 
 /// The columns of a row, each with its value as it was read.
 pub type Fields = Vec<(Column, Option<String>)>;
@@ -40,9 +45,9 @@ impl RowDifference {
         })
     }
 
-    /// Whether any compared value says more than that it is present.
+    /// Whether any compared value says more than that it is present, or that some replica wrote it.
     pub(crate) fn has_content(&self) -> bool {
-        self.values.iter().flatten().any(|value| value != MASK)
+        self.values.iter().flatten().any(|value| value != MASK && !value.ends_with("-N"))
     }
 }
 
@@ -57,8 +62,6 @@ pub struct TableDifference {
     pub name: String,
     /// The rows.
     pub rows: Vec<RowDifference>,
-    /// Whether the reference has any row in it.
-    pub(crate) is_used: bool,
 }
 
 impl TableDifference {
@@ -68,7 +71,7 @@ impl TableDifference {
     }
 }
 
-/// The compared tables that differ. `None` unless the rows of both were read.
+/// The compared tables that differ. `None` unless as much was read of both runs.
 pub(crate) fn between(
     run: &History,
     reference: &History,
@@ -77,21 +80,22 @@ pub(crate) fn between(
     let own = tables_by_id(run)?;
     let usual = tables_by_id(reference)?;
     let has_shifted_ids = serial_ids(&own) != serial_ids(&usual);
-    let noise = Noise { replicas: &run.replicas, has_shifted_ids };
+    let issued = issued_ids([run, reference]);
+    let noise = Noise { replicas: &run.replicas, has_shifted_ids, issued: &issued };
     let mut differences = Vec::new();
     for (id, layout) in &layout.compared {
-        // A fault may keep a test from creating or dropping its tables.
-        let (Some(own), Some(usual)) = (own.get(id), usual.get(id)) else { continue };
+        // A reference with fewer requests may never create the table.
+        let Some(usual) = usual.get(id) else { continue };
+        let own = own.get(id).map_or(&[][..], Vec::as_slice);
         if own.iter().any(|table| table.extent != usual[0].extent) {
-            continue;
+            return None;
         }
         let usual_rows = layout.mask(usual, noise);
         let rows = differing_rows(&layout.mask(own, noise), &usual_rows, layout);
         if !rows.is_empty() {
             let (role, path) = id_of(usual[0]);
             let name = usual[0].name.clone();
-            let is_used = !usual_rows.is_empty();
-            differences.push(TableDifference { role, path, name, rows, is_used });
+            differences.push(TableDifference { role, path, name, rows });
         }
     }
     Some(differences)
@@ -130,7 +134,9 @@ fn differing_rows(
         };
         let columns = partner.into_iter().flat_map(|partner| {
             let values = layout.columns().zip(row.values.iter().zip(&partner.values));
-            values.filter(|(_, (own, usual))| own != usual).map(|(name, _)| name.clone())
+            values
+                .filter(|(_, (own, usual))| differ(own.as_deref(), usual.as_deref()))
+                .map(|(name, _)| name.clone())
         });
         rows.push(RowDifference {
             own: Some(fields(row)),
@@ -140,6 +146,7 @@ fn differing_rows(
             values: row.values.clone(),
         });
     }
+    rows.retain(|row| row.usual.is_none() || !row.columns.is_empty());
     rows.extend(missing.into_iter().map(|row| RowDifference {
         own: None,
         usual: Some(fields(row)),
@@ -148,6 +155,13 @@ fn differing_rows(
         values: row.values.clone(),
     }));
     rows
+}
+
+fn differ(own: Option<&str>, usual: Option<&str>) -> bool {
+    match own.and_then(date_of).zip(usual.and_then(date_of)) {
+        Some((own, usual)) => own.duration_since(usual).as_hours().abs() > DRIFT_HOURS_MAX,
+        None => own != usual,
+    }
 }
 
 /// The rows that are left once each of `others` has taken an equal one. A row that is also equal before masking

@@ -71,10 +71,20 @@ impl WriteKinds {
         last.into_values().collect()
     }
 
-    /// The names in a write that no fault-free run has, such as `failed`.
-    pub(crate) fn new_names(&self, write: &RowWrite) -> Words {
-        &write.names - &self.known
+    /// The names that a run writes, and that neither fault-free runs nor its clients have, such as `failed`.
+    pub(crate) fn new_names(&self, run: &History) -> Words {
+        let written: Words =
+            run.row_writes.iter().flat_map(|write| write.names.iter().cloned()).collect();
+        &(&written - &self.known) - &run.sent_words()
     }
+}
+
+/// The number of a run's writes that have this one's statement, whatever their values.
+pub(crate) fn statement_count(run: &History, model: &RowWrite) -> usize {
+    run.row_writes
+        .iter()
+        .filter(|write| write.shape == model.shape && write.label == model.label)
+        .count()
 }
 
 /// The writes of a run that name a table or, if there are none, those that may change it through a function.

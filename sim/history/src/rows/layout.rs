@@ -1,7 +1,7 @@
 //! The parts of each table on which a workload's fault-free runs agree.
 //!
 //! A column is compared by its values if all runs end with the same ones. Otherwise it is compared only by whether
-//! it is `NULL`, or not at all. Times and ids never have their values compared, because a fault changes them in a
+//! it is `NULL`, or not at all. Numeric ids never have their values compared, because a rollback changes them in a
 //! correct system too. A table whose number of rows varies is left out.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use holdover_standin::words;
 use holdover_wire::field_name;
 
-use super::table::{Column, Extent, Row, Table};
+use super::table::{Column, Extent, Row, Table, date_of};
 use crate::comparison::{hide_replicas, is_generated, replace_words};
 use crate::history::History;
 use crate::text::group;
@@ -18,8 +18,8 @@ use crate::text::group;
 /// Stands for a value that is not compared.
 pub(super) const MASK: &str = "*";
 
-/// Unix times have ten digits, and the ids that stand-ins issue have nine.
-const GENERATED_DIGITS_MIN: usize = 9;
+/// Within a text, a number with this many digits is taken for a Unix time.
+const TIME_DIGITS_MIN: usize = 10;
 
 /// The role that has a table, and its path without generated parts. Replicas share it.
 pub type TableId = (Arc<str>, String);
@@ -53,6 +53,8 @@ pub(super) struct Noise<'a> {
     pub(super) replicas: &'a [String],
     /// Whether the runs have different serial ids, which a text may quote.
     pub(super) has_shifted_ids: bool,
+    /// The ids that stand-ins have issued. They are equal without faults, but not after a retry.
+    pub(super) issued: &'a BTreeSet<u32>,
 }
 
 impl TableLayout {
@@ -78,7 +80,7 @@ impl TableLayout {
             let precisions = [Precision::Value, Precision::Presence, Precision::Nothing];
             let precision = precisions
                 .into_iter()
-                .skip(usize::from(column.is_time || is_id(column, &runs[0])))
+                .skip(usize::from(is_id(column, &runs[0])))
                 .find(|precision| agrees(&Self(vec![(column.name.clone(), *precision)])))?;
             columns.push((column.name.clone(), precision));
         }
@@ -121,14 +123,22 @@ fn is_id(column: &Column, replicas: &[&Table]) -> bool {
     column.is_serial || (column.is_link || is_named) && has_only_numbers
 }
 
+pub(super) fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {
+    runs.into_iter().flat_map(|run| &run.writes).filter_map(|write| write.write.issued).collect()
+}
+
 fn mask_value(value: &str, noise: Noise<'_>) -> String {
-    let is_number = value.parse::<f64>().is_ok();
+    if date_of(value).is_some() {
+        return value.into();
+    }
+    let is_text = value.parse::<f64>().is_err();
     let is_masked = |word: &str| {
         if word.parse::<f64>().is_err() {
             return is_generated(word);
         }
         let digits = words::tokens(word).next().map_or(0, str::len);
-        digits >= GENERATED_DIGITS_MIN || noise.has_shifted_ids && !is_number
+        words::numbers(word).any(|number| noise.issued.contains(&number))
+            || is_text && (digits >= TIME_DIGITS_MIN || noise.has_shifted_ids)
     };
     replace_words(&hide_replicas(value, noise.replicas), is_masked)
 }
@@ -146,7 +156,8 @@ impl Layout {
         if read.len() < 2 {
             return Self::default();
         }
-        let noise = Noise { replicas: &runs[0].replicas, has_shifted_ids: false };
+        let issued = issued_ids(runs.iter().map(|run| &**run));
+        let noise = Noise { replicas: &runs[0].replicas, has_shifted_ids: false, issued: &issued };
         let ids: BTreeSet<_> = read.iter().flat_map(BTreeMap::keys).collect();
         let layouts = ids.into_iter().filter_map(|id| {
             let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();

@@ -9,5 +9,5 @@ pub(crate) mod write;
 
 pub use difference::{Fields, RowDifference, TableDifference};
 pub use layout::TableId;
-pub use table::{Column, Extent, ROWS_MAX, Row, Table, is_bookkeeping_table, names_table};
+pub use table::{Column, Extent, ROWS_MAX, Row, Table, date_of, is_bookkeeping_table, names_table};
 pub use write::{RowWrite, changes};

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use holdover_standin::words;
 use holdover_wire::field_name;
+use jiff::civil::Date;
 
 /// The most rows that are read from one table.
 pub const ROWS_MAX: usize = 10_000;
 
 /// The last words in the names of tables that describe the work, rather than hold its result.
 const BOOKKEEPING_TABLES: &str = "session sessions log logs audit audits history attempt attempts lock locks \
-    lease leases heartbeat heartbeats token tokens cache";
+    lease leases heartbeat heartbeats token tokens cache runs executions";
 
 /// The values of a row, as text. `None` is `NULL`.
 pub type Row = Vec<Option<String>>;
@@ -71,6 +72,16 @@ impl Table {
             row.retain(|_| is_kept.next() == Some(&true));
         }
     }
+}
+
+/// The date with which a value starts, if it is a time.
+pub fn date_of(value: &str) -> Option<Date> {
+    /// The length of `2026-01-01 00:00:00.000000000+00:00`.
+    const TIME_CHARS_MAX: usize = 35;
+    let date = value
+        .get(..10)
+        .filter(|date| date.as_bytes()[4] == b'-' && value.len() <= TIME_CHARS_MAX)?;
+    date.parse().ok()
 }
 
 /// Whether `name` ends a dotted path, as `orders` and `public.orders` end `shop.public.orders`. As in SQL, case

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use holdover_standin::words;
 
-use super::table::{Extent, Row, Table, names_table};
+use super::table::{Extent, Row, Table, date_of, names_table};
 use crate::operation::{Host, Kind, Operation, Store};
 use crate::text::{Words, is_name, words_of};
 
@@ -37,6 +37,16 @@ pub struct RowWrite {
 }
 
 impl RowWrite {
+    /// Whether it is an update or an upsert that names this column before its `WHERE`.
+    pub(crate) fn assigns(&self, column: &str) -> bool {
+        let parts = self.shape.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        let rest = parts.skip_while(|word| {
+            !word.eq_ignore_ascii_case("SET") && !word.eq_ignore_ascii_case("UPDATE")
+        });
+        rest.take_while(|word| !word.eq_ignore_ascii_case("WHERE"))
+            .any(|word| word.eq_ignore_ascii_case(column))
+    }
+
     /// Whether it names the table with this role and path.
     pub fn goes_to(&self, role: &str, path: &str) -> bool {
         *self.store == *role && names_table(&self.table, path)
@@ -84,7 +94,7 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
             continue;
         }
         let mut removed = surplus(earlier, &table.rows);
-        let mut add = |verb: &str, values: Vec<&String>| {
+        let mut add = |verb: &str, shape: String, values: Vec<&String>| {
             let tokens = values.into_iter().flat_map(|value| words::tokens(value));
             writes.push(RowWrite {
                 writer: writer.clone(),
@@ -94,21 +104,31 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
                 label: format!("{verb} {}", table.name),
                 at_ns,
                 is_indirect: false,
-                shape: String::new(),
+                shape,
                 names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
             });
         };
         for row in surplus(&table.rows, earlier) {
             if let Some(place) = removed.iter().position(|old| has_same_key(table, old, row)) {
-                let old = removed.remove(place);
-                let changed = row.iter().zip(old).filter(|(new, old)| new != old);
-                add("UPDATE", changed.filter_map(|(new, _)| new.as_ref()).collect());
+                let values = table.columns.iter().zip(row).zip(removed.remove(place));
+                let changed = values.filter(|((_, new), old)| new != old);
+                // Whether a time changes depends on the timing.
+                let changed = changed.filter(|((column, new), _)| {
+                    !column.is_time && new.as_deref().and_then(date_of).is_none()
+                });
+                let (columns, values): (Vec<_>, Vec<_>) =
+                    changed.map(|((column, new), _)| (column.name.as_str(), new)).unzip();
+                add(
+                    "UPDATE",
+                    format!("SET {}", columns.join(", ")),
+                    values.into_iter().flatten().collect(),
+                );
             } else {
-                add("INSERT", row.iter().flatten().collect());
+                add("INSERT", String::new(), row.iter().flatten().collect());
             }
         }
         for _ in removed {
-            add("DELETE", Vec::new());
+            add("DELETE", String::new(), Vec::new());
         }
     }
     writes

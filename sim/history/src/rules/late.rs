@@ -12,7 +12,7 @@ use crate::outside::OutsideWrite;
 use crate::text::has_digit;
 
 /// A shorter number may be in two messages by chance.
-const ID_CHARS_MIN: usize = 3;
+const ID_CHARS_MIN: usize = 2;
 
 /// The fields in which a write repeats one of the workload's. The first is the path, under the route's name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

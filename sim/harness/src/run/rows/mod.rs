@@ -201,9 +201,13 @@ impl Course {
             history: &history,
             compared: &compared,
         };
-        let failures =
-            violations.iter().filter_map(|violation| verdict.failure(violation, &mut Facts::new()));
-        Some(failures.collect())
+        let mut facts = Facts::new();
+        let failures = violations
+            .iter()
+            .filter_map(|violation| verdict.failure(violation, &mut facts))
+            .collect();
+        self.rows.facts.append(&mut facts);
+        Some(failures)
     }
 }
 

@@ -13,17 +13,21 @@ use holdover_history::{Host, HostKind};
 
 use crate::database::server::{self, READ_TIMEOUT, Unread};
 use crate::database::{Database, Engine};
+use crate::fault::{DiskFault, Fault};
 use crate::stand_in::facts::{Fact, Facts};
 use crate::wire::{ROW_READER, site_role};
-use crate::world::{DiskFiles, RunEnd, World};
+use crate::world::{DiskFiles, RunEnd, Sight, SightKind, Watches, World};
 
 /// The latest committed version of a SQLite file.
 #[derive(Default)]
 struct Version {
     /// The bytes that were last seen of the database, its log and its journal.
     bytes: [Vec<u8>; 3],
-    /// `None` until it has been read.
-    tables: Option<Vec<Table>>,
+    tables: Vec<Table>,
+    /// Whether the bytes are no valid database.
+    is_damaged: bool,
+    /// Whether its disk has lost power since, so that a change may be no write.
+    has_lost_power: bool,
 }
 
 #[derive(Default)]
@@ -34,25 +38,44 @@ struct FileWatch {
 }
 
 impl FileWatch {
-    fn add(&mut self, host: &str, at_ns: u64, disk: &DiskFiles<'_>) {
+    fn add(&mut self, database: &Database, host: &str, at_ns: u64, disk: &DiskFiles<'_>) {
         for path in disk.starting_with(sqlite::MAGIC) {
+            self.versions.entry((host.into(), path)).or_default();
+        }
+        for ((_, path), version) in self.versions.iter_mut().filter(|((owner, _), _)| owner == host)
+        {
+            let has_lost_power = std::mem::take(&mut version.has_lost_power);
             let bytes = ["", "-wal", "-journal"]
-                .map(|suffix| disk.read(&[&path, suffix.as_bytes()].concat()).unwrap_or_default());
-            let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
-            let name = String::from_utf8_lossy(name).into_owned();
-            let version = self.versions.entry((host.into(), path)).or_default();
-            if version.bytes == bytes {
+                .map(|suffix| disk.read(&[path, suffix.as_bytes()].concat()).unwrap_or_default());
+            let [main, log, journal] = bytes;
+            let files = sqlite::Files { main, log, journal };
+            if version.bytes == bytes || files.has_open_transaction() && !main.is_empty() {
                 continue;
             }
             version.bytes = bytes.map(Vec::from);
-            let [main, log, journal] = bytes;
+            let name = String::from_utf8_lossy(
+                path.rsplit(|byte| *byte == b'/').next().unwrap_or_default(),
+            );
             let role = Arc::from(site_role(host));
-            let files = sqlite::Files { main, log, journal };
-            let Some(tables) = sqlite::tables(&role, &name, files) else { continue };
-            let writer = Host { name: host.into(), role, kind: HostKind::Server };
-            let before = version.tables.as_deref().unwrap_or_default();
-            self.writes.extend(rows::changes(&writer, before, &tables, at_ns));
-            version.tables = Some(tables);
+            let tables = if main.is_empty() {
+                Some(Vec::new())
+            } else {
+                sqlite::tables(&role, &name, files)
+            };
+            version.is_damaged = tables.is_none();
+            let Some(tables) = tables else { continue };
+            if !has_lost_power {
+                let writer = Host { name: host.into(), role, kind: HostKind::Server };
+                let writes = rows::changes(&writer, &version.tables, &tables, at_ns).into_iter();
+                self.writes.extend(writes.filter(|write| !database.ignores_table(&write.table)));
+            }
+            version.tables = tables;
+        }
+    }
+
+    fn lose_power(&mut self, host: &str) {
+        for (_, version) in self.versions.iter_mut().filter(|((owner, _), _)| owner == host) {
+            version.has_lost_power = true;
         }
     }
 }
@@ -85,8 +108,21 @@ impl Databases {
         if !owners.is_empty() {
             let files = Rc::clone(&self.files);
             world.tap_disks(move |host, at_ns, disk| {
-                if owners.iter().any(|database| database.is_on(host)) {
-                    files.borrow_mut().add(host, at_ns, disk);
+                if let Some(database) = owners.iter().find(|database| database.is_on(host)) {
+                    files.borrow_mut().add(database, host, at_ns, disk);
+                }
+            });
+            let files = Rc::clone(&self.files);
+            world.watch_only(Watches::of(&[SightKind::Struck]), move |sight| {
+                if let Sight::Struck { fault, .. } = sight
+                    && let Fault::Crash { host, .. }
+                    | Fault::Disk(
+                        DiskFault::PowerLoss { host, .. }
+                        | DiskFault::Tear { host, .. }
+                        | DiskFault::Restore { host, .. },
+                    ) = fault
+                {
+                    files.borrow_mut().lose_power(host);
                 }
             });
         }
@@ -150,7 +186,12 @@ impl Databases {
             facts.insert((site_role(&host).into(), String::new(), Fact::UnreadRows { reason }));
         }
         for ((host, _), version) in &self.files.borrow().versions {
-            found.push((host.clone(), version.tables.clone().unwrap_or_default()));
+            if version.is_damaged {
+                is_whole = false;
+                let reason = "a SQLite file is damaged, or is not in UTF-8".into();
+                facts.insert((site_role(host).into(), String::new(), Fact::UnreadRows { reason }));
+            }
+            found.push((host.clone(), version.tables.clone()));
         }
         let mut all = Vec::new();
         for database in &self.all {

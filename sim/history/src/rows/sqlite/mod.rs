@@ -35,10 +35,17 @@ pub struct Files<'a> {
     pub journal: &'a [u8],
 }
 
+impl Files<'_> {
+    /// Whether a transaction is being written, or has yet to be rolled back. The last version read is then current.
+    pub fn has_open_transaction(&self) -> bool {
+        self.journal.starts_with(JOURNAL_MAGIC)
+    }
+}
+
 /// The tables of the database with this file name, on a host with this role. `None` if a transaction is being
 /// written, or the files are damaged.
 pub fn tables(role: &Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<Table>> {
-    if files.journal.starts_with(JOURNAL_MAGIC) {
+    if files.has_open_transaction() {
         return None;
     }
     let pages = Pages::new(files.main, files.log)?;

@@ -5,6 +5,7 @@ use holdover_standin::words;
 use crate::cause::{self, Rhythm};
 use crate::history::History;
 use crate::rows::{RowWrite, TableDifference};
+use crate::rules::data::COUNTER_STEPS_MAX;
 use crate::text::{Words, is_name};
 
 /// The claims of a reference.
@@ -35,30 +36,25 @@ impl Claims {
     }
 
     /// Removes the differences in what a claim sets, such as an attempt's number or its worker. A state is a word,
-    /// and stays.
+    /// and stays. So does an amount.
     pub(super) fn drop_bookkeeping(&self, table: &mut TableDifference) {
-        let claimed: Words =
-            self.of_table(table).flat_map(|claim| assigned(&claim.shape)).collect();
+        let claims: Vec<_> = self.of_table(table).cloned().collect();
         let names = |value: Option<&str>| -> Words {
             let tokens = words::tokens(value.unwrap_or_default());
             tokens.filter(|word| is_name(word)).map(String::from).collect()
         };
+        let is_bookkeeping = |column: &str, [own, usual]: [Option<&str>; 2]| {
+            let number = |value: Option<&str>| value?.parse::<i64>().ok();
+            let steps = number(own).zip(number(usual)).map(|(own, usual)| own.abs_diff(usual));
+            claims.iter().any(|claim| claim.assigns(column))
+                && names(own) == names(usual)
+                && steps.is_none_or(|steps| steps <= COUNTER_STEPS_MAX.unsigned_abs())
+        };
         table.rows.retain_mut(|row| {
             let mut columns = row.columns.clone();
-            columns.retain(|column| {
-                let [own, usual] = row.values_of(column);
-                !claimed.contains(&column.to_lowercase()) || names(own) != names(usual)
-            });
+            columns.retain(|column| !is_bookkeeping(column, row.values_of(column)));
             row.columns = columns;
             row.own.is_none() || row.usual.is_none() || !row.columns.is_empty()
         });
     }
-}
-
-/// The words between a statement's `SET` and its `WHERE`, in lower case.
-fn assigned(shape: &str) -> Words {
-    let shape = shape.to_lowercase();
-    let parts = shape.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-    let assignments = parts.skip_while(|word| *word != "set").take_while(|word| *word != "where");
-    assignments.map(String::from).collect()
 }

@@ -22,6 +22,7 @@ use crate::operation::HostKind;
 use crate::outside::OutsideWrite;
 use crate::rows::layout::{TableId, id_of};
 use crate::rows::{RowWrite, Table, TableDifference, difference, is_bookkeeping_table, kinds};
+use crate::text::Words;
 use claims::Claims;
 use values::Reading;
 
@@ -114,15 +115,25 @@ pub fn differing_tables(
     Some(differences.iter().map(TableDifference::id).collect())
 }
 
-/// The label of a host's write to its own file that has a word which no fault-free run writes, such as `failed`.
+/// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the
+/// same process, and has a word that no fault-free run writes, such as `failed`.
 pub(super) fn recorded_in_file<'a>(
     run: &'a History,
     host: &str,
     baseline: &Baseline,
 ) -> Option<&'a str> {
-    let mut own = run.row_writes.iter().filter(|write| *write.writer.name == *host);
-    let record = own
-        .rfind(|write| write.call.is_none() && !baseline.write_kinds.new_names(write).is_empty());
+    let mut calls = run.operations.iter().zip(&run.outcomes);
+    let (attempt, _) =
+        calls.rfind(|(call, outcome)| *call.host.name == *host && !outcome.is_confirmed)?;
+    let new_names = baseline.write_kinds.new_names(run);
+    let record = run.row_writes.iter().find(|write| {
+        write.call.is_none()
+            && *write.writer.name == *host
+            && write.at_ns >= attempt.at_ns
+            && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
+            && !is_bookkeeping_table(&write.table)
+            && !write.names.is_disjoint(&new_names)
+    });
     Some(&record?.label)
 }
 
@@ -154,7 +165,8 @@ pub fn judge<'a>(
         Some(tables)
     };
     let against_most = against(bounds.most)?;
-    let comparison = Comparison { run, bounds, baseline, claims: &claims };
+    let new_names = baseline.write_kinds.new_names(run);
+    let comparison = Comparison { run, bounds, baseline, claims: &claims, new_names: &new_names };
     let owed = match bounds.least {
         Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
         None => against_most.clone(),
@@ -180,6 +192,8 @@ struct Comparison<'a, 'b> {
     bounds: Bounds<'a>,
     baseline: &'b Baseline,
     claims: &'b Claims,
+    /// The names that only the run has written.
+    new_names: &'b Words,
 }
 
 impl<'a> Comparison<'a, '_> {
@@ -200,7 +214,7 @@ impl<'a> Comparison<'a, '_> {
             let count = |reference| kinds::writes_to(reference, &table).count();
             if !affected.contains(&table.id()) && count(most) == count(least) {
                 owed.push(table);
-            } else if self.has_extra_write(other) {
+            } else if !self.repeated_writes(other).is_empty() {
                 let mut doubled = other.clone();
                 doubled.rows.retain(|row| values::exceeds_both(row, &table));
                 owed.extend(Some(doubled).filter(|doubled| !doubled.rows.is_empty()));
@@ -209,13 +223,15 @@ impl<'a> Comparison<'a, '_> {
         owed
     }
 
-    /// Whether the run has made one of the reference's writes to a table more often.
-    fn has_extra_write(&self, table: &TableDifference) -> bool {
+    /// The reference's writes to a table that the run has made more often.
+    fn repeated_writes(&self, table: &TableDifference) -> Vec<&'a RowWrite> {
         let kinds = &self.baseline.write_kinds;
         let most = self.bounds.most;
-        kinds::writes_to(most, table).any(|write| {
+        let mut writes = kinds.last_of_each(kinds::writes_to(most, table));
+        writes.retain(|write| {
             kinds.is_steady(write) && kinds.count(self.run, write) > kinds.count(most, write)
-        })
+        });
+        writes
     }
 
     /// The last write of each kind that servers make less often than in the reference, in order.
@@ -227,10 +243,16 @@ impl<'a> Comparison<'a, '_> {
         let kinds = &self.baseline.write_kinds;
         let mut lacking = Vec::new();
         for table in tables {
+            // A late job may write newer values with the same statement, and those are then right.
+            let is_needed = |write: &RowWrite| {
+                kinds::statement_count(self.run, write) < kinds::statement_count(reference, write)
+                    || table.rows.iter().any(|row| values::lacks_word(row, &write.names))
+            };
             let writes = kinds::writes_to(reference, table).filter(|write| {
                 write.writer.kind == HostKind::Server
                     && kinds.is_steady(write)
                     && kinds.count(self.run, write) < kinds.count(reference, write)
+                    && is_needed(write)
             });
             lacking.extend(kinds.last_of_each(writes));
         }
@@ -260,19 +282,25 @@ impl<'a> Comparison<'a, '_> {
         else {
             return;
         };
-        if write.call.is_none()
-            && recorded_in_file(self.run, &write.writer.name, self.baseline).is_some()
-        {
+        let has_new_word = |table: &TableDifference| {
+            table.rows.iter().any(|row| values::has_word(row, self.new_names))
+        };
+        if write.call.is_none() && has_new_word(table) {
             return judgement.recorded.push(table.clone());
         }
-        // Without statements, nothing shows whether a later request has cancelled the work.
-        let may_be_cancelled = write.call.is_none() && reference.is_overtakable(write.at_ns);
+        // Without statements, nothing shows whether a later request has cancelled the work, or whether a row of
+        // another table is about it.
+        let is_unclear = write.call.is_none()
+            && (reference.is_overtakable(write.at_ns)
+                || tables
+                    .iter()
+                    .any(|other| has_new_word(other) && !is_bookkeeping_table(&other.name)));
         judgement.violations.push(RowViolation {
             breach: RowBreach::Unfinished(lacking),
             table: table.clone(),
             write: Some(write),
             is_against_least: self.bounds.least.is_some(),
-            doubt: (is_minor || may_be_cancelled).then_some(Doubt::Rows),
+            doubt: (is_minor || is_unclear).then_some(Doubt::Rows),
         });
     }
 
@@ -283,31 +311,32 @@ impl<'a> Comparison<'a, '_> {
         is_unfinished: bool,
         judgement: &mut Judgement<'a>,
     ) {
-        let kinds = &self.baseline.write_kinds;
-        let writes = self.run.row_writes.iter().filter(|write| write.store == table.role);
+        let Self { run, bounds: Bounds { most, has_copy, .. }, baseline, .. } = *self;
+        let repeated = self.repeated_writes(table);
+        if is_unfinished && (repeated.is_empty() || !table.rows.iter().any(|row| row.is_copy)) {
+            return;
+        }
+        let steady_count = |history: &History| {
+            history.row_writes.iter().filter(|write| baseline.write_kinds.is_steady(write)).count()
+        };
+        let write = repeated.last().copied().or_else(|| kinds::writes_to(most, table).last());
         let evidence = values::Evidence {
-            has_extra_write: self.has_extra_write(table) && !is_unfinished,
-            has_copy: self.bounds.has_copy,
-            has_failed_attempt: self.run.has_failed_attempt(),
+            repeated: if is_unfinished { Vec::new() } else { repeated },
+            further_writes: steady_count(run).saturating_sub(steady_count(most)).max(1),
+            has_new_statement: kinds::writes_to(run, table)
+                .any(|write| kinds::statement_count(most, write) == 0),
+            has_copy,
+            has_failed_attempt: run.has_failed_attempt(),
             is_queue: self.claims.is_queue(table),
-            new_names: writes.flat_map(|write| kinds.new_names(write)).collect(),
+            new_names: self.new_names,
         };
         let (breach, doubt) = match values::read(table, &evidence) {
-            _ if is_unfinished
-                && !table.rows.iter().any(|row| row.is_copy && self.has_extra_write(table)) =>
-            {
-                return;
-            }
             Reading::Recorded => return judgement.recorded.push(table.clone()),
             Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),
             Reading::MayBeRepeated => (RowBreach::Repeated, Some(Doubt::Rows)),
             Reading::Repeated => (RowBreach::Repeated, None),
             Reading::Interleaved => (RowBreach::Interleaved, None),
         };
-        let most = self.bounds.most;
-        let writes = kinds::writes_to(most, table);
-        let write =
-            writes.max_by_key(|write| kinds.count(self.run, write) > kinds.count(most, write));
         let table = table.clone();
         judgement.violations.push(RowViolation {
             breach,

@@ -6,8 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use holdover_standin::words;
-
+use super::values::has_word;
 use super::{Comparison, RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
 use crate::cause::{self, Job};
@@ -16,7 +15,6 @@ use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
 use crate::rows::{RowWrite, TableDifference, difference, is_bookkeeping_table};
 use crate::rules::violation::Doubt;
-use crate::text::Words;
 
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;
@@ -102,13 +100,8 @@ pub(super) fn violations<'a>(
 
 /// A row that is only behind may wait for its client's retry, and a job's state is not about one effect.
 fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool) -> Option<Doubt> {
-    let kinds = &comparison.baseline.write_kinds;
-    let new_names: Words =
-        comparison.run.row_writes.iter().flat_map(|write| kinds.new_names(write)).collect();
-    let contradicts = table.rows.iter().any(|row| {
-        let mut values = row.columns.iter().filter_map(|column| row.values_of(column)[0]);
-        values.any(|value| words::tokens(value).any(|word| new_names.contains(word)))
-    });
+    let contradicts =
+        table.rows.iter().any(|row| row.usual.is_some() && has_word(row, comparison.new_names));
     let is_absent = table.rows.iter().any(|row| row.own.is_none());
     let is_certain = if comparison.claims.is_queue(table) {
         is_owed && !contradicts

@@ -4,19 +4,22 @@ use holdover_standin::words;
 use holdover_wire::field_name;
 
 use crate::comparison::replace_words;
-use crate::rows::{RowDifference, TableDifference, is_bookkeeping_table};
-use crate::rules::data::COUNTER_STEPS_MAX;
+use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, is_bookkeeping_table};
 use crate::text::{Words, has_digit};
 
 /// The words in the names of columns that count or order the attempts at some work.
 const ATTEMPT_COLUMNS: &str =
-    "attempt attempts retry retries tries version revision epoch fence generation";
+    "attempt attempts retry retries tries version revision epoch fence token generation";
 
 /// What the run's writes and requests show about a table.
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
-pub(super) struct Evidence {
-    /// Whether one of the reference's writes to it was made more often.
-    pub(super) has_extra_write: bool,
+pub(super) struct Evidence<'a> {
+    /// The reference's writes to it that the run has made more often.
+    pub(super) repeated: Vec<&'a RowWrite>,
+    /// The most by which the run's further writes can have raised a count.
+    pub(super) further_writes: usize,
+    /// Whether the run has written to it with a statement that the reference lacks.
+    pub(super) has_new_statement: bool,
     /// See [`Bounds::has_copy`](super::Bounds::has_copy).
     pub(super) has_copy: bool,
     /// Whether a client saw an attempt of a request fail.
@@ -24,7 +27,7 @@ pub(super) struct Evidence {
     /// Whether workers claim its rows.
     pub(super) is_queue: bool,
     /// The names that only this run has written.
-    pub(super) new_names: Words,
+    pub(super) new_names: &'a Words,
 }
 
 /// The meaning of a difference. A later one outweighs an earlier one.
@@ -39,73 +42,91 @@ pub(super) enum Reading {
     Repeated,
 }
 
-pub(super) fn read(table: &TableDifference, evidence: &Evidence) -> Reading {
-    let readings = table.rows.iter().map(|row| read_row(row, table, evidence));
+pub(super) fn read(table: &TableDifference, evidence: &Evidence<'_>) -> Reading {
+    let readings = table.rows.iter().map(|row| read_row(row, evidence));
     let reading = readings.max().unwrap_or(Reading::Recorded);
     if is_bookkeeping_table(&table.name) { reading.min(Reading::MayBeRepeated) } else { reading }
 }
 
-fn read_row(row: &RowDifference, table: &TableDifference, evidence: &Evidence) -> Reading {
-    let is_new = |value: &str| words::tokens(value).any(|word| evidence.new_names.contains(word));
+/// Whether the values in which a row differs have one of these words. All those of an extra row differ.
+pub(super) fn has_word(row: &RowDifference, names: &Words) -> bool {
+    let fields = row.own.iter().flatten();
+    let differing =
+        fields.filter(|(column, _)| row.usual.is_none() || row.columns.contains(&column.name));
+    differing
+        .filter_map(|(_, value)| value.as_deref())
+        .flat_map(words::tokens)
+        .any(|word| names.contains(word))
+}
+
+/// Whether the values in which a row differs have one of these words in the reference.
+pub(super) fn lacks_word(row: &RowDifference, names: &Words) -> bool {
+    has_word(
+        &RowDifference { own: row.usual.clone(), usual: row.own.clone(), ..row.clone() },
+        names,
+    )
+}
+
+fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
+    let is_repeated = !evidence.repeated.is_empty();
     match (&row.own, &row.usual) {
+        // A job that is queued twice may still run once.
+        _ if row.is_copy && row.has_content() && !evidence.is_queue => Reading::Repeated,
+        _ if row.is_copy => Reading::MayBeRepeated,
+        // The other values of a row that says `failed` follow from that.
+        _ if has_word(row, evidence.new_names) => Reading::Recorded,
         (Some(_), Some(_)) => {
-            let columns = row.columns.iter().map(|column| match row.values_of(column) {
-                [Some(own), _] if is_new(own) => Reading::Recorded,
-                [Some(_), None] if !evidence.has_copy => Reading::Recorded,
-                [Some(own), Some(usual)] => read_value(column, [own, usual], evidence),
-                _ => Reading::Unexplained,
-            });
-            let readings: Vec<_> = columns.collect();
-            let has_new_word =
-                row.columns.iter().any(|name| row.values_of(name)[0].is_some_and(is_new));
-            // The other values of a row that says `failed` follow from that.
-            if has_new_word { None } else { readings.into_iter().max() }
-                .unwrap_or(Reading::Recorded)
+            let readings = row
+                .columns
+                .iter()
+                .map(|column| read_value(column, row.values_of(column), evidence));
+            readings.max().unwrap_or(Reading::Recorded)
         }
-        (Some(own), None) => {
-            let has_new_word = own.iter().filter_map(|(_, value)| value.as_deref()).any(is_new);
-            if row.is_copy {
-                // A job that is queued twice may still run once.
-                let is_certain = row.has_content() && !evidence.is_queue;
-                if is_certain { Reading::Repeated } else { Reading::MayBeRepeated }
-            } else if has_new_word || !table.is_used && !evidence.has_extra_write {
-                Reading::Recorded
-            } else if evidence.has_extra_write && !evidence.has_failed_attempt {
-                Reading::MayBeRepeated
-            } else if evidence.has_failed_attempt && !evidence.has_extra_write {
-                Reading::Recorded
-            } else {
-                Reading::Unexplained
-            }
+        (Some(_), None) if is_repeated && !evidence.has_failed_attempt => Reading::MayBeRepeated,
+        (Some(_), None) if evidence.has_failed_attempt && !is_repeated => Reading::Recorded,
+        (None, _) if evidence.has_new_statement && !evidence.new_names.is_empty() => {
+            Reading::Recorded
         }
-        (None, _) if evidence.new_names.is_empty() => Reading::Unexplained,
-        (None, _) => Reading::Recorded,
+        _ => Reading::Unexplained,
     }
 }
 
-fn read_value(column: &str, [own, usual]: [&str; 2], evidence: &Evidence) -> Reading {
+fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence<'_>) -> Reading {
     let is_named =
         field_name::split(column).iter().any(|word| words::is_among(word, ATTEMPT_COLUMNS));
-    let may_count_attempts = is_named || has_grown_a_little(own, usual);
-    if evidence.has_extra_write {
-        if may_count_attempts { Reading::MayBeRepeated } else { Reading::Repeated }
+    // The write to a file does not list its times.
+    let is_time = own.or(usual).and_then(date_of).is_some();
+    let may_set = |write: &&RowWrite| {
+        write.assigns(column) || write.is_indirect || is_time && write.call.is_none()
+    };
+    if evidence.repeated.iter().any(may_set) {
+        let may_be_bookkeeping = match own.zip(usual) {
+            Some((own, usual)) => has_grown_by(own, usual, evidence.further_writes),
+            None => is_time,
+        };
+        if is_named || may_be_bookkeeping { Reading::MayBeRepeated } else { Reading::Repeated }
     } else if evidence.has_copy && !is_named {
         Reading::Interleaved
+    } else if usual.is_none() && evidence.has_new_statement {
+        Reading::Recorded
     } else {
         Reading::Unexplained
     }
 }
 
-/// Whether two values differ only in small numbers that have grown, as those of attempts do.
-fn has_grown_a_little(own: &str, usual: &str) -> bool {
+/// Whether two values differ only in numbers that have grown by at most `steps_max`, as those of attempts do.
+fn has_grown_by(own: &str, usual: &str, steps_max: usize) -> bool {
     let is_step = |(own, usual): (&str, &str)| {
-        let numbers = own.parse::<i64>().ok().zip(usual.parse::<i64>().ok());
-        let steps = numbers.map(|(own, usual)| own.saturating_sub(usual));
-        own == usual || steps.is_some_and(|steps| (1..=COUNTER_STEPS_MAX).contains(&steps))
+        let numbers = own.parse::<usize>().ok().zip(usual.parse::<usize>().ok());
+        own == usual
+            || numbers
+                .and_then(|(own, usual)| own.checked_sub(usual))
+                .is_some_and(|steps| steps <= steps_max)
     };
     // A sign or a decimal point suggests an amount.
     !own.starts_with('-')
         && !own.contains('.')
+        && date_of(own).is_none()
         && replace_words(own, has_digit) == replace_words(usual, has_digit)
         && words::tokens(own).zip(words::tokens(usual)).all(is_step)
 }
@@ -127,10 +148,14 @@ pub(super) fn exceeds_both(row: &RowDifference, against_least: &TableDifference)
     row.is_copy || row.columns.iter().any(is_beyond)
 }
 
-/// Whether a row that differs has a value that the user has declared to wait for a person.
+/// Whether the rows that are behind all have a value that the user has declared to wait for a person.
 pub(super) fn waits(table: &TableDifference) -> bool {
-    let mut fields = table.rows.iter().flat_map(|row| row.own.iter().flatten());
-    fields.any(|(column, value)| {
-        value.as_ref().is_some_and(|value| column.waiting_values.contains(value))
-    })
+    let row_waits = |row: &RowDifference| {
+        let mut fields = row.own.iter().flatten();
+        fields.any(|(column, value)| {
+            value.as_ref().is_some_and(|value| column.waiting_values.contains(value))
+        })
+    };
+    table.rows.iter().any(row_waits)
+        && table.rows.iter().all(|row| row.columns.is_empty() || row_waits(row))
 }

@@ -101,8 +101,8 @@ fn judge_failed(usual: Side<'_>, without: &[&str], (tables, steps): Side<'_>) ->
 
 const NOTHING: [&str; 0] = [];
 const INSERT: &str = "INSERT orders | mug";
-const GRANT: &str = "UPDATE users | 100";
-const PAY: &str = "UPDATE orders | paid";
+const GRANT: &str = "UPDATE users SET credits stock runs until title | 100";
+const PAY: &str = "UPDATE orders SET state | paid";
 
 #[test]
 fn a_second_copy_of_a_row_is_a_repetition_whatever_its_id() {
@@ -124,8 +124,29 @@ fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_question() {
     let twice = |usual, own| judge((&[usual], &[GRANT]), (&[own], &[GRANT, GRANT]));
     assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 200"), ["repeated"]);
     assert_eq!(twice("users: id stock, 1 9", "users: id stock, 1 8"), ["repeated"]);
+    assert_eq!(twice("users: id credits, 1 110", "users: id credits, 1 120"), ["repeated"]);
+    assert_eq!(
+        twice("users: id credits, 1 499997500", "users: id credits, 1 499995000"),
+        ["repeated"]
+    );
+    assert_eq!(
+        twice("users: id until, 1 2027-01-01", "users: id until, 1 2028-01-01"),
+        ["repeated"]
+    );
+    assert_eq!(twice("users: id until, 1 2027-01-01", "users: id until, 1 2027-01-02"), NOTHING);
+    assert_eq!(twice("users: id title, 1 NULL", "users: id title, 1 blue"), ["repeated"]);
+    assert_eq!(twice("users: id other, 1 100", "users: id other, 1 200"), ["unexplained?"]);
     assert_eq!(twice("users: id runs, 1 1", "users: id runs, 1 2"), ["repeated?"]);
     assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 100"), NOTHING);
+}
+
+#[test]
+fn a_late_job_that_writes_newer_values_has_finished() {
+    let [blue, gray] =
+        ["UPDATE pages SET title fence | blue", "UPDATE pages SET title fence | gray"];
+    let usual: Side<'_> = (&["pages: id title fence, 1 gray 2"], &[blue, gray]);
+    assert_eq!(judge(usual, (&["pages: id title fence, 1 gray 3"], &[gray, gray])), ["repeated?"]);
+    assert_eq!(judge(usual, (&["pages: id title fence, 1 blue 2"], &[blue, blue])), ["unfinished"]);
 }
 
 #[test]
@@ -201,7 +222,8 @@ fn a_row_may_lag_behind_its_effect_but_not_contradict_it() {
     let usual: Side<'_> = (&["orders: id state, 1 paid"], &["charge", PAY]);
     let open = ["orders: id state, 1 open"];
     assert_eq!(judge_failed(usual, &open, (&open, &["charge"])), ["unrecorded?"]);
-    let failed: Side<'_> = (&["orders: id state, 1 failed"], &["charge", "UPDATE orders | failed"]);
+    let failed: Side<'_> =
+        (&["orders: id state, 1 failed"], &["charge", "UPDATE orders SET state | failed"]);
     assert_eq!(judge_failed(usual, &open, failed), ["unrecorded"]);
     let review: Side<'_> = (&["orders: id state, 1 review"], &["charge", "UPDATE orders | review"]);
     assert_eq!(judge(usual, review), NOTHING);
