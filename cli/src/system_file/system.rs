@@ -62,6 +62,7 @@ pub(super) struct ProgramSystem {
 /// Programs define their own workload, so a plan only records where to find them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a key of the plan format")]
 pub(super) struct Work {
     #[serde(skip_serializing_if = "Option::is_none")]
     system_file: Option<PathBuf>,
@@ -318,9 +319,9 @@ impl System for ProgramSystem {
         self.variables.add_to(world);
         for group in self.groups.iter() {
             if work.reads_rows {
-                group.with_commit_times().add_to(world)
+                group.with_commit_times().add_to(world);
             } else {
-                group.add_to(world)
+                group.add_to(world);
             }
         }
         if let Some(agents) = &self.agents {

@@ -121,7 +121,7 @@ def web():
 
 
 def provider(header):
-    sys.exit(once("web", "POST /webhook", f"{header}: 1") is None)
+    sys.exit(once("web", "POST /events", f"{header}: 1") is None)
 
 
 globals()[sys.argv[1]](*sys.argv[2:])

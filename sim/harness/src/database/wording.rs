@@ -168,7 +168,7 @@ impl RowWording<'_> {
             };
             match (&row.own, &row.usual) {
                 (Some(_), Some(_)) => {
-                    lines.extend([("this run", values(0)), ("reference", values(1))])
+                    lines.extend([("this run", values(0)), ("reference", values(1))]);
                 }
                 (Some(_), None) if row.is_copy => lines.push(("duplicate", values(0))),
                 (Some(_), None) => lines.push(("extra", values(0))),

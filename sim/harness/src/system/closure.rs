@@ -179,7 +179,7 @@ impl System for Closure {
         self.rules.iter().fold(Rules::none(), |rules, make| rules.with(make()))
     }
 
-    fn databases(&self, _: &Self::Work) -> Vec<Database> {
+    fn databases(&self, (): &()) -> Vec<Database> {
         self.databases.clone()
     }
 

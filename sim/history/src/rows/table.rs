@@ -18,6 +18,7 @@ pub type Row = Vec<Option<String>>;
 
 /// One column of a table.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Column {
     /// Its name.
     pub name: String,

@@ -86,7 +86,7 @@ pub(crate) fn statements(
 
 /// The writes that turn one version of a host's file into the next.
 pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> Vec<RowWrite> {
-    let mut writes = Vec::new();
+    let mut found = Vec::new();
     for table in after.iter().filter(|table| table.extent == Extent::Whole) {
         let earlier = before.iter().find(|earlier| earlier.path == table.path);
         let earlier = earlier.map_or(&[][..], |earlier| &earlier.rows);
@@ -96,7 +96,7 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
         let mut removed = surplus(earlier, &table.rows);
         let mut add = |verb: &str, shape: String, values: Vec<&String>| {
             let tokens = values.into_iter().flat_map(|value| words::tokens(value));
-            writes.push(RowWrite {
+            found.push(RowWrite {
                 writer: writer.clone(),
                 store: Arc::clone(&table.role),
                 table: table.path.clone(),
@@ -131,7 +131,7 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
             add("DELETE", String::new(), Vec::new());
         }
     }
-    writes
+    found
 }
 
 /// The rows that occur more often in `rows` than in `others`.

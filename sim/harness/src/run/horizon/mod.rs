@@ -31,6 +31,9 @@ use schedule::{HORIZON, HOUR, RECOVERY_MAX};
 use skipper::{Inspections, Skipper, Stop};
 use violation::{Source, Violation};
 
+/// An expiry may come later by this share of its time in another run. Servers add jitter to their retention.
+const JITTER_SHARE: u32 = 20;
+
 /// The reason for a failure that a late retry may still mend.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Overdue {
@@ -305,14 +308,18 @@ impl Scout<'_> {
             Fault::ClockStep { by_us, .. } => Duration::from_micros(by_us.unsigned_abs()),
             _ => Duration::ZERO,
         });
-        let latest = self.skipper.now() + steps.sum::<Duration>().min(HORIZON);
+        let now = self.skipper.now();
+        let latest = now + now / JITTER_SHARE + steps.sum::<Duration>().min(HORIZON);
         let control = self.skipper.control(self.has_checked_state);
         match control.broken_at(&sighting.symptom) {
             Some(at) if at <= latest => true,
             None if control.reached >= latest => false,
-            _ => {
-                matches!(self.skipper.rerun_without_faults(sighting, latest), Rerun::Breaks { .. })
-            }
+            later => match self.skipper.rerun_without_faults(sighting, latest) {
+                Rerun::Breaks { .. } => true,
+                Rerun::Holds => false,
+                // The control checks rarely, so its time is only an upper bound.
+                Rerun::Inconclusive => later.is_some(),
+            },
         }
     }
 

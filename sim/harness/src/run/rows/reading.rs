@@ -66,8 +66,8 @@ impl FileWatch {
             let Some(tables) = tables else { continue };
             if !has_lost_power {
                 let writer = Host { name: host.into(), role, kind: HostKind::Server };
-                let writes = rows::changes(&writer, &version.tables, &tables, at_ns).into_iter();
-                self.writes.extend(writes.filter(|write| !database.ignores_table(&write.table)));
+                let changes = rows::changes(&writer, &version.tables, &tables, at_ns).into_iter();
+                self.writes.extend(changes.filter(|write| !database.ignores_table(&write.table)));
             }
             version.tables = tables;
         }
@@ -212,7 +212,7 @@ async fn read_servers(servers: Vec<(Database, String)>, results: Results) {
         let tables = server::tables(&database, &host).await;
         results.borrow_mut().push((host, tables));
     }
-    std::future::pending().await
+    std::future::pending::<()>().await;
 }
 
 /// A read of the servers that is under way.

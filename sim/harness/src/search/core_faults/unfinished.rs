@@ -102,13 +102,16 @@ fn kills_and_retries(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(Site
         let (client, server) = link(request);
         let retry = ProxyFault::new(client, server, ProxyFaultKind::RetryRequest);
         let Some(retry) = fit(request, retry.into()) else { continue };
-        for write in writes_after_commits(all, request).take(GAPS_MAX) {
+        for [commit, write] in writes_after_commits(all, request).take(GAPS_MAX) {
             if tried.insert((&request.key, &write.key))
                 && let Some(kill) = fit(write, kill(server))
             {
-                let kind = CoreFault::KillAndRetry(next_index(&mut counts, write));
+                // The link from an enqueue to its job's effect is easily missed.
+                let site =
+                    if commit.relation.depth < write.relation.depth { commit } else { write };
+                let kind = CoreFault::KillAndRetry(next_index(&mut counts, site));
                 let faults = vec![retry.clone(), kill];
-                cells.push(cell(write, write.relation.depth, kind, faults, write.site.at_us));
+                cells.push(cell(site, site.relation.depth, kind, faults, write.site.at_us));
             }
         }
     }
@@ -123,11 +126,11 @@ fn is_redeliverable(request: &Occurrence<'_>) -> bool {
         && expects_redelivery(exchange.data.iter().map(|packet| &**packet))
 }
 
-/// The writes with which a request's server continues after one that has become durable.
+/// Each write of a request's server that has become durable, with the one that follows it.
 fn writes_after_commits<'a, 'b>(
     all: &'b [Occurrence<'a>],
     request: &'b Occurrence<'a>,
-) -> impl Iterator<Item = &'b Occurrence<'a>> {
+) -> impl Iterator<Item = [&'b Occurrence<'a>; 2]> {
     let during_us = request.site.at_us..request.end_us();
     let writes = all.iter().filter(move |write| {
         during_us.contains(&write.site.at_us)
@@ -138,5 +141,5 @@ fn writes_after_commits<'a, 'b>(
             && link(write).0 == link(request).1
     });
     let pairs = writes.clone().zip(writes.skip(1));
-    pairs.filter(|(previous, _)| !previous.is_uncommitted()).map(|(_, write)| write)
+    pairs.filter(|(previous, _)| !previous.is_uncommitted()).map(<[_; 2]>::from)
 }

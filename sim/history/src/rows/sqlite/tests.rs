@@ -93,7 +93,7 @@ fn the_rows_are_those_that_sqlite_returns() {
                 .map(|column| (column.is_serial, column.is_link, column.is_time));
             let none = (false, false, false);
             assert_eq!(
-                Vec::from_iter(facts),
+                facts.collect::<Vec<_>>(),
                 [(true, false, false), none, (false, true, false), (false, false, true)]
             );
         }
