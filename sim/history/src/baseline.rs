@@ -11,8 +11,9 @@ use holdover_standin::words;
 use crate::comparison::{RecordMasks, is_generated, replace_words};
 use crate::history::History;
 use crate::outside::{OutsideWrite, effects, lasting};
+use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
-use crate::rows::layout::Layout;
+use crate::rows::layout::{Layout, TableId};
 use crate::text::{common, group};
 use crate::workload::Workload;
 
@@ -26,6 +27,7 @@ pub struct Baseline {
     pub(crate) guessed: Classes,
     pub(crate) workload: Workload,
     pub(crate) layout: Layout,
+    pub(crate) housekeeping: BTreeSet<TableId>,
     pub(crate) write_kinds: WriteKinds,
 }
 
@@ -34,11 +36,15 @@ impl Baseline {
     pub fn learn(runs: Vec<Arc<History>>) -> Self {
         let writes: Vec<_> = runs.iter().map(|run| &run.writes[..]).collect();
         let guessed: Vec<_> = runs.iter().map(|run| &run.guessed[..]).collect();
+        let housekeeping = housekeeping::tables(&runs);
+        let mut layout = Layout::learn(&runs);
+        layout.compared.retain(|table, _| !housekeeping.contains(table));
         Self {
             effects: Classes::learn(&writes),
             guessed: Classes::learn(&guessed),
             workload: Workload::learn(&runs),
-            layout: Layout::learn(&runs),
+            layout,
+            housekeeping,
             write_kinds: WriteKinds::learn(&runs),
             runs,
         }

@@ -54,7 +54,7 @@ pub struct History {
     /// The committed writes to tables, in the order in which they were made.
     pub row_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
-    pub tables: Option<Vec<Table>>,
+    pub(crate) tables: Option<Vec<Table>>,
     pub(crate) replicas: Vec<String>,
     /// The requests that only a guess makes repeatable, as if each were an effect.
     pub(crate) guessed: Vec<OutsideWrite>,
@@ -126,6 +126,19 @@ impl History {
     pub fn has_only_requests(&self) -> bool {
         let is_own_write = |write: &OutsideWrite| write.sending.kind == Some(HostKind::Client);
         !self.requests.is_empty() && !self.writes.iter().any(is_own_write)
+    }
+
+    /// Adds the rows at the end. A write to a partition then names its table.
+    pub fn set_tables(&mut self, tables: Vec<Table>) {
+        for write in &mut self.row_writes {
+            let is_parent = |table: &&Table| {
+                table.partitions.iter().any(|path| write.goes_to(&table.role, path))
+            };
+            if let Some(parent) = tables.iter().find(is_parent) {
+                write.table.clone_from(&parent.path);
+            }
+        }
+        self.tables = Some(tables);
     }
 
     /// The time of the clients' last call to a server.

@@ -196,6 +196,7 @@ mod tests {
             role: "db".into(),
             path: path.into(),
             name: path.into(),
+            partitions: Vec::new(),
             columns: vec![column("state"), column("attempts")],
             rows: vec![vec![Some("done".into()), Some("1".into())]],
             extent: Extent::Whole,

@@ -33,6 +33,9 @@ const CATALOGUE: &str = "SELECT c.oid::regclass, concat_ws('.', current_database
     WHERE c.oid >= 16384 AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't' \
     ORDER BY nspname, relname, attnum";
 
+const PARTITIONS: &str = "SELECT pg_partition_root(oid), concat_ws('.', relnamespace::regnamespace, relname) \
+    FROM pg_class WHERE relispartition AND relkind IN ('r', 'p')";
+
 /// Data is prepared without commit times, so only the run's own rows have one.
 const IS_CHANGED: &str = "pg_xact_commit_timestamp(xmin) IS NOT NULL";
 
@@ -70,9 +73,16 @@ impl Session {
         role: &Arc<str>,
         has_commit_times: bool,
     ) -> Result<Vec<Table>, Failure> {
-        let catalogue =
-            self.query(&format!("{SETTINGS}; {CATALOGUE}")).await?.pop().ok_or_else(malformed)?;
-        let listed = listed_tables(role, catalogue)?;
+        let results = self.query(&format!("{SETTINGS}; {CATALOGUE}; {PARTITIONS}")).await?;
+        let [catalogue, partitions] = <[_; 2]>::try_from(results).map_err(|_| malformed())?;
+        let mut listed = listed_tables(role, catalogue)?;
+        for row in partitions {
+            if let [Some(root), Some(path)] = &row[..]
+                && let Some(parent) = listed.iter_mut().find(|parent| parent.quoted == *root)
+            {
+                parent.table.partitions.push(path.clone());
+            }
+        }
         let plans = listed.iter().map(|table| match (table.is_large, has_commit_times) {
             (false, _) => (Extent::Whole, table.query('"', "true")),
             (true, true) => (Extent::Changed, table.query('"', IS_CHANGED)),

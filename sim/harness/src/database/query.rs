@@ -55,8 +55,15 @@ pub(super) fn listed_tables(role: &Arc<str>, catalogue: Vec<Row>) -> Result<Vec<
         } else {
             let role = Arc::clone(role);
             let columns = vec![column];
-            let table =
-                Table { role, path, name, columns, rows: Vec::new(), extent: Extent::Whole };
+            let table = Table {
+                role,
+                path,
+                name,
+                partitions: Vec::new(),
+                columns,
+                rows: Vec::new(),
+                extent: Extent::Whole,
+            };
             tables.push(Listed { table, quoted, is_large: is_set(&is_large) });
         }
     }

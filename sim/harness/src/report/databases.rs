@@ -37,6 +37,9 @@ fn line(fact: &Fact, host: &str, tables: &str) -> Option<String> {
         Fact::VaryingTable => {
             format!("note: {}", skipped("fault-free runs end with different rows"))
         }
+        Fact::HousekeepingTable => {
+            format!("note: {}", skipped("servers write the rows without any request"))
+        }
         Fact::DriftingTable => {
             format!("note: some runs {}", skipped("time alone changes the rows"))
         }

@@ -105,6 +105,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::Question(_)
         | Fact::ComparedTable
         | Fact::VaryingTable
+        | Fact::HousekeepingTable
         | Fact::DriftingTable
         | Fact::LargeTable
         | Fact::RecordedRow

@@ -83,6 +83,8 @@ pub(crate) enum Fact {
     ComparedTable,
     /// Fault-free runs end with different rows in it.
     VaryingTable,
+    /// Servers write it only for themselves.
+    HousekeepingTable,
     /// Time alone changes it.
     DriftingTable,
     LargeTable,

@@ -1,6 +1,7 @@
 //! The committed rows of a run's databases, and the writes that changed them.
 
 pub(crate) mod difference;
+pub(crate) mod housekeeping;
 pub(crate) mod kinds;
 pub(crate) mod layout;
 pub mod sqlite;

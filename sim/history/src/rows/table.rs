@@ -54,6 +54,8 @@ pub struct Table {
     pub path: String,
     /// Its name in reports, which has a schema or database only if that is not the default.
     pub name: String,
+    /// The paths of its partitions, which a statement may name instead.
+    pub partitions: Vec<String>,
     /// Its columns.
     pub columns: Vec<Column>,
     /// Its rows, in any order.

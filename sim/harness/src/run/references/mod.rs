@@ -270,7 +270,9 @@ impl Course {
         if matches!(result, Ok(()) | Err(Finding::OutOfSteps { .. })) {
             let mut history = self.history();
             if let Ok(reading) = self.read_rows() {
-                history.tables = reading.tables;
+                if let Some(tables) = reading.tables {
+                    history.set_tables(tables);
+                }
                 observation.row_facts = reading.facts;
             }
             observation.triggers = self.request_triggers(&history).into_iter().collect();

@@ -56,7 +56,7 @@ impl Course {
     fn history_with_rows(&mut self) -> Option<History> {
         let tables = self.read_rows().ok()?.tables?;
         let mut history = self.history();
-        history.tables = Some(tables);
+        history.set_tables(tables);
         Some(history)
     }
 
@@ -235,6 +235,8 @@ fn describe(databases: &Databases, references: &References<'_>, baseline: &Basel
     for (table, is_compared) in rows::tables(baseline) {
         let fact = if table.extent == Extent::TooLarge {
             Fact::LargeTable
+        } else if rows::is_housekeeping(table, baseline) {
+            Fact::HousekeepingTable
         } else if !is_compared {
             Fact::VaryingTable
         } else if written.iter().any(|write| write.goes_to(&table.role, &table.path)) {

@@ -72,7 +72,15 @@ pub fn tables(role: &Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<
         }
         let path = format!("{file_name}.{name}");
         let columns = definition.columns;
-        tables.push(Table { role: Arc::clone(role), path, name, columns, rows, extent });
+        tables.push(Table {
+            role: Arc::clone(role),
+            path,
+            name,
+            partitions: Vec::new(),
+            columns,
+            rows,
+            extent,
+        });
     }
     Some(tables)
 }

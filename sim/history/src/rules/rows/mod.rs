@@ -87,6 +87,11 @@ pub fn tables(baseline: &Baseline) -> impl Iterator<Item = (&Table, bool)> {
     tables.into_iter().flatten().map(move |table| (table, is_compared(table)))
 }
 
+/// Whether servers write a table only for themselves, so that it is not compared.
+pub fn is_housekeeping(table: &Table, baseline: &Baseline) -> bool {
+    baseline.housekeeping.contains(&id_of(table))
+}
+
 /// The writes of the first fault-free run that may change a compared table.
 pub fn compared_writes(baseline: &Baseline) -> impl Iterator<Item = &RowWrite> {
     let writes = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes);

@@ -25,6 +25,7 @@ fn table(text: &str) -> Table {
         role: "db".into(),
         path: format!("app.public.{name}"),
         name: name.into(),
+        partitions: vec![format!("app.public.{name}_1")],
         columns: lines.next().unwrap().map(column).collect(),
         rows: lines.map(|values| values.map(value).collect()).collect(),
         extent: Extent::Whole,
@@ -33,7 +34,7 @@ fn table(text: &str) -> Table {
 
 fn run(tables: &[&str], write: impl FnOnce(&mut Script)) -> History {
     let mut run = history(&[], write);
-    run.tables = Some(tables.iter().map(|text| table(text)).collect());
+    run.set_tables(tables.iter().map(|text| table(text)).collect());
     run
 }
 
@@ -147,6 +148,34 @@ fn a_late_job_that_writes_newer_values_has_finished() {
     let usual: Side<'_> = (&["pages: id title fence, 1 gray 2"], &[blue, gray]);
     assert_eq!(judge(usual, (&["pages: id title fence, 1 gray 3"], &[gray, gray])), ["repeated?"]);
     assert_eq!(judge(usual, (&["pages: id title fence, 1 blue 2"], &[blue, blue])), ["unfinished"]);
+}
+
+#[test]
+fn a_write_to_a_partition_is_one_to_its_table() {
+    let write = "UPDATE users_1 SET credits | 100";
+    let insert = "INSERT users | ann";
+    let own: Side<'_> = (&["users: id credits, 1 200"], &[insert, write, write]);
+    assert_eq!(judge((&["users: id credits, 1 100"], &[insert, write]), own), ["repeated"]);
+}
+
+#[test]
+fn a_table_that_servers_write_without_a_request_is_not_compared() {
+    let register = "INSERT workers | web";
+    let side = |starts: usize, steps: &[&str], tables: &[&str]| {
+        run(tables, |script| {
+            (0..starts).for_each(|_| script.sql("web", register, 1));
+            handles(Works, steps)(script);
+        })
+    };
+    let usual = |steps, tables| [(); 2].map(|()| side(1, steps, tables));
+    let restarted = side(2, &[], &["workers: name, web, web"]);
+    assert_eq!(judge_with(&restarted, usual(&[], &["workers: name, web"]), None, false), NOTHING);
+    let requested = [register];
+    let doubled = side(1, &[register, register], &["workers: name, web, web, web"]);
+    assert_eq!(
+        judge_with(&doubled, usual(&requested, &["workers: name, web, web"]), None, false),
+        ["repeated"]
+    );
 }
 
 #[test]
