@@ -82,7 +82,7 @@ pub(super) struct Host {
     pub(super) same_data: Option<bool>,
     /// For a database: `false` turns off the rule `effect-recorded` for its rows. With `true`, its questions are failures.
     pub(super) effect_recorded: Option<bool>,
-    /// For a database: the tables and columns that are not compared, such as "audit_log" and "jobs.attempts". "*" is all.
+    /// For a database: the tables and columns that are not compared, such as `audit_log` and `jobs.attempts`. `*` is all.
     #[serde(default)]
     pub(super) ignore: Names,
     /// For a database: the values in which a row waits for a person, by their column, such as "orders.status".
