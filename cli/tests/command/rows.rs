@@ -58,7 +58,7 @@ fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
 #[test]
 fn settings_accept_rows_and_a_misspelt_one_gets_a_warning() {
     let parts = ["the settings of shop name `ordres`, but it has no such table"];
-    assert_run(shop("", "ignore = ['orders', 'ordres']").path(), RETRY, 0, &parts);
+    assert_run(shop("charges", "ignore = ['orders', 'ordres']").path(), RETRY, 0, &parts);
     let known = "[[known]]\nrule = 'same-data'\nsite = 'table orders'\nreason = 'Soon.'";
     assert_run(
         shop("once charges", known).path(),
