@@ -321,13 +321,13 @@ impl<'a> Comparison<'a, '_> {
         if is_unfinished && (repeated.is_empty() || !table.rows.iter().any(|row| row.is_copy)) {
             return;
         }
-        let steady_count = |history: &History| {
-            history.row_writes.iter().filter(|write| baseline.write_kinds.is_steady(write)).count()
-        };
+        let kinds = &baseline.write_kinds;
+        let further_writes =
+            repeated.iter().map(|write| kinds.count(run, write) - kinds.count(most, write)).sum();
         let write = repeated.last().copied().or_else(|| kinds::writes_to(most, table).last());
         let evidence = values::Evidence {
             repeated: if is_unfinished { Vec::new() } else { repeated },
-            further_writes: steady_count(run).saturating_sub(steady_count(most)).max(1),
+            further_writes,
             has_new_statement: kinds::writes_to(run, table)
                 .any(|write| kinds::statement_count(most, write) == 0),
             has_copy,

@@ -84,6 +84,10 @@ pub(super) fn violations<'a>(
             // The effect of an acknowledged request, or of one whose client never learned more.
             let is_owed =
                 bounds.least.is_none_or(|least| landed(run, effect) <= landed(least, effect));
+            // A job that is stuck after its effect has the same cause as one that is stuck before it.
+            if is_owed && comparison.claims.is_queue(table) && !contradicts(comparison, table) {
+                return None;
+            }
             let doubt = doubt(comparison, table, is_owed);
             return Some(violation(RowBreach::Unrecorded(effect), table, false, doubt));
         }
@@ -98,15 +102,14 @@ pub(super) fn violations<'a>(
     })
 }
 
+/// Whether a row has a word that no fault-free run writes, such as `failed`.
+fn contradicts(comparison: &Comparison<'_, '_>, table: &TableDifference) -> bool {
+    table.rows.iter().any(|row| row.usual.is_some() && has_word(row, comparison.new_names))
+}
+
 /// A row that is only behind may wait for its client's retry, and a job's state is not about one effect.
 fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool) -> Option<Doubt> {
-    let contradicts =
-        table.rows.iter().any(|row| row.usual.is_some() && has_word(row, comparison.new_names));
     let is_absent = table.rows.iter().any(|row| row.own.is_none());
-    let is_certain = if comparison.claims.is_queue(table) {
-        is_owed && !contradicts
-    } else {
-        is_owed || contradicts || is_absent
-    };
-    (!is_certain).then_some(Doubt::Unrecorded)
+    let is_wrong = is_owed || is_absent || contradicts(comparison, table);
+    (!is_wrong || comparison.claims.is_queue(table)).then_some(Doubt::Unrecorded)
 }

@@ -16,7 +16,7 @@ const ATTEMPT_COLUMNS: &str =
 pub(super) struct Evidence<'a> {
     /// The reference's writes to it that the run has made more often.
     pub(super) repeated: Vec<&'a RowWrite>,
-    /// The most by which the run's further writes can have raised a count.
+    /// The number of those repetitions, each of which may have raised a count by one.
     pub(super) further_writes: usize,
     /// Whether the run has written to it with a statement that the reference lacks.
     pub(super) has_new_statement: bool,
