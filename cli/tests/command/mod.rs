@@ -40,6 +40,7 @@ mod pictures;
 mod plan_directories;
 mod prepared_data;
 mod proxy_faults;
+mod races;
 mod readiness;
 mod released;
 mod released_programs;

@@ -176,8 +176,9 @@ impl History {
     }
 }
 
+/// A form answers with a redirect once it has done its work.
 fn is_success(class: &ResponseClass) -> bool {
-    !matches!(class, ResponseClass::Error(_))
+    !matches!(class, ResponseClass::Error(code) if !matches!(&**code, "302" | "303"))
 }
 
 /// The outcome of an operation by itself.

@@ -15,6 +15,8 @@ mod compensation;
 mod history;
 mod operation;
 mod outside;
+#[doc(hidden)]
+pub mod race;
 mod request;
 #[doc(hidden)]
 pub mod rows;

@@ -66,6 +66,26 @@ pub(crate) fn group<K: Ord, T>(
     groups
 }
 
+/// The items that are left once each of the keys `others` has taken the first one that has it.
+pub(crate) fn surplus<K: Ord, T>(
+    items: impl IntoIterator<Item = T>,
+    others: impl IntoIterator<Item = K>,
+    key: impl Fn(&T) -> K,
+) -> Vec<T> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for other in others {
+        *counts.entry(other).or_default() += 1;
+    }
+    let is_surplus = |item: &T| match counts.get_mut(&key(item)) {
+        Some(count) if *count > 0 => {
+            *count -= 1;
+            false
+        }
+        _ => true,
+    };
+    items.into_iter().filter(is_surplus).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -145,6 +145,7 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::RetryRequest => RETRY_REQUEST,
         ProxyFaultKind::QuietPeriod(_) => QUIET_PERIOD,
         ProxyFaultKind::ReplicaLag(_) => REPLICA_LAG,
+        ProxyFaultKind::Race(_) => RACE,
     }
 }
 
@@ -594,6 +595,12 @@ const REPLICA_LAG: Entry = Entry {
     meaning: "A replica receives nothing from its primary for a number of seconds.",
     ranges: &[],
     real_case: "A burst of writes, a long query on the replica, a slow link between zones.",
+};
+
+const RACE: Entry = Entry {
+    meaning: "Holds a write back while another request or a job runs. See [races](races.md).",
+    ranges: &[],
+    real_case: "Two users edit one record, or one cancels a job while a worker starts it.",
 };
 
 const OUTAGE: Entry = Entry {

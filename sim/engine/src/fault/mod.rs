@@ -63,6 +63,8 @@ pub use gone::GoneFault;
 pub use holdover_wire::{Outage, OutageKind};
 pub use kind::FaultKind;
 pub use name::FaultName;
+#[doc(hidden)]
+pub use proxy::RACE_HOLD_US;
 pub use proxy::{ProxyFault, ProxyFaultKind};
 pub use trigger::Trigger;
 pub use unit::ExecutionUnit;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use holdover_wire::{Harm, Outage, OutageKind, RequestFault, StoreError};
 
-use super::{Fault, FaultKind, Microseconds};
+use super::{DiskFault, Fault, FaultKind, Microseconds};
 
 const PREFIX: &str = "proxy: ";
 
@@ -16,6 +16,13 @@ const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
 
 /// The minutes of a quiet period and the seconds of a lag. A plan lasts at most a day.
 const LENGTHS: RangeInclusive<u16> = 1..=1_380;
+
+/// The time for which a race holds a write back. It is within most timeouts.
+#[doc(hidden)]
+pub const RACE_HOLD_US: u64 = 900_000;
+
+/// The time that a race adds to each write to a file. A commit makes several.
+const RACE_WRITE_US: u64 = 100_000;
 
 /// A failure of the infrastructure between two hosts. It applies to the client's next request.
 ///
@@ -73,6 +80,12 @@ pub enum ProxyFaultKind {
     /// If the server's connection ends before it responds, the HTTP/1 request is delivered again once the
     /// server accepts connections. The client receives the second response.
     RetryRequest,
+    /// A write is held back while the rival with this number runs. The rivals are the clients' HTTP/1 requests that
+    /// write, in order and from 1, and then the jobs.
+    ///
+    /// If `from` is a client, the writes of `to` to its own files are slow instead. The rival is brought forward only
+    /// in a system with a database, and if the plan has no other fault.
+    Race(u16),
 }
 
 impl ProxyFaultKind {
@@ -96,6 +109,7 @@ impl ProxyFaultKind {
         Self::EndStream(1),
         Self::SqlLockTimeout,
         Self::RetryRequest,
+        Self::Race(1),
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -124,6 +138,7 @@ impl ProxyFaultKind {
             Self::ForgetConnection
             | Self::ConcurrentRequest
             | Self::RetryRequest
+            | Self::Race(_)
             | Self::QuietPeriod(_)
             | Self::ReplicaLag(_) => None,
         }
@@ -170,6 +185,7 @@ impl ProxyFaultKind {
             Some(Harm::Redelivery) => &[FaultKind::Redeliver],
             None => match self {
                 Self::ConcurrentRequest | Self::RetryRequest => &[FaultKind::Redeliver],
+                Self::Race(_) => &[FaultKind::Late],
                 Self::QuietPeriod(_) => &[FaultKind::Freeze],
                 Self::ReplicaLag(_) => &[FaultKind::Delay],
                 _ => &[FaultKind::Reset, FaultKind::Partition],
@@ -182,6 +198,7 @@ impl ProxyFaultKind {
         match self {
             Self::ConcurrentRequest => "concurrent-request",
             Self::RetryRequest => "retry-request",
+            Self::Race(_) => "race",
             Self::QuietPeriod(_) => "quiet-period",
             Self::ReplicaLag(_) => "replica-lag",
             _ => self.request_fault().map_or("forget-connection", RequestFault::name),
@@ -209,15 +226,19 @@ impl ProxyFaultKind {
         }
     }
 
-    /// The status, length or number of attempts, which follows the name in the stored form.
+    /// The status, length, rival or number of attempts, which follows the name in the stored form.
     fn number(mut self) -> Option<u16> {
-        if let Self::Outage(outage) = self {
-            return Some(outage.attempts);
+        match self {
+            Self::Outage(outage) => Some(outage.attempts),
+            Self::Race(rival) => Some(rival),
+            _ => self.length_mut().copied().or(self.status()),
         }
-        self.length_mut().copied().or(self.status())
     }
 
     fn with_number(mut self, number: u16) -> Option<Self> {
+        if let Self::Race(_) = self {
+            return Some(Self::Race(number));
+        }
         let Some(length) = self.length_mut() else {
             return RequestFault::named(self.name(), Some(number)).map(Self::of_request);
         };
@@ -248,6 +269,16 @@ impl ProxyFault {
         })
     }
 
+    /// The general fault with which a race holds back a write of `from`, or else the writes of its server.
+    pub(crate) fn held_write(&self, is_from_client: bool) -> Fault {
+        let Self { from, to, .. } = self.clone();
+        if is_from_client {
+            Fault::Disk(DiskFault::Latency { host: to, by_us: RACE_WRITE_US, for_us: RACE_HOLD_US })
+        } else {
+            Fault::Late { from, to, extra_us: RACE_HOLD_US }
+        }
+    }
+
     /// See [`Fault::past`].
     pub(super) fn past(&self) -> String {
         let Self { from, to, kind } = self;
@@ -259,6 +290,9 @@ impl ProxyFault {
                 }
                 ProxyFaultKind::RetryRequest => {
                     format!("a proxy kept the request from {from} to {to} for a second delivery")
+                }
+                ProxyFaultKind::Race(_) => {
+                    format!("other work raced the request from {from} to {to}")
                 }
                 ProxyFaultKind::QuietPeriod(minutes) => {
                     format!("{from} fell quiet for {minutes} min")
@@ -287,6 +321,7 @@ impl fmt::Display for ProxyFault {
                 ProxyFaultKind::RetryRequest => {
                     write!(f, "retry an unanswered request {from} -> {to}")
                 }
+                ProxyFaultKind::Race(rival) => write!(f, "race {from} -> {to} with rival {rival}"),
                 ProxyFaultKind::QuietPeriod(minutes) => {
                     write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
                 }
@@ -339,6 +374,7 @@ impl Fault {
         let Self::LoseMessage { kind, times, .. } = self else { return Ok(None) };
         let (what, range) = match self.as_proxy().map(|proxy| proxy.kind) {
             Some(ProxyFaultKind::Outage(_)) => ("number of attempts", 1..=u16::MAX),
+            Some(ProxyFaultKind::Race(_)) => ("rival", 1..=u16::MAX),
             Some(ProxyFaultKind::EndStream(_)) => ("number of events", 0..=u16::MAX),
             Some(kind) if kind.held_us().is_some() => ("length", LENGTHS),
             _ => ("status", ERROR_STATUSES),
@@ -347,6 +383,9 @@ impl Fault {
             if let ProxyFaultKind::Outage(outage) = kind {
                 let others = if outage.kind.delivers_first() { "" } else { "|refusals|silence" };
                 return format!("`{} errors|timeouts{others} ATTEMPTS MICROSECONDS`", kind.name());
+            }
+            if let ProxyFaultKind::Race(_) = kind {
+                return format!("`{} RIVAL`", kind.name());
             }
             let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
             format!("`{}{}`", kind.name(), number.unwrap_or_default())

@@ -125,6 +125,7 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::RetryRequest,
         ProxyFaultKind::QuietPeriod(COUNT),
         ProxyFaultKind::ReplicaLag(COUNT),
+        ProxyFaultKind::Race(COUNT),
     ];
     samples
         .extend(of_stores_and_timing.map(|kind| Fault::from(ProxyFault::new(from(), to(), kind))));

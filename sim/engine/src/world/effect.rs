@@ -27,6 +27,7 @@ use super::record::FiredFault;
 use super::sight::{Sight, see};
 use crate::fault::{Cut, FOR_EVER_US, Fault, GoneFault};
 use crate::kernel::packet::Packet;
+pub use copy::RecordedRequest;
 pub(crate) use stall::StallId;
 pub(super) use stop::SIGTERM_ADDRESS;
 pub use stop::{ProcessExit, SigtermHandled};

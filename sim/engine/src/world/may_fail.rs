@@ -58,19 +58,36 @@ impl World {
         };
         let hung: Vec<_> = (0..core.hosts.len()).filter(is_hung).collect();
         for &host in &hung {
-            core.kill(host);
-            let state = &mut core.hosts[host];
-            (state.lifecycle.has_failed, state.lifecycle.restart_ns) = (true, None);
-            state.client = Some(Workload::Done);
+            core.stop_client(host);
+            core.hosts[host].lifecycle.has_failed = true;
             core.set_ready(host);
         }
         drop(core);
         self.drop_crashed();
         !hung.is_empty()
     }
+
+    /// Ends the workload here. The clients have not failed, and the hosts that wait for them never start.
+    #[doc(hidden)]
+    pub fn stop_clients(&mut self) {
+        let mut core = self.core.borrow_mut();
+        for host in 0..core.hosts.len() {
+            if core.hosts[host].is_busy_client() {
+                core.stop_client(host);
+            }
+        }
+        drop(core);
+        self.drop_crashed();
+    }
 }
 
 impl Core {
+    fn stop_client(&mut self, host: usize) {
+        self.kill(host);
+        self.hosts[host].lifecycle.restart_ns = None;
+        self.hosts[host].client = Some(Workload::Done);
+    }
+
     /// Whether the run continues if this client fails now.
     pub(super) fn tolerates(&self, host: usize) -> bool {
         self.hosts[host].lifecycle.may_fail && !self.history.fired.is_empty()

@@ -180,7 +180,7 @@ pub use config::{HostOptions, RunEnd, WorldConfig};
 pub use disk::{SYNC, WRITE};
 pub(crate) use effect::StallId;
 #[doc(hidden)]
-pub use effect::{ProcessExit, SigtermHandled, UnusedFault};
+pub use effect::{ProcessExit, RecordedRequest, SigtermHandled, UnusedFault};
 pub use error::UnknownHost;
 #[doc(hidden)]
 pub use failed_exits::FailingServer;

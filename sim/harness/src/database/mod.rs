@@ -18,6 +18,8 @@ mod definition;
 mod mysql;
 mod postgres;
 mod query;
+pub(crate) mod race_wording;
+mod row_table;
 pub(crate) mod server;
 pub(crate) mod wording;
 

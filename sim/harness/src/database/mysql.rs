@@ -34,7 +34,7 @@ const REPLICAS: &str = "SELECT 1 FROM information_schema.processlist WHERE comma
 /// See [`listed_tables`]. The server's estimate of a table's rows spares reading a large one.
 const CATALOGUE: &str = "SELECT concat('`', replace(table_schema, '`', '``'), '`.`', \
     replace(table_name, '`', '``'), '`'), concat(table_schema, '.', table_name), table_name, table_rows > 20000, \
-    column_name, column_key = 'PRI', extra LIKE '%auto_increment%', false, \
+    column_name, column_key = 'PRI', extra LIKE '%auto_increment%', '', \
     data_type IN ('date', 'time', 'datetime', 'timestamp') \
     FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name) \
     WHERE table_type = 'BASE TABLE' \

@@ -26,7 +26,8 @@ const CATALOGUE: &str = "SELECT c.oid::regclass, concat_ws('.', current_database
     EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND attnum = ANY (conkey)), \
     attidentity <> '' OR atthasdef AND EXISTS (SELECT FROM pg_attrdef WHERE adrelid = c.oid AND adnum = attnum \
         AND pg_get_expr(adbin, adrelid) LIKE 'nextval(%'), \
-    EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f' AND attnum = ANY (conkey)), \
+    (SELECT min(confrelid)::regclass FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f' \
+        AND attnum = ANY (conkey)), \
     atttypid = ANY ('{date,time,timetz,timestamp,timestamptz}'::regtype[]) \
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace \
     JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped \

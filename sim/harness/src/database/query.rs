@@ -34,19 +34,19 @@ pub(super) struct Listed {
 /// Groups the rows of a catalogue by table. Each describes a column, by these values:
 ///
 /// * its table's quoted name, path and name in reports, and whether the table is large;
-/// * its name, and whether it is a key, a serial, a link and a time.
+/// * its name, whether it is a key and a serial, the table that it refers to, and whether it is a time.
 pub(super) fn listed_tables(role: &Arc<str>, catalogue: Vec<Row>) -> Result<Vec<Listed>, Failure> {
     let mut tables = Vec::<Listed>::new();
     for row in catalogue {
         let values: Vec<_> = row.into_iter().map(Option::unwrap_or_default).collect();
-        let [quoted, path, name, is_large, column, is_key, is_serial, is_link, is_time] =
+        let [quoted, path, name, is_large, column, is_key, is_serial, parent, is_time] =
             <[String; 9]>::try_from(values).map_err(|_| malformed())?;
         let is_set = |flag: &str| matches!(flag, "t" | "1");
         let column = Column {
             name: column,
             is_key: is_set(&is_key),
             is_serial: is_set(&is_serial),
-            is_link: is_set(&is_link),
+            parent: Some(parent).filter(|name| !name.is_empty()),
             is_time: is_set(&is_time),
             waiting_values: Vec::new(),
         };

@@ -62,6 +62,9 @@ fn line(fact: &Fact, host: &str, tables: &str) -> Option<String> {
         Fact::UnreadRows { reason } => {
             format!("warning: the rows of {host} were not read: {reason}")
         }
+        Fact::UnjudgedRace { reason } => {
+            format!("warning: a race on {host} was not judged, because {reason}")
+        }
         _ => return None,
     })
 }

@@ -113,6 +113,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::OvertakenRow { .. }
         | Fact::UnknownColumn
         | Fact::UnreadRows { .. }
+        | Fact::UnjudgedRace { .. }
         | Fact::UnreadStore => {
             return None;
         }

@@ -25,6 +25,7 @@ mod missing_work;
 mod offender;
 mod own_panic;
 mod quiet;
+pub(crate) mod races;
 mod recipe;
 mod references;
 mod rows;
@@ -32,6 +33,7 @@ mod same_result;
 mod stand_ins;
 mod stoppage;
 mod stopped_work;
+mod timetable;
 mod triage;
 #[doc(hidden)]
 pub mod visit;
@@ -63,6 +65,7 @@ pub(crate) use horizon::Reach;
 use horizon::Routine;
 pub(crate) use offender::Offender;
 use quiet::Quiet;
+use races::Race;
 use recipe::Recipe;
 use references::Collected;
 use rows::RowCheck;
@@ -241,7 +244,8 @@ fn execute(
     let so_far = || Activity::of(&course.world, &course.runner.rules.borrow());
     let mut activity = course.activity.take().unwrap_or_else(so_far);
     activity.relies_on_rules = ignores_client_results;
-    if needs_verdict {
+    // The orders of a race are compared at one time, and have no late retries.
+    if needs_verdict && course.race.is_none() {
         match own_panic::catch(|| Ok(course.look_ahead(system, plan, &mut run))) {
             Ok(reach) => activity.reach = reach,
             Err(bug) => run = course.result(Some(bug)),
@@ -280,8 +284,8 @@ fn execute(
 }
 
 /// The system's own limit, or a default. The search derives the heal time from the system's timeouts.
-fn settle_time(system: &AnySystem, plan: &Plan, world: &World) -> Duration {
-    match Policy::of(world).settles_within.filter(|_| !system.has_settle_timeout()) {
+fn settle_time(system: &AnySystem, plan: &Plan, policy: Policy) -> Duration {
+    match policy.settles_within.filter(|_| !system.has_settle_timeout()) {
         Some(default) => default.max(Duration::from_micros(plan.heal_at_us)),
         None => system.settles_within(),
     }
@@ -331,6 +335,8 @@ struct Course {
     stand_ins: Option<Rc<StandIns>>,
     databases: Option<Rc<Databases>>,
     rows: RowCheck,
+    /// The race that the plan's only fault names.
+    race: Option<Rc<Race>>,
     /// The time at which the run began to look ahead.
     looks_ahead_from_ns: u64,
     has_clients: bool,
@@ -378,11 +384,19 @@ impl Course {
             let inspections = Rc::clone(&inspections);
             world.client_off(INSPECTOR, move || inspect(inspections.take()));
         }
+        let settles_within = settle_time(system, plan, Policy::of(&world));
+        let mut rows = RowCheck::default();
+        let race = Race::of(system, plan, &world, settles_within).unwrap_or_else(|lack| {
+            rows.usual_facts.insert(lack.fact());
+            None
+        });
         for planned in &plan.faults {
             system.leaves_another(planned, &world)?;
-            wire::schedule(&mut world, planned)?;
+            match &race {
+                Some(race) => race.schedule(&mut world, &planned.fault)?,
+                None => wire::schedule(&mut world, planned)?,
+            };
         }
-        let settles_within = settle_time(system, plan, &world);
         system.prepare_boots(&mut world, plan, settles_within);
         let triage =
             Triage::attach(system, plan, &mut world, references::wait_within(settles_within));
@@ -410,7 +424,8 @@ impl Course {
             triage,
             stand_ins,
             databases,
-            rows: RowCheck::default(),
+            rows,
+            race: race.map(Rc::new),
             looks_ahead_from_ns: 0,
             has_clients,
             policy,
@@ -470,6 +485,25 @@ impl Course {
         {
             databases.watch_files(&mut self.world);
         }
+        if let Purpose::Refer { recipe, collected } = &mut purpose
+            && let Some(timetable) = &recipe.timetable
+        {
+            self.follow(timetable, plan)?;
+            return self.collect(recipe, collected);
+        }
+        match self.race.clone() {
+            Some(race) => self.take_race(&race, system, plan),
+            None => self.take_workload(system, plan, purpose),
+        }
+    }
+
+    fn take_workload(
+        &mut self,
+        system: &AnySystem,
+        plan: &Plan,
+        mut purpose: Purpose<'_>,
+    ) -> Result<(), Finding> {
+        let is_reference = matches!(purpose, Purpose::Refer { .. });
         let settles_within = self.settles_within;
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);

@@ -6,6 +6,7 @@ use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::is_inspector;
+use crate::run::timetable::Timetable;
 use crate::system::AnySystem;
 use crate::world::{HostFacts, LinkProfile, Order};
 
@@ -61,6 +62,10 @@ pub(crate) struct Recipe {
     pub(super) has_outputs: bool,
     /// Whether other runs have its boot seed, so that boot images pay.
     pub(super) shares_boots: bool,
+    /// Whether its observation keeps the sites of its packets.
+    pub(super) has_anchors: bool,
+    /// What takes the place of the rest of the workload, if that is cut short.
+    pub(super) timetable: Option<Timetable>,
 }
 
 impl Recipe {
@@ -97,6 +102,23 @@ impl Recipe {
             clock_step_us: if let Timing::Clocks { by_us } = timing { by_us } else { 0 },
             has_outputs: true,
             shares_boots: index == 0,
+            has_anchors: false,
+            timetable: None,
+        }
+    }
+
+    /// A run that repeats a plan exactly, until a timetable takes over.
+    pub(super) fn exact(plan: Plan, wait: Duration, timetable: Option<Timetable>) -> Self {
+        Self {
+            plan,
+            denials: Vec::new(),
+            wait,
+            until: Duration::ZERO,
+            clock_step_us: 0,
+            has_outputs: false,
+            shares_boots: true,
+            has_anchors: false,
+            timetable,
         }
     }
 

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use holdover_events::parallel;
+use holdover_history::rows::sqlite;
 
 use crate::evidence::EventName;
 use crate::fault::Trigger;
@@ -21,7 +22,7 @@ use crate::wire::{Capture, Exchange, Label, Labels};
 use crate::world::guest::{
     LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, ThreadTurn, Unmodelled, Upgradable,
 };
-use crate::world::{Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
+use crate::world::{DiskFiles, Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
 
 /// tokio parks until the slot of its earliest timer starts. Slots for timers of seconds are this wide.
 const TOKIO_SLOT: Duration = Duration::from_millis(4_096);
@@ -209,6 +210,8 @@ pub struct Census {
     pub(super) threaded: BTreeSet<String>,
     /// The programs that have had several processes.
     pub(super) forking: BTreeSet<String>,
+    /// The programs that have written a SQLite file.
+    pub(super) sqlite_owners: BTreeSet<String>,
     senders: BTreeSet<String>,
     /// The clients that may fail.
     pub(super) fallible: BTreeSet<String>,
@@ -317,6 +320,10 @@ impl Recorder {
         let (watcher, tap) = (recorder.clone(), recorder.clone());
         world.watch(move |sight| watcher.sees(sight));
         world.tap(move |tapped| tap.census().note_wait(tapped));
+        if !world.programs().is_empty() {
+            let tap = recorder.clone();
+            world.tap_disks(move |host, _, disk| tap.census().note_files(host, disk));
+        }
         recorder
     }
 
@@ -437,6 +444,12 @@ impl Census {
             self.to_unhandled_stop.insert(moment.clone());
         }
         self.moments.push(moment);
+    }
+
+    fn note_files(&mut self, host: &str, disk: &DiskFiles<'_>) {
+        if !self.sqlite_owners.contains(host) && !disk.starting_with(sqlite::MAGIC).is_empty() {
+            self.sqlite_owners.insert(host.into());
+        }
     }
 
     fn note_wait(&mut self, tapped: &Tapped) {

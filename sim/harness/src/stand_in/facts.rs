@@ -104,6 +104,10 @@ pub(crate) enum Fact {
     },
     /// The workload writes to a store whose data is never read.
     UnreadStore,
+    /// A race could not be arranged, or compared with its serial orders.
+    UnjudgedRace {
+        reason: String,
+    },
 }
 
 impl From<Gap> for Fact {

@@ -51,6 +51,7 @@ impl Question {
                 format!("May this field of {request} differ after a fault, as a version does?")
             }
             Doubt::Rows => format!("May `{operation}` on {host} differ like this after a fault?"),
+            Doubt::Race => format!("May `{operation}` on {host} end like this after a race?"),
             Doubt::Unrecorded => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
             ),
@@ -69,14 +70,14 @@ impl Question {
             Doubt::Reversal | Doubt::OtherEffect | Doubt::UnreadStore | Doubt::Unrecorded => {
                 return self.known(interface);
             }
-            Doubt::Rows if interface.is_file() => {
+            Doubt::Rows | Doubt::Race if interface.is_file() => {
                 let line = ignore_line(operation, interface);
                 return format!(
                     "# Add this line to [hosts.{}], or its entry to that list\n{line}",
                     toml_key(host)
                 );
             }
-            Doubt::Rows => return ignore_line(operation, interface),
+            Doubt::Rows | Doubt::Race => return ignore_line(operation, interface),
         };
         self.route_table(host, operation, &class, interface)
     }
@@ -85,10 +86,14 @@ impl Question {
     pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
         match self.doubt {
             // As an effect, the update could no longer be repeated.
-            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded if interface.is_file() => {
+            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded | Doubt::Race
+                if interface.is_file() =>
+            {
                 format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)
             }
-            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded => ".exact_data(true)".into(),
+            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded | Doubt::Race => {
+                ".exact_data(true)".into()
+            }
             _ => self.route_table(host, operation, &EFFECT, interface),
         }
     }

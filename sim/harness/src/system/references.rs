@@ -8,7 +8,7 @@ use holdover_history::{Baseline, History};
 use super::memo::Memo;
 use crate::fault::{ClockRange, Trigger};
 use crate::stand_in::facts::Facts;
-use crate::wire::Call;
+use crate::wire::{Anchors, Call};
 use crate::world::Record;
 
 /// The standard output of each `same-result` rule's command.
@@ -24,6 +24,10 @@ pub(crate) struct Observation {
     pub(crate) records: Vec<Record>,
     /// For each call of a client, by the index of its operation, the trigger at its site.
     pub(crate) triggers: BTreeMap<usize, Trigger>,
+    /// The sites of its packets, if it is the fault-free run from which races are taken.
+    pub(crate) anchors: Anchors,
+    /// Whether it has a database server or a SQLite file whose rows are compared.
+    pub(crate) has_databases: bool,
     /// The databases that it could not read, and the settings that named nothing.
     pub(crate) row_facts: Facts,
     /// `None` if the run failed.

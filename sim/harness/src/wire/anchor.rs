@@ -12,7 +12,7 @@ use super::call::ConnectionId;
 use super::site::{SentSite, Site};
 use super::{Label, PacketId, sender};
 use crate::evidence::Secrets;
-use crate::fault::{PlannedFault, Trigger};
+use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{SentPacket, UnknownHost, World};
 
 /// The number of a multiplexed connection's latest messages whose further packets have a site.
@@ -113,6 +113,25 @@ pub(crate) fn schedule(world: &mut World, planned: &PlannedFault) -> Result<usiz
     })
 }
 
+/// Schedules a fault at the `nth` request that writes, among those that one host sends to another from a time on.
+pub(crate) fn schedule_at_write(
+    world: &mut World,
+    fault: Fault,
+    [from, to]: [String; 2],
+    (from_ns, nth): (u64, u64),
+) -> Result<usize, UnknownHost> {
+    let trigger = Trigger::BeforePacket { from, to, nth };
+    let mut sites = LiveSites::default();
+    world.plan_with_filter(PlannedFault { trigger, fault }, move |packet| {
+        sites.site(packet).is_some_and(|SentSite { label, .. }| {
+            packet.at_ns >= from_ns
+                && label.request.writes
+                && !label.is_response
+                && !label.is_continuation
+        })
+    })
+}
+
 /// The sites of a run's packets.
 #[derive(Default)]
 pub(crate) struct Anchors(BTreeMap<PacketId, SentSite>);
@@ -147,7 +166,7 @@ impl Anchors {
     }
 
     /// The number of the packet that is the `nth` occurrence of a site.
-    pub(super) fn packet_number(&self, site: &Site, nth: u64) -> Option<u64> {
+    pub(crate) fn packet_number(&self, site: &Site, nth: u64) -> Option<u64> {
         let occurrences = self.0.iter().filter(|(_, sent)| site.includes(sent));
         (1..)
             .zip(occurrences)

@@ -9,7 +9,7 @@ mod handling;
 mod job;
 pub mod series;
 mod trail;
-mod values;
+pub(crate) mod values;
 
 pub use flow::{Rhythm, Step, steps};
 pub use handling::{AFTER_RESPONSE_NS, Handling};

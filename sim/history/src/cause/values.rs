@@ -14,7 +14,7 @@ const PART_BYTES_MIN: usize = 8;
 pub(crate) type Values = BTreeSet<Vec<u8>>;
 
 /// The words of `data` that contain a digit, apart from dates.
-pub(super) fn of(data: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+pub(crate) fn of(data: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     let is_joiner = |byte: &u8| b"-_".contains(byte);
     let is_date = |word: &[u8]| matches!(word, [_, _, _, _, b'-', _, _, b'-', ..]);
     data[..data.len().min(SCANNED_BYTES_MAX)]

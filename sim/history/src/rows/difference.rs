@@ -11,6 +11,7 @@ use super::layout::{
 };
 use super::table::{Column, Row, Table, date_of};
 use crate::history::History;
+use crate::text::surplus;
 
 /// Pairing is quadratic, so further rows stay extra or missing.
 const PAIRED_ROWS_MAX: usize = 200;
@@ -65,6 +66,11 @@ pub struct TableDifference {
 }
 
 impl TableDifference {
+    fn of(table: &Table, rows: Vec<RowDifference>) -> Option<Self> {
+        let (role, path) = id_of(table);
+        (!rows.is_empty()).then(|| Self { role, path, name: table.name.clone(), rows })
+    }
+
     /// Its identity in any run.
     pub fn id(&self) -> TableId {
         (Arc::clone(&self.role), self.path.clone())
@@ -92,10 +98,17 @@ pub(crate) fn between(
         }
         let usual_rows = layout.mask(usual, noise);
         let rows = differing_rows(&layout.mask(own, noise), &usual_rows, layout);
-        if !rows.is_empty() {
-            let (role, path) = id_of(usual[0]);
-            let name = usual[0].name.clone();
-            differences.push(TableDifference { role, path, name, rows });
+        differences.extend(TableDifference::of(usual[0], rows));
+    }
+    for link in &layout.links {
+        // A row is named by its values, so a difference in those would be reported twice.
+        if differences.iter().any(|table| link.joins(&table.id())) {
+            continue;
+        }
+        let sides = [&own, &usual].map(|tables| link.rows(tables, &layout.compared, noise));
+        if let [Some(own_rows), Some(usual_rows)] = sides {
+            let rows = differing_rows(&own_rows, &usual_rows, &layout.compared[&link.child]);
+            differences.extend(TableDifference::of(usual[&link.child][0], rows));
         }
     }
     Some(differences)
@@ -114,7 +127,7 @@ fn serial_ids<'a>(
     ids
 }
 
-fn differing_rows(
+pub(super) fn differing_rows(
     own: &[Masked<'_>],
     usual: &[Masked<'_>],
     layout: &TableLayout,
@@ -166,22 +179,11 @@ fn differ(own: Option<&str>, usual: Option<&str>) -> bool {
 
 /// The rows that are left once each of `others` has taken an equal one. A row that is also equal before masking
 /// is taken first, so that a report shows the right ids.
-fn unmatched<'a, 'b>(rows: &'a [Masked<'b>], others: &[Masked<'_>]) -> Vec<&'a Masked<'b>> {
-    let mut counts = BTreeMap::<_, usize>::new();
-    for other in others {
-        *counts.entry(&other.values).or_default() += 1;
-    }
+fn unmatched<'a, 'b>(rows: &'a [Masked<'b>], others: &'a [Masked<'_>]) -> Vec<&'a Masked<'b>> {
     let keyed: BTreeSet<_> = others.iter().map(|other| (key(other), &other.values)).collect();
     let mut left: Vec<_> = rows.iter().collect();
     left.sort_by_cached_key(|row| !keyed.contains(&(key(row), &row.values)));
-    left.retain(|row| match counts.get_mut(&row.values) {
-        Some(count) if *count > 0 => {
-            *count -= 1;
-            false
-        }
-        _ => true,
-    });
-    left
+    surplus(left, others.iter().map(|other| &other.values), |row| &row.values)
 }
 
 fn key<'a>(row: &Masked<'a>) -> Vec<&'a Option<String>> {

@@ -56,11 +56,7 @@ impl WriteKinds {
     /// The number of a run's writes that are of this one's kind.
     pub(crate) fn count(&self, run: &History, model: &RowWrite) -> usize {
         let kind = self.kind(model);
-        let alike = run
-            .row_writes
-            .iter()
-            .filter(|write| write.shape == model.shape && write.label == model.label);
-        alike.filter(|write| self.kind(write) == kind).count()
+        with_statement(run, model).filter(|write| self.kind(write) == kind).count()
     }
 
     pub(crate) fn last_of_each<'a>(
@@ -81,10 +77,11 @@ impl WriteKinds {
 
 /// The number of a run's writes that have this one's statement, whatever their values.
 pub(crate) fn statement_count(run: &History, model: &RowWrite) -> usize {
-    run.row_writes
-        .iter()
-        .filter(|write| write.shape == model.shape && write.label == model.label)
-        .count()
+    with_statement(run, model).count()
+}
+
+fn with_statement<'a>(run: &'a History, model: &'a RowWrite) -> impl Iterator<Item = &'a RowWrite> {
+    run.row_writes.iter().filter(|write| write.shape == model.shape && write.label == model.label)
 }
 
 /// The writes of a run that name a table or, if there are none, those that may change it through a function.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use holdover_standin::words;
 use holdover_wire::field_name;
 
+use super::links::{self, Link};
 use super::table::{Column, Extent, Row, Table, date_of};
 use crate::comparison::{hide_replicas, is_generated, replace_words};
 use crate::history::History;
@@ -28,8 +29,8 @@ pub(crate) fn id_of(table: &Table) -> TableId {
     (Arc::clone(&table.role), replace_words(&table.path, is_generated))
 }
 
-/// How much of a column is compared.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// How much of a column is compared. A later one compares less.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Precision {
     Value,
     Presence,
@@ -37,7 +38,7 @@ enum Precision {
 }
 
 /// The compared columns of one table.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct TableLayout(Vec<(String, Precision)>);
 
 /// A row as it was read, and its compared values in the order of the layout.
@@ -120,7 +121,7 @@ fn is_id(column: &Column, replicas: &[&Table]) -> bool {
         let mut values = table.rows.iter().filter_map(|row| row.get(place?)?.as_ref());
         values.all(|value| value.parse::<i64>().is_ok())
     });
-    column.is_serial || (column.is_link || is_named) && has_only_numbers
+    column.is_serial || (column.parent.is_some() || is_named) && has_only_numbers
 }
 
 pub(super) fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {
@@ -144,9 +145,10 @@ fn mask_value(value: &str, noise: Noise<'_>) -> String {
 }
 
 /// The tables that fault-free runs have.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct Layout {
     pub(crate) compared: BTreeMap<TableId, TableLayout>,
+    pub(super) links: Vec<Link>,
 }
 
 impl Layout {
@@ -163,7 +165,22 @@ impl Layout {
             let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();
             Some((id.clone(), TableLayout::learn(&tables?, noise)?))
         });
-        Self { compared: layouts.collect() }
+        let compared = layouts.collect();
+        Self { links: links::learn(&compared, &read, noise), compared }
+    }
+
+    /// Leaves out what varies among further runs, which have other rows than those that it was learned from.
+    pub(crate) fn narrow(&mut self, runs: &[Arc<History>]) {
+        let learned = Self::learn(runs);
+        self.links.retain(|link| learned.links.contains(link));
+        self.compared.retain(|id, table| {
+            let Some(other) = learned.compared.get(id) else { return false };
+            for (name, precision) in &mut table.0 {
+                let same = other.0.iter().find(|(own, _)| own == name);
+                *precision = same.map_or(Precision::Nothing, |(_, own)| *own).max(*precision);
+            }
+            true
+        });
     }
 }
 

@@ -18,7 +18,6 @@ pub type Row = Vec<Option<String>>;
 
 /// One column of a table.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Column {
     /// Its name.
     pub name: String,
@@ -26,8 +25,8 @@ pub struct Column {
     pub is_key: bool,
     /// Whether the database numbers it. A rollback leaves a gap.
     pub is_serial: bool,
-    /// Whether it has a foreign key.
-    pub is_link: bool,
+    /// The table that its foreign key refers to.
+    pub parent: Option<String>,
     /// Whether its type is a date or a time.
     pub is_time: bool,
     /// The values that the user has declared to wait for a person.

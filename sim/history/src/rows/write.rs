@@ -1,14 +1,13 @@
 //! The committed writes to tables. Those to a server are its statements, and those to a file are the differences
 //! between its versions.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use holdover_standin::words;
 
 use super::table::{Extent, Row, Table, date_of, names_table};
 use crate::operation::{Host, Kind, Operation, Store};
-use crate::text::{Words, is_name, words_of};
+use crate::text::{Words, is_name, surplus, words_of};
 
 /// The statements whose label names the table that they change.
 const DIRECT_VERBS: [&str; 4] = ["INSERT ", "UPDATE ", "DELETE ", "MERGE "];
@@ -93,7 +92,7 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
         if earlier == table.rows {
             continue;
         }
-        let mut removed = surplus(earlier, &table.rows);
+        let mut removed = surplus(earlier, &table.rows, |row| *row);
         let mut add = |verb: &str, shape: String, values: Vec<&String>| {
             let tokens = values.into_iter().flat_map(|value| words::tokens(value));
             found.push(RowWrite {
@@ -108,7 +107,7 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
                 names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
             });
         };
-        for row in surplus(&table.rows, earlier) {
+        for row in surplus(&table.rows, earlier, |row| *row) {
             if let Some(place) = removed.iter().position(|old| has_same_key(table, old, row)) {
                 let values = table.columns.iter().zip(row).zip(removed.remove(place));
                 let changed = values.filter(|((_, new), old)| new != old);
@@ -132,22 +131,6 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
         }
     }
     found
-}
-
-/// The rows that occur more often in `rows` than in `others`.
-fn surplus<'a>(rows: &'a [Row], others: &'a [Row]) -> Vec<&'a Row> {
-    let mut counts = BTreeMap::<_, usize>::new();
-    for row in others {
-        *counts.entry(row).or_default() += 1;
-    }
-    let is_surplus = |row: &&'a Row| match counts.get_mut(*row) {
-        Some(count) if *count > 0 => {
-            *count -= 1;
-            false
-        }
-        _ => true,
-    };
-    rows.iter().filter(is_surplus).collect()
 }
 
 /// In a table without a key, any row may be a version of any other.

@@ -10,6 +10,7 @@ pub mod keys;
 pub mod late;
 pub mod marked;
 pub mod once;
+pub mod races;
 mod recorded;
 pub mod rows;
 pub mod stale;

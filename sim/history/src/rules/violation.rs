@@ -76,6 +76,8 @@ pub enum Doubt {
     Rows,
     /// The row that should record an effect may wait for a retry.
     Unrecorded,
+    /// What a race has changed may be bookkeeping, or the work of a third party.
+    Race,
 }
 
 impl<'a> Violation<'a> {

@@ -28,11 +28,10 @@ impl Core {
                 if (from, to) == (&fault.from, &fault.to)));
         if let ProxyFaultKind::Outage(outage) = fault.kind {
             self.network.proxies.outages.begin(self.faults.next_id(), link, outage);
+        } else if let ProxyFaultKind::Race(_) = fault.kind {
+            self.begin_hold(fault.held_write(self.hosts[link.0].client.is_some()), cause);
         } else if let Some(hold) = fault.hold() {
-            if self.begin(&hold, cause) {
-                self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &hold });
-                self.activate_derived(hold);
-            }
+            self.begin_hold(hold, cause);
         } else if fault.kind == ProxyFaultKind::ForgetConnection && !is_at_request {
             if self.forget_connections(link) + self.forget_connections((link.1, link.0)) == 0 {
                 self.show_unused(fault.clone().into());
@@ -43,6 +42,13 @@ impl Core {
         {
             self.network.proxies.armed.push((link, fault.kind));
             self.network.proxies.aimed.extend(is_at_request.then_some((link, fault.kind)));
+        }
+    }
+
+    fn begin_hold(&mut self, hold: Fault, cause: Cause) {
+        if self.begin(&hold, cause) {
+            self.observers.see(&Sight::Struck { at_ns: self.now_ns, fault: &hold });
+            self.activate_derived(hold);
         }
     }
 

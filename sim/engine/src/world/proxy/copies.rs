@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use holdover_wire::http1::{Framer, Piece};
+use holdover_wire::http1::{Framer, Head, Piece};
 
 use super::flow::{FIN, Flow, credit, data};
 use crate::kernel::packet::{Packet, Signal};
@@ -27,6 +27,17 @@ pub(in crate::world) struct Original {
     pub(in crate::world) server_name: String,
 }
 
+impl Original {
+    pub(in crate::world) fn recorded(link: Link, flow: Flow, bytes: &[u8]) -> Self {
+        let server_name = Head::of_request(bytes).as_ref().map(server_name).unwrap_or_default();
+        Self { link, flow, bytes: bytes.into(), server_name }
+    }
+}
+
+fn server_name(head: &Head) -> String {
+    head.header("host").and_then(|host| host.split(':').next()).unwrap_or_default().into()
+}
+
 #[derive(Default)]
 pub(in crate::world) struct Copies {
     links: BTreeSet<Link>,
@@ -45,6 +56,10 @@ impl Copies {
 
     pub(super) fn owns(&self, flow: Flow) -> bool {
         self.opened.contains_key(&flow)
+    }
+
+    pub(in crate::world) fn has_open_copy(&self) -> bool {
+        self.opened.values().any(Option::is_some)
     }
 
     /// Follows a packet from `from` to `to`. Returns whether it completes a request.
@@ -75,11 +90,7 @@ impl Copies {
             let before = rest;
             match (framer.read_request(&mut rest), &mut *sending) {
                 (Piece::NotHttp, _) => *sending = None,
-                (Piece::Head(head), Some(request)) => {
-                    request
-                        .server_name
-                        .extend(head.header("host").and_then(|host| host.split(':').next()));
-                }
+                (Piece::Head(head), Some(request)) => request.server_name = server_name(&head),
                 _ => {}
             }
             if let Some(request) = sending {
@@ -136,6 +147,7 @@ impl Copies {
                     *copy = None;
                 }
             }
+            (Signal::Reset, _) => *copy = None,
             _ => {}
         }
         Some(signals.into_iter().map(|signal| flow.to_server(signal)).collect())

@@ -226,7 +226,7 @@ impl<'a> Skipper<'a> {
     /// Repeats the final checks of the rules that are not dropped, and returns the violations.
     pub(super) fn check_state(&mut self, inspections: Inspections) -> Result<Vec<Violation>, Stop> {
         let mut violations = self.check_writes();
-        let doubled = self.course.late_row_violations(self.system, self.plan);
+        let doubled = self.course.repeated_rows(self.system, self.plan).unwrap_or_default();
         violations.extend(doubled.into_iter().map(Violation::of_rows));
         let mut rules = self.replayed_rules();
         let programs = rules.final_programs();

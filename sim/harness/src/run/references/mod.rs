@@ -8,11 +8,13 @@ pub(super) mod denial;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use holdover_history::rows::teardown_ns;
 use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
 
 use super::finding::Finding;
 use super::history::{self, is_own_call};
 use super::recipe::{DENIAL_MARGIN_US, Recipe, WAIT};
+use super::timetable::Timetable;
 use super::{Course, Purpose, Run, execute, watchdog};
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::plan::Plan;
@@ -144,7 +146,14 @@ pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc
     let key = format!("{} {recipe:?}", system.calibration_key(recipe.plan.work.clone()));
     system.references.observations.get(key, pulse, |pulse| {
         let system = if recipe.shares_boots { system.clone() } else { system.uncached() };
-        make(&system, recipe, pulse, |_| (), |_| ()).0
+        let observation = make(&system, recipe, pulse, |_| (), |_| ()).0;
+        let teardown_ns = observation.history.as_deref().and_then(teardown_ns);
+        let Some(teardown_ns) = teardown_ns.filter(|_| observation.has_databases) else {
+            return observation;
+        };
+        let timetable = Some(Timetable::ending_before(teardown_ns));
+        let cut = make(&system, &Recipe { timetable, ..recipe.clone() }, pulse, |_| (), |_| ()).0;
+        Observation { outputs: observation.outputs, ..cut }
     })
 }
 
@@ -190,7 +199,7 @@ fn make<T: Send>(
             prepare(world);
             for fault in &recipe.plan.faults {
                 // An unknown host is one that the caller's run has added for itself.
-                let _ = world.plan(fault.clone());
+                let _ = wire::schedule(world, fault);
             }
             deny(world, &recipe.denials);
         };
@@ -258,7 +267,8 @@ impl Course {
         let observation = &mut collected.observation;
         observation.calls = self.triage.labelled_calls();
         observation.calls.retain(is_own_call);
-        if self.world.has_failed_client() && recipe.denials.is_empty() {
+        if self.world.has_failed_client() && recipe.denials.is_empty() && recipe.timetable.is_none()
+        {
             return Err(Finding::Broken(crate::rule::Broken {
                 rule: crate::world::CLIENT_SUCCEEDS.into(),
                 host: None,
@@ -274,6 +284,10 @@ impl Course {
                     history.set_tables(tables);
                 }
                 observation.row_facts = reading.facts;
+            }
+            observation.has_databases = self.databases.as_ref().is_some_and(|all| all.exist());
+            if recipe.has_anchors {
+                observation.anchors = self.triage.anchors();
             }
             observation.triggers = self.request_triggers(&history).into_iter().collect();
             observation.history = Some(Arc::new(history));

@@ -18,9 +18,18 @@ use crate::run::references::{Matched, References};
 pub(super) struct RowReferences {
     pub(super) most: Matched,
     pub(super) least: Option<Matched>,
-    /// Whether `most` has a copy of a request.
-    pub(super) is_in_sequence: bool,
-    has_copy: bool,
+    pub(super) copy: CopyOutcome,
+}
+
+/// What the servers do with the run's second request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CopyOutcome {
+    /// The run has none that was carried out.
+    Absent,
+    /// They refuse it in sequence, so `most` lacks it.
+    RefusedInSequence,
+    /// `most` has the two in sequence.
+    InSequence,
 }
 
 impl RowReferences {
@@ -37,7 +46,7 @@ impl RowReferences {
             rows::differing_tables(run, reference, baseline).is_some_and(|tables| tables.is_empty())
         };
         let is_uncertain = Alignment::of(run, &most.history, baseline).uncertain_count() > 0;
-        let mut found = Self { most, least: None, is_in_sequence: false, has_copy: false };
+        let mut found = Self { most, least: None, copy: CopyOutcome::Absent };
         match copies::second_requests(run)[..] {
             [] if is_uncertain && !is_equal(&found.most.history) => {
                 found.least = Some(references.matched(whole, run, baseline, Bound::Least)?);
@@ -45,7 +54,7 @@ impl RowReferences {
             [] => {}
             [second] if second.is_carried_out && !is_uncertain => {
                 let serial = in_sequence(course, references, &found.most, run, second)?;
-                found.has_copy = true;
+                found.copy = CopyOutcome::RefusedInSequence;
                 // A server that refuses the copy in sequence must end as if it had come alone.
                 if copies::second_requests(&serial.history).iter().any(|copy| copy.is_carried_out) {
                     if !copies::have_same_requests(run, &serial.history)
@@ -54,7 +63,7 @@ impl RowReferences {
                         return None;
                     }
                     found.most = serial;
-                    found.is_in_sequence = true;
+                    found.copy = CopyOutcome::InSequence;
                 }
             }
             // One of the two may have been carried out, or both, or a part of each.
@@ -68,11 +77,11 @@ impl RowReferences {
         Bounds {
             most: &self.most.history,
             least: self.least.as_ref().map(|least| &*least.history),
-            has_copy: self.has_copy,
+            has_copy: self.copy != CopyOutcome::Absent,
         }
     }
 
-    /// The tables that differ from the reference with the most.
+    /// The tables that differ from either reference.
     pub(super) fn differing_tables(
         &self,
         run: &History,

@@ -8,8 +8,9 @@ pub(super) mod reading;
 mod verdict;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use holdover_history::rows::{Extent, TableId};
+use holdover_history::rows::{Extent, TableId, teardown_ns};
 use holdover_history::rules::rows::{self, RowBreach};
 use holdover_history::{Baseline, History};
 
@@ -18,6 +19,7 @@ use super::finding::Finding;
 use super::recipe::Recipe;
 use super::references::References;
 use super::stoppage::{Deadline, Progress, StoppedWork};
+use super::timetable::Timetable;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
 use crate::stand_in::DefaultRule;
@@ -33,9 +35,13 @@ pub(super) struct RowCheck {
     /// The tables that have differed at every look. `None` before the first.
     suspects: Option<BTreeSet<TableId>>,
     /// The facts of the fault-free runs.
-    usual_facts: Facts,
+    pub(super) usual_facts: Facts,
+    /// The rules that could fail. `None` before the first look.
+    rules: Option<Vec<DefaultRule>>,
+    /// Whether the rows were read before a client removed them, so that late work was not waited for.
+    is_cut_short: bool,
     /// The facts of the latest look.
-    facts: Facts,
+    pub(super) facts: Facts,
 }
 
 impl RowCheck {
@@ -53,11 +59,21 @@ impl Course {
         Ok(databases.finish_reading(&reader))
     }
 
-    fn history_with_rows(&mut self) -> Option<History> {
-        let tables = self.read_rows().ok()?.tables?;
+    /// If a client has removed its tables, the plan is repeated up to that moment.
+    pub(super) fn history_with_rows(
+        &mut self,
+        references: &References<'_>,
+    ) -> Option<Arc<History>> {
+        let tables = self.read_rows().ok()?.tables;
         let mut history = self.history();
-        history.set_tables(tables);
-        Some(history)
+        if let Some(teardown_ns) = teardown_ns(&history) {
+            self.rows.is_cut_short = true;
+            let timetable = Timetable::ending_before(teardown_ns);
+            let recipe = Recipe::exact(references.plan.clone(), references.wait, Some(timetable));
+            return references.observe(&recipe).history.clone();
+        }
+        history.set_tables(tables?);
+        Some(Arc::new(history))
     }
 
     /// Whether the rows may be compared. Data that expires by design differs after a quiet period.
@@ -85,8 +101,11 @@ impl Course {
         };
         let references = self.references(system, plan);
         let baseline = references.baseline();
-        self.rows.usual_facts = describe(&databases, &references, &baseline);
-        let rules = applicable_rules(&databases, &baseline);
+        let rules = self.rows.rules.get_or_insert_with(|| {
+            self.rows.usual_facts.extend(describe(&databases, &references, &baseline));
+            applicable_rules(&databases, &baseline)
+        });
+        let rules = rules.clone();
         if rules.is_empty() {
             return Progress::Settled;
         }
@@ -118,7 +137,7 @@ impl Course {
         deadline: Deadline,
     ) -> Option<Progress> {
         self.rows.facts.clear();
-        let history = self.history_with_rows()?;
+        let history = self.history_with_rows(references)?;
         let mut whole = references.timed(0);
         if deadline == Deadline::Passed && self.rows.suspects.is_some() {
             if !self.is_looking_ahead() {
@@ -171,22 +190,18 @@ impl Course {
     }
 
     /// The changes that a late retry has doubled. Anything else may be the work of time alone.
-    pub(super) fn late_row_violations(
+    pub(super) fn repeated_rows(
         &mut self,
         system: &AnySystem,
         plan: &Plan,
-    ) -> Vec<StoppedWork> {
-        self.repeated_rows(system, plan).unwrap_or_default()
-    }
-
-    fn repeated_rows(&mut self, system: &AnySystem, plan: &Plan) -> Option<Vec<StoppedWork>> {
+    ) -> Option<Vec<StoppedWork>> {
         let databases = self.databases.clone().filter(|_| self.compares_rows(system))?;
         let references = self.references(system, plan);
         let baseline = references.baseline();
         if !rows::has_late_repetition(&self.history(), self.looks_ahead_from_ns, &baseline) {
             return None;
         }
-        let history = self.history_with_rows()?;
+        let history = self.history_with_rows(&references)?;
         let compared =
             RowReferences::of(self, &references, &references.timed(0), &history, &baseline)?;
         let tables = compared.differing_tables(&history, &baseline)?;

@@ -8,7 +8,7 @@ use holdover_history::rules::finishes::{self, Ending, Stoppage};
 use holdover_history::rules::rows::{Judgement, RowBreach, RowViolation};
 use holdover_history::{Baseline, History};
 
-use super::bounds::RowReferences;
+use super::bounds::{CopyOutcome, RowReferences};
 use super::reading::Databases;
 use crate::database::wording::{Compared, RowWording};
 use crate::rule::Broken;
@@ -75,7 +75,10 @@ impl Verdict<'_> {
 
     fn doubt(&self, violation: &RowViolation<'_>) -> Option<Doubt> {
         let database = self.databases.of_role(&violation.table.role);
-        violation.doubt.filter(|_| !database.is_some_and(|database| database.is_exact))
+        let may_finish_late =
+            self.course.rows.is_cut_short && rule_of(&violation.breach) != DefaultRule::SameData;
+        let doubt = violation.doubt.or(may_finish_late.then_some(Doubt::Rows));
+        doubt.filter(|_| !database.is_some_and(|database| database.is_exact))
     }
 
     fn reference(&self, violation: &RowViolation<'_>) -> &Matched {
@@ -163,7 +166,7 @@ impl Verdict<'_> {
     }
 
     fn compared(&self, violation: &RowViolation<'_>) -> Compared {
-        if self.compared.is_in_sequence {
+        if self.compared.copy == CopyOutcome::InSequence {
             Compared::WithCopyInSequence
         } else if violation.is_against_least {
             Compared::WithoutFailedRequests

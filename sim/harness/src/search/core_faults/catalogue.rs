@@ -59,6 +59,8 @@ pub(in crate::search) enum CoreFault {
     Refusal(StoreError),
     /// A copy of the request overtakes its handler's write with this index.
     Overlap(usize),
+    /// The race with this index, in which a rival overtakes the write.
+    Race(usize),
     ReplicaLag,
     QuietPeriod,
     Outage(OutageKind),
@@ -135,6 +137,7 @@ impl CoreFault {
             Self::Refusal(StoreError::Shutdown | StoreError::Loading) => "store unavailable",
             Self::Refusal(StoreError::ReadOnly) => "failover",
             Self::Overlap(_) => "twice at once",
+            Self::Race(_) => "race",
             Self::ReplicaLag => "replica lag",
             Self::QuietPeriod => "quiet period",
             Self::Outage(kind) if kind.delivers_first() => "outage after the work",

@@ -12,6 +12,7 @@ mod depth;
 mod equivalence;
 pub(super) mod listing;
 pub(super) mod pauses;
+mod races;
 mod relation;
 pub(super) mod scenarios;
 pub(super) mod site;
@@ -99,7 +100,10 @@ impl CoreFaults {
             });
             let mut rules = system.rules(&plan.work).unwrap_or_default();
             let compares_results = !rules.result_commands().is_empty();
-            let timed = timing::cells(&all, census, &catalogue.environment, compares_results);
+            let mut timed = timing::cells(&all, census, &catalogue.environment, compares_results);
+            if core.scenarios.is_empty() {
+                timed.extend(races::cells(&all, system, plan, &catalogue.environment));
+            }
             for (key, cell) in timed.into_iter().chain(unfinished::cells(&all, catalogue)) {
                 options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
             }

@@ -52,7 +52,7 @@ impl Definition {
                     key = listed;
                 } else if has("FOREIGN") {
                     for place in listed {
-                        columns[place].is_link = true;
+                        columns[place].parent = parent(part);
                     }
                 }
             } else if !has("AS") || has("STORED") {
@@ -66,7 +66,7 @@ impl Definition {
                 }
                 columns.push(Column {
                     name: part.first()?.name()?.into(),
-                    is_link: has("REFERENCES"),
+                    parent: parent(part),
                     is_time: kind.contains("DATE") || kind.contains("TIME"),
                     ..Column::default()
                 });
@@ -92,6 +92,12 @@ impl Definition {
         }
         row
     }
+}
+
+/// The table that a column or a constraint refers to.
+fn parent(part: &[Token]) -> Option<String> {
+    let mut rest = part.iter().skip_while(|token| !token.is("REFERENCES"));
+    rest.nth(1)?.name().map(Into::into)
 }
 
 /// The places of the columns in a constraint's first list.

@@ -90,7 +90,7 @@ fn the_rows_are_those_that_sqlite_returns() {
             let facts = tables[1]
                 .columns
                 .iter()
-                .map(|column| (column.is_serial, column.is_link, column.is_time));
+                .map(|column| (column.is_serial, column.parent.is_some(), column.is_time));
             let none = (false, false, false);
             assert_eq!(
                 facts.collect::<Vec<_>>(),

@@ -9,11 +9,11 @@ use crate::rules::data::COUNTER_STEPS_MAX;
 use crate::text::{Words, is_name};
 
 /// The claims of a reference.
-pub(super) struct Claims(Vec<RowWrite>);
+pub(in crate::rules) struct Claims(Vec<RowWrite>);
 
 impl Claims {
     /// A claim is a poll that has returned work, or else the next write to the table that the poll has read.
-    pub(super) fn of(reference: &History) -> Self {
+    pub(in crate::rules) fn of(reference: &History) -> Self {
         let steps = cause::steps(&reference.operations, reference.end_ns);
         let polls = steps.iter().enumerate().filter(|(_, step)| step.rhythm == Rhythm::Claim);
         let claims = polls.filter_map(|(index, poll)| {
@@ -31,13 +31,13 @@ impl Claims {
         self.0.iter().filter(|claim| claim.goes_to(&table.role, &table.path))
     }
 
-    pub(super) fn is_queue(&self, table: &TableDifference) -> bool {
+    pub(in crate::rules) fn is_queue(&self, table: &TableDifference) -> bool {
         self.of_table(table).next().is_some()
     }
 
     /// Removes the differences in what a claim sets, such as an attempt's number or its worker. A state is a word,
     /// and stays. So does an amount.
-    pub(super) fn drop_bookkeeping(&self, table: &mut TableDifference) {
+    pub(in crate::rules) fn drop_bookkeeping(&self, table: &mut TableDifference) {
         let claims: Vec<_> = self.of_table(table).cloned().collect();
         let names = |value: Option<&str>| -> Words {
             let tokens = words::tokens(value.unwrap_or_default());

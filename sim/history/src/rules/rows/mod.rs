@@ -9,9 +9,9 @@
 //! A difference without such evidence may be another right order of the work, so it only raises a question. A
 //! request that its client saw fail may be half done. In the tables that it writes, only what it doubles counts.
 
-mod claims;
+pub(super) mod claims;
 mod unrecorded;
-mod values;
+pub(super) mod values;
 
 use std::collections::BTreeSet;
 
@@ -33,7 +33,7 @@ pub struct Bounds<'a> {
     pub most: &'a History,
     /// It lacks those that a client saw fail. `None` if there are none.
     pub least: Option<&'a History>,
-    /// Whether a proxy has sent a copy of a request, and `most` has the two in sequence.
+    /// Whether a proxy has sent a copy of a request, which the servers have carried out too.
     pub has_copy: bool,
 }
 
@@ -160,6 +160,9 @@ pub fn judge<'a>(
     baseline: &Baseline,
     selected: &BTreeSet<TableId>,
 ) -> Option<Judgement<'a>> {
+    if selected.is_empty() {
+        return Some(Judgement::default());
+    }
     let claims = Claims::of(bounds.most);
     let against = |reference| {
         let mut tables = difference::between(run, reference, &baseline.layout)?;

@@ -91,9 +91,13 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     }
 }
 
+/// Whether a column is named like a version or a count of attempts.
+pub(in crate::rules) fn counts_attempts(column: &str) -> bool {
+    field_name::split(column).iter().any(|word| words::is_among(word, ATTEMPT_COLUMNS))
+}
+
 fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence<'_>) -> Reading {
-    let is_named =
-        field_name::split(column).iter().any(|word| words::is_among(word, ATTEMPT_COLUMNS));
+    let is_named = counts_attempts(column);
     // The write to a file does not list its times.
     let is_time = own.or(usual).and_then(date_of).is_some();
     let may_set = |write: &&RowWrite| {

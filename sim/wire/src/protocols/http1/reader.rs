@@ -46,6 +46,17 @@ pub struct Head {
 }
 
 impl Head {
+    /// The head of the request with which these bytes start.
+    pub fn of_request(mut bytes: &[u8]) -> Option<Self> {
+        let mut reader = Reader::default();
+        while !bytes.is_empty() {
+            if let Piece::Head(head) = reader.read(&mut bytes, Message::Request) {
+                return Some(head);
+            }
+        }
+        None
+    }
+
     /// The last value of a header, whose name must be in lower case.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().rfind(|(other, _)| other == name).map(|(_, value)| &**value)

@@ -200,16 +200,19 @@ impl Marks<'_> {
         (0..self.steps.len()).filter(is_sampled).collect()
     }
 
+    /// Whether a step commits a file or changes a server's data for the workload, and belongs to no effect yet.
+    fn is_workload_write(&self, index: usize) -> bool {
+        let step = &self.steps[index];
+        self.relations[index].depth == Depth::Workload
+            && (self.all[index].site.is_commit || step.is_write())
+            && (step.rhythm != Rhythm::Periodic || step.parent.is_some())
+            && !step.is_idle
+    }
+
     /// Takes the workload's writes for its effects.
     fn writes(&mut self) {
         let steps = self.steps;
-        let writes = self.sample(|index| {
-            let step = &steps[index];
-            self.relations[index].depth == Depth::Workload
-                && (self.all[index].site.is_commit || step.is_write())
-                && (step.rhythm != Rhythm::Periodic || step.parent.is_some())
-                && !step.is_idle
-        });
+        let writes = self.sample(|index| self.is_workload_write(index));
         for index in writes {
             let step = &steps[index];
             let is_call = self.all[index]
@@ -245,11 +248,17 @@ impl Marks<'_> {
                     && step.peer_name().is_some_and(|peer| database.is_on(peer))
                     && tables.any(|table| !table.is_empty() && database.is_effect_table(table))
             };
-            self.relations[index].depth == Depth::Workload
-                && step.is_write()
-                && !step.is_idle
-                && (step.rhythm != Rhythm::Periodic || step.parent.is_some())
-                && databases.iter().any(is_compared)
+            let owns_file = |database: &Database| {
+                database.is_read()
+                    && database.is_on(&step.host.name)
+                    && self.census.sqlite_owners.contains(&*step.host.name)
+            };
+            self.is_workload_write(index)
+                && if self.all[index].site.is_commit {
+                    databases.iter().any(owns_file)
+                } else {
+                    databases.iter().any(is_compared)
+                }
         });
         for index in writes {
             let part = if self.all[index].is_uncommitted() { Part::Other } else { Part::Effect };

@@ -1,0 +1,129 @@
+//! Races between different requests and jobs, which the test sends in sequence.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+use std::path::Path;
+
+use holdover::process::Postgres;
+use tempfile::TempDir;
+
+use super::lost_work::assert_run;
+use super::store_errors::is_installed;
+use super::{folder, holdover, text};
+
+const SCHEMA: &str = "CREATE DATABASE club;\n\\c club
+    CREATE TABLE members AS SELECT 7 id, 'A' AS name, 0 points, 0.0 edited, 1 AS version;
+    CREATE TABLE jobs (id int, state text, due timestamptz);";
+
+const LOST_DEPOSIT: &str = "race web -> db with rival 1 at UPDATE members SET name";
+
+/// `steps` are the requests of the test.
+fn club(mode: &str, steps: &str) -> TempDir {
+    let program = |arguments: &str| {
+        let command: Vec<_> = ["python3", "-S", "club.py"].into_iter().chain(arguments.split(' ')).collect();
+        format!("command = {command:?}\nenv = {{ MODE = '{mode}' }}")
+    };
+    let [serve, work, test] = ["serve", "work", &format!("test {steps}")].map(program);
+    let mut file = format!(
+        "name = 'club'
+         faults.only = ['race', 'lose-response']
+         [clients.user]\n{test}\nafter = 'web'
+         [hosts.web]\n{serve}\nready = {{ port = 80 }}\n"
+    );
+    if !mode.contains("sqlite") {
+        file += "after = 'db'\n[hosts.db]\nservice = 'postgres'\ninit = 'schema.sql'\n";
+    }
+    if steps.contains("enqueue") {
+        file.extend(["[hosts.worker]\nafter = 'db'\n", &work]);
+    }
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("schema.sql"), SCHEMA).unwrap();
+    fs::write(folder.path().join("club.py"), include_str!("rows/club.py")).unwrap();
+    folder
+}
+
+/// Sweeps only the races.
+#[track_caller]
+fn assert_sweep(folder: &Path, code: i32, parts: &[&str]) {
+    let path = folder.join("holdover.toml");
+    fs::write(&path, fs::read_to_string(&path).unwrap().replace(", 'lose-response'", "")).unwrap();
+    let output = holdover(folder, &["sweep", "--depth", "workload", "-j1", "--fail-fast"]);
+    let report = text(&output.stderr) + &text(&output.stdout);
+    assert_eq!(output.status.code(), Some(code), "{report}");
+    let joined = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(joined.contains(part), "no {part:?} in {report}");
+    }
+    assert!(!joined.contains("not judged") && !joined.contains("QUESTION"), "{report}");
+}
+
+#[test]
+fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
+    let parts = ["`POST /deposit` and `POST /rename` raced", "this run | 7 | Ann | 0 "];
+    let broken = club("sqlite saves-all", "deposit rename");
+    assert_sweep(broken.path(), 1, &parts);
+    // The plan has no bytes of any request, and replays exactly.
+    assert_sweep(broken.path(), 1, &["same-data"]);
+    assert_sweep(club("sqlite", "deposit rename").path(), 0, &["rule same-data: holds"]);
+}
+
+#[test]
+fn a_race_with_no_such_rival_says_so() {
+    let fault = "race user -> web with rival 9 at POST /deposit";
+    let parts =
+        ["was not judged, because the workload has no other request or job with that number"];
+    assert_run(club("sqlite", "deposit rename").path(), fault, 0, &parts);
+}
+
+#[test]
+fn a_request_that_saves_a_whole_row_loses_a_deposit() {
+    if is_installed(Postgres::new().locate()) {
+        let parts = [
+            "`members` on db ends as in neither of their orders",
+            "1. The read, for `POST /rename`: web sends `SELECT members` to db",
+            "web takes step 2 at club.py:",
+            "ignore = [\"members.points\"]",
+        ];
+        assert_run(club("saves-all", "deposit rename").path(), LOST_DEPOSIT, 1, &parts);
+        assert_run(club("", "deposit rename").path(), LOST_DEPOSIT, 0, &["rule same-data: holds"]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn two_edits_of_one_version_may_not_both_succeed() {
+    if is_installed(Postgres::new().locate()) {
+        let steps = "edit:1:Ann edit:2:Bob";
+        let parts = ["was 200; it is 200 if it comes first, and 412 if it comes second"];
+        assert_sweep(club("checks-early", steps).path(), 1, &parts);
+        assert_sweep(club("", steps).path(), 0, &["rule same-data: holds"]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_job_may_not_run_once_its_cancellation_has_succeeded() {
+    if is_installed(Postgres::new().locate()) {
+        let steps = "enqueue cancel";
+        for (mode, names) in [
+            ("cancels-blindly", "`POST /cancel` and a job of worker raced"),
+            ("claims-blindly", "a job of worker and `POST /cancel` raced"),
+        ] {
+            assert_sweep(club(mode, steps).path(), 1, &[names]);
+        }
+        assert_sweep(club("", steps).path(), 0, &["rule same-data: holds"]);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_database_is_read_before_its_test_drops_it() {
+    if is_installed(Postgres::new().locate()) {
+        let retry = |path| format!("lose a response web -> user at POST /{path}");
+        let folder = club("drops", "deposit rename");
+        assert_run(folder.path(), &retry("deposit"), 1, &["FAILS club: same-data", "| 200 |"]);
+        assert_run(folder.path(), &retry("rename"), 0, &["rule same-data: holds"]);
+    }
+}

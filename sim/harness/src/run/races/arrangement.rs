@@ -1,0 +1,150 @@
+//! The timetables of a race and of its two serial orders.
+//!
+//! The held write lands at about the same time in all three, so that other work sees as little change as possible.
+
+use holdover_history::History;
+use holdover_history::race::{self, Contender};
+
+use super::stage::Scene;
+use crate::fault::RACE_HOLD_US;
+use crate::run::timetable::{Start, Timetable};
+use crate::world::RecordedRequest;
+
+const HOLD_NS: u64 = RACE_HOLD_US * 1_000;
+
+/// It covers the differences in latency between two runs.
+const MARGIN_NS: u64 = 50_000_000;
+
+/// A job may take another path than in its fault-free run, which lasts longer.
+const JOB_MARGIN_NS: u64 = 400_000_000;
+
+/// The time after the second contender at which all three runs start to wait for jobs.
+const TAIL_NS: u64 = 5_000_000_000;
+
+/// A job that is held for longer could lose its lease.
+const JOB_DELAY_NS_MAX: u64 = 3_000_000_000;
+
+/// The contender that comes first.
+#[derive(Clone, Copy)]
+pub(super) enum Order {
+    RivalFirst,
+    HeldFirst,
+}
+
+enum Entry {
+    Request(RecordedRequest),
+    /// The link and the usual time of its first statement.
+    Job([String; 2], u64),
+}
+
+pub(super) struct Arrangement {
+    /// The held contender and its rival.
+    entries: [Entry; 2],
+    lengths_ns: [u64; 2],
+    /// The time at which the clients stop.
+    stop_ns: u64,
+    /// The earliest time at which both could start.
+    start_ns: u64,
+    /// The time from the start of the held contender to that of its rival.
+    lead_ns: u64,
+}
+
+impl Arrangement {
+    /// `call` is the index of the held write, or that of a request which writes a file.
+    pub(super) fn of(sides: [(&Scene, &Contender<'_>); 2], call: usize) -> Option<Self> {
+        let [(_, held), (_, rival)] = sides;
+        let entry = |index: usize| {
+            let (scene, own) = sides[index];
+            let start = own.start();
+            let hosts = [start.host.name.to_string(), start.peer_name()?.into()];
+            if own.is_job {
+                return Some(Entry::Job(hosts, start.at_ns));
+            }
+            let (client, server, _) = scene.observation.calls[own.first].connection;
+            let bytes = race::bytes_beside(own, sides[1 - index].1)?;
+            // A server with one worker would only queue the rival. A file is on one replica.
+            let prefers_replica =
+                index == 1 && call != held.first && start.peer_name() == held.start().peer_name();
+            let addresses = [client, server];
+            Some(Entry::Request(RecordedRequest { hosts, addresses, bytes, prefers_replica }))
+        };
+        let starts_ns = [held, rival].map(|one| one.start().at_ns);
+        let stop_ns = starts_ns[0].min(starts_ns[1]);
+        let jobs = [held, rival].into_iter().filter(|one| one.is_job);
+        let start_ns = jobs.map(|job| job.start().at_ns).fold(stop_ns, u64::max);
+        if held.is_job && rival.is_job && start_ns - stop_ns > JOB_DELAY_NS_MAX {
+            return None;
+        }
+        Some(Self {
+            entries: [entry(0)?, entry(1)?],
+            lengths_ns: [held, rival]
+                .map(|one| one.length_ns() + if one.is_job { JOB_MARGIN_NS } else { MARGIN_NS }),
+            stop_ns,
+            start_ns,
+            lead_ns: held.write_ns(call) - starts_ns[0] + MARGIN_NS,
+        })
+    }
+
+    pub(super) fn held_from_ns(&self) -> u64 {
+        self.start_ns
+    }
+
+    /// The times between which the race takes place.
+    pub(super) fn span_ns(&self) -> [u64; 2] {
+        let length_ns = self.lead_ns + HOLD_NS + self.lengths_ns.iter().sum::<u64>();
+        [self.start_ns, self.start_ns + length_ns]
+    }
+
+    pub(super) fn requests(&self) -> [Option<&RecordedRequest>; 2] {
+        self.entries.each_ref().map(|entry| match entry {
+            Entry::Request(request) => Some(request),
+            Entry::Job(..) => None,
+        })
+    }
+
+    pub(super) fn interleaved(&self) -> Timetable {
+        self.timetable([(0, 0), (1, self.lead_ns)], Start::Request)
+    }
+
+    /// Everything starts `shift_ns` later.
+    pub(super) fn serial(&self, order: Order, shift_ns: u64) -> Timetable {
+        let offsets_ns = self.offsets_ns(order).map(|(index, ns)| (index, ns + shift_ns));
+        self.timetable(offsets_ns, Start::NextRequest)
+    }
+
+    /// The index of each contender in turn, with the time of its start.
+    fn offsets_ns(&self, order: Order) -> [(usize, u64); 2] {
+        let [held_ns, rival_ns] = self.lengths_ns;
+        match order {
+            Order::RivalFirst => [(1, self.lead_ns), (0, HOLD_NS.max(self.lead_ns + rival_ns))],
+            Order::HeldFirst => [(0, HOLD_NS), (1, HOLD_NS + held_ns)],
+        }
+    }
+
+    /// Whether a reference has its order. Another worker may take a job whose claim is held back.
+    pub(super) fn is_kept(&self, order: Order, reference: &History) -> bool {
+        let [_, (second, second_ns)] = self.offsets_ns(order);
+        let Entry::Job(..) = self.entries[second] else { return true };
+        let early = race::jobs(reference).into_iter().filter(|job| {
+            let claimed_ns = job.start().end_ns();
+            (self.start_ns..self.start_ns + second_ns - MARGIN_NS).contains(&claimed_ns)
+        });
+        early.count() <= usize::from(matches!(self.entries[1 - second], Entry::Job(..)))
+    }
+
+    fn timetable(
+        &self,
+        offsets_ns: [(usize, u64); 2],
+        send: fn(RecordedRequest, u64) -> Start,
+    ) -> Timetable {
+        let starts = offsets_ns.map(|(index, offset_ns)| {
+            let at_ns = self.start_ns + offset_ns;
+            match &self.entries[index] {
+                Entry::Request(request) => send(request.clone(), at_ns),
+                Entry::Job(link, usual_ns) => Start::Job(link.clone(), [*usual_ns, at_ns]),
+            }
+        });
+        let end_ns = Some(self.span_ns()[1] + TAIL_NS);
+        Timetable { stop_ns: self.stop_ns, starts: starts.into(), end_ns }
+    }
+}

@@ -1,0 +1,111 @@
+//! The fault-free runs from which contenders are taken.
+//!
+//! A request may keep a job from running, as a cancellation does. So a job that follows its rival is taken from a run
+//! whose clients stop before that request. That also leaves out the jobs which the request causes.
+
+use std::sync::Arc;
+
+use holdover_history::History;
+use holdover_history::race::{self, Contender};
+
+use crate::fault::Trigger;
+use crate::plan::Plan;
+use crate::run::recipe::Recipe;
+use crate::run::references::References;
+use crate::run::timetable::Timetable;
+use crate::system::references::Observation;
+use crate::wire::Site;
+
+/// One fault-free run.
+#[derive(Clone)]
+pub(super) struct Scene {
+    pub(super) recipe: Recipe,
+    pub(super) observation: Arc<Observation>,
+    pub(super) history: Arc<History>,
+}
+
+impl Scene {
+    fn of(references: &References<'_>, timetable: Option<Timetable>) -> Option<Self> {
+        let plan = Plan { faults: Vec::new(), ..references.plan.clone() };
+        let recipe =
+            Recipe { has_anchors: true, ..Recipe::exact(plan, references.wait, timetable) };
+        let observation = references.observe(&recipe);
+        Some(Self { history: observation.history.clone()?, recipe, observation })
+    }
+
+    /// The trigger at a call, by its site. `None` if it has none.
+    pub(super) fn trigger(&self, call: usize) -> Option<Trigger> {
+        let trigger = self.observation.anchors.anchor(&self.packet(call)?);
+        Site::of(&trigger).map(|_| trigger)
+    }
+
+    /// The trigger at a call, by the number of its packet.
+    pub(super) fn packet(&self, call: usize) -> Option<Trigger> {
+        let call = &self.history.operations[call];
+        Some(Trigger::BeforePacket {
+            from: call.host.name.to_string(),
+            to: call.peer_name()?.into(),
+            nth: call.delivery.packet?,
+        })
+    }
+
+    /// The contender that has the call at a trigger, and the index of that call.
+    pub(super) fn contender_at(&self, trigger: &Trigger) -> Option<(Contender<'_>, usize)> {
+        let packet = match Site::of(trigger) {
+            Some((site, nth)) => {
+                let nth = self.observation.anchors.packet_number(&site, nth)?;
+                Trigger::BeforePacket { from: site.from, to: site.to, nth }
+            }
+            None => trigger.clone(),
+        };
+        let mut calls = 0..self.history.operations.len();
+        let call = calls.find(|call| self.packet(*call).as_ref() == Some(&packet))?;
+        let mut all = race::requests(&self.history).into_iter().chain(race::jobs(&self.history));
+        let contender = all
+            .find(|one| if call == one.first { !one.is_job } else { one.calls.contains(&call) })?;
+        self.history.operations[call].writes.then_some((contender, call))
+    }
+}
+
+/// The whole fault-free run of a plan, and the means to cut it short.
+pub(super) struct Stage<'a> {
+    references: &'a References<'a>,
+    pub(super) whole: Scene,
+    /// The time of each request, by its number less one.
+    pub(super) requests_ns: Vec<u64>,
+}
+
+impl<'a> Stage<'a> {
+    pub(super) fn of(references: &'a References<'a>) -> Option<Self> {
+        let whole = Scene::of(references, None)?;
+        let requests_ns =
+            race::requests(&whole.history).iter().map(|one| one.start().at_ns).collect();
+        Some(Self { references, whole, requests_ns })
+    }
+
+    /// The run whose clients stop before a time.
+    pub(super) fn cut(&self, stop_ns: u64) -> Option<Scene> {
+        Scene::of(self.references, Some(Timetable::ending_before(stop_ns)))
+    }
+
+    /// The rival with a number. Jobs follow the requests of the whole run.
+    pub(super) fn rival<'b>(&self, scene: &'b Scene, number: usize) -> Option<Contender<'b>> {
+        match number.checked_sub(self.requests_ns.len() + 1) {
+            Some(index) => race::jobs(&scene.history).into_iter().nth(index),
+            None => race::requests(&scene.history).into_iter().nth(number.checked_sub(1)?),
+        }
+    }
+
+    /// The runs that have the contender at a trigger, and the rival with a number.
+    pub(super) fn scenes(&self, trigger: &Trigger, number: usize) -> [Scene; 2] {
+        let held = self.whole.contender_at(trigger).map(|(held, _)| held);
+        let rival = self.rival(&self.whole, number);
+        let scene_of = |job: Option<&Contender<'_>>, request: Option<&Contender<'_>>| {
+            let request_ns = request.filter(|one| !one.is_job)?.start().at_ns;
+            let is_usual = job.is_some_and(|job| !job.is_job || job.start().at_ns < request_ns);
+            if is_usual { None } else { self.cut(request_ns) }
+        };
+        [scene_of(held.as_ref(), rival.as_ref()), scene_of(rival.as_ref(), held.as_ref())]
+            .map(|scene| scene.unwrap_or_else(|| self.whole.clone()))
+    }
+}

@@ -1,0 +1,167 @@
+//! Runs a race, and compares it with its serial orders.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_history::History;
+use holdover_history::rules::races::{RaceJudge, RaceViolation};
+
+use super::arrangement::Order;
+use super::{Lack, Race};
+use crate::database::race_wording::RaceWording;
+use crate::plan::Plan;
+use crate::rule::Broken;
+use crate::run::Course;
+use crate::run::finding::Finding;
+use crate::run::offender::Offender;
+use crate::run::references::References;
+use crate::run::stoppage::StoppedWork;
+use crate::stand_in::DefaultRule;
+use crate::stand_in::facts::Fact;
+use crate::stand_in::question::Question;
+use crate::system::AnySystem;
+
+const RULE: DefaultRule = DefaultRule::SameData;
+
+/// Most races end as the first of these does, and then need no other reference.
+const ORDERS: [Order; 2] = [Order::RivalFirst, Order::HeldFirst];
+
+/// An order is repeated this much later, which reveals the columns that have a time.
+const SHIFT_NS: u64 = 1_300_000_000;
+
+/// A violation, with the statuses of the run and of its orders.
+type Finds = Option<(RaceViolation, [[Option<u16>; 2]; 3])>;
+
+impl Course {
+    pub(in crate::run) fn take_race(
+        &mut self,
+        race: &Race,
+        system: &AnySystem,
+        plan: &Plan,
+    ) -> Result<(), Finding> {
+        let references = self.references(system, plan);
+        let result = self
+            .follow(&race.arrangement.interleaved(), plan)
+            .and_then(|()| self.part(|world| world.wait_for(references.wait)));
+        self.settled_at = Duration::from_nanos(race.arrangement.span_ns()[1]);
+        match result {
+            // As in the references.
+            Ok(()) | Err(Finding::OutOfSteps { .. }) => {}
+            Err(finding) => {
+                // A rule may expect the order in which the test sends its requests.
+                let passes =
+                    |order| references.observe(&race.reference(order, 0)).failure.is_none();
+                return if ORDERS.into_iter().all(passes) { Err(finding) } else { Ok(()) };
+            }
+        }
+        if system.skips_verdict() {
+            return Ok(());
+        }
+        self.judged.insert(RULE.name().into(), false);
+        let Some(history) = self.history_with_rows(&references) else { return Ok(()) };
+        match compare(race, &history, &references) {
+            Ok(finds) => {
+                self.count_as_judged(RULE);
+                let failure = finds.and_then(|(violation, statuses)| {
+                    self.race_failure(race, &history, &violation, statuses, system)
+                });
+                failure.map_or(Ok(()), |failure| Err(Finding::Broken(self.fail_with(failure))))
+            }
+            Err(reason) => {
+                self.rows.facts.insert(Lack { host: race.store.clone(), reason }.fact());
+                Ok(())
+            }
+        }
+    }
+
+    /// The failure, unless it is known or doubtful.
+    fn race_failure(
+        &mut self,
+        race: &Race,
+        history: &History,
+        violation: &RaceViolation,
+        statuses: [[Option<u16>; 2]; 3],
+        system: &AnySystem,
+    ) -> Option<StoppedWork> {
+        let databases = self.databases.clone()?;
+        // If only effects differ, the table is the one for which the two have contended.
+        let contended = || {
+            let [from_ns, _] = race.arrangement.span_ns();
+            let mut writes = history.row_writes.iter().filter(|write| write.at_ns >= from_ns);
+            let is_compared =
+                |role, table| databases.of_role(role).is_some_and(|one| one.is_effect_table(table));
+            let write = writes.find(|write| is_compared(&write.store, &write.table))?;
+            Some((&write.store, &write.table))
+        };
+        let table = violation.table.as_ref().map(|table| (&table.role, &table.name));
+        let (role, table_name) = table.or_else(contended)?;
+        let database = databases.of_role(role).filter(|database| database.has_rule(RULE))?;
+        let site = Offender::of_table(table_name);
+        if self.triage.accepts_at(RULE.name(), Some(&site)) {
+            return None;
+        }
+        let operations = &race.scene.history.operations;
+        let wording = RaceWording {
+            violation,
+            labels: &race.labels,
+            statuses,
+            steps: race.steps.iter().map(|step| &operations[*step]).collect(),
+            table_name,
+            host: &database.host,
+            interface: system.interface(),
+            secrets: &self.world.secrets(),
+        };
+        if let Some(doubt) = violation.doubt.filter(|_| !database.is_exact) {
+            let question = Question {
+                doubt,
+                rule: RULE.name().into(),
+                route: None,
+                site: Some(site.entry(&BTreeSet::new())),
+                faults: self.faults_in_words(),
+                evidence: wording.evidence(),
+            };
+            let fact = Fact::Question(question.into());
+            self.rows.facts.insert((database.host.clone(), wording.entry(), fact));
+            return None;
+        }
+        let explanation = format!("{} {}", wording.evidence(), wording.advice());
+        let broken =
+            Broken { rule: RULE.name().into(), host: None, explanation, subject: Box::default() };
+        Some(StoppedWork::new(broken, site, &race.scene.recipe, &race.scene.history, &race.steps))
+    }
+}
+
+/// The error says why the run cannot be judged.
+fn compare(race: &Race, run: &History, references: &References<'_>) -> Result<Finds, &'static str> {
+    let baseline = references.baseline();
+    let arrangement = &race.arrangement;
+    let requests = arrangement.requests().map(|request| Some(&request?.bytes));
+    let mut judge = RaceJudge::new(&baseline, requests, arrangement.span_ns());
+    if !judge.is_complete(run) {
+        return Err("a request got no response");
+    }
+    let observe = |judge: &RaceJudge<'_>, order, shift_ns| {
+        let history = references.observe(&race.reference(order, shift_ns)).history.clone();
+        let history = history.filter(|history| judge.is_complete(history));
+        history.ok_or("one of its serial orders failed")
+    };
+    let first = observe(&judge, ORDERS[0], 0)?;
+    if judge.is_like(run, &first) {
+        return Ok(None);
+    }
+    let orders = [first, observe(&judge, ORDERS[1], 0)?];
+    let usual = orders.each_ref().map(|history| &**history);
+    if judge.violation(run, usual).is_none() {
+        return Ok(None);
+    }
+    for (order, history) in ORDERS.into_iter().zip(&orders) {
+        if !arrangement.is_kept(order, history) {
+            return Err("another worker took its job in one of the serial orders");
+        }
+        let shifted = observe(&judge, order, SHIFT_NS)?;
+        judge.narrow(&[Arc::clone(history), shifted]);
+    }
+    let statuses = [run, usual[0], usual[1]].map(|history| judge.statuses(history));
+    Ok(judge.violation(run, usual).map(|violation| (violation, statuses)))
+}

@@ -1,0 +1,73 @@
+//! The core faults in which another request or a job overtakes a write. `run/races` chooses the pairs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::catalogue::{Cell, CoreFault};
+use super::site::{Occurrence, SiteKey};
+use super::timing::link;
+use crate::database::{Database, Engine};
+use crate::fault::ProxyFaultKind;
+use crate::plan::Plan;
+use crate::run::races;
+use crate::search::census::Census;
+use crate::system::{AnySystem, Environment};
+
+/// Like the double click, these follow the first plans of each effect.
+const RANK: usize = 1;
+
+/// Two statements without a common value probably touch different rows.
+const UNRELATED_RANK: usize = 3;
+
+/// The cells of a fault-free plan, whose run has `all` these occurrences.
+pub(super) fn cells(
+    all: &[Occurrence<'_>],
+    system: &AnySystem,
+    plan: &Plan,
+    environment: &Environment,
+) -> Vec<(SiteKey, Cell)> {
+    let Some(census) = all.first().map(|one| one.census) else { return Vec::new() };
+    if !environment.has_proxy_fault(ProxyFaultKind::Race(1))
+        || !may_race(all, census, &system.databases(&plan.work))
+    {
+        return Vec::new();
+    }
+    let mut counts = BTreeMap::new();
+    let cells =
+        races::candidates(system, plan, census.policy()).into_iter().filter_map(|candidate| {
+            let site = all.iter().find(|one| one.site.moment.trigger() == candidate.packet)?;
+            let count = counts.entry(&site.key).or_insert(0);
+            *count += 1;
+            let cell = Cell {
+                kind: CoreFault::Race(*count - 1),
+                rank: if candidate.shares_value { RANK } else { UNRELATED_RANK },
+                faults: vec![environment.fit(candidate.fault)?],
+                at_us: site.site.at_us,
+                depth: site.relation.depth,
+                leads: false,
+                only_fails_client: false,
+            };
+            Some((site.key.clone(), cell))
+        });
+    cells.collect()
+}
+
+/// Whether two requests or two servers write to a compared database. Finding its races takes another run.
+fn may_race(all: &[Occurrence<'_>], census: &Census, databases: &[Database]) -> bool {
+    let databases: Vec<_> = databases.iter().filter(|database| database.is_read()).collect();
+    let has_file =
+        census.sqlite_owners.iter().any(|host| databases.iter().any(|one| one.is_on(host)));
+    let is_request = |one: &&Occurrence<'_>| {
+        one.exchange.is_some_and(|exchange| exchange.is_http1)
+            && one.writes()
+            && census.clients.contains(link(one).0)
+    };
+    let request_count = all.iter().filter(is_request).count();
+    let writers = all.iter().filter(|one| one.exchange.is_some() && one.writes()).map(link);
+    let writers: BTreeSet<_> = writers
+        .filter(|(writer, store)| {
+            !census.clients.contains(*writer)
+                && databases.iter().any(|one| one.engine != Engine::Sqlite && one.is_on(store))
+        })
+        .collect();
+    writers.len() > 1 || request_count > 1 && (has_file || !writers.is_empty())
+}

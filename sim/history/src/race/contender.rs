@@ -1,0 +1,131 @@
+//! The units of work of a run: its clients' requests, and its workers' jobs.
+
+use crate::cause::{self, Rhythm, Step};
+use crate::history::History;
+use crate::operation::{HostKind, Kind, Operation, Store};
+use crate::text::request_line;
+
+/// A worker takes at most this many further steps while it does one job.
+const JOB_STEPS_MAX: usize = 500;
+
+/// A client's HTTP/1 request that may write, or a job that uses a database.
+#[derive(Clone)]
+pub struct Contender<'a> {
+    /// The run that it is from.
+    pub history: &'a History,
+    /// The index of the request, or of the job's first statement.
+    pub first: usize,
+    /// Whether it is a job.
+    pub is_job: bool,
+    /// The indices of the calls that servers make for it, in order.
+    pub calls: Vec<usize>,
+}
+
+impl<'a> Contender<'a> {
+    /// The request, or the job's first statement.
+    pub fn start(&self) -> &'a Operation {
+        &self.history.operations[self.first]
+    }
+
+    /// The time from its start to its last response.
+    pub fn length_ns(&self) -> u64 {
+        let ends_ns = self.calls.iter().map(|call| self.history.operations[*call].end_ns());
+        ends_ns.fold(self.start().end_ns(), u64::max) - self.start().at_ns
+    }
+
+    /// The time of one of its writes. For the request itself, that is its server's first write to a file.
+    pub fn write_ns(&self, call: usize) -> u64 {
+        let at_ns = self.history.operations[call].at_ns;
+        let start = self.start();
+        let mut writes = self.history.row_writes.iter().filter(|write| {
+            call == self.first
+                && write.call.is_none()
+                && start.peer_name() == Some(&write.writer.name)
+        });
+        let write = writes.find(|write| (at_ns..=start.end_ns()).contains(&write.at_ns));
+        write.map_or(at_ns, |write| write.at_ns)
+    }
+
+    /// Its last statement before a write that names the same table, or else any table.
+    pub fn read_before(&self, call: usize) -> Option<usize> {
+        let operations = &self.history.operations;
+        let earlier = self.calls.iter().copied().filter(|other| *other < call);
+        let reads = earlier.filter(|other| is_statement(&operations[*other]));
+        reads.max_by_key(|other| operations[*other].shares_target(&operations[call]))
+    }
+
+    /// The number of writes on the link of one of its calls, from its start up to that call.
+    pub fn write_count(&self, call: usize) -> u64 {
+        let last = &self.history.operations[call];
+        let writes = self.history.operations[self.first..=call].iter().filter(|other| {
+            other.host.name == last.host.name
+                && other.peer_name() == last.peer_name()
+                && other.kind == Kind::Call
+                && other.writes
+        });
+        writes.count() as u64
+    }
+}
+
+pub(super) fn is_statement(call: &Operation) -> bool {
+    call.kind == Kind::Call && call.delivery.store == Some(Store::Sql)
+}
+
+/// The requests of a run that were answered, in order.
+pub fn requests(history: &History) -> Vec<Contender<'_>> {
+    let steps = cause::steps(&history.operations, history.end_ns);
+    let is_request = |index: &usize| {
+        let step = &steps[*index];
+        step.host.kind == HostKind::Client
+            && step.goes_to(HostKind::Server)
+            && step.answered_ns.is_some()
+            && request_line(&step.sent)
+                .is_some_and(|(method, _)| matches!(method, "POST" | "PUT" | "PATCH" | "DELETE"))
+    };
+    let request = |first: usize| {
+        let mut calls = Vec::new();
+        let during = (first + 1..steps.len())
+            .take_while(|index| steps[*index].at_ns <= steps[first].end_ns());
+        for index in during {
+            let step = &steps[index];
+            // A gateway passes the request on to another server.
+            let is_own = step.parent.is_some_and(|one| one == first || calls.contains(&one));
+            if is_own && step.is_work && step.rhythm != Rhythm::Periodic {
+                calls.push(index);
+            }
+        }
+        Contender { history, first, is_job: false, calls }
+    };
+    (0..steps.len()).filter(is_request).map(request).collect()
+}
+
+/// The jobs of a run, in the order of their claims.
+pub fn jobs(history: &History) -> Vec<Contender<'_>> {
+    let steps = cause::steps(&history.operations, history.end_ns);
+    let is_claim = |index: &usize| {
+        steps[*index].rhythm == Rhythm::Claim && steps[*index].host.kind == HostKind::Server
+    };
+    let job = |claim: usize| {
+        let calls = job_calls(&steps, claim);
+        let first = calls.iter().copied().find(|index| is_statement(&steps[*index]))?;
+        Some(Contender { history, first, is_job: true, calls })
+    };
+    (0..steps.len()).filter(is_claim).filter_map(job).collect()
+}
+
+/// A job lasts until its worker polls again. After that, only the steps that name it are its own.
+fn job_calls(steps: &[Step<'_>], claim: usize) -> Vec<usize> {
+    let claimed = &steps[claim];
+    let later = steps.iter().enumerate().skip(claim + 1).filter(|(_, step)| {
+        step.host.name == claimed.host.name && step.parent.is_none() && step.is_work
+    });
+    let mut calls = vec![claim];
+    let mut has_polled = false;
+    for (index, step) in later.take(JOB_STEPS_MAX) {
+        has_polled |= step.site == claimed.site;
+        if step.rhythm == Rhythm::Occasional && (!has_polled || step.shares_value(claimed)) {
+            calls.push(index);
+        }
+    }
+    calls
+}

@@ -1,0 +1,181 @@
+//! The places at which a rival can change what a contender has read.
+//!
+//! Statements do not say which rows they touch. So two contenders conflict if they use one table, and the values that
+//! their statements share rank the conflicts.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::contender::{Contender, is_statement};
+use crate::cause::{self, Rhythm};
+use crate::history::History;
+use crate::operation::{HostKind, Operation};
+use crate::rows::RowWrite;
+use crate::text::{Words, words_of};
+
+/// The gap between a contender's read of a table and its next write.
+#[derive(Clone, Debug)]
+pub struct Window {
+    /// The index of the read. Those of a file are not seen.
+    pub read: Option<usize>,
+    /// The index of the write. For a file, it is that of the request.
+    pub held: usize,
+    /// The index of the rival's first statement that names the table.
+    pub rival_call: Option<usize>,
+    /// The number of values that those statements or requests share.
+    pub shared_count: usize,
+}
+
+/// One statement, with the names in its text and its values.
+struct Statement {
+    call: usize,
+    names: Words,
+    values: Words,
+    /// Whether it returns rows on which later steps may depend.
+    is_read: bool,
+}
+
+/// What a contender reads and writes.
+pub struct Footprint<'a> {
+    /// Its contender.
+    pub contender: Contender<'a>,
+    statements: Vec<Statement>,
+    /// The compared tables that it writes or tries to, each with the index of the statement.
+    written: Vec<(String, usize)>,
+    /// The compared tables of files that it has changed.
+    file_tables: Words,
+    request_values: Words,
+}
+
+/// A table's name without its schema and quotes.
+fn bare_name(table: &str) -> String {
+    table.rsplit('.').next().unwrap_or_default().replace(['"', '`'], "").to_lowercase()
+}
+
+/// A `SELECT` that locks rows or calls a function also counts as a write, but its result decides the next step.
+fn changes_data(call: &Operation) -> bool {
+    call.request.as_ref().is_some_and(|one| one.writes && !one.text.starts_with("SELECT"))
+}
+
+fn names_in(statement: &Operation) -> Words {
+    let shape = statement.request.as_ref().map_or("", |request| &request.shape);
+    let names = shape.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    names.map(str::to_lowercase).collect()
+}
+
+/// The names in the statements that workers send without any request.
+pub fn polled_names(history: &History) -> Words {
+    let steps = cause::steps(&history.operations, history.end_ns);
+    let mut seen = BTreeSet::new();
+    let polls = steps.iter().filter(|step| step.rhythm != Rhythm::Occasional);
+    let workers: BTreeSet<_> = polls.map(|step| &step.host.name).collect();
+    let own = steps.iter().filter(|step| {
+        step.host.kind == HostKind::Server
+            && step.parent.is_none()
+            && workers.contains(&step.host.name)
+            && is_statement(step)
+            && seen.insert(step.site)
+    });
+    own.flat_map(|step| names_in(step)).collect()
+}
+
+impl<'a> Footprint<'a> {
+    /// `is_compared` takes the role of a store and the name of a table.
+    pub fn of(contender: Contender<'a>, is_compared: &dyn Fn(&str, &str) -> bool) -> Self {
+        let History { operations, row_writes, .. } = contender.history;
+        let mut statements = Vec::new();
+        let mut written = Vec::new();
+        for &call in contender.calls.iter().filter(|call| is_statement(&operations[**call])) {
+            let statement = &operations[call];
+            let (Some(request), Some(store)) = (&statement.request, &statement.peer) else {
+                continue;
+            };
+            let names = names_in(statement);
+            let mut values = words_of(&statement.sent);
+            let text = request.shape.to_lowercase();
+            values.retain(|value| !text.contains(&value.to_lowercase()));
+            let is_claim = contender.is_job && call == contender.calls[0];
+            let is_read = is_claim || !changes_data(statement);
+            statements.push(Statement { call, names, values, is_read });
+            if request.writes && is_compared(&store.role, &request.target) {
+                written.push((bare_name(&request.target), call));
+            }
+        }
+        written.retain(|(table, _)| !table.is_empty());
+        let start = contender.start();
+        let is_own = |write: &&RowWrite| {
+            write.call.is_none()
+                && start.peer_name() == Some(&write.writer.name)
+                && (start.at_ns..=start.end_ns()).contains(&write.at_ns)
+                && is_compared(&write.store, &write.table)
+        };
+        let file_tables = row_writes.iter().filter(is_own).map(|write| write.table.clone());
+        Self {
+            statements,
+            written,
+            file_tables: file_tables.collect(),
+            request_values: words_of(&start.sent),
+            contender,
+        }
+    }
+
+    /// Whether it changes existing rows of a table with one of these names, as a cancellation does.
+    pub fn updates_any(&self, names: &Words) -> bool {
+        let operations = &self.contender.history.operations;
+        let mut updates =
+            self.written.iter().filter(|(_, call)| !operations[*call].label().contains("INSERT"));
+        updates.any(|(table, _)| names.contains(table))
+    }
+
+    /// The windows in which a rival could make this contender's write stale. The latest comes first.
+    pub fn windows(&self, rival: &Footprint<'_>) -> Vec<Window> {
+        // A rival that was refused has only read the table, but would write it at another time.
+        let is_refused = !rival.has_changed_rows();
+        let own_tables = self.written.iter().filter(|_| is_refused);
+        let mut windows: Vec<_> = (rival.written.iter().chain(own_tables))
+            .filter_map(|(table, _)| self.window(table, rival))
+            .collect();
+        windows.sort_by_key(|window| Reverse((window.held, window.shared_count)));
+        windows.dedup_by_key(|window| window.held);
+        windows.extend(self.file_window(rival));
+        windows
+    }
+
+    fn has_changed_rows(&self) -> bool {
+        let writes = &self.contender.history.row_writes;
+        writes.iter().any(|write| self.written.iter().any(|(_, call)| write.call == Some(*call)))
+    }
+
+    /// The first write after a read dominates the later ones: it has not locked the rival out of any row yet.
+    fn window(&self, table: &str, rival: &Footprint<'_>) -> Option<Window> {
+        let operations = &self.contender.history.operations;
+        let read = self.statements.iter().find(|one| one.is_read && one.names.contains(table))?;
+        let mut later = self.contender.calls.iter().copied().filter(|call| *call > read.call);
+        let held = later.find(|call| changes_data(&operations[*call]))?;
+        let others = || rival.statements.iter().filter(|one| one.names.contains(table));
+        let is_written = |one: &&Statement| rival.written.iter().any(|(_, call)| *call == one.call);
+        let rival_call = others().find(is_written).or(others().next())?.call;
+        let shared = others().map(|other| other.values.intersection(&read.values).count());
+        Some(Window {
+            read: Some(read.call),
+            held,
+            rival_call: Some(rival_call),
+            shared_count: shared.max().unwrap_or(0),
+        })
+    }
+
+    /// The rival reads while this contender commits.
+    fn file_window(&self, rival: &Footprint<'_>) -> Option<Window> {
+        let [own, other] = [self.contender.start(), rival.contender.start()];
+        let conflicts = !self.file_tables.is_empty()
+            && !rival.contender.is_job
+            && own.peer_name() == other.peer_name()
+            && (rival.file_tables.is_empty() || !self.file_tables.is_disjoint(&rival.file_tables));
+        conflicts.then(|| Window {
+            read: None,
+            held: self.contender.first,
+            rival_call: None,
+            shared_count: self.request_values.intersection(&rival.request_values).count(),
+        })
+    }
+}
