@@ -19,18 +19,15 @@ pub(super) fn all(file: &SystemFile) -> Result<Databases, Invalid> {
     let mut all = Databases::default();
     for (section, name, host) in file.host_tables().filter(|(.., host)| !host.is_stand_in()) {
         let locate = |error: Invalid| error.within(name).within(section);
+        let is_server = section != "clients";
         let (list, database) = match host.service {
-            _ if section == "clients" => {
+            Some(Service::Postgres) if is_server => (&mut all.servers, Database::postgres(name)),
+            Some(Service::Mysql) if is_server => (&mut all.servers, Database::mysql(name)),
+            None if is_server => (&mut all.files, Database::sqlite(name)),
+            _ => {
                 reject_keys(host).map_err(locate)?;
                 continue;
             }
-            Some(Service::Redis | Service::Http) => {
-                reject_keys(host).map_err(locate)?;
-                continue;
-            }
-            Some(Service::Postgres) => (&mut all.servers, Database::postgres(name)),
-            Some(Service::Mysql) => (&mut all.servers, Database::mysql(name)),
-            None => (&mut all.files, Database::sqlite(name)),
         };
         list.push(configure(database, host, file).map_err(locate)?);
     }

@@ -21,7 +21,8 @@ const LOST_DEPOSIT: &str = "race web -> db with rival 1 at UPDATE members SET na
 /// `steps` are the requests of the test.
 fn club(mode: &str, steps: &str) -> TempDir {
     let program = |arguments: &str| {
-        let command: Vec<_> = ["python3", "-S", "club.py"].into_iter().chain(arguments.split(' ')).collect();
+        let command: Vec<_> =
+            ["python3", "-S", "club.py"].into_iter().chain(arguments.split(' ')).collect();
         format!("command = {command:?}\nenv = {{ MODE = '{mode}' }}")
     };
     let [serve, work, test] = ["serve", "work", &format!("test {steps}")].map(program);

@@ -47,7 +47,7 @@ impl Database {
 
     /// A PostgreSQL server that admits the user `postgres` without a password, as the preset does.
     ///
-    /// A table of more than 1 MB is compared only if the server has `track_commit_timestamp = on`.
+    /// A table of more than 256 kB is compared only if the server has `track_commit_timestamp = on`.
     pub fn postgres(host: &str) -> Self {
         Self::new(host, Engine::Postgres, 5432)
     }

@@ -22,7 +22,7 @@ const SERVER: &str = "SELECT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_
 
 /// See [`listed_tables`]. Each partition would repeat its parent's rows.
 const CATALOGUE: &str = "SELECT c.oid::regclass, concat_ws('.', current_database(), nspname, relname), \
-    concat_ws('.', nullif(nspname, 'public'), relname), pg_relation_size(c.oid) > 1048576, attname, \
+    concat_ws('.', nullif(nspname, 'public'), relname), pg_relation_size(c.oid) > 262144, attname, \
     EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND attnum = ANY (conkey)), \
     attidentity <> '' OR atthasdef AND EXISTS (SELECT FROM pg_attrdef WHERE adrelid = c.oid AND adnum = attnum \
         AND pg_get_expr(adbin, adrelid) LIKE 'nextval(%'), \

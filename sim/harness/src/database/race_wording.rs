@@ -45,7 +45,7 @@ impl RaceWording<'_> {
                 )
             }
             RaceBreach::Response(index) => format!(
-                "the response to {} reports what {place} does not show",
+                "{} got the response of one order, but {place} ends as in the other",
                 [&held, &rival][*index]
             ),
         };

@@ -30,6 +30,9 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
         let (client, requests) = (&first.client, listed(conversation, indices));
         let clause = match first.packets {
             Some(_) => format!("{client} {verb} {requests}{remark}{end}"),
+            None if !conversation.has_original(indices[0]) => {
+                format!("a proxy sent {client}'s {requests}")
+            }
             None => format!("a proxy repeated {client}'s {requests}"),
         };
         (Some(effect_ns(first)), clause)

@@ -138,6 +138,7 @@ impl Environment {
     /// | `crash` | `disk.power-loss`, `kill`, `terminate`, `redis-readonly` |
     /// | `partition` | `dns-failure`, `forget-connection`, `outage*` |
     /// | `delay` | `dns-delay`, `replica-lag` |
+    /// | `late` | `race` |
     /// | `disk.fail` | `disk.fail-sync`, `disk.fail-metadata` |
     /// | `disk.slow` | `disk.latency` |
     /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*`, `outage*` |

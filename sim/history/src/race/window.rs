@@ -16,8 +16,6 @@ use crate::text::{Words, words_of};
 /// The gap between a contender's read of a table and its next write.
 #[derive(Clone, Debug)]
 pub struct Window {
-    /// The index of the read. Those of a file are not seen.
-    pub read: Option<usize>,
     /// The index of the write. For a file, it is that of the request.
     pub held: usize,
     /// The index of the rival's first statement that names the table.
@@ -127,15 +125,16 @@ impl<'a> Footprint<'a> {
         updates.any(|(table, _)| names.contains(table))
     }
 
-    /// The windows in which a rival could make this contender's write stale. The latest comes first.
+    /// The windows in which a rival could make this contender's write stale. They are in order.
     pub fn windows(&self, rival: &Footprint<'_>) -> Vec<Window> {
         // A rival that was refused has only read the table, but would write it at another time.
         let is_refused = !rival.has_changed_rows();
         let own_tables = self.written.iter().filter(|_| is_refused);
-        let mut windows: Vec<_> = (rival.written.iter().chain(own_tables))
-            .filter_map(|(table, _)| self.window(table, rival))
-            .collect();
-        windows.sort_by_key(|window| Reverse((window.held, window.shared_count)));
+        let mut windows = Vec::new();
+        for (table, _) in rival.written.iter().chain(own_tables) {
+            windows.extend(self.reads_of(table).filter_map(|read| self.window(read, table, rival)));
+        }
+        windows.sort_by_key(|window| (window.held, Reverse(window.shared_count)));
         windows.dedup_by_key(|window| window.held);
         windows.extend(self.file_window(rival));
         windows
@@ -146,22 +145,31 @@ impl<'a> Footprint<'a> {
         writes.iter().any(|write| self.written.iter().any(|(_, call)| write.call == Some(*call)))
     }
 
-    /// The first write after a read dominates the later ones: it has not locked the rival out of any row yet.
-    fn window(&self, table: &str, rival: &Footprint<'_>) -> Option<Window> {
+    /// The last and the first read of a table before the contender changes it. Either may be the one that decides.
+    fn reads_of(&self, table: &str) -> impl Iterator<Item = &Statement> {
         let operations = &self.contender.history.operations;
-        let read = self.statements.iter().find(|one| one.is_read && one.names.contains(table))?;
+        let is_claim = |call: &usize| self.contender.is_job && *call == self.contender.calls[0];
+        let mut changes = self
+            .written
+            .iter()
+            .filter(|(own, call)| own == table && !operations[*call].is_idle && !is_claim(call));
+        let changed_at = changes.next().map_or(usize::MAX, |(_, call)| *call);
+        let reads = self.statements.iter().filter(|one| one.is_read && one.names.contains(table));
+        let reads: Vec<_> = reads.filter(|read| read.call < changed_at).collect();
+        [reads.last().copied(), reads.first().copied()].into_iter().flatten()
+    }
+
+    /// The first write after a read is held, because it has not locked the rival out of any row yet.
+    fn window(&self, read: &Statement, table: &str, rival: &Footprint<'_>) -> Option<Window> {
+        let operations = &self.contender.history.operations;
         let mut later = self.contender.calls.iter().copied().filter(|call| *call > read.call);
-        let held = later.find(|call| changes_data(&operations[*call]))?;
+        let held =
+            later.find(|call| changes_data(&operations[*call]) && !operations[*call].is_idle)?;
         let others = || rival.statements.iter().filter(|one| one.names.contains(table));
         let is_written = |one: &&Statement| rival.written.iter().any(|(_, call)| *call == one.call);
         let rival_call = others().find(is_written).or(others().next())?.call;
         let shared = others().map(|other| other.values.intersection(&read.values).count());
-        Some(Window {
-            read: Some(read.call),
-            held,
-            rival_call: Some(rival_call),
-            shared_count: shared.max().unwrap_or(0),
-        })
+        Some(Window { held, rival_call: Some(rival_call), shared_count: shared.max().unwrap_or(0) })
     }
 
     /// The rival reads while this contender commits.
@@ -172,7 +180,6 @@ impl<'a> Footprint<'a> {
             && own.peer_name() == other.peer_name()
             && (rival.file_tables.is_empty() || !self.file_tables.is_disjoint(&rival.file_tables));
         conflicts.then(|| Window {
-            read: None,
             held: self.contender.first,
             rival_call: None,
             shared_count: self.request_values.intersection(&rival.request_values).count(),

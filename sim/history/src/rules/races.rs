@@ -179,7 +179,7 @@ impl<'a> RaceJudge<'a> {
             let [count, first, second] = counts(route);
             count > first.max(second)
         });
-        let has_refusal = statuses.into_iter().flatten().any(|status| !is_accepted(status));
+        let has_refusal = self.has_refusal(run);
         // What a refused request leaves behind is not owed to anyone.
         if excess.is_none() && has_refusal && has_other_statuses(order) {
             return None;
@@ -193,12 +193,18 @@ impl<'a> RaceJudge<'a> {
             }
             None => RaceBreach::Rows,
         };
-        let is_nearly_serial = gaps.iter().any(|gap| {
-            gap.routes.is_empty() && gap.tables.iter().all(|table| is_minor(table, &claims))
+        let is_nearly_serial = gaps.iter().zip(orders).any(|(gap, order)| {
+            gap.routes.is_empty()
+                && gap.tables.iter().all(|table| is_minor(table, &claims))
+                && !self.has_refusal(order)
         });
         let is_doubtful = excess.is_none() && (has_refusal || is_nearly_serial);
         let doubt = is_doubtful.then_some(Doubt::Race);
         Some(RaceViolation { breach, order, table: table.cloned(), doubt })
+    }
+
+    fn has_refusal(&self, run: &History) -> bool {
+        self.statuses(run).into_iter().flatten().any(|status| !is_accepted(status))
     }
 
     /// Whether another job has run during the race, so that there are more than two right orders.

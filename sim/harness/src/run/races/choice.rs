@@ -21,7 +21,7 @@ use crate::system::AnySystem;
 
 /// Each race costs two or three runs.
 const RACES_MAX: usize = 24;
-const WINDOWS_MAX: usize = 2;
+const WINDOWS_MAX: usize = 3;
 
 /// The contenders of one site that are paired with others.
 const ALIKE_MAX: usize = 6;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use holdover_wire::http1;
+
 use super::{Conversation, effect_ns};
 use crate::wire::{Call, ResponseClass};
 use crate::world::StreamEnd;
@@ -51,6 +53,18 @@ impl Conversation {
         }
     }
 
+    /// Whether the client has sent a proxy's request too. In a race, the proxy takes the client's place.
+    pub(crate) fn has_original(&self, index: usize) -> bool {
+        let copy = &self.calls[index];
+        let mut own =
+            self.calls.iter().filter(|call| call.packets.is_some() && call.client == copy.client);
+        // The bytes of a copy differ if its protocol compresses headers.
+        own.any(|call| {
+            call.request == copy.request
+                && (call.data == copy.data || call.protocol != Some(&http1::PROTOCOL))
+        })
+    }
+
     /// The delays of a call, and whether it is a proxy's copy.
     pub(crate) fn remarks(&self, index: usize) -> Vec<String> {
         let call = &self.calls[index];
@@ -58,8 +72,10 @@ impl Conversation {
         let waited_ns =
             waited_ns.map(|(arrived_ns, response)| response.at_ns.saturating_sub(arrived_ns));
         let (request_ns, response_ns) = self.delays_ns(call);
+        let verb =
+            if call.packets.is_none() && self.has_original(index) { "repeated" } else { "sent" };
         let remarks = [
-            call.packets.is_none().then(|| "repeated by a proxy".into()),
+            call.packets.is_none().then(|| format!("{verb} by a proxy")),
             request_ns.map(|delay_ns| format!("sent {} earlier", duration(delay_ns))),
             waited_ns.filter(|ns| *ns >= WAIT_NS_MIN).map(|ns| format!("waited {}", duration(ns))),
             response_ns.map(|delay_ns| format!("received {} later", duration(delay_ns))),

@@ -257,3 +257,29 @@ fn a_row_may_lag_behind_its_effect_but_not_contradict_it() {
     let review: Side<'_> = (&["orders: id state, 1 review"], &["charge", "UPDATE orders | review"]);
     assert_eq!(judge(usual, review), NOTHING);
 }
+
+#[test]
+fn a_row_of_the_wrong_parent_differs() {
+    let steps = &[INSERT, "INSERT notes | late"];
+    let orders = "orders: id item, 1 mug, 2 cup";
+    let usual = [orders, "notes: order_id text, 1 late"];
+    let renumbered = ["orders: id item, 2 mug, 1 cup", "notes: order_id text, 2 late"];
+    assert_eq!(judge((&usual, steps), (&renumbered, steps)), NOTHING);
+    let wrong = [orders, "notes: order_id text, 2 late"];
+    assert_eq!(judge((&usual, steps), (&wrong, steps)), ["unexplained?"]);
+}
+
+#[test]
+fn only_a_removal_after_the_last_work_is_a_teardown() {
+    let ends_early = |statements: &[&str]| {
+        let run = history(&[], |script| {
+            for statement in statements {
+                script.sql("user", statement, 1);
+            }
+        });
+        crate::rows::teardown_ns(&run).is_some()
+    };
+    assert!(ends_early(&[INSERT, "drop database test_shop"]));
+    assert!(ends_early(&[INSERT, "TRUNCATE orders", "DROP TABLE orders"]));
+    assert!(!ends_early(&["DROP DATABASE test_shop", INSERT, "TRUNCATE orders", INSERT]));
+}
