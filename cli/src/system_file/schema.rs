@@ -68,6 +68,8 @@ pub(super) struct Host {
     pub(super) upgrade: Option<Command>,
     /// An installed server to run instead of a command, on its standard port and without a password. "http" is a stand-in for an outside API.
     pub(super) service: Option<Service>,
+    /// For `service = "http"`: a port on which it listens besides 80 and 443.
+    pub(super) port: Option<NonZeroU16>,
     /// For `service = "http"`: the place of the API's idempotency key. Omit it if the API has none.
     pub(super) idempotency: Option<Idempotency>,
     /// For `service = "http"`: a description in JSON or YAML, which supplies routes and responses.

@@ -13,8 +13,17 @@ use super::error::Invalid;
 use super::schema::{self, Host, SystemFile};
 use crate::near;
 
-const KEYS: [&str; 8] =
-    ["service", "aliases", "idempotency", "openapi", "routes", "tls", "work-finishes", "same-data"];
+const KEYS: [&str; 9] = [
+    "service",
+    "aliases",
+    "idempotency",
+    "openapi",
+    "port",
+    "routes",
+    "tls",
+    "work-finishes",
+    "same-data",
+];
 
 const DESCRIPTION_BYTES_MAX: usize = 64 << 20;
 
@@ -40,6 +49,7 @@ pub(super) fn all(
             let own = [
                 ("idempotency", host.idempotency.is_some()),
                 ("openapi", host.openapi.is_some()),
+                ("port", host.port.is_some()),
                 ("routes", !host.routes.is_empty()),
             ];
             Invalid::reject_without("`service = \"http\"`", &own).map_err(locate)?;
@@ -50,7 +60,7 @@ pub(super) fn all(
             )));
         } else if let Some(key) = keys.find(|key| !KEYS.contains(&key.as_str())) {
             let message = format!(
-                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi`, `routes`, `work-finishes` or `same-data`"
+                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi`, `port`, `routes`, `work-finishes` or `same-data`"
             );
             return Err(locate(Invalid::at(key, message)));
         } else {
@@ -101,6 +111,9 @@ fn stand_in(
     descriptions: &mut Descriptions<'_>,
 ) -> Result<StandIn, Invalid> {
     let mut stand_in = host.aliases.iter().fold(StandIn::new(name), |one, alias| one.alias(alias));
+    if let Some(port) = host.port {
+        stand_in = stand_in.port(port);
+    }
     if let Some(table) = &host.idempotency {
         let locate = |problem| Invalid::at("idempotency", format!("`idempotency`: {problem}"));
         stand_in = stand_in.idempotency(idempotency(table).map_err(locate)?);

@@ -62,12 +62,19 @@ fn assert_sweep(folder: &Path, code: i32, parts: &[&str]) {
 
 #[test]
 fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
-    let parts = ["`POST /deposit` and `POST /rename` raced", "this run | 7 | Ann | 0 "];
+    let parts = ["`POST /deposit` (A) and `POST /rename` (B) raced", "this run | 7 | Ann | 0 "];
     let broken = club("sqlite saves-all", "deposit rename");
     assert_sweep(broken.path(), 1, &parts);
     // The plan has no bytes of any request, and replays exactly.
     assert_sweep(broken.path(), 1, &["same-data"]);
-    assert_sweep(club("sqlite", "deposit rename").path(), 0, &["rule same-data: holds"]);
+    assert_sweep(club("sqlite", "deposit rename").path(), 0, &["HOLDS club"]);
+}
+
+#[test]
+fn one_ticket_may_not_be_accepted_twice() {
+    let parts = ["both succeeded, although `", "admits only one of them in sequence"];
+    assert_sweep(club("sqlite checks-early", "admit admit").path(), 1, &parts);
+    assert_sweep(club("sqlite", "admit admit").path(), 0, &["HOLDS club"]);
 }
 
 #[test]
@@ -83,7 +90,7 @@ fn a_request_that_saves_a_whole_row_loses_a_deposit() {
     if is_installed(Postgres::new().locate()) {
         let parts = [
             "`members` on db ends as in neither of their orders",
-            "1. The read, for `POST /rename`: web sends `SELECT members` to db",
+            "1. A's read: web sends `SELECT members` to db",
             "web takes step 2 at club.py:",
             "ignore = [\"members.points\"]",
         ];
@@ -97,9 +104,9 @@ fn a_request_that_saves_a_whole_row_loses_a_deposit() {
 fn two_edits_of_one_version_may_not_both_succeed() {
     if is_installed(Postgres::new().locate()) {
         let steps = "edit:1:Ann edit:2:Bob";
-        let parts = ["was 200; it is 200 if it comes first, and 412 if it comes second"];
+        let parts = ["B got 200, against 412 with A first and 200 with B first"];
         assert_sweep(club("checks-early", steps).path(), 1, &parts);
-        assert_sweep(club("", steps).path(), 0, &["rule same-data: holds"]);
+        assert_sweep(club("", steps).path(), 0, &["HOLDS club"]);
     }
 }
 
@@ -109,12 +116,12 @@ fn a_job_may_not_run_once_its_cancellation_has_succeeded() {
     if is_installed(Postgres::new().locate()) {
         let steps = "enqueue cancel";
         for (mode, names) in [
-            ("cancels-blindly", "`POST /cancel` and a job of worker raced"),
-            ("claims-blindly", "a job of worker and `POST /cancel` raced"),
+            ("cancels-blindly", "`POST /cancel` (A) and a job of worker (B) raced"),
+            ("claims-blindly", "a job of worker (A) and `POST /cancel` (B) raced"),
         ] {
             assert_sweep(club(mode, steps).path(), 1, &[names]);
         }
-        assert_sweep(club("", steps).path(), 0, &["rule same-data: holds"]);
+        assert_sweep(club("", steps).path(), 0, &["HOLDS club"]);
     }
 }
 

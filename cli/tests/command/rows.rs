@@ -22,6 +22,7 @@ fn shop(mode: &str, keys: &str) -> TempDir {
         "name = 'shop'
          [hosts.pay]
          service = 'http'
+         port = 8000
          idempotency = {{ header = 'Key' }}
          [clients.user]
          command = ['python3', '-S', 'shop.py', 'order']

@@ -163,6 +163,15 @@ impl History {
         })
     }
 
+    /// Whether a call of a server has failed while a request was being handled.
+    pub(crate) fn has_failed_call_during(&self, request: &Operation) -> bool {
+        self.operations.iter().zip(&self.outcomes).any(|(call, outcome)| {
+            call.host.kind == HostKind::Server
+                && (request.at_ns..request.end_ns()).contains(&call.at_ns)
+                && !outcome.is_confirmed
+        })
+    }
+
     /// Whether a time is between the clients' requests, so that the next could overtake the work done then.
     pub(crate) fn is_overtakable(&self, at_ns: u64) -> bool {
         let mut requests = self.requests.iter().map(|request| &self.operations[request.call]);

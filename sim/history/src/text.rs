@@ -35,6 +35,23 @@ pub(crate) fn request_line(packets: &[Bytes]) -> Option<(&str, &str)> {
     Some((method, target.split('?').next()?))
 }
 
+/// The final status of an HTTP/1 response, which follows any `100 Continue`.
+pub(crate) fn response_status(packets: &[Bytes]) -> Option<u16> {
+    let data = packets.concat();
+    let text = String::from_utf8_lossy(&data);
+    let heads = text.split("\r\n\r\n").take_while(|head| head.starts_with("HTTP/1."));
+    heads.filter_map(|head| head.get(9..12)?.parse().ok()).find(|status| *status >= 200)
+}
+
+/// The words of the address to which an HTTP/1 response redirects.
+pub(crate) fn location_words(packets: &[Bytes]) -> Words {
+    let head = String::from_utf8_lossy(packets.first().map_or(&[][..], |packet| packet));
+    let headers =
+        head.lines().take_while(|line| !line.is_empty()).filter_map(|line| line.split_once(':'));
+    let addresses = headers.filter(|(name, _)| name.eq_ignore_ascii_case("location"));
+    addresses.flat_map(|(_, address)| words::tokens(address)).map(Into::into).collect()
+}
+
 pub(crate) fn has_digit(word: &str) -> bool {
     word.contains(char::is_numeric)
 }

@@ -20,7 +20,9 @@ use crate::history::History;
 use crate::operation::{HostKind, Operation, SiteName};
 use crate::outside::OutsideWrite;
 use crate::request::ClientRequest;
-use crate::text::{Words, common, group, has_digit, is_name, words_of};
+use crate::text::{
+    Words, common, group, has_digit, is_name, location_words, response_status, words_of,
+};
 
 /// The requests and responses that a workload's fault-free runs have in common.
 #[derive(Default)]
@@ -133,9 +135,13 @@ impl Workload {
         let names = returned_names(call);
         let is_new =
             |ever: &Words| names.iter().any(|name| !ever.contains(name) && !sent.contains(name));
-        let is_promise = call.returned.first().is_some_and(|head| head.get(9..12) == Some(b"202"));
-        !is_promise
-            && (!usual.always.is_subset(&names) || usual.ever.as_ref().is_some_and(is_new))
+        let status = response_status(&call.returned);
+        // A form puts its error in the session, and may redirect to the usual page.
+        let may_flash = matches!(status, Some(302 | 303)) && run.has_failed_call_during(call);
+        status != Some(202)
+            && (may_flash
+                || !usual.always.is_subset(&names)
+                || usual.ever.as_ref().is_some_and(is_new))
             && !self.requests(run).into_iter().any(is_earlier_attempt)
     }
 }
@@ -176,7 +182,8 @@ pub(crate) fn returned_names(call: &Operation) -> Words {
     if !call.returned.first().is_some_and(|data| data.starts_with(b"HTTP/1.")) {
         return Words::new();
     }
-    words_of(&call.returned).into_iter().filter(|word| is_name(word) || word == "ok").collect()
+    let words = words_of(&call.returned).into_iter().chain(location_words(&call.returned));
+    words.filter(|word| is_name(word) || word == "ok").collect()
 }
 
 /// The reference that is wanted for a run whose clients saw requests fail.

@@ -63,6 +63,13 @@ def edit(db, request):
     return 200 if is_saved else 412
 
 
+def admit(db, _):
+    if db("SELECT name FROM members WHERE id = 7") == "Guest":
+        return 409
+    guard = "" if "checks-early" in MODE else " AND name <> 'Guest'"
+    return 200 if db(f"UPDATE members SET name = 'Guest' WHERE id = 7{guard} RETURNING 1") else 409
+
+
 def enqueue(db, _):
     db("INSERT INTO jobs VALUES (7, 'queued', now() + '2 s')")
     return 201
@@ -108,7 +115,7 @@ def send(step):
     version, _, body = rest.partition(":")
     with socket.create_connection((b"web", 80), 3) as peer:
         peer.sendall(f"POST /{path} HTTP/1.1\r\nContent-Length: {len(body)}\r\nIf-Match: {version}\r\n\r\n{body}".encode())
-        assert b" 20" in peer.recv(999)[:12]
+        assert peer.recv(999)[9:11] in (b"20", b"40")
 
 
 def test(*steps):

@@ -15,9 +15,9 @@ CREATE TABLE IF NOT EXISTS wallet AS SELECT 0 AS points;
 """
 
 
-def post(host, path):
+def post(host, path, port=80):
     """Whether the request has succeeded."""
-    with contextlib.suppress(OSError), socket.create_connection((host.encode(), 80), 3) as peer:
+    with contextlib.suppress(OSError), socket.create_connection((host.encode(), port), 3) as peer:
         peer.sendall(f"POST {path} HTTP/1.1\r\nKey: {path}\r\nContent-Length: 0\r\n\r\n".encode())
         return b" 20" in peer.recv(999)[:12]
     return False
@@ -37,7 +37,7 @@ def reward(db):
     while True:
         guard = " WHERE points = 0" if "once" in MODE else ""
         db.execute("UPDATE wallet SET points = points + 100" + guard)
-        if post("pay", "/reports"):
+        if post("pay", "/reports", 8000):
             return
         time.sleep(600)
 

@@ -10,14 +10,14 @@ use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::stand_in::question::ignore_line;
 
-/// The contender that comes first in each order.
-const FIRST: [usize; 2] = [1, 0];
+/// The held contender and its rival.
+const NAMES: [&str; 2] = ["A", "B"];
 
 pub(crate) struct RaceWording<'a> {
     pub(crate) violation: &'a RaceViolation,
     /// The held contender and its rival.
     pub(crate) labels: &'a [String; 2],
-    /// Their statuses in the run, with the rival first, and with the rival last.
+    /// Their statuses in the run, with A first, and with B first.
     pub(crate) statuses: [[Option<u16>; 2]; 3],
     /// The held contender's read, if that is known, and its write. Empty for a file.
     pub(crate) steps: Vec<&'a Operation>,
@@ -31,7 +31,12 @@ pub(crate) struct RaceWording<'a> {
 impl RaceWording<'_> {
     pub(crate) fn evidence(&self) -> String {
         let RaceViolation { breach, order, table, .. } = self.violation;
-        let [held, rival] = self.names();
+        let [held, rival] = self.labels;
+        let contenders = if held == rival {
+            format!("A and B, each {held},")
+        } else {
+            format!("{held} (A) and {rival} (B)")
+        };
         let place = format!("`{}` on {}", one_line(self.table_name), self.host);
         let problem = match breach {
             RaceBreach::Rows => format!("{place} ends as in neither of their orders"),
@@ -40,23 +45,28 @@ impl RaceWording<'_> {
                 let usual =
                     if one == other { one.to_string() } else { format!("{one} or {other}") };
                 format!(
-                    "`{}` took effect on {api} {count} times, against {usual} if they run one after the other",
+                    "the number of `{}` that took effect on {api} is {count}, against {usual} if they run in sequence",
                     one_line(operation)
                 )
             }
-            RaceBreach::Response(index) => format!(
-                "{} got the response of one order, but {place} ends as in the other",
-                [&held, &rival][*index]
-            ),
+            RaceBreach::BothAccepted => {
+                format!("both succeeded, although {place} admits only one of them in sequence")
+            }
+            RaceBreach::Response(index) => {
+                format!(
+                    "{} got the response of one order, but {place} ends as in the other",
+                    NAMES[*index]
+                )
+            }
         };
         let rows = table.as_ref().map(|table| row_table::rows(table, self.secrets));
         let rows = rows.map_or(".".into(), |rows| format!(":{rows}"));
-        let first = [&held, &rival][FIRST[*order]];
         format!(
-            "{held} and {rival} raced, and {problem}{rows}{}\nThe references run the two in both orders, and the one \
-             that is compared here starts with {first}.{}",
-            self.numbered_steps(&held, &rival),
-            self.responses(&held, &rival)
+            "{contenders} raced, and {problem}{rows}{}\nThe references run the two in both orders. The nearest has {} \
+             first.{}",
+            self.numbered_steps(),
+            NAMES[*order],
+            self.responses()
         )
     }
 
@@ -74,40 +84,31 @@ impl RaceWording<'_> {
         self.violation.table.as_ref().map_or_else(|| self.table_name.into(), ignore_entry)
     }
 
-    fn names(&self) -> [String; 2] {
-        let [held, rival] = self.labels.clone();
-        if held == rival {
-            [held, format!("another {}", rival.trim_start_matches("a "))]
-        } else {
-            [held, rival]
-        }
-    }
-
-    fn numbered_steps(&self, held: &str, rival: &str) -> String {
+    fn numbered_steps(&self) -> String {
         let sends = |step: &Operation| {
             let peer = step.peer.as_ref().map_or("", |peer| &peer.role);
             format!("{} sends `{}` to {peer}", step.host.role, one_line(step.label()))
         };
-        let Some((write, read)) = self.steps.split_last() else {
-            return format!("\n  While {held} was writing to the file, {rival} started.");
-        };
-        let read = read.iter().map(|step| format!("\n  1. The read, for {held}: {}", sends(step)));
-        format!(
-            "{}\n  {}. The write, which waited while {rival} ran: {}",
-            read.collect::<String>(),
-            self.steps.len(),
-            sends(write)
-        )
+        match self.steps[..] {
+            [read, write] => format!(
+                "\n  1. A's read: {}\n  2. A's write, which waited while B ran: {}",
+                sends(read),
+                sends(write)
+            ),
+            [write] => format!("\n  1. A's write, which waited while B ran: {}", sends(write)),
+            _ => "\n  B started while A was writing to the file.".into(),
+        }
     }
 
     /// The statuses that differ between the runs.
-    fn responses(&self, held: &str, rival: &str) -> String {
-        let sentences = [held, rival].into_iter().enumerate().filter_map(|(index, name)| {
-            let [own, rival_first, held_first] = self.statuses.map(|statuses| statuses[index]);
-            let (first, second) = if index == 0 { (held_first?, rival_first?) } else { (rival_first?, held_first?) };
-            let own = own?;
-            (own != first || own != second).then(|| {
-                format!(" The status of {name} was {own}; it is {first} if it comes first, and {second} if it comes second.")
+    fn responses(&self) -> String {
+        let sentences = NAMES.into_iter().enumerate().filter_map(|(index, name)| {
+            let [own, a_first, b_first] = self.statuses.map(|statuses| statuses[index]);
+            let [own, b_first, a_first] = [own?, b_first?, a_first?];
+            (own != a_first || own != b_first).then(|| {
+                format!(
+                    " {name} got {own}, against {a_first} with A first and {b_first} with B first."
+                )
             })
         });
         sentences.collect()

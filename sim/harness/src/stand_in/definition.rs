@@ -1,5 +1,6 @@
 //! The settings of a stand-in.
 
+use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use holdover_standin::{Api, Definition, Idempotency, OpenApi, Route};
@@ -21,6 +22,7 @@ type EnableTls = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
 pub struct StandIn {
     pub(crate) name: String,
     aliases: Vec<String>,
+    port: Option<NonZeroU16>,
     pub(super) definition: Arc<Definition>,
     enable_tls: Option<EnableTls>,
     pub(crate) has_rules: bool,
@@ -35,6 +37,7 @@ impl StandIn {
         Self {
             name: name.into(),
             aliases: Vec::new(),
+            port: None,
             definition: Arc::default(),
             enable_tls: None,
             has_rules: true,
@@ -53,6 +56,11 @@ impl StandIn {
     pub fn alias(mut self, name: &str) -> Self {
         self.aliases.push(name.into());
         self
+    }
+
+    /// Also listens on this port, as a search engine does on 9200.
+    pub fn port(self, port: NonZeroU16) -> Self {
+        Self { port: Some(port), ..self }
     }
 
     /// Also serves HTTPS, on port 443. `terminator` is `holdover_tls::Tls`.
@@ -120,9 +128,9 @@ impl StandIn {
     /// Adds only the host, without its rules and fault model.
     #[doc(hidden)]
     pub fn add_to(&self, world: &mut World) {
-        let Self { name, definition, .. } = self.clone();
+        let Self { name, definition, port, .. } = self.clone();
         world.built_in_host(&self.name, move || {
-            host::serve(Api::new(&name, Arc::clone(&definition)))
+            host::serve(Api::new(&name, Arc::clone(&definition)), port)
         });
         for alias in &self.aliases {
             world.alias(alias, [&self.name]);

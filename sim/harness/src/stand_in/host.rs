@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::io;
 use std::net::SocketAddr;
+use std::num::NonZeroU16;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -18,9 +19,19 @@ use crate::world;
 /// The time between two events of a stream, in which a fault can end it.
 const EVENT_GAP: Duration = Duration::from_millis(1);
 
-pub(super) async fn serve(api: Api) {
+const HTTP_PORT: u16 = 80;
+
+pub(super) async fn serve(api: Api, further_port: Option<NonZeroU16>) {
     let api = Rc::new(RefCell::new(api));
-    let listener = TcpListener::bind("0.0.0.0:80").await.expect("a new host has free ports");
+    if let Some(port) = further_port.map(NonZeroU16::get).filter(|port| *port != HTTP_PORT) {
+        drop(tokio::task::spawn_local(listen(port, Rc::clone(&api))));
+    }
+    listen(HTTP_PORT, api).await;
+}
+
+async fn listen(port: u16, api: Rc<RefCell<Api>>) {
+    let address = format!("0.0.0.0:{port}");
+    let listener = TcpListener::bind(&*address).await.expect("a new host has free ports");
     loop {
         match listener.accept().await {
             Ok((stream, peer)) => {

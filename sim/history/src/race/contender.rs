@@ -27,6 +27,11 @@ impl<'a> Contender<'a> {
         &self.history.operations[self.first]
     }
 
+    /// Whether a call has given a worker this job.
+    pub(super) fn is_claim(&self, call: usize) -> bool {
+        self.is_job && self.calls.first() == Some(&call)
+    }
+
     /// The time from its start to its last response.
     pub fn length_ns(&self) -> u64 {
         let ends_ns = self.calls.iter().map(|call| self.history.operations[*call].end_ns());

@@ -34,7 +34,9 @@ pub fn bytes_beside(request: &Contender<'_>, other: &Contender<'_>) -> Option<By
     let calls = request.history.operations[..request.first].iter();
     let calls = calls.filter(|call| call.host.kind == HostKind::Client);
     let (known, unknown): (Vec<_>, Vec<_>) = calls.partition(|call| call.at_ns < earlier.at_ns);
-    let is_copy = !other.is_job && bytes == earlier.sent.concat();
+    // A double click sends a request twice at once, but does not compare the responses.
+    let is_copy =
+        bytes == earlier.sent.concat() && request.history.outcomes[request.first].is_applied;
     (!is_copy && !uses_later_value(&bytes, &known, &unknown, earlier)).then_some(bytes)
 }
 

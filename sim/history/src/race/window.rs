@@ -40,6 +40,8 @@ pub struct Footprint<'a> {
     statements: Vec<Statement>,
     /// The compared tables that it writes or tries to, each with the index of the statement.
     written: Vec<(String, usize)>,
+    /// The compared tables that its queries address.
+    read_tables: Words,
     /// The compared tables of files that it has changed.
     file_tables: Words,
     request_values: Words,
@@ -83,6 +85,7 @@ impl<'a> Footprint<'a> {
         let History { operations, row_writes, .. } = contender.history;
         let mut statements = Vec::new();
         let mut written = Vec::new();
+        let mut read_tables = Words::new();
         for &call in contender.calls.iter().filter(|call| is_statement(&operations[**call])) {
             let statement = &operations[call];
             let (Some(request), Some(store)) = (&statement.request, &statement.peer) else {
@@ -92,14 +95,17 @@ impl<'a> Footprint<'a> {
             let mut values = words_of(&statement.sent);
             let text = request.shape.to_lowercase();
             values.retain(|value| !text.contains(&value.to_lowercase()));
-            let is_claim = contender.is_job && call == contender.calls[0];
-            let is_read = is_claim || !changes_data(statement);
+            let is_read = contender.is_claim(call) || !changes_data(statement);
             statements.push(Statement { call, names, values, is_read });
-            if request.writes && is_compared(&store.role, &request.target) {
+            if request.target.is_empty() || !is_compared(&store.role, &request.target) {
+                continue;
+            }
+            if request.writes {
                 written.push((bare_name(&request.target), call));
+            } else {
+                read_tables.insert(bare_name(&request.target));
             }
         }
-        written.retain(|(table, _)| !table.is_empty());
         let start = contender.start();
         let is_own = |write: &&RowWrite| {
             write.call.is_none()
@@ -111,6 +117,7 @@ impl<'a> Footprint<'a> {
         Self {
             statements,
             written,
+            read_tables,
             file_tables: file_tables.collect(),
             request_values: words_of(&start.sent),
             contender,
@@ -127,11 +134,15 @@ impl<'a> Footprint<'a> {
 
     /// The windows in which a rival could make this contender's write stale. They are in order.
     pub fn windows(&self, rival: &Footprint<'_>) -> Vec<Window> {
-        // A rival that was refused has only read the table, but would write it at another time.
-        let is_refused = !rival.has_changed_rows();
-        let own_tables = self.written.iter().filter(|_| is_refused);
+        let mut tables: BTreeSet<_> = rival.written.iter().map(|(table, _)| table).collect();
+        // A rival that was refused has only read what this one wrote. At another time, it might write any table that this one reads.
+        let is_read =
+            |table: &&String| rival.statements.iter().any(|one| one.names.contains(*table));
+        if !rival.has_changed_rows() && self.written.iter().any(|(table, _)| is_read(&table)) {
+            tables.extend(self.written.iter().map(|(table, _)| table).chain(&self.read_tables));
+        }
         let mut windows = Vec::new();
-        for (table, _) in rival.written.iter().chain(own_tables) {
+        for table in tables {
             windows.extend(self.reads_of(table).filter_map(|read| self.window(read, table, rival)));
         }
         windows.sort_by_key(|window| (window.held, Reverse(window.shared_count)));
@@ -148,11 +159,9 @@ impl<'a> Footprint<'a> {
     /// The last and the first read of a table before the contender changes it. Either may be the one that decides.
     fn reads_of(&self, table: &str) -> impl Iterator<Item = &Statement> {
         let operations = &self.contender.history.operations;
-        let is_claim = |call: &usize| self.contender.is_job && *call == self.contender.calls[0];
-        let mut changes = self
-            .written
-            .iter()
-            .filter(|(own, call)| own == table && !operations[*call].is_idle && !is_claim(call));
+        let mut changes = self.written.iter().filter(|(own, call)| {
+            own == table && !operations[*call].is_idle && !self.contender.is_claim(*call)
+        });
         let changed_at = changes.next().map_or(usize::MAX, |(_, call)| *call);
         let reads = self.statements.iter().filter(|one| one.is_read && one.names.contains(table));
         let reads: Vec<_> = reads.filter(|read| read.call < changed_at).collect();
@@ -167,9 +176,9 @@ impl<'a> Footprint<'a> {
             later.find(|call| changes_data(&operations[*call]) && !operations[*call].is_idle)?;
         let others = || rival.statements.iter().filter(|one| one.names.contains(table));
         let is_written = |one: &&Statement| rival.written.iter().any(|(_, call)| *call == one.call);
-        let rival_call = others().find(is_written).or(others().next())?.call;
+        let rival_call = others().find(is_written).or(others().next()).map(|one| one.call);
         let shared = others().map(|other| other.values.intersection(&read.values).count());
-        Some(Window { held, rival_call: Some(rival_call), shared_count: shared.max().unwrap_or(0) })
+        Some(Window { held, rival_call, shared_count: shared.max().unwrap_or(0) })
     }
 
     /// The rival reads while this contender commits.

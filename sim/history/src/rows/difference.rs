@@ -33,6 +33,8 @@ pub struct RowDifference {
     pub columns: Vec<String>,
     /// Whether it is extra, and equal to a row of the reference.
     pub is_copy: bool,
+    /// Whether another row of the run also has its ids, and no two of the reference have the same.
+    pub(crate) has_twin: bool,
     /// The compared values of `own`, or else of `usual`.
     pub(crate) values: Row,
 }
@@ -46,9 +48,11 @@ impl RowDifference {
         })
     }
 
-    /// Whether any compared value says more than that it is present, or that some replica wrote it.
+    /// Whether any compared value says more than that it is present, or that some replica wrote it. The ids of a
+    /// twin do.
     pub(crate) fn has_content(&self) -> bool {
-        self.values.iter().flatten().any(|value| value != MASK && !value.ends_with("-N"))
+        self.has_twin
+            || self.values.iter().flatten().any(|value| value != MASK && !value.ends_with("-N"))
     }
 }
 
@@ -132,8 +136,13 @@ pub(super) fn differing_rows(
     usual: &[Masked<'_>],
     layout: &TableLayout,
 ) -> Vec<RowDifference> {
-    let extra = unmatched(own, usual);
-    let mut missing = unmatched(usual, own);
+    let mut missing = unmatched(usual, own, |_| false);
+    if missing.is_empty() && own.len() == usual.len() {
+        return Vec::new();
+    }
+    let twins = if twins(usual).is_empty() { twins(own) } else { Vec::new() };
+    let is_twin = |row: &Masked<'_>| twins.iter().any(|twin| std::ptr::eq(*twin, row.row));
+    let extra = unmatched(own, usual, is_twin);
     let known: BTreeSet<_> = usual.iter().map(|row| &row.values).collect();
     let is_only_pair = extra.len() == 1 && missing.len() == 1;
     let mut rows = Vec::new();
@@ -156,6 +165,7 @@ pub(super) fn differing_rows(
             usual: partner.map(fields),
             columns: columns.collect(),
             is_copy: partner.is_none() && known.contains(&row.values),
+            has_twin: is_twin(row),
             values: row.values.clone(),
         });
     }
@@ -165,6 +175,7 @@ pub(super) fn differing_rows(
         usual: Some(fields(row)),
         columns: Vec::new(),
         is_copy: false,
+        has_twin: false,
         values: row.values.clone(),
     }));
     rows
@@ -179,11 +190,33 @@ fn differ(own: Option<&str>, usual: Option<&str>) -> bool {
 
 /// The rows that are left once each of `others` has taken an equal one. A row that is also equal before masking
 /// is taken first, so that a report shows the right ids.
-fn unmatched<'a, 'b>(rows: &'a [Masked<'b>], others: &'a [Masked<'_>]) -> Vec<&'a Masked<'b>> {
+fn unmatched<'a, 'b>(
+    rows: &'a [Masked<'b>],
+    others: &'a [Masked<'_>],
+    is_twin: impl Fn(&Masked<'_>) -> bool,
+) -> Vec<&'a Masked<'b>> {
     let keyed: BTreeSet<_> = others.iter().map(|other| (key(other), &other.values)).collect();
     let mut left: Vec<_> = rows.iter().collect();
-    left.sort_by_cached_key(|row| !keyed.contains(&(key(row), &row.values)));
+    left.sort_by_cached_key(|row| (is_twin(row), !keyed.contains(&(key(row), &row.values))));
     surplus(left, others.iter().map(|other| &other.values), |row| &row.values)
+}
+
+/// The rows that repeat an earlier one, also in the ids that are otherwise not compared.
+fn twins<'a>(rows: &[Masked<'a>]) -> Vec<&'a Row> {
+    let mut seen = BTreeSet::new();
+    let mut twins = Vec::new();
+    for Masked { table, row, values } in rows {
+        let links = table
+            .columns
+            .iter()
+            .zip(*row)
+            .filter(|(column, _)| !column.is_serial && column.may_refer());
+        let ids: Vec<_> = links.filter_map(|(_, id)| id.as_ref()).collect();
+        if !ids.is_empty() && !seen.insert((values, ids)) {
+            twins.push(*row);
+        }
+    }
+    twins
 }
 
 fn key<'a>(row: &Masked<'a>) -> Vec<&'a Option<String>> {

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_standin::words;
-use holdover_wire::field_name;
 
 use super::links::{self, Link};
 use super::table::{Column, Extent, Row, Table, date_of};
@@ -115,13 +114,12 @@ impl TableLayout {
 
 /// Whether a column has numbers that name a row, whether or not its schema says so.
 fn is_id(column: &Column, replicas: &[&Table]) -> bool {
-    let is_named = field_name::split(&column.name).last().is_some_and(|word| word == "id");
     let has_only_numbers = replicas.iter().all(|table| {
         let place = table.columns.iter().position(|own| own.name == column.name);
         let mut values = table.rows.iter().filter_map(|row| row.get(place?)?.as_ref());
         values.all(|value| value.parse::<i64>().is_ok())
     });
-    column.is_serial || (column.parent.is_some() || is_named) && has_only_numbers
+    column.is_serial || column.may_refer() && has_only_numbers
 }
 
 pub(super) fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {

@@ -33,6 +33,14 @@ pub struct Column {
     pub waiting_values: Vec<String>,
 }
 
+impl Column {
+    /// Whether its foreign key or its name says that it has the id of something.
+    pub(crate) fn may_refer(&self) -> bool {
+        self.parent.is_some()
+            || field_name::split(&self.name).last().is_some_and(|word| word == "id")
+    }
+}
+
 /// The part of a table that was read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Extent {

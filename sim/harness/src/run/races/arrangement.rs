@@ -24,13 +24,6 @@ const TAIL_NS: u64 = 5_000_000_000;
 /// A job that is held for longer could lose its lease.
 const JOB_DELAY_NS_MAX: u64 = 3_000_000_000;
 
-/// The contender that comes first.
-#[derive(Clone, Copy)]
-pub(super) enum Order {
-    RivalFirst,
-    HeldFirst,
-}
-
 enum Entry {
     Request(RecordedRequest),
     /// The link and the usual time of its first statement.
@@ -41,6 +34,8 @@ pub(super) struct Arrangement {
     /// The held contender and its rival.
     entries: [Entry; 2],
     lengths_ns: [u64; 2],
+    /// The requests that lead up to a job which follows its rival.
+    prelude: Vec<Start>,
     /// The time at which the clients stop.
     stop_ns: u64,
     /// The earliest time at which both could start.
@@ -56,17 +51,19 @@ impl Arrangement {
         let entry = |index: usize| {
             let (scene, own) = sides[index];
             let start = own.start();
-            let hosts = [start.host.name.to_string(), start.peer_name()?.into()];
             if own.is_job {
-                return Some(Entry::Job(hosts, start.at_ns));
+                let link = [start.host.name.to_string(), start.peer_name()?.into()];
+                return Some(Entry::Job(link, start.at_ns));
             }
-            let (client, server, _) = scene.observation.calls[own.first].connection;
             let bytes = race::bytes_beside(own, sides[1 - index].1)?;
             // A server with one worker would only queue the rival. A file is on one replica.
             let prefers_replica =
                 index == 1 && call != held.first && start.peer_name() == held.start().peer_name();
-            let addresses = [client, server];
-            Some(Entry::Request(RecordedRequest { hosts, addresses, bytes, prefers_replica }))
+            Some(Entry::Request(RecordedRequest {
+                bytes,
+                prefers_replica,
+                ..scene.recorded(own.first)
+            }))
         };
         let starts_ns = [held, rival].map(|one| one.start().at_ns);
         let stop_ns = starts_ns[0].min(starts_ns[1]);
@@ -75,7 +72,11 @@ impl Arrangement {
         if held.is_job && rival.is_job && start_ns - stop_ns > JOB_DELAY_NS_MAX {
             return None;
         }
+        let timetables = sides.iter().filter_map(|(scene, _)| scene.recipe.timetable.as_ref());
+        let mut prelude: Vec<_> = timetables.flat_map(|one| one.starts.clone()).collect();
+        prelude.retain(|start| matches!(start, Start::Request(_, at_ns) if *at_ns < start_ns));
         Some(Self {
+            prelude,
             entries: [entry(0)?, entry(1)?],
             lengths_ns: [held, rival]
                 .map(|one| one.length_ns() + if one.is_job { JOB_MARGIN_NS } else { MARGIN_NS }),
@@ -106,24 +107,32 @@ impl Arrangement {
         self.timetable([(0, 0), (1, self.lead_ns)], Start::Request)
     }
 
-    /// Everything starts `shift_ns` later.
-    pub(super) fn serial(&self, order: Order, shift_ns: u64) -> Timetable {
-        let offsets_ns = self.offsets_ns(order).map(|(index, ns)| (index, ns + shift_ns));
+    /// The order that starts with the contender with the index `first`. Everything starts `shift_ns` later.
+    pub(super) fn serial(&self, first: usize, shift_ns: u64) -> Timetable {
+        let offsets_ns = self.offsets_ns(first).map(|(index, ns)| (index, ns + shift_ns));
         self.timetable(offsets_ns, Start::NextRequest)
     }
 
+    /// The run without the other contender, which must be a request.
+    pub(super) fn alone(&self, index: usize) -> Timetable {
+        let mut timetable = self.serial(index, 0);
+        timetable.starts.pop();
+        timetable
+    }
+
     /// The index of each contender in turn, with the time of its start.
-    fn offsets_ns(&self, order: Order) -> [(usize, u64); 2] {
+    fn offsets_ns(&self, first: usize) -> [(usize, u64); 2] {
         let [held_ns, rival_ns] = self.lengths_ns;
-        match order {
-            Order::RivalFirst => [(1, self.lead_ns), (0, HOLD_NS.max(self.lead_ns + rival_ns))],
-            Order::HeldFirst => [(0, HOLD_NS), (1, HOLD_NS + held_ns)],
+        if first == 0 {
+            [(0, HOLD_NS), (1, HOLD_NS + held_ns)]
+        } else {
+            [(1, self.lead_ns), (0, HOLD_NS.max(self.lead_ns + rival_ns))]
         }
     }
 
     /// Whether a reference has its order. Another worker may take a job whose claim is held back.
-    pub(super) fn is_kept(&self, order: Order, reference: &History) -> bool {
-        let [_, (second, second_ns)] = self.offsets_ns(order);
+    pub(super) fn is_kept(&self, first: usize, reference: &History) -> bool {
+        let [_, (second, second_ns)] = self.offsets_ns(first);
         let Entry::Job(..) = self.entries[second] else { return true };
         let early = race::jobs(reference).into_iter().filter(|job| {
             let claimed_ns = job.start().end_ns();
@@ -145,6 +154,6 @@ impl Arrangement {
             }
         });
         let end_ns = Some(self.span_ns()[1] + TAIL_NS);
-        Timetable { stop_ns: self.stop_ns, starts: starts.into(), end_ns }
+        Timetable { stop_ns: self.stop_ns, starts: [&self.prelude[..], &starts].concat(), end_ns }
     }
 }

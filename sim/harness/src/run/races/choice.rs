@@ -26,7 +26,7 @@ const WINDOWS_MAX: usize = 3;
 /// The contenders of one site that are paired with others.
 const ALIKE_MAX: usize = 6;
 
-/// The requests before which the workload is cut short, to find the jobs that they may cancel. Each costs a run.
+/// The requests that are left out in turn, to find the later jobs with which they may race. Each costs a run.
 const CUTS_MAX: usize = 2;
 
 /// A race that a plan can name.
@@ -97,10 +97,10 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
     let Some(stage) = Stage::of(&references) else { return Vec::new() };
     let databases = system.databases(&plan.work);
     let whole = &stage.whole;
-    let request_count = stage.requests_ns.len();
+    let request_count = stage.requests.len();
     let requests = Entrant::sample(whole, race::requests(&whole.history), 0, &databases);
     let jobs = Entrant::sample(whole, race::jobs(&whole.history), request_count, &databases);
-    let cuts = cuts(&stage, &requests);
+    let cuts = cuts(&stage, &requests, !jobs.is_empty());
     let mut pairs = Vec::new();
     for (index, one) in requests.iter().enumerate() {
         pairs.extend(requests[..index].iter().map(|other| [other, one]));
@@ -125,17 +125,22 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
     best(&pairs)
 }
 
-/// The requests that change a table which workers read, each with the run that stops before it.
-fn cuts<'a, 'b>(stage: &Stage<'_>, requests: &'b [Entrant<'a>]) -> Vec<(&'b Entrant<'a>, Scene)> {
+/// The requests that change a table which workers read, each with the run that lacks it.
+fn cuts<'a, 'b>(
+    stage: &Stage<'_>,
+    requests: &'b [Entrant<'a>],
+    has_jobs: bool,
+) -> Vec<(&'b Entrant<'a>, Scene)> {
     let polled = race::polled_names(&stage.whole.history);
     let mut sites = BTreeSet::new();
-    // The first request has no job to cancel.
-    let updates = requests.iter().skip(1).filter(|request| {
+    // Only an earlier request can have left a job to cancel.
+    let updates = requests.iter().skip(usize::from(!has_jobs)).filter(|request| {
         request.footprint.updates_any(&polled)
             && sites.insert(site_name(request.contender().start()))
     });
-    let scenes =
-        updates.take(CUTS_MAX).map(|request| Some((request, stage.cut(request.start_ns())?)));
+    let scenes = updates
+        .take(CUTS_MAX)
+        .map(|request| Some((request, stage.without(request.contender().first)?)));
     scenes.flatten().collect()
 }
 
@@ -172,7 +177,7 @@ fn candidate(held: &Entrant<'_>, rival: &Entrant<'_>, window: &Window) -> Option
     let write = &held.scene.history.operations[window.held];
     let kind = ProxyFaultKind::Race(rival.number.try_into().ok()?);
     let fault = ProxyFault::new(&*write.host.name, write.peer_name()?, kind).into();
-    // The packets of a run that is cut short have other numbers.
+    // The packets of a run that lacks a request have other numbers.
     let packet = if held.scene.recipe.timetable.is_some() {
         let request = rival.contender();
         rival.scene.packet(window.rival_call.unwrap_or(request.first))?

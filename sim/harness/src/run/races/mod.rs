@@ -16,6 +16,7 @@ use holdover_history::race::Contender;
 
 use super::recipe::Recipe;
 use super::references::{self, References};
+use super::timetable::Timetable;
 use crate::database::Database;
 use crate::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
@@ -23,7 +24,7 @@ use crate::stand_in::facts::Fact;
 use crate::system::AnySystem;
 use crate::wire::{self, site_role};
 use crate::world::{UnknownHost, World};
-use arrangement::{Arrangement, Order};
+use arrangement::Arrangement;
 pub(crate) use choice::candidates;
 use stage::{Scene, Stage};
 
@@ -111,8 +112,7 @@ impl Race {
         }
     }
 
-    fn reference(&self, order: Order, shift_ns: u64) -> Recipe {
-        let timetable = self.arrangement.serial(order, shift_ns);
+    fn reference(&self, timetable: Timetable) -> Recipe {
         Recipe { timetable: Some(timetable), has_anchors: false, ..self.scene.recipe.clone() }
     }
 }

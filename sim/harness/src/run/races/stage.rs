@@ -1,7 +1,7 @@
 //! The fault-free runs from which contenders are taken.
 //!
 //! A request may keep a job from running, as a cancellation does. So a job that follows its rival is taken from a run
-//! whose clients stop before that request. That also leaves out the jobs which the request causes.
+//! without that request. That also leaves out the jobs which the request causes.
 
 use std::sync::Arc;
 
@@ -12,9 +12,10 @@ use crate::fault::Trigger;
 use crate::plan::Plan;
 use crate::run::recipe::Recipe;
 use crate::run::references::References;
-use crate::run::timetable::Timetable;
+use crate::run::timetable::{Start, Timetable};
 use crate::system::references::Observation;
 use crate::wire::Site;
+use crate::world::RecordedRequest;
 
 /// One fault-free run.
 #[derive(Clone)]
@@ -31,6 +32,18 @@ impl Scene {
             Recipe { has_anchors: true, ..Recipe::exact(plan, references.wait, timetable) };
         let observation = references.observe(&recipe);
         Some(Self { history: observation.history.clone()?, recipe, observation })
+    }
+
+    /// A client's request, for another run to send.
+    pub(super) fn recorded(&self, request: usize) -> RecordedRequest {
+        let call = &self.observation.calls[request];
+        let (client, server, _) = call.connection;
+        RecordedRequest {
+            hosts: [call.client.to_string(), call.server.to_string()],
+            addresses: [client, server],
+            bytes: call.data.clone(),
+            prefers_replica: false,
+        }
     }
 
     /// The trigger at a call, by its site. `None` if it has none.
@@ -67,30 +80,34 @@ impl Scene {
     }
 }
 
-/// The whole fault-free run of a plan, and the means to cut it short.
+/// The whole fault-free run of a plan, and the means to leave a request out.
 pub(super) struct Stage<'a> {
     references: &'a References<'a>,
     pub(super) whole: Scene,
-    /// The time of each request, by its number less one.
-    pub(super) requests_ns: Vec<u64>,
+    /// The index of each request, by its number less one.
+    pub(super) requests: Vec<usize>,
 }
 
 impl<'a> Stage<'a> {
     pub(super) fn of(references: &'a References<'a>) -> Option<Self> {
         let whole = Scene::of(references, None)?;
-        let requests_ns =
-            race::requests(&whole.history).iter().map(|one| one.start().at_ns).collect();
-        Some(Self { references, whole, requests_ns })
+        let requests = race::requests(&whole.history).iter().map(|one| one.first).collect();
+        Some(Self { references, whole, requests })
     }
 
-    /// The run whose clients stop before a time.
-    pub(super) fn cut(&self, stop_ns: u64) -> Option<Scene> {
-        Scene::of(self.references, Some(Timetable::ending_before(stop_ns)))
+    /// The run without the request with this index. The clients stop there, and the later requests are sent for them.
+    pub(super) fn without(&self, request: usize) -> Option<Scene> {
+        let at_ns = |call: usize| self.whole.history.operations[call].at_ns;
+        let later = self.requests.iter().filter(|other| **other > request);
+        let starts = later.map(|other| Start::Request(self.whole.recorded(*other), at_ns(*other)));
+        let timetable =
+            Timetable { starts: starts.collect(), ..Timetable::ending_before(at_ns(request)) };
+        Scene::of(self.references, Some(timetable))
     }
 
     /// The rival with a number. Jobs follow the requests of the whole run.
     pub(super) fn rival<'b>(&self, scene: &'b Scene, number: usize) -> Option<Contender<'b>> {
-        match number.checked_sub(self.requests_ns.len() + 1) {
+        match number.checked_sub(self.requests.len() + 1) {
             Some(index) => race::jobs(&scene.history).into_iter().nth(index),
             None => race::requests(&scene.history).into_iter().nth(number.checked_sub(1)?),
         }
@@ -101,9 +118,9 @@ impl<'a> Stage<'a> {
         let held = self.whole.contender_at(trigger).map(|(held, _)| held);
         let rival = self.rival(&self.whole, number);
         let scene_of = |job: Option<&Contender<'_>>, request: Option<&Contender<'_>>| {
-            let request_ns = request.filter(|one| !one.is_job)?.start().at_ns;
-            let is_usual = job.is_some_and(|job| !job.is_job || job.start().at_ns < request_ns);
-            if is_usual { None } else { self.cut(request_ns) }
+            let request = request.filter(|one| !one.is_job)?;
+            let is_usual = job.is_some_and(|job| !job.is_job || job.first < request.first);
+            if is_usual { None } else { self.without(request.first) }
         };
         [scene_of(held.as_ref(), rival.as_ref()), scene_of(rival.as_ref(), held.as_ref())]
             .map(|scene| scene.unwrap_or_else(|| self.whole.clone()))

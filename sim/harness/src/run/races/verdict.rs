@@ -7,7 +7,6 @@ use std::time::Duration;
 use holdover_history::History;
 use holdover_history::rules::races::{RaceJudge, RaceViolation};
 
-use super::arrangement::Order;
 use super::{Lack, Race};
 use crate::database::race_wording::RaceWording;
 use crate::plan::Plan;
@@ -23,9 +22,6 @@ use crate::stand_in::question::Question;
 use crate::system::AnySystem;
 
 const RULE: DefaultRule = DefaultRule::SameData;
-
-/// Most races end as the first of these does, and then need no other reference.
-const ORDERS: [Order; 2] = [Order::RivalFirst, Order::HeldFirst];
 
 /// An order is repeated this much later, which reveals the columns that have a time.
 const SHIFT_NS: u64 = 1_300_000_000;
@@ -50,16 +46,25 @@ impl Course {
             Ok(()) | Err(Finding::OutOfSteps { .. }) => {}
             Err(finding) => {
                 // A rule may expect the order in which the test sends its requests.
-                let passes =
-                    |order| references.observe(&race.reference(order, 0)).failure.is_none();
-                return if ORDERS.into_iter().all(passes) { Err(finding) } else { Ok(()) };
+                let passes = |first| {
+                    let recipe = race.reference(race.arrangement.serial(first, 0));
+                    references.observe(&recipe).failure.is_none()
+                };
+                if (0..2).all(passes) {
+                    return Err(finding);
+                }
+                self.note_unjudged(race, "it breaks a rule, but so does one of its serial orders");
+                return Ok(());
             }
         }
         if system.skips_verdict() {
             return Ok(());
         }
         self.judged.insert(RULE.name().into(), false);
-        let Some(history) = self.history_with_rows(&references) else { return Ok(()) };
+        let Some(history) = self.history_with_rows(&references) else {
+            self.note_unjudged(race, "the rows could not be read");
+            return Ok(());
+        };
         match compare(race, &history, &references) {
             Ok(finds) => {
                 self.count_as_judged(RULE);
@@ -69,10 +74,14 @@ impl Course {
                 failure.map_or(Ok(()), |failure| Err(Finding::Broken(self.fail_with(failure))))
             }
             Err(reason) => {
-                self.rows.facts.insert(Lack { host: race.store.clone(), reason }.fact());
+                self.note_unjudged(race, reason);
                 Ok(())
             }
         }
+    }
+
+    fn note_unjudged(&mut self, race: &Race, reason: &'static str) {
+        self.rows.facts.insert(Lack { host: race.store.clone(), reason }.fact());
     }
 
     /// The failure, unless it is known or doubtful.
@@ -138,30 +147,31 @@ fn compare(race: &Race, run: &History, references: &References<'_>) -> Result<Fi
     let arrangement = &race.arrangement;
     let requests = arrangement.requests().map(|request| Some(&request?.bytes));
     let mut judge = RaceJudge::new(&baseline, requests, arrangement.span_ns());
-    if !judge.is_complete(run) {
-        return Err("a request got no response");
-    }
-    let observe = |judge: &RaceJudge<'_>, order, shift_ns| {
-        let history = references.observe(&race.reference(order, shift_ns)).history.clone();
-        let history = history.filter(|history| judge.is_complete(history));
-        history.ok_or("one of its serial orders failed")
+    let observe = |timetable| references.observe(&race.reference(timetable)).history.clone();
+    let serial = |judge: &RaceJudge<'_>, first, shift_ns| {
+        let history = observe(arrangement.serial(first, shift_ns));
+        history
+            .filter(|history| judge.is_complete(history))
+            .ok_or("one of its serial orders failed")
     };
-    let first = observe(&judge, ORDERS[0], 0)?;
-    if judge.is_like(run, &first) {
+    let alone = |index| observe(arrangement.alone(index));
+    // Most races end like this, and then need no other reference.
+    let rival_first = serial(&judge, 1, 0)?;
+    if judge.is_like(run, &rival_first) {
         return Ok(None);
     }
-    let orders = [first, observe(&judge, ORDERS[1], 0)?];
+    let orders = [serial(&judge, 0, 0)?, rival_first];
     let usual = orders.each_ref().map(|history| &**history);
-    if judge.violation(run, usual).is_none() {
-        return Ok(None);
+    if judge.violation(run, usual, &alone).is_none() {
+        return if judge.is_complete(run) { Ok(None) } else { Err("a request got no response") };
     }
-    for (order, history) in ORDERS.into_iter().zip(&orders) {
-        if !arrangement.is_kept(order, history) {
+    for (first, history) in orders.iter().enumerate() {
+        if !arrangement.is_kept(first, history) {
             return Err("another worker took its job in one of the serial orders");
         }
-        let shifted = observe(&judge, order, SHIFT_NS)?;
+        let shifted = serial(&judge, first, SHIFT_NS)?;
         judge.narrow(&[Arc::clone(history), shifted]);
     }
     let statuses = [run, usual[0], usual[1]].map(|history| judge.statuses(history));
-    Ok(judge.violation(run, usual).map(|violation| (violation, statuses)))
+    Ok(judge.violation(run, usual, &alone).map(|violation| (violation, statuses)))
 }

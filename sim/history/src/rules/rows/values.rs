@@ -91,13 +91,15 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     }
 }
 
-/// Whether a column is named like a version or a count of attempts.
-pub(in crate::rules) fn counts_attempts(column: &str) -> bool {
-    field_name::split(column).iter().any(|word| words::is_among(word, ATTEMPT_COLUMNS))
+/// Whether a column is named like a version or a count of attempts, as `retry_count` is and `token_balance` is not.
+pub(in crate::rules) fn is_counter_of_attempts(column: &str) -> bool {
+    let mut names = field_name::split(column);
+    names.pop_if(|last| words::is_among(last, "count number num no id seq"));
+    names.last().is_some_and(|word| words::is_among(word, ATTEMPT_COLUMNS))
 }
 
 fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence<'_>) -> Reading {
-    let is_named = counts_attempts(column);
+    let is_named = is_counter_of_attempts(column);
     // The write to a file does not list its times.
     let is_time = own.or(usual).and_then(date_of).is_some();
     let may_set = |write: &&RowWrite| {

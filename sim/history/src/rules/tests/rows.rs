@@ -283,3 +283,10 @@ fn only_a_removal_after_the_last_work_is_a_teardown() {
     assert!(ends_early(&[INSERT, "TRUNCATE orders", "DROP TABLE orders"]));
     assert!(!ends_early(&["DROP DATABASE test_shop", INSERT, "TRUNCATE orders", INSERT]));
 }
+
+#[test]
+fn a_row_that_has_only_ids_is_doubled_if_those_repeat() {
+    let twice = |own| judge((&["charges: order_id, 1, 2"], &[INSERT]), (&[own], &[INSERT, INSERT]));
+    assert_eq!(twice("charges: order_id, 1, 1, 2"), ["repeated"]);
+    assert_eq!(twice("charges: order_id, 1, 2, 3"), ["repeated?"]);
+}
