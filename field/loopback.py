@@ -121,6 +121,24 @@ class Postgres:
         return subprocess.check_output(["psql", "-XAtc", sql, self.url], text=True).strip()
 
 
+class Mariadb:
+    """A new server without passwords, which has the database `app`."""
+
+    def __init__(self, stack: ExitStack) -> None:
+        directory, self.port = stack.enter_context(tempfile.TemporaryDirectory()), free_port()
+        options = ["--no-defaults", f"--datadir={directory}", "--innodb-log-file-size=4M"]
+        options += ["--user=root"] if os.getuid() == 0 else []
+        options += [f"--bind-address={HOST}", f"--port={self.port}", f"--socket={directory}/socket"]
+        Path(directory, "app").mkdir()
+        server = Process(stack, "/usr/sbin/mariadbd", *options, "--skip-grant-tables")
+        if not server.prints("ready for connections"):
+            sys.exit(server.output)
+
+    def query(self, sql: str) -> str:
+        client = ["mariadb", "--no-defaults", "-BN", f"--host={HOST}", f"--port={self.port}", "app"]
+        return subprocess.check_output(client, input=sql, text=True).strip()
+
+
 class Proxy:
     """Forwards TCP to `target`, but closes one connection instead of forwarding a response.
 

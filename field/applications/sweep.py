@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import tomllib
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,11 +18,38 @@ TARGET = HERE.parent / "target/applications"
 ENVIRONMENT = os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
 
 
+def install_pip(pins: Path, packages: Path) -> None:
+    pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps"]
+    subprocess.run([*pip, f"--target={packages}", f"--requirement={pins}"], check=True)
+
+
+def install_npm(pins: Path, _: Path) -> None:
+    npm = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts"]
+    subprocess.run([*npm, "--omit=optional"], cwd=pins.parent, check=True)
+
+
+def unpack_debian(pins: Path, packages: Path) -> None:
+    """An installation would also start the server."""
+    with tempfile.TemporaryDirectory() as downloads:
+        download = ["apt-get", "-qq", "download", *pins.read_text().split()]
+        subprocess.run(download, cwd=downloads, check=True)
+        for archive in Path(downloads).iterdir():
+            subprocess.run(["dpkg", "--extract", archive, packages], check=True)
+
+
+INSTALLERS = {
+    "requirements.txt": install_pip,
+    "package.json": install_npm,
+    "debian.txt": unpack_debian,
+}
+
+
 @dataclass
 class Application:
     name: str
     broken: list[str]
     runs: int | None = None
+    default_search: bool = False
 
     @property
     def directory(self) -> Path:
@@ -29,19 +57,22 @@ class Application:
 
     def install(self) -> None:
         shutil.copytree(HERE / self.name, self.directory, dirs_exist_ok=True)
-        pins, packages = self.directory / "requirements.txt", self.directory / "packages"
+        shutil.copy(HERE / "api.py", self.directory)
+        pins = next(path for name in INSTALLERS if (path := self.directory / name).exists())
+        packages = self.directory / "packages"
         installed = packages / pins.name
         if installed.exists() and installed.read_text() == pins.read_text():
             return
         shutil.rmtree(packages, ignore_errors=True)
-        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps"]
-        subprocess.run([*pip, f"--target={packages}", f"--requirement={pins}"], check=True)
+        INSTALLERS[pins.name](pins, packages)
+        packages.mkdir(exist_ok=True)
         shutil.copy(pins, installed)
 
     def sweep(self, holdover: Path, jobs: int) -> bool:
         # A saved plan would replay its failure, although the search may no longer find it.
         shutil.rmtree(self.directory / "seeds", ignore_errors=True)
-        command = [str(holdover), "sweep", "--depth=effects", "--no-shrink", f"--jobs={jobs}"]
+        command = [str(holdover), "sweep", "--no-shrink", f"--jobs={jobs}"]
+        command += [] if self.default_search else ["--depth=effects"]
         command += ["--json", f"--html={self.directory}.html"]
         command += [f"--seeds={self.runs}"] if self.runs else []
         result = subprocess.run(
@@ -57,13 +88,15 @@ class Application:
         for failure in report["failures"]:
             if failure["class"]:  # Further runs of the same failure have none.
                 print("  {finding} in run {first_failing_run}: {explanation}".format(**failure))
+        for question in report["questions"]:
+            print("  question: {question}".format(**question))
         if {failure["finding"] for failure in report["failures"]} != set(self.broken):
             print(f"  expected {', '.join(self.broken) or 'no failure'}")
             return False
         return bool(self.broken) or result.returncode == 0
 
     def confirm(self) -> bool:
-        if not self.broken:
+        if not (HERE / self.name / "confirm.py").exists():
             return True
         print(f"{self.name}:", flush=True)
         env = ENVIRONMENT | {"PYTHONPATH": f"{HERE.parent}:packages", "no_proxy": "*"}

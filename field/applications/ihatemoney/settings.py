@@ -1,0 +1,6 @@
+import os
+
+SQLALCHEMY_DATABASE_URI = os.environ["DATABASE_URL"]
+SECRET_KEY = "only-for-tests"
+SESSION_COOKIE_SECURE = False
+PASSWORD_HASH_METHOD = "pbkdf2:sha256:1000"
