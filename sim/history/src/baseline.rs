@@ -13,7 +13,7 @@ use crate::history::History;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
-use crate::rows::layout::{Layout, TableId};
+use crate::rows::layout::{Layout, TableId, id_of};
 use crate::text::{common, group};
 use crate::workload::Workload;
 
@@ -48,6 +48,15 @@ impl Baseline {
             write_kinds: WriteKinds::learn(&runs),
             runs,
         }
+    }
+
+    /// Whether the runs end with any value in a column. Otherwise they do not show whether it is random.
+    pub(crate) fn has_values(&self, table: &TableId, column: &str) -> bool {
+        let tables = self.runs.iter().flat_map(|run| run.tables.iter().flatten());
+        tables.filter(|own| own.role == table.0 && id_of(own) == *table).any(|own| {
+            let place = own.columns.iter().position(|own| own.name == column);
+            place.is_some_and(|place| own.rows.iter().any(|row| row[place].is_some()))
+        })
     }
 }
 

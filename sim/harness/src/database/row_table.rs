@@ -97,14 +97,15 @@ fn cut(text: &str) -> String {
     one_line(&format!("{text:.VALUE_CHARS_MAX$}{dots}"))
 }
 
-/// The columns that differ, then the key, and then the others. They keep their order in the table.
+/// The columns that differ, then the key, and then those with content. They keep their order in the table.
 fn shown_columns(rows: &[RowDifference], width_chars: impl Fn(&str) -> usize) -> Vec<&str> {
     let fields = rows.iter().find_map(|row| row.own.as_ref().or(row.usual.as_ref()));
     let mut columns: Vec<_> =
         fields.into_iter().flatten().map(|(column, _)| column).enumerate().collect();
     columns.sort_by_key(|(_, column)| {
         let differs = rows.iter().any(|row| row.columns.contains(&column.name));
-        (!differs, !column.is_key, column.is_time)
+        let is_null = rows.iter().all(|row| row.values_of(&column.name) == [None, None]);
+        (!differs, !column.is_key, is_null || column.is_time, column.may_refer())
     });
     columns.truncate(COLUMNS_SHOWN_MAX);
     let cell_chars = |(_, column): &(usize, &Column)| width_chars(&column.name) + " | ".len();

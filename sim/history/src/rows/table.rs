@@ -13,6 +13,12 @@ pub const ROWS_MAX: usize = 10_000;
 const BOOKKEEPING_TABLES: &str = "session sessions log logs audit audits history attempt attempts lock locks \
     lease leases heartbeat heartbeats token tokens cache runs executions";
 
+/// The last words in the names of tables that keep the versions of another's rows, or their minor attributes.
+const SIDE_TABLES: &str = "version versions revision revisions journal aud";
+
+/// The words that end as `nodeid` does, but name an amount or a flag.
+const NO_IDS: &str = "paid unpaid prepaid repaid valid invalid void bid";
+
 /// The values of a row, as text. `None` is `NULL`.
 pub type Row = Vec<Option<String>>;
 
@@ -35,9 +41,11 @@ pub struct Column {
 
 impl Column {
     /// Whether its foreign key or its name says that it has the id of something.
-    pub(crate) fn may_refer(&self) -> bool {
-        self.parent.is_some()
-            || field_name::split(&self.name).last().is_some_and(|word| word == "id")
+    pub fn may_refer(&self) -> bool {
+        let is_named = |word: &String| {
+            word == "parent" || word.ends_with("id") && !words::is_among(word, NO_IDS)
+        };
+        self.parent.is_some() || field_name::split(&self.name).last().is_some_and(is_named)
     }
 }
 
@@ -108,6 +116,16 @@ pub fn is_bookkeeping_table(name: &str) -> bool {
     field_name::split(name).last().is_some_and(|word| words::is_among(word, BOOKKEEPING_TABLES))
 }
 
+/// Whether a table's name suggests that it only annotates another, as `bill_version` and `wp_postmeta` do. A `journal`
+/// by itself may be a ledger.
+pub(crate) fn is_side_table(name: &str) -> bool {
+    let bare = name.rsplit('.').next().unwrap_or_default();
+    match &field_name::split(bare)[..] {
+        [_, .., last] => words::is_among(last, SIDE_TABLES) || last.ends_with("meta"),
+        _ => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -120,6 +138,14 @@ mod tests {
         for name in ["ders", "public", "other.orders"] {
             assert!(!names_table(name, "shop.public.orders"), "{name}");
         }
+    }
+
+    #[test]
+    fn a_side_table_is_named_after_another() {
+        assert!(
+            ["bill_version", "keyword__journal", "wp_postmeta"].map(is_side_table) == [true; 3]
+        );
+        assert!(["journal", "books.journal", "journal_entries"].map(is_side_table) == [false; 3]);
     }
 
     #[test]

@@ -20,7 +20,8 @@ use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::effects;
 use crate::race;
-use crate::rows::layout::{Layout, id_of};
+use crate::rows::layout::Layout;
+use crate::rows::table::is_side_table;
 use crate::rows::{TableDifference, difference, is_bookkeeping_table};
 use crate::text::{Words, common, words_of};
 use reply::Reply;
@@ -298,14 +299,7 @@ impl<'a> RaceJudge<'a> {
     fn unlearned_cells<'b>(&self, gap: &'b Gap) -> Vec<[&'b str; 2]> {
         let mut cells = Vec::new();
         for table in &gap.tables {
-            let mut usual = self.baseline.runs.iter().flat_map(|run| run.tables.iter().flatten());
-            let usual = usual.find(|usual| id_of(usual) == table.id());
-            let is_empty = |name: &&String| {
-                usual.is_none_or(|usual| {
-                    let place = usual.columns.iter().position(|column| column.name == **name);
-                    usual.rows.iter().all(|row| place.is_none_or(|place| row[place].is_none()))
-                })
-            };
+            let is_empty = |name: &&String| !self.baseline.has_values(&table.id(), name);
             for row in &table.rows {
                 let values = row.columns.iter().filter(is_empty).map(|name| row.values_of(name));
                 cells.extend(values.filter_map(|[own, usual]| Some([own?, usual?])));
@@ -384,13 +378,14 @@ fn landed(run: &History) -> BTreeMap<String, usize> {
     counts
 }
 
-/// Whether only a version differs, or the number of a queue's jobs. A job that is queued twice may still run once.
+/// Whether only a version or a history differs, or the number of a queue's jobs. A job that is queued twice may still run once.
 fn is_minor(table: &TableDifference, claims: &Claims) -> bool {
-    table.rows.iter().all(|row| {
-        if row.columns.is_empty() {
-            claims.is_queue(table)
-        } else {
-            row.columns.iter().all(|column| is_counter_of_attempts(column))
-        }
-    })
+    is_side_table(&table.name)
+        || table.rows.iter().all(|row| {
+            if row.columns.is_empty() {
+                claims.is_queue(table)
+            } else {
+                row.columns.iter().all(|column| is_counter_of_attempts(column))
+            }
+        })
 }

@@ -6,8 +6,12 @@
 
 use std::collections::BTreeSet;
 
+use holdover_standin::words;
+use holdover_wire::field_name;
+
+use super::comparison::Comparison;
 use super::values::has_word;
-use super::{Comparison, RowBreach, RowViolation, compared_writes};
+use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
 use crate::cause::{self, Job};
 use crate::history::History;
@@ -15,6 +19,9 @@ use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
 use crate::rows::{RowWrite, TableDifference, difference, is_bookkeeping_table};
 use crate::rules::violation::Doubt;
+
+/// The last words in the names of tables whose rows say how a call went, and not what it achieved.
+const ATTEMPT_TABLES: &str = "task delivery deliveries";
 
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;
@@ -111,5 +118,8 @@ fn contradicts(comparison: &Comparison<'_, '_>, table: &TableDifference) -> bool
 fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool) -> Option<Doubt> {
     let is_absent = table.rows.iter().any(|row| row.own.is_none());
     let is_wrong = is_owed || is_absent || contradicts(comparison, table);
-    (!is_wrong || comparison.claims.is_queue(table)).then_some(Doubt::Unrecorded)
+    let is_named = field_name::split(&table.name)
+        .last()
+        .is_some_and(|word| words::is_among(word, ATTEMPT_TABLES));
+    (!is_wrong || is_named || comparison.claims.is_queue(table)).then_some(Doubt::Unrecorded)
 }

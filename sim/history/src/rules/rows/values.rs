@@ -4,6 +4,7 @@ use holdover_standin::words;
 use holdover_wire::field_name;
 
 use crate::comparison::replace_words;
+use crate::rows::table::is_side_table;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, is_bookkeeping_table};
 use crate::text::{Words, has_digit};
 
@@ -22,6 +23,8 @@ pub(super) struct Evidence<'a> {
     pub(super) has_new_statement: bool,
     /// See [`Bounds::has_copy`](super::Bounds::has_copy).
     pub(super) has_copy: bool,
+    /// Whether fault-free runs end with values in a column, so that it is known not to be random.
+    pub(super) is_learned: &'a dyn Fn(&str) -> bool,
     /// Whether a client saw an attempt of a request fail.
     pub(super) has_failed_attempt: bool,
     /// Whether workers claim its rows.
@@ -45,7 +48,11 @@ pub(super) enum Reading {
 pub(super) fn read(table: &TableDifference, evidence: &Evidence<'_>) -> Reading {
     let readings = table.rows.iter().map(|row| read_row(row, evidence));
     let reading = readings.max().unwrap_or(Reading::Recorded);
-    if is_bookkeeping_table(&table.name) { reading.min(Reading::MayBeRepeated) } else { reading }
+    if is_bookkeeping_table(&table.name) || is_side_table(&table.name) {
+        reading.min(Reading::MayBeRepeated)
+    } else {
+        reading
+    }
 }
 
 /// Whether the values in which a row differs have one of these words. All those of an extra row differ.
@@ -111,7 +118,7 @@ fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence
             None => is_time,
         };
         if is_named || may_be_bookkeeping { Reading::MayBeRepeated } else { Reading::Repeated }
-    } else if evidence.has_copy && !is_named {
+    } else if evidence.has_copy && !is_named && (evidence.is_learned)(column) {
         Reading::Interleaved
     } else if usual.is_none() && evidence.has_new_statement {
         Reading::Recorded
