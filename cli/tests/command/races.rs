@@ -16,7 +16,7 @@ const SCHEMA: &str = "CREATE DATABASE club;\n\\c club
     CREATE TABLE members AS SELECT 7 id, 'A' AS name, 0 points, 0.0 edited, 1 AS version;
     CREATE TABLE jobs (id int, state text, due timestamptz);";
 
-const LOST_DEPOSIT: &str = "race web -> db with rival 1 at UPDATE members SET name";
+const LOST_DEPOSIT: &str = "race web -> db with rival 1 at UPDATE members SET name, edited";
 
 /// `steps` are the requests of the test.
 fn club(mode: &str, steps: &str) -> TempDir {

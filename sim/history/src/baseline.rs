@@ -50,12 +50,19 @@ impl Baseline {
         }
     }
 
-    /// Whether the runs end with any value in a column. Otherwise they do not show whether it is random.
-    pub(crate) fn has_values(&self, table: &TableId, column: &str) -> bool {
+    /// Whether the runs end with such a value in a column. Otherwise they do not show whether it is random.
+    pub(crate) fn has_value(
+        &self,
+        table: &TableId,
+        column: &str,
+        is_such: impl Fn(&str) -> bool,
+    ) -> bool {
         let tables = self.runs.iter().flat_map(|run| run.tables.iter().flatten());
         tables.filter(|own| own.role == table.0 && id_of(own) == *table).any(|own| {
             let place = own.columns.iter().position(|own| own.name == column);
-            place.is_some_and(|place| own.rows.iter().any(|row| row[place].is_some()))
+            place.is_some_and(|place| {
+                own.rows.iter().any(|row| row[place].as_deref().is_some_and(&is_such))
+            })
         })
     }
 }

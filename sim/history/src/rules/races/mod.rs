@@ -299,7 +299,7 @@ impl<'a> RaceJudge<'a> {
     fn unlearned_cells<'b>(&self, gap: &'b Gap) -> Vec<[&'b str; 2]> {
         let mut cells = Vec::new();
         for table in &gap.tables {
-            let is_empty = |name: &&String| !self.baseline.has_values(&table.id(), name);
+            let is_empty = |name: &&String| !self.baseline.has_value(&table.id(), name, |_| true);
             for row in &table.rows {
                 let values = row.columns.iter().filter(is_empty).map(|name| row.values_of(name));
                 cells.extend(values.filter_map(|[own, usual]| Some([own?, usual?])));

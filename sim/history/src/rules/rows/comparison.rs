@@ -6,7 +6,7 @@ use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::{RowWrite, TableDifference, is_bookkeeping_table, kinds};
+use crate::rows::{RowWrite, TableDifference, date_of, is_bookkeeping_table, kinds};
 use crate::rules::violation::Doubt;
 use crate::text::Words;
 
@@ -123,8 +123,36 @@ impl<'a> Comparison<'a, '_> {
             table: table.clone(),
             write: Some(write),
             is_against_least: self.bounds.least.is_some(),
-            doubt: (is_minor || is_unclear).then_some(Doubt::Rows),
+            doubt: (is_minor || is_unclear || self.has_skipped(write, table, reference))
+                .then_some(Doubt::Rows),
         });
+    }
+
+    /// Whether the work may have taken a shorter way to its end, as a task does that need not wait for its child. Every
+    /// row exists, and has the state that a later write sets.
+    fn has_skipped(
+        &self,
+        lacking: &RowWrite,
+        table: &TableDifference,
+        reference: &History,
+    ) -> bool {
+        let kinds = &self.baseline.write_kinds;
+        let mut later = kinds::writes_to(reference, table).filter(|write| {
+            write.at_ns > lacking.at_ns
+                && kinds.count(self.run, write) >= kinds.count(reference, write)
+        });
+        later.any(|write| {
+            table.rows.iter().all(|row| {
+                let mut equal = row
+                    .own
+                    .iter()
+                    .flatten()
+                    .map(|(column, _)| &column.name)
+                    .filter(|name| !row.columns.contains(name));
+                row.usual.is_some()
+                    && equal.any(|name| write.assigns(name) && lacking.assigns(name))
+            })
+        })
     }
 
     /// Adds what the values of a table show. If work is `unfinished`, only a repetition is another finding.
@@ -154,7 +182,11 @@ impl<'a> Comparison<'a, '_> {
             has_new_statement: kinds::writes_to(run, table)
                 .any(|write| kinds::statement_count(most, write) == 0),
             has_copy,
-            is_learned: &|column| baseline.has_values(&table.id(), column),
+            is_learned: &|column, usual| {
+                let is_text = usual
+                    .is_some_and(|usual| usual.parse::<f64>().is_err() && date_of(usual).is_none());
+                baseline.has_value(&table.id(), column, |value| !is_text || usual == Some(value))
+            },
             has_failed_attempt: run.has_failed_attempt(),
             is_queue: self.claims.is_queue(table),
             new_names: self.new_names,

@@ -23,8 +23,8 @@ pub(super) struct Evidence<'a> {
     pub(super) has_new_statement: bool,
     /// See [`Bounds::has_copy`](super::Bounds::has_copy).
     pub(super) has_copy: bool,
-    /// Whether fault-free runs end with values in a column, so that it is known not to be random.
-    pub(super) is_learned: &'a dyn Fn(&str) -> bool,
+    /// Whether fault-free runs show that the reference's value of a column is not random.
+    pub(super) is_learned: &'a dyn Fn(&str, Option<&str>) -> bool,
     /// Whether a client saw an attempt of a request fail.
     pub(super) has_failed_attempt: bool,
     /// Whether workers claim its rows.
@@ -118,7 +118,7 @@ fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence
             None => is_time,
         };
         if is_named || may_be_bookkeeping { Reading::MayBeRepeated } else { Reading::Repeated }
-    } else if evidence.has_copy && !is_named && (evidence.is_learned)(column) {
+    } else if evidence.has_copy && !is_named && (evidence.is_learned)(column, usual) {
         Reading::Interleaved
     } else if usual.is_none() && evidence.has_new_statement {
         Reading::Recorded

@@ -290,3 +290,18 @@ fn a_row_that_has_only_ids_is_doubled_if_those_repeat() {
     assert_eq!(twice("charges: order_id, 1, 1, 2"), ["repeated"]);
     assert_eq!(twice("charges: order_id, 1, 2, 3"), ["repeated?"]);
 }
+
+#[test]
+fn a_skipped_state_is_a_question_if_the_last_one_is_reached() {
+    let [wait, finish] =
+        ["UPDATE tasks SET state awaits | waiting", "UPDATE tasks SET state | done"];
+    let usual: Side<'_> = (&["tasks: id state awaits, 1 done child"], &[wait, finish]);
+    assert_eq!(
+        judge(usual, (&["tasks: id state awaits, 1 done NULL"], &[finish])),
+        ["unfinished?"]
+    );
+    assert_eq!(
+        judge(usual, (&["tasks: id state awaits, 1 waiting child"], &[wait])),
+        ["unfinished"]
+    );
+}
