@@ -5,8 +5,11 @@ Each sweep is stopped as soon as it reports one of the case's rules, whatever el
 Runs count from 1 and include probes. CPU time is the sweep's own count, which includes its
 programs, its preparation and the run that the stop interrupts.
 
+With --without-rules, the system files lose their rules, and a stand-in replaces each fake of an
+outside API. Only the automatic rules can then find a bug.
+
 The exit code is 1 if a bug is missed, if its first failure has none of its causes, or if a fix
-does not pass all its core faults.
+does not pass all its core faults. Without rules, a case that is not `automatic` may be missed.
 """
 
 import argparse
@@ -19,7 +22,7 @@ import subprocess
 import sys
 import tempfile
 import tomllib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -30,6 +33,18 @@ FIELD = HERE.parent
 # Each base is in a different block of boot seeds.
 BASES = [0, 1000, 2000]
 
+AUTOMATIC_RULES = [
+    "effect-once",
+    "no-stale-overwrite",
+    "one-intent-per-key",
+    "work-finishes",
+    "same-data",
+    "effect-recorded",
+    "done-once",
+    "everything-settles",
+]
+
+TABLE = re.compile(r"^(?=\[)", re.MULTILINE)
 FOUND = re.compile(r"found (\S+) in ")
 CPU_TIME = re.compile(r"^CPU time: ([\d.]+) s", re.MULTILINE)
 
@@ -45,6 +60,10 @@ class Case:
     causes: set[str]
     node: int
     setup: list[str]
+    # Whether the automatic rules are known to find the bug.
+    is_automatic: bool
+    # The keys that replace those of a host, so that the automatic rules can read it.
+    hosts: dict[str, str]
 
 
 @dataclass(frozen=True)
@@ -76,6 +95,8 @@ def read_cases() -> dict[str, Case]:
             causes={kind for cause in case["causes"] for kind in groups.get(cause, [cause])},
             node=case.get("node", 0),
             setup=case.get("setup", []),
+            is_automatic=case.get("automatic", False),
+            hosts=case.get("hosts", {}),
         )
         for name, case in manifest["cases"].items()
     }
@@ -107,6 +128,15 @@ class Subject:
             self.environment["PYTHONPATH"] = str(packages)
             self.environment["PATH"] = f"{packages / 'bin'}:{os.environ['PATH']}"
             self.install(case.directory, case.setup)
+
+    def remove_rules(self, hosts: dict[str, str]) -> None:
+        tables = TABLE.split(self.system_file.read_text())
+        removed = ("[[rules]]", *(f"[hosts.{host}]" for host in hosts))
+        kept = [table for table in tables if not table.startswith(removed)]
+        kept += [f"\n[hosts.{host}]\n{keys}" for host, keys in hosts.items()]
+        self.system_file = self.system_file.with_name("without-rules.toml")
+        self.system_file.write_text("".join(kept))
+        self.command = [self.environment["HOLDOVER"], "sweep", str(self.system_file)]
 
     def prepare(self, *command: str) -> None:
         subprocess.run(
@@ -214,6 +244,22 @@ def measure_bugs(cases: list[Case], arguments: argparse.Namespace) -> bool:
     return all(each.has_cause for each in everything)
 
 
+def measure_without_rules(cases: list[Case], arguments: argparse.Namespace) -> bool:
+    header("Case", "Runs", "CPU s", "Faults")
+    passed, found_count = True, 0
+    for case in cases:
+        subject = Subject(case, False, arguments.holdover, arguments.jobs)
+        subject.remove_rules(case.hosts)
+        expected = replace(case, rules=AUTOMATIC_RULES)
+        found = first_failure(expected, subject, (arguments.base or BASES)[0], arguments.runs)
+        remark = "" if found.has_cause or not found.faults else " (another cause)"
+        row(case.name, cost(found.runs), cost(found.cpu_s), " + ".join(found.faults) + remark)
+        found_count += found.has_cause
+        passed &= found.has_cause or not case.is_automatic
+    row("Found", f"{found_count} of {len(cases)}", "", "")
+    return passed
+
+
 def check_fixes(cases: list[Case], arguments: argparse.Namespace) -> bool:
     header("Fix", "Seed", "Verdict", "Runs", "Core faults tried", "CPU s")
     passed = True
@@ -248,7 +294,9 @@ def main() -> None:
         type=int,
         help=f"a first seed; repeatable; the default is {BASES}, or 0 with --fixed",
     )
-    parser.add_argument("--fixed", action="store_true", help="try the core faults of the fixes")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--without-rules", action="store_true", help="use only the automatic rules")
+    mode.add_argument("--fixed", action="store_true", help="try the core faults of the fixes")
     parser.add_argument("--depth", default="all", help="the depth of --fixed")
     parser.add_argument("--runs", type=int, default=200, help="miss a bug after this many runs")
     parser.add_argument("--jobs", type=int, default=1, help="more jobs waste runs at the stop")
@@ -268,7 +316,10 @@ def main() -> None:
             parser.error(f"{case.name} needs Node {case.node} or later")
         else:
             print(f"skipping {case.name}, which needs Node {case.node} or later", file=sys.stderr)
-    passed = (check_fixes if arguments.fixed else measure_bugs)(cases, arguments)
+    if arguments.without_rules:
+        passed = measure_without_rules(cases, arguments)
+    else:
+        passed = (check_fixes if arguments.fixed else measure_bugs)(cases, arguments)
     sys.exit(0 if passed else 1)
 
 
