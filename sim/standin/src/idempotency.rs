@@ -95,8 +95,8 @@ impl Keys {
     ) -> Option<(Fate, Response)> {
         let entries = self.0.get(&(input.tenant(), write.key.clone()?))?;
         let has_intent = |Entry { first, .. }: &&Entry| {
-            (&first.operation, &first.path, &first.parameters)
-                == (&write.operation, &write.path, &write.parameters)
+            (&first.operation, &first.path) == (&write.operation, &write.path)
+                && first.intended().eq(write.intended())
         };
         // A retry may come with a new credential of the same account.
         let owner = input.owner();

@@ -12,6 +12,7 @@ mod idempotency;
 mod message;
 mod openapi;
 mod operation;
+mod precondition;
 mod route;
 #[doc(hidden)]
 pub mod schema;
@@ -29,6 +30,9 @@ pub use idempotency::Idempotency;
 #[doc(hidden)]
 pub use message::{BODY_BYTES_MAX, Request, Response};
 pub use openapi::OpenApi;
+#[doc(hidden)]
+pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name};
+pub use precondition::{Fence, Version};
 pub use route::Route;
 #[doc(hidden)]
 pub use write::{Answered, Basis, Change, Fate, Role, Write};

@@ -8,6 +8,7 @@ use crate::body::{self, Input};
 use crate::error::DefinitionError;
 use crate::message::{Response, is_header_name};
 use crate::operation::Operation;
+use crate::precondition::{Fence, Version, check_field};
 use crate::write::Role;
 use crate::{template, words};
 
@@ -96,6 +97,9 @@ pub struct Route {
     pub(crate) event: Option<String>,
     /// The class that the user has declared.
     pub(crate) role: Option<Role>,
+    pub(crate) fence: Option<Fence>,
+    pub(crate) version: Option<Version>,
+    pub(crate) unique: Vec<String>,
 }
 
 impl Route {
@@ -146,6 +150,9 @@ impl Route {
             stream: Vec::new(),
             event: None,
             role: None,
+            fence: None,
+            version: None,
+            unique: Vec::new(),
         })
     }
 
@@ -225,6 +232,74 @@ impl Route {
     #[must_use]
     pub fn repeatable(self) -> Self {
         Self { role: Some(Role::Update), ..self }
+    }
+
+    /// Refuses a write with an old epoch, or without one, with 409.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the field or a placeholder is malformed, or the route's method only reads.
+    pub fn fence(self, fence: Fence) -> Result<Self, DefinitionError> {
+        self.check_precondition(&fence.field)?;
+        if let Some(by) = &fence.by {
+            let template = self.checked(by.as_str().into(), "by")?;
+            let is_of_request = |name: &str| {
+                name.split_once('.')
+                    .is_some_and(|(part, _)| words::is_among(part, "path body query header"))
+            };
+            if !template::placeholders(&template).into_iter().all(is_of_request) {
+                return Err(DefinitionError(
+                    "`by` takes only fields of the request, such as `${path.rule}` or `${body.name}`".into(),
+                ));
+            }
+        }
+        Ok(Self { fence: Some(fence), ..self })
+    }
+
+    /// Refuses a write with the wrong version, with 409.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the field is malformed, or the route's method only reads.
+    pub fn version(self, version: Version) -> Result<Self, DefinitionError> {
+        self.check_precondition(&version.field)?;
+        Ok(Self { version: Some(version), ..self })
+    }
+
+    /// Refuses a write with 409 if another object of its collection has the same values in all these fields.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no field, one is malformed, or the route's method only reads.
+    pub fn unique<N: Into<String>>(
+        self,
+        fields: impl IntoIterator<Item = N>,
+    ) -> Result<Self, DefinitionError> {
+        let unique: Vec<String> = fields.into_iter().map(Into::into).collect();
+        if unique.is_empty() {
+            return Err(DefinitionError("expected at least one field, such as \"name\"".into()));
+        }
+        unique.iter().try_for_each(|field| self.check_precondition(field))?;
+        Ok(Self { unique, ..self })
+    }
+
+    fn check_precondition(&self, field: &str) -> Result<(), DefinitionError> {
+        if words::is_among(&self.method, "GET HEAD OPTIONS QUERY") {
+            return Err(DefinitionError(format!(
+                "only a write can be refused; expected POST, PUT, PATCH or DELETE, not {}",
+                self.method
+            )));
+        }
+        check_field(field)
+    }
+
+    pub(crate) fn has_precondition(&self) -> bool {
+        self.fence.is_some() || self.version.is_some() || !self.unique.is_empty()
+    }
+
+    /// Whether it has a response for a `GET` of this path.
+    pub(crate) fn shows(&self, segments: &[String]) -> bool {
+        self.method == "GET" && self.response.is_some() && self.pattern.is_match(segments)
     }
 
     /// Whether this route matches every request of a later one.

@@ -14,13 +14,25 @@ pub fn is_among(word: &str, list: &str) -> bool {
 }
 
 /// Whether a name has any word of such a list.
-pub(crate) fn has_any(name: &str, list: &str) -> bool {
+pub fn has_any(name: &str, list: &str) -> bool {
     split(name).iter().any(|word| is_among(word, list))
 }
 
 /// The runs of letters and digits in a text.
 pub fn tokens(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric()).filter(|token| !token.is_empty())
+}
+
+/// Whether a text has a value that is not part of a longer word or number, as `job-1` is in `job-1-2`.
+pub fn contains_whole(text: &str, value: &str) -> bool {
+    !value.is_empty()
+        && text.match_indices(value).any(|(start, _)| {
+            let after = &text[start + value.len()..];
+            let counter = after.strip_prefix('-').filter(|rest| rest.starts_with(char::is_numeric));
+            !text[..start].ends_with(char::is_alphanumeric)
+                && !after.starts_with(char::is_alphanumeric)
+                && counter.is_none()
+        })
 }
 
 /// The numbers in a text that a stand-in may have issued. An id has one, whatever its format.
@@ -58,7 +70,7 @@ pub(crate) fn text(value: &Value) -> String {
 }
 
 /// The leaves of a value, by their dotted paths. A value without fields is called `body`.
-pub(crate) fn leaves(value: &Value) -> BTreeMap<String, String> {
+pub fn leaves(value: &Value) -> BTreeMap<String, String> {
     let (mut found, mut open) = (BTreeMap::new(), vec![(String::new(), value)]);
     while let Some((path, value)) = open.pop() {
         let below = |key: &str| if path.is_empty() { key.into() } else { format!("{path}.{key}") };

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use holdover_wire::field_name::is_within_credential;
 use serde::{Deserialize, Serialize, Serializer};
 
+use crate::precondition::{Preconditions, Unmet};
 use crate::words;
 
 /// A longer value is left out. It is never cut, because only a whole secret can be masked.
@@ -106,6 +107,7 @@ pub struct Write {
     pub issued: Option<u32>,
     /// Whether it takes back the creation of an object that it names.
     pub reverses: bool,
+    pub preconditions: Preconditions,
 }
 
 impl Write {
@@ -126,6 +128,12 @@ impl Write {
     /// The object whose state it has set.
     pub fn updated_object(&self) -> Option<&str> {
         self.object.as_deref().filter(|_| self.has_landed() && self.change != Change::Adds)
+    }
+
+    /// The parameters without a checked epoch, which changes in a takeover although the intent does not.
+    pub(crate) fn intended(&self) -> impl Iterator<Item = (&String, &String)> {
+        let epoch = self.preconditions.epoch.as_ref().filter(|epoch| epoch.is_enforced);
+        self.parameters.iter().filter(move |(name, _)| epoch.is_none_or(|one| one.name != **name))
     }
 
     /// A parameter as `name=value`, unless it is a credential or long.
@@ -169,7 +177,11 @@ impl fmt::Debug for Write {
             Fate::Replayed => "api_replay",
             Fate::KeyReused(_) | Fate::Refused => "api_refusal",
         };
-        write!(f, "{name} {}", self.request())
+        write!(f, "{name} {}", self.request())?;
+        match &self.preconditions.unmet {
+            None | Some(Unmet::Tag) => Ok(()),
+            Some(unmet) => write!(f, " ({unmet})"),
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use crate::idempotency::Idempotency;
 use crate::message::Response;
 use crate::openapi::{Described, OpenApi};
 use crate::operation::{self, Action, Operation, Style};
+use crate::precondition::Preconditions;
 use crate::route::Route;
 use crate::store::{self, Object, Store};
 use crate::write::{Basis, Change, Fate, Role, Write};
@@ -62,7 +63,9 @@ impl<'a> Call<'a> {
         let route_index = routes.iter().position(|route| route.matches(&input, &operation));
         let route = route_index.map(|index| &routes[index]);
         let declared = route.and_then(|route| route.role);
-        if matches!(declared, Some(Role::Effect | Role::Update)) && !operation.action.writes() {
+        let is_write = matches!(declared, Some(Role::Effect | Role::Update))
+            || route.is_some_and(Route::has_precondition);
+        if is_write && !operation.action.writes() {
             operation.action = Action::Create;
         }
         let arguments = match operation.style {
@@ -174,7 +177,22 @@ impl<'a> Call<'a> {
             object: self.path.clone(),
             issued: None,
             reverses: operation.reverses(input),
+            preconditions: self.preconditions(),
         }
+    }
+
+    fn preconditions(&self) -> Preconditions {
+        let fence = self.route.and_then(|route| route.fence.as_ref());
+        let version = self.route.and_then(|route| route.version.as_ref());
+        let fenced = fence.map(|fence| match &fence.by {
+            Some(by) => {
+                words::text(&template::render(&by.as_str().into(), &self.variables(None, &[])))
+            }
+            None => {
+                self.path.clone().unwrap_or_else(|| format!("/{}", self.input.segments.join("/")))
+            }
+        });
+        Preconditions { fenced, ..Preconditions::read(&self.input, fence, version) }
     }
 
     /// Whether the request counts as an effect if its object is new.

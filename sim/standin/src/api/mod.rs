@@ -1,11 +1,15 @@
 //! The state machine: a request goes in, and a response and its events come out.
 
 mod call;
+mod enforcement;
+#[cfg(test)]
+mod enforcement_tests;
 #[cfg(test)]
 mod limit_tests;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +21,7 @@ use crate::idempotency::{Idempotency, Keys, WRITE_TIME};
 use crate::message::{Request, Response};
 use crate::openapi::OpenApi;
 use crate::operation::{self, Action, Style};
+use crate::precondition::Unmet;
 use crate::route::Route;
 use crate::store::{self, Object, Store};
 use crate::words;
@@ -66,12 +71,20 @@ pub struct Api {
     definition: Arc<Definition>,
     store: Store,
     keys: Keys,
+    /// The highest epoch of each fenced resource.
+    epochs: BTreeMap<String, i128>,
     requests: u32,
 }
 
 impl Api {
     pub fn new(name: &str, definition: Arc<Definition>) -> Self {
-        Self { definition, store: Store::new(name), keys: Keys::default(), requests: 0 }
+        Self {
+            definition,
+            store: Store::new(name),
+            keys: Keys::default(),
+            epochs: BTreeMap::new(),
+            requests: 0,
+        }
     }
 
     /// Carries out a request at once.
@@ -90,8 +103,7 @@ impl Api {
         let call = Call::new(input, routes, description.as_ref(), &self.store, now.unix_s);
         self.requests += 1;
         let mut write = call.write(self.requests, peer, idempotency.as_ref());
-        let recall = |settings| self.keys.recall(settings, &call.input, &write, now.since_start);
-        let settled = idempotency.as_ref().and_then(recall).or_else(|| self.refusal(&call));
+        let settled = self.settle(&call, &mut write, now);
         let (mut delay, mut event) = (Duration::ZERO, None);
         let reply = if let Some((fate, response)) = settled {
             write.fate = fate;
@@ -114,6 +126,7 @@ impl Api {
             event = call.event(&write, &reply);
             reply
         };
+        self.advance_fence(&write);
         let Reply { response, guess, .. } = reply;
         let (operation, role, status) = (write.operation.clone(), write.role, response.status);
         let is_unwatched = !write.is_watched() && write.basis == Basis::Guessed;
@@ -124,28 +137,48 @@ impl Api {
         Ok(Answer { response, delay, answered, write, event })
     }
 
-    /// The response to a write that cannot start. It is not stored under its key.
-    fn refusal(&self, call: &Call<'_>) -> Option<(Fate, Response)> {
-        let (action, request) = (call.operation.action, call.input.request);
-        let path = call.path.as_ref().filter(|_| action.writes())?;
-        let stored = self.store.get(path);
-        let version = match stored {
+    /// The response to a write that is not carried out. A refusal is not stored under its key.
+    fn settle(&self, call: &Call<'_>, write: &mut Write, now: Now) -> Option<(Fate, Response)> {
+        // A former holder must learn that it is stale, even if its successor has used the same key.
+        let mut unmet = self.unmet_fence(call, write);
+        if unmet.is_none() {
+            let recall = |keys| self.keys.recall(keys, &call.input, write, now.since_start);
+            if let Some(recalled) = self.definition.idempotency.as_ref().and_then(recall) {
+                return Some(recalled);
+            }
+            unmet = self.unmet_tag(call);
+        }
+        if unmet.is_none() && self.is_gone(call) {
+            return Some((Fate::Refused, not_found()));
+        }
+        let unmet = unmet
+            .or_else(|| self.unmet_version(call, write))
+            .or_else(|| self.unmet_uniqueness(call))?;
+        let response = unmet.response();
+        write.preconditions.unmet = Some(unmet);
+        Some((Fate::Refused, response))
+    }
+
+    fn unmet_tag(&self, call: &Call<'_>) -> Option<Unmet> {
+        let request = call.input.request;
+        let path = call.path.as_ref().filter(|_| call.operation.action.writes())?;
+        let version = match self.store.get(path) {
             Some(object) => (!object.is_deleted).then_some(object.version),
             // A route may have shown the object, with this version.
             None => request.header("If-Match").map(|_| 0),
         };
-        let is_gone = stored.is_some_and(|object| object.is_deleted)
+        (!store::meets_conditions(request, version)).then_some(Unmet::Tag)
+    }
+
+    /// Whether a write goes to an object that was deleted.
+    fn is_gone(&self, call: &Call<'_>) -> bool {
+        let action = call.operation.action;
+        let stored = call.path.as_ref().and_then(|path| self.store.get(path));
+        stored.is_some_and(|object| object.is_deleted)
+            && action.writes()
             && action != Action::Replace
             && call.operation.style == Style::Rest
-            && call.route.is_none_or(|route| route.status.is_none());
-        let response = if !store::meets_conditions(request, version) {
-            Response::error(412, "precondition_failed", "The object has another version.")
-        } else if is_gone {
-            not_found()
-        } else {
-            return None;
-        };
-        Some((Fate::Refused, response))
+            && call.route.is_none_or(|route| route.status.is_none())
     }
 
     fn change(&mut self, call: &Call<'_>, write: &mut Write) -> Reply {
@@ -172,9 +205,13 @@ impl Api {
         if action != Action::Create {
             store::merge(&mut object.updates, &call.arguments);
         }
+        let version = self.next_version(call, write);
+        enforcement::store_version(&mut object, version.as_ref());
         let mut reply = call.reply(Some(&object), &[]);
         if reply.content.is_object() {
             store::merge(&mut object.fields, &reply.content);
+            // A constant in the response must not turn the version back.
+            enforcement::store_version(&mut object, version.as_ref().filter(|_| !is_new));
         }
         if action == Action::Create {
             // The client or a route may have chosen the id. A repeated one still makes another object.
