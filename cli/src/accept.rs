@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use holdover::accept::{Acceptance, Table};
+use holdover::accept::{Acceptance, Checklist, Reviewer, Table};
 use holdover::plan::directory;
 use holdover::report::accept::{Saved, json, markdown, terminal};
-use holdover::report::case;
+use holdover::report::{case, checklist};
 use holdover::sweep::Sweep;
 use holdover::system::Boots;
 
@@ -13,6 +13,9 @@ use crate::cases::CaseFiles;
 use crate::progress::Watch;
 use crate::resources::Resources;
 use crate::{Problem, Verdict, interrupt};
+
+/// A sweep would take the plans in its own directory for regression tests.
+const CHECKLIST_RUNS: &str = "checklist-runs";
 
 /// Run the acceptance checklist and report the result and evidence for each row.
 ///
@@ -22,15 +25,20 @@ use crate::{Problem, Verdict, interrupt};
 #[command(after_help = "\
 Examples (after the program name):
   accept                          print the checklist
+  accept --checklist takeover     test whether a replaced worker can still write
   accept --markdown > packet.md   write a review packet with the evidence")]
 pub struct Arguments {
+    /// Run a fixed checklist, `takeover` or `identity`, instead of the system's own rows.
+    #[arg(long, value_name = "NAME", conflicts_with = "seeds")]
+    checklist: Option<Checklist>,
     /// Number of seeds to sweep in addition to the runs that the rows require [default: 500, or
     /// 100 for a system file]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     #[command(flatten)]
     resources: Resources,
-    /// Save the plan of each row's example run in this directory, for `replay`.
+    /// Save the plan of each row's example run in this directory, for `replay` [default: none, or
+    /// checklist-runs for a checklist]
     #[arg(long, value_name = "DIR")]
     save: Option<PathBuf>,
     /// Print one JSON object instead of text.
@@ -63,6 +71,11 @@ impl Arguments {
         self.resources.jobs.count()
     }
 
+    /// The fixed checklist that was asked for.
+    pub fn checklist(&self) -> Option<Checklist> {
+        self.checklist
+    }
+
     /// Limits the test to its planned runs.
     #[must_use]
     pub fn without_seeds(self) -> Self {
@@ -77,7 +90,41 @@ impl Arguments {
 /// Returns an error if an argument is invalid, the system defines no rows, or a plan cannot be
 /// saved.
 pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
-    run_table(arguments, Acceptance::new(sweep))
+    match arguments.checklist {
+        Some(chosen) => run_checklist(arguments, chosen, sweep, &[]),
+        None => run_table(arguments, Acceptance::new(sweep)),
+    }
+}
+
+/// Runs a fixed checklist on the simplest workload and on `workloads`.
+pub(crate) fn run_checklist(
+    arguments: &Arguments,
+    chosen: Checklist,
+    sweep: Sweep,
+    workloads: &[serde_json::Value],
+) -> Result<Verdict, Problem> {
+    arguments.cases.check()?;
+    let directory =
+        directory::choose(Some(arguments.save.as_deref().unwrap_or(Path::new(CHECKLIST_RUNS))));
+    let sweep = arguments.resources.with_cache(sweep).stopped_by(interrupt::flag()?);
+    let reviewer = workloads.iter().fold(chosen.of(sweep), Reviewer::workload);
+    let watch = Watch::telling();
+    let review = reviewer.run_with(|row| watch.tell(format!("running: {row}")))?;
+    watch.finish();
+    let mut saved = Saved::new();
+    let saving = save(&review.table, &directory, &mut saved);
+    if arguments.json {
+        crate::say(&serde_json::to_string_pretty(&checklist::json(&review, &saved))?);
+    } else if arguments.markdown {
+        crate::say(checklist::markdown(&review, &saved).trim_end());
+    } else {
+        crate::say(&checklist::terminal(&review, &saved));
+    }
+    crate::output::all_written([
+        saving,
+        arguments.cases.write(|| case::of_acceptance(&review.table, &saved)),
+    ])?;
+    Ok(if review.is_accepted() { Verdict::Holds } else { Verdict::Found })
 }
 
 /// Like [`run`], for a table that the caller has built.

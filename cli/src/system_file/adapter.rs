@@ -8,9 +8,10 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use holdover::stand_in::Write;
+use holdover::report::count::counted;
+use holdover::stand_in::{Route, StandIn, Write};
 use holdover::world::{Sight, UnknownName, World};
-use holdover_mcp_agents::is_api;
+use holdover_mcp_agents::{Lessons, is_api};
 use serde_json::{Value, json};
 
 use super::names::is_domain;
@@ -32,6 +33,7 @@ pub(super) struct Discovery {
     pub(super) has_news: Arc<AtomicBool>,
     /// Each description, with the names of its servers.
     descriptions: Vec<(PathBuf, Vec<String>)>,
+    lessons: Lessons,
 }
 
 impl Discovery {
@@ -74,6 +76,13 @@ impl Discovery {
             if let Some(idempotency) = idempotency {
                 table["idempotency"] = idempotency.clone();
             }
+            let routes = self.lessons.routes(host).into_iter();
+            let routes: Vec<_> = routes
+                .map(|(request, response)| json!({ "request": request, "response": response }))
+                .collect();
+            if !routes.is_empty() {
+                table["routes"] = routes.into();
+            }
             // A self-hosted API has another name than its description.
             let is_spare = |names: &[String]| apis.values().all(|api| !names.contains(&api.name));
             let own = self.descriptions.iter().find(|(_, names)| names.contains(name));
@@ -86,6 +95,22 @@ impl Discovery {
         toml::to_string(&system).map_err(|error| {
             format!("--argument: the value has no TOML form, such as null: {error}")
         })
+    }
+
+    /// A description says more about a response than a complaint does.
+    pub(super) fn lessons(&self) -> Option<Lessons> {
+        self.descriptions.is_empty().then(|| self.lessons.clone())
+    }
+
+    /// A stand-in with the responses that are still being learned.
+    pub(super) fn taught(&self, stand_in: StandIn) -> StandIn {
+        if self.lessons.is_closed() {
+            return stand_in;
+        }
+        let routes = self.lessons.routes(stand_in.name()).into_iter();
+        let routes = routes
+            .filter_map(|(request, response)| Route::new(&request).ok()?.response(response).ok());
+        routes.fold(stand_in, StandIn::route)
     }
 
     pub(super) fn attach(&self, world: &mut World) {
@@ -148,11 +173,18 @@ impl Discovery {
                 "warning: --openapi had no effect, because the server called no outside API".into(),
             ];
         }
-        let note = |(host, Api { name, idempotency }): (_, &Api)| {
+        let note = |(host, Api { name, idempotency }): (&String, &Api)| {
             let keys =
                 if idempotency.is_some() { ", and honours its idempotency keys" } else { "" };
+            let learned = match self.lessons.routes(host).len() {
+                0 => String::new(),
+                count => format!(
+                    " It has learned {} from the server's errors.",
+                    counted(count, "response")
+                ),
+            };
             format!(
-                "note: the server calls {name}, so the stand-in {host} answers there{keys}. To change it, start from --print-system"
+                "note: the server calls {name}, so the stand-in {host} answers there{keys}.{learned} To change it, start from --print-system"
             )
         };
         apis.iter().map(note).collect()

@@ -4,7 +4,7 @@ mod call_faults;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use holdover::events::text::one_line;
@@ -16,7 +16,8 @@ use holdover::stand_in::StandIn;
 use holdover::system::{AnySystem, Boots};
 use holdover::world::World;
 use holdover_mcp_agents::{
-    Call, EffectSource, Fields, Listing, OnTimeout, Options, SurveyOptions, Transport, Workload,
+    Call, EffectSource, Fields, Judging, Listing, OnTimeout, Options, SurveyOptions, Transport,
+    Workload,
 };
 
 use super::adapter::Discovery;
@@ -25,12 +26,16 @@ use super::hosts::Group;
 use super::names::HostNames;
 use super::schema::{Command, Host, Limits, Mcp, SystemFile, ToolCall};
 use super::secrets::{Variables, change_strings};
+use crate::progress::Watch;
 use call_faults::{ObservedCall, observe};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A privileged port, which the server is unlikely to want for itself.
 const STDIO_PORT: u16 = 1023;
+
+/// The agent that a checklist adds if the file has only one. No host of a file can have this name.
+const SECOND_AGENT: &str = "mcp.second-agent";
 
 #[derive(Clone)]
 pub(super) struct Agents {
@@ -93,6 +98,9 @@ impl Agents {
         let additions = discovery.iter().flat_map(Discovery::notes).collect();
         survey.is_outdated =
             discovery.as_ref().map(|one| Arc::clone(&one.has_news)).unwrap_or_default();
+        survey.lessons = discovery.as_ref().and_then(Discovery::lessons);
+        let watch = Arc::new(Mutex::new(None));
+        survey.progress = Some(survey_progress(Arc::clone(&watch)));
         let start_time = file.start_time.0.first().copied();
         let install = move |world: &mut World| {
             if let Some(time) = start_time {
@@ -104,7 +112,7 @@ impl Agents {
                 group.add_to(world);
             }
             for stand_in in &stand_ins {
-                stand_in.add_to(world);
+                discovery.iter().fold(stand_in.clone(), |one, all| all.taught(one)).add_to(world);
             }
             if let Some(discovery) = &discovery {
                 discovery.attach(world);
@@ -126,6 +134,12 @@ impl Agents {
         let servers = options.servers.clone();
         let workload = listing
             .and_then(|listing| Workload::with_survey(options, Some(survey), listing, install));
+        watch
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+            .into_iter()
+            .for_each(Watch::finish);
         let workers = file
             .host_tables()
             .filter(|(.., host)| host.service.is_none() && host.mcp.is_none() && !host.prepare);
@@ -149,12 +163,25 @@ impl Agents {
     }
 
     pub(super) fn simplest(&self) -> Vec<Vec<Call>> {
-        change_arguments(self.workload.simplest(), &|text| self.variables.conceal(text))
+        self.concealed(self.workload.simplest())
+    }
+
+    /// The calls of one agent in each tour.
+    pub(super) fn tours(&self) -> Vec<Vec<Vec<Call>>> {
+        self.workload.tours().into_iter().map(|tour| self.concealed(vec![tour])).collect()
+    }
+
+    pub(super) fn identity_tests(&self) -> Vec<Vec<Vec<Call>>> {
+        self.workload.identity_tests().into_iter().map(|calls| self.concealed(calls)).collect()
+    }
+
+    fn concealed(&self, calls: Vec<Vec<Call>>) -> Vec<Vec<Call>> {
+        change_arguments(calls, &|text| self.variables.conceal(text))
     }
 
     pub(super) fn concurrent(&self) -> Option<Vec<Vec<Call>>> {
         let calls = self.workload.concurrent().filter(|_| self.hosts.len() > 1)?;
-        Some(change_arguments(calls, &|text| self.variables.conceal(text)))
+        Some(self.concealed(calls))
     }
 
     /// The plans that precede the core faults: retries that probably fail, and then faults around a call
@@ -166,25 +193,29 @@ impl Agents {
     ) -> Vec<Plan> {
         let with = |plan: &Plan, fault| Plan { faults: vec![fault], ..plan.clone() };
         let retries = self.workload.unsafe_retries().into_iter().filter_map(|calls| {
-            let plan = quiet(change_arguments(vec![calls], &|text| self.variables.conceal(text)));
+            let plan = quiet(self.concealed(vec![calls]));
             Some(with(&plan, observe(system, &plan).last()?.lost_result()))
         });
-        let (tour, mut seen) = (quiet(self.simplest()), BTreeSet::new());
-        let mut writes = observe(system, &tour);
-        writes.retain(|call| self.workload.may_write(&call.tool) && seen.insert(call.tool.clone()));
-        let faults = (writes.iter().filter(|call| call.has_interim_packet()))
-            .map(ObservedCall::lost_result)
-            .chain(writes.iter().map(ObservedCall::kill_before_result))
-            .chain(writes.iter().map(ObservedCall::power_loss_after_result))
-            .chain(writes.iter().flat_map(ObservedCall::lost_requests));
-        let mut plans: Vec<_> = retries.chain(faults.map(|fault| with(&tour, fault))).collect();
+        let mut plans: Vec<_> = retries.collect();
+        let mut seen = BTreeSet::new();
+        for tour in self.tours().into_iter().map(&quiet) {
+            let mut writes = observe(system, &tour);
+            writes.retain(|call| {
+                self.workload.may_write(&call.tool) && seen.insert(call.tool.clone())
+            });
+            let faults = (writes.iter().filter(|call| call.has_interim_packet()))
+                .map(ObservedCall::lost_result)
+                .chain(writes.iter().map(ObservedCall::kill_before_result))
+                .chain(writes.iter().map(ObservedCall::power_loss_after_result))
+                .chain(writes.iter().flat_map(ObservedCall::lost_requests));
+            plans.extend(faults.map(|fault| with(&tour, fault)));
+        }
         plans.dedup();
         plans
     }
 
-    pub(super) fn rules(&self, calls: &[Vec<Call>], is_surveyed: bool, is_required: bool) -> Rules {
-        let rules = if is_required { Workload::required_rules_for } else { Workload::rules_for };
-        rules(&self.workload, &self.revealed(calls), is_surveyed)
+    pub(super) fn rules(&self, calls: &[Vec<Call>], judging: Judging) -> Rules {
+        self.workload.rules_with(&self.revealed(calls), judging)
     }
 
     pub(super) fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
@@ -202,14 +233,13 @@ impl Agents {
         calls: &[Vec<Call>],
         on_timeout: Option<OnTimeout>,
         is_surveyed: bool,
+        has_second_agent: bool,
     ) {
-        self.workload.add_agents(
-            world,
-            &self.hosts,
-            &self.revealed(calls),
-            on_timeout,
-            is_surveyed,
-        );
+        let mut hosts = self.hosts.clone();
+        if has_second_agent && hosts.len() == 1 {
+            hosts.push(SECOND_AGENT.into());
+        }
+        self.workload.add_agents(world, &hosts, &self.revealed(calls), on_timeout, is_surveyed);
     }
 
     /// The coverage goals. An echo alone is no pass, because a refusal may repeat its arguments too.
@@ -232,6 +262,16 @@ impl Agents {
             .map(|line| one_line(&self.variables.mask(line)))
             .collect()
     }
+}
+
+/// Shows the progress of a long survey, in an indicator that it creates in `watch`.
+fn survey_progress(watch: Arc<Mutex<Option<Watch>>>) -> Arc<dyn Fn(usize, usize) + Send + Sync> {
+    Arc::new(move |tried, all| {
+        let mut watch = watch.lock().unwrap_or_else(PoisonError::into_inner);
+        watch
+            .get_or_insert_with(Watch::nested)
+            .tell(format!("preparing: {tried} of {all} tools tried"));
+    })
 }
 
 /// The last directory on a server's command line, such as the one that it may write to.

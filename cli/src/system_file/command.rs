@@ -172,6 +172,14 @@ pub fn accept(path: &Path, arguments: crate::accept::Arguments) -> Result<Verdic
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
     let baseline = Baseline::run(erase(system.clone()), HANG_AFTER)?;
+    if let Some(checklist) = arguments.checklist() {
+        // A row may explain the failure, and then shows it.
+        baseline.failure().iter().for_each(|failure| note(failure));
+        warnings(&baseline, &system).for_each(|warning| note(&warning));
+        let workloads = system.checklist_workloads(checklist);
+        let workloads: Vec<_> = workloads.iter().map(|work| serde_json::json!(work)).collect();
+        return crate::accept::run_checklist(&arguments, checklist, baseline.sweep(), &workloads);
+    }
     if let Some(failure) = baseline.failure() {
         note(&failure);
         let situations = System::situations(&system);

@@ -6,7 +6,7 @@ use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::system::AnySystem;
 use holdover::world::{Sight, SightKind};
-use holdover_mcp_agents::OWN_ANSWER;
+use holdover_mcp_agents::{OWN_ANSWER, SAFE_TO_RETRY};
 
 use super::agents;
 use super::baseline::Baseline;
@@ -91,8 +91,11 @@ pub(super) fn sweep_after(
     let of_agents = system.agent_situations();
     let suspects = system.suspects(&baseline.first.plan);
     let has_no_takeover = system.agents.as_ref().is_some_and(|agents| agents.has_no_takeover);
+    let depends_on_api =
+        system.agents.as_ref().is_some_and(|agents| agents.workload.depends_on_api_for_retries());
     let system = erase(system).with_calibrations_of(&baseline.system).with_first_plans(suspects);
     let system = if has_no_takeover { system.without_probes() } else { system };
+    let system = if depends_on_api { system.reporting_last(SAFE_TO_RETRY) } else { system };
     Ok(Sweep::try_after(system, Some(baseline.first.clone()))?
         .situations(required.map(|rule| satisfied(&rule.message)))
         .require_all()

@@ -267,6 +267,53 @@ pub(super) struct Route {
     /// Whether the API ignores a repetition, as with an upsert. The request must still arrive.
     #[serde(default)]
     pub(super) repeatable: bool,
+    /// Refuse a write with 409 if its epoch is below the highest that its resource has seen.
+    pub(super) fence: Option<Fence>,
+    /// Refuse a write with 409 if its version does not continue from the stored one.
+    pub(super) version: Option<Version>,
+    /// Refuse a write with 409 if another object has the same values in these fields.
+    pub(super) unique: Option<Names>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "expected the name of a field, or a table with `field` and an optional `by`"
+)]
+pub(super) enum Fence {
+    Field(String),
+    Table {
+        /// The field or header with the epoch.
+        field: String,
+        /// The resource, such as `${path.rule}`. The default is the request's object.
+        by: Option<String>,
+    },
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "expected the name of a field, or a table with `field` and `sends`, which is \"next\" or \"current\""
+)]
+pub(super) enum Version {
+    Field(String),
+    Table {
+        /// The field with the version.
+        field: String,
+        /// The version that a client sends. The default is "next".
+        #[serde(default)]
+        sends: SentVersion,
+    },
+}
+
+#[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum SentVersion {
+    #[default]
+    Next,
+    Current,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -5,12 +5,12 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use holdover::stand_in::{DefaultRule, Idempotency, OpenApi, Route, StandIn};
+use holdover::stand_in::{DefaultRule, Fence, Idempotency, OpenApi, Route, StandIn, Version};
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy, UserMessageFormatter};
 
 use super::error::Invalid;
-use super::schema::{self, Host, SystemFile};
+use super::schema::{self, Host, SentVersion, SystemFile};
 use crate::near;
 
 const KEYS: [&str; 9] = [
@@ -177,12 +177,33 @@ fn route(table: &schema::Route) -> Result<Route, Invalid> {
         }
         route = route.event(name);
     }
+    route = table.fence.iter().map(fence).try_fold(route, Route::fence).map_err(at("fence"))?;
+    route =
+        table.version.iter().map(version).try_fold(route, Route::version).map_err(at("version"))?;
+    if let Some(fields) = &table.unique {
+        route = route.unique(fields.iter()).map_err(at("unique"))?;
+    }
     match (table.effect, table.repeatable) {
         (Some(_), true) => {
             Err(Invalid::at("repeatable", "expected either `effect` or `repeatable`"))
         }
         (None, true) => Ok(route.repeatable()),
         (effect, false) => Ok(effect.into_iter().fold(route, Route::effect)),
+    }
+}
+
+fn fence(setting: &schema::Fence) -> Fence {
+    match setting {
+        schema::Fence::Field(field) | schema::Fence::Table { field, by: None } => Fence::new(field),
+        schema::Fence::Table { field, by: Some(by) } => Fence::new(field).by(by),
+    }
+}
+
+fn version(setting: &schema::Version) -> Version {
+    match setting {
+        schema::Version::Field(field)
+        | schema::Version::Table { field, sends: SentVersion::Next } => Version::next(field),
+        schema::Version::Table { field, sends: SentVersion::Current } => Version::current(field),
     }
 }
 

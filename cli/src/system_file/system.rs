@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover::accept::Checklist;
 use holdover::database::Database;
 use holdover::events::design::guarantee::Guarantee;
 use holdover::plan::Plan;
@@ -14,7 +15,7 @@ use holdover::situation::Situation;
 use holdover::stand_in::StandIn;
 use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
-use holdover_mcp_agents::{Call, OnTimeout};
+use holdover_mcp_agents::{Call, Judging, OnTimeout};
 use serde::{Deserialize, Serialize};
 
 use super::adapter::Discovery;
@@ -100,6 +101,12 @@ pub(super) struct Work {
     /// Whether the calls may have links, and the agents' rules use the survey of the tools.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     surveyed: bool,
+    /// Whether faults continue after the agents have finished. In earlier releases' plans they end there.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    waits_for_jobs: bool,
+    /// Whether there is a second agent, although the file has one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    second_agent: bool,
 }
 
 impl ProgramSystem {
@@ -139,6 +146,21 @@ impl ProgramSystem {
     pub(super) fn race(&self) -> Option<(Work, &[String])> {
         let agents = self.agents.as_ref()?;
         Some((Work { calls: agents.concurrent()?, ..self.work.clone() }, &agents.servers))
+    }
+
+    /// The workloads of a checklist, besides the simplest.
+    pub(super) fn checklist_workloads(&self, checklist: Checklist) -> Vec<Work> {
+        let Some(agents) = &self.agents else { return Vec::new() };
+        let all = match checklist {
+            Checklist::Identity => agents.identity_tests(),
+            _ => agents.tours().into_iter().skip(1).collect(),
+        };
+        let work = |calls: Vec<Vec<Call>>| Work {
+            second_agent: calls.len() > agents.hosts.len(),
+            calls,
+            ..self.work.clone()
+        };
+        all.into_iter().map(work).collect()
     }
 
     /// Variations of the fault-free plan that run first, according to the survey of the tools.
@@ -230,6 +252,13 @@ impl ProgramSystem {
             discovery: discovery.cloned(),
         };
         let agents = Agents::new(file, directory, &names, &variables, &mut groups, surroundings)?;
+        let waits_for_jobs = agents.as_ref().is_some_and(|agents| agents.workload.has_jobs());
+        // Agents cannot tell a lost job from one whose failure is recorded, or that is retried much later.
+        if !has_stand_in_rules
+            && agents.as_ref().is_some_and(|one| one.workload.has_deferred_writes())
+        {
+            stand_ins = stand_ins.into_iter().map(StandIn::with_only_work_rule).collect();
+        }
         // A relative path also works in another checkout.
         let relative = std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());
         Ok(Self {
@@ -240,8 +269,9 @@ impl ProgramSystem {
                 // The search replaces it in random and mutated plans.
                 boot_seed: Some(0),
                 long_startups: true,
-                // The agents' final inspection cannot be repeated.
-                late_recovery: agents.is_none(),
+                // Without jobs, only an agent's own retry can finish its call.
+                late_recovery: agents.is_none() || waits_for_jobs,
+                waits_for_jobs,
                 reads_rows: !databases.servers.is_empty(),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
@@ -298,7 +328,9 @@ impl System for ProgramSystem {
 
     fn variants(&self) -> Vec<Work> {
         let further = self.start_times.iter().skip(1);
-        further.map(|time| Work { start_time: Some(*time), ..self.simplest() }).collect()
+        let at_times = further.map(|time| Work { start_time: Some(*time), ..self.simplest() });
+        let tours = self.agents.iter().flat_map(Agents::tours).skip(1);
+        at_times.chain(tours.map(|calls| Work { calls, ..self.work.clone() })).collect()
     }
 
     fn admit(&self, work: &Work) -> Result<(), String> {
@@ -325,7 +357,7 @@ impl System for ProgramSystem {
             }
         }
         if let Some(agents) = &self.agents {
-            agents.add_to(world, &work.calls, work.on_timeout, work.surveyed);
+            agents.add_to(world, &work.calls, work.on_timeout, work.surveyed, work.second_agent);
         }
     }
 
@@ -335,9 +367,12 @@ impl System for ProgramSystem {
         let assertions =
             self.assertions.iter().map(|name| Rule::new(name, "The assertion holds.", ()).into());
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
-        let is_required = self.is_single_run && !self.has_own_rules();
-        let of_agents =
-            self.agents.iter().map(|agents| agents.rules(&work.calls, work.surveyed, is_required));
+        let judging = Judging {
+            is_surveyed: work.surveyed,
+            is_required: self.is_single_run && !self.has_own_rules(),
+            waits_for_jobs: work.waits_for_jobs,
+        };
+        let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, judging));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
     }
 
@@ -368,6 +403,10 @@ impl System for ProgramSystem {
 
     fn allows_late_recovery(&self, work: &Work) -> bool {
         work.late_recovery && self.settle_timeout.is_none()
+    }
+
+    fn has_background_jobs(&self, work: &Work) -> bool {
+        work.waits_for_jobs
     }
 
     fn has_settle_timeout(&self) -> bool {
@@ -407,6 +446,8 @@ impl System for ProgramSystem {
             "start_time",
             "on_timeout",
             "surveyed",
+            "waits_for_jobs",
+            "second_agent",
         ]
     }
 }

@@ -34,6 +34,51 @@ pub(crate) fn also_unsafe(survey: &Survey, listing: &Listing, tool: &str) -> Str
     }
 }
 
+/// The tools whose writes to stand-ins a second identical call repeats.
+#[derive(Default)]
+pub(crate) struct RepeatingTools {
+    /// They promise otherwise, or their API has received a key with such a request.
+    pub(crate) fixable: Vec<String>,
+    without_keys: Vec<String>,
+}
+
+pub(crate) fn repeating_tools(survey: &Survey, listing: &Listing) -> RepeatingTools {
+    let mut tools = RepeatingTools::default();
+    for usage in &survey.usages {
+        let repeated = &usage.repeated_writes & &usage.outside_writes;
+        let tool = usage.call.tool.clone();
+        if repeated.is_empty() {
+            continue;
+        }
+        let has_promise = listing.tool(&tool).and_then(Tool::retry_promise).is_some();
+        if has_promise || !repeated.is_disjoint(&survey.keyed) {
+            tools.fixable.push(tool);
+        } else {
+            tools.without_keys.push(tool);
+        }
+    }
+    tools
+}
+
+/// Separates what the adapter can fix from what depends on its API.
+fn responsibilities(survey: &Survey, listing: &Listing) -> Vec<String> {
+    let RepeatingTools { fixable, without_keys } = repeating_tools(survey, listing);
+    let mut lines = Vec::new();
+    if !fixable.is_empty() {
+        lines.push(format!(
+            "note: the adapter can fix these tools, which repeat their effect although they promise otherwise or their API takes a key: {}. Send one stable key for each call, or withdraw the promise.",
+            list(&fixable)
+        ));
+    }
+    if !without_keys.is_empty() {
+        lines.push(format!(
+            "note: these tools repeat their effect, and no idempotency key was seen at their API: {}. Without a key or a unique field there, no adapter can make a retry safe. It can look for the earlier result first, and tell the agent not to retry blindly.",
+            list(&without_keys)
+        ));
+    }
+    lines
+}
+
 /// The notes and warnings, one per line.
 pub(crate) fn lines(
     survey: &Survey,
@@ -52,11 +97,15 @@ pub(crate) fn lines(
             return lines;
         }
     }
+    if checks_effects {
+        lines.extend(responsibilities(survey, listing));
+    }
     for usage in
         survey.usages.iter().filter(|usage| checks_effects && !usage.outside_writes.is_empty())
     {
+        let when = if usage.is_deferred { " in the background" } else { "" };
         lines.push(format!(
-            "note: {} writes with {}",
+            "note: {} writes{when} with {}",
             usage.call.tool,
             requests(&usage.outside_writes)
         ));

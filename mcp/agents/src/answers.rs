@@ -24,7 +24,7 @@ pub(crate) enum Part {
     Subject,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct OwnAnswer {
     /// With these, only a value of another call is evidence. A server may adjust its own.
     exemptions: Option<Exemptions>,

@@ -12,6 +12,7 @@ mod discovery;
 mod effects;
 mod equality;
 pub mod input;
+mod lessons;
 mod lifecycle;
 mod link;
 mod options;
@@ -31,9 +32,11 @@ pub use call::{Attempt, Call, Fields, ResponseText};
 pub use client::{PROTOCOL_OUTPUT, Transport};
 pub use discovery::Listing;
 pub use effects::DONE_ONCE;
+#[doc(hidden)]
+pub use lessons::Lessons;
 pub use lifecycle::{Lifecycle, OnTimeout};
 pub use options::{EffectSource, Options, Script, SurveyOptions};
 pub use state::SAFE_TO_RETRY;
 #[doc(hidden)]
 pub use survey::traffic::is_api;
-pub use workload::Workload;
+pub use workload::{Judging, Workload};

@@ -10,6 +10,7 @@ use holdover::proptest::strategy::BoxedStrategy;
 use serde_json::{Map, Value};
 
 use crate::call::{Call, Fields};
+use crate::lessons::Lessons;
 use crate::session::{Connector, LocalFuture};
 
 /// The way to list a server's effects.
@@ -103,6 +104,12 @@ pub struct SurveyOptions {
     /// Once this is set, the survey ends with an error, because its system is about to change.
     #[doc(hidden)]
     pub is_outdated: Arc<AtomicBool>,
+    /// Receives the responses that the tools' complaints describe. Its stand-ins must use them from then on.
+    #[doc(hidden)]
+    pub lessons: Option<Lessons>,
+    /// Receives the number of tools that have been tried, and of all tools, if there are many.
+    #[doc(hidden)]
+    pub progress: Option<Arc<dyn Fn(usize, usize) + Send + Sync>>,
 }
 
 impl SurveyOptions {

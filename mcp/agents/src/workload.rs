@@ -1,6 +1,7 @@
 //! The calls, rules and coverage goals for one server.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
 use holdover::proptest::collection::vec;
@@ -29,6 +30,18 @@ use crate::tool::{Role, Tool};
 
 /// The number of random calls with which the survey tries each tool.
 const VARIATIONS: usize = 2;
+
+/// The facts about a run that decide its rules.
+#[derive(Clone, Copy, Default)]
+pub struct Judging {
+    /// See [`Workload`].
+    pub is_surveyed: bool,
+    /// Whether the run has no [situations](Workload::rule_situations) or other rules. The agents' rules then demand
+    /// their evidence themselves.
+    pub is_required: bool,
+    /// Whether the run outlasts its agents, and checks `work-finishes` for the writes of jobs.
+    pub waits_for_jobs: bool,
+}
 
 /// Everything that a sweep needs to test one server.
 ///
@@ -124,18 +137,14 @@ impl Workload {
             Some((tool.name().to_owned(), all.collect()))
         });
         let (options, listing) = (&self.options, &self.listing);
-        let result = survey::explore(
-            options,
-            listing,
-            samples.collect(),
-            self.examples.clone(),
-            Arc::clone(install),
-        );
+        let result =
+            survey::explore(options, listing, samples.collect(), self.examples.clone(), install);
         // If the run itself fails, the sweep reports that with a timeline.
         let mut survey = result.unwrap_or_else(|failure| {
             self.survey_failure = Some(failure);
             Ok(Survey::default())
         })?;
+        self.learn_responses(&survey, install)?;
         for (tool, problem) in ungenerated {
             let role = self.tool(&tool).map_or(Role::Unknown, Tool::role);
             survey.refusals.insert(tool, (role, format!("cannot generate arguments: {problem}")));
@@ -148,15 +157,60 @@ impl Workload {
                 listing.clone(),
                 Arc::clone(install),
                 invisible.cloned().collect(),
+                survey.job_time(),
             )));
         }
-        if options.survey.checks_state && survey.writes_outside() {
-            let references =
-                OutsideReferences::new(Arc::clone(options), listing.clone(), Arc::clone(install));
-            self.outside_references = Some(Arc::new(references));
-        }
         self.survey = Arc::new(survey);
+        if options.survey.checks_state && self.survey.writes_outside() {
+            self.outside_references = Some(Arc::new(OutsideReferences::new(
+                Arc::clone(options),
+                listing.clone(),
+                Arc::clone(install),
+                Arc::clone(&self.survey),
+            )));
+        }
         Ok(())
+    }
+
+    /// Fails if the stand-ins have learned a response, because the survey must then be repeated.
+    fn learn_responses(&self, survey: &Survey, install: &Install) -> Result<(), String> {
+        let options = &self.options.survey;
+        let Some(lessons) = options.lessons.as_ref().filter(|lessons| !lessons.is_closed()) else {
+            return Ok(());
+        };
+        options.ensure_current()?;
+        let writers = survey.refusals.iter().filter(|(_, (role, _))| *role != Role::Reader);
+        let calls = writers.filter_map(|(tool, _)| survey.instructive_calls.get(tool));
+        if survey::learning::learn(
+            &self.options,
+            &self.listing,
+            install,
+            lessons,
+            calls.cloned().collect(),
+        ) {
+            lessons.close();
+            options.is_outdated.store(true, Ordering::Relaxed);
+        }
+        options.ensure_current()
+    }
+
+    /// Whether the servers act between calls, so that a run must outlast its agents.
+    pub fn has_jobs(&self) -> bool {
+        self.survey.has_jobs
+    }
+
+    /// Whether a job writes to a stand-in after its call has returned, and those writes are checked.
+    pub fn has_deferred_writes(&self) -> bool {
+        self.outside_references.is_some() && self.survey.has_deferred_writes()
+    }
+
+    /// Whether only APIs without idempotency keys can break `safe-to-retry`.
+    pub fn depends_on_api_for_retries(&self) -> bool {
+        let fixable = advice::repeating_tools(&self.survey, &self.listing).fixable;
+        let has_promise = |name: &String| self.tool(name).and_then(Tool::retry_promise).is_some();
+        self.outside_references.is_some()
+            && self.references.is_none()
+            && fixable.iter().all(has_promise)
     }
 
     /// Whether new workloads are surveyed. That needs a tool that has succeeded.
@@ -280,20 +334,32 @@ impl Workload {
         vec(vec(calls, 1..4), 1..=agents).boxed()
     }
 
-    /// One agent that calls each tool once, so that the fault matrix covers them all.
+    /// The first of the [`tours`](Self::tours), as the calls of one agent.
     pub fn simplest(&self) -> Vec<Vec<Call>> {
-        vec![if self.is_surveyed() {
-            survey::sequences::tour(&self.survey)
+        self.tours().into_iter().take(1).collect()
+    }
+
+    /// Sequences that call each tool once, so that the fault matrix covers them all. Most servers have one.
+    pub fn tours(&self) -> Vec<Vec<Call>> {
+        if self.is_surveyed() {
+            survey::sequences::tours(&self.survey)
         } else {
-            self.examples.clone()
-        }]
+            vec![self.examples.clone()]
+        }
+    }
+
+    /// Workloads of one or two agents that test the ids of operations.
+    pub fn identity_tests(&self) -> Vec<Vec<Vec<Call>>> {
+        survey::sequences::identities(&self.survey)
     }
 
     /// Two agents that change the state at the same time, if it is checked.
     pub fn concurrent(&self) -> Option<Vec<Vec<Call>>> {
         // Two processes may also generate the same idempotency key.
-        let has_keys = self.outside_references.is_some() && self.survey.has_keys;
-        (self.references.is_some() || has_keys).then(|| survey::sequences::race(&self.survey))
+        let has_contender = self.survey.usages.iter().any(|usage| usage.contender.is_some());
+        let may_collide =
+            self.outside_references.is_some() && (self.survey.has_keys() || has_contender);
+        (self.references.is_some() || may_collide).then(|| survey::sequences::race(&self.survey))
     }
 
     /// The calls of agents whose last call probably takes effect again if it is retried: to a tool
@@ -502,17 +568,12 @@ impl Workload {
 
     /// The rules `own-answer` and `done-once`, and with the state check also `safe-to-retry`.
     pub fn rules_for(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
-        self.judges(calls, is_surveyed, false)
+        self.rules_with(calls, Judging { is_surveyed, ..Judging::default() })
     }
 
-    /// Like [`rules_for`](Self::rules_for), for a run without [situations](Self::rule_situations) or other
-    /// rules. These rules then demand their evidence themselves.
-    #[doc(hidden)]
-    pub fn required_rules_for(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
-        self.judges(calls, is_surveyed, true)
-    }
-
-    fn judges(&self, calls: &[Vec<Call>], is_surveyed: bool, is_required: bool) -> Rules {
+    /// Like [`rules_for`](Self::rules_for), for any kind of run.
+    pub fn rules_with(&self, calls: &[Vec<Call>], judging: Judging) -> Rules {
+        let Judging { is_surveyed, is_required, waits_for_jobs } = judging;
         let outside = self.outside_references.clone().filter(|_| is_surveyed);
         let own_state = match self.references.as_ref().filter(|_| is_surveyed) {
             Some(references) => Some(Rules::custom(self.state_check(references, calls))),
@@ -529,6 +590,7 @@ impl Workload {
                 references,
                 calls,
                 own_state.is_some(),
+                waits_for_jobs,
             ))
         });
         let mut answers = self.own_answer(is_surveyed);

@@ -1,6 +1,7 @@
 //! The history of one run.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use holdover_wire::{Boundary, ResponseClass};
@@ -145,6 +146,11 @@ impl History {
     pub fn last_request_ns(&self) -> u64 {
         let calls = self.requests.iter().chain(&self.reads);
         calls.map(|request| self.operations[request.call].at_ns).max().unwrap_or(0)
+    }
+
+    /// Whether any host has synced its disk in a span of time.
+    pub fn has_synced(&self, during_ns: &RangeInclusive<u64>) -> bool {
+        self.syncs_ns.values().flatten().any(|at_ns| during_ns.contains(at_ns))
     }
 
     /// Every word that the clients have sent.

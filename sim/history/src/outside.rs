@@ -64,7 +64,8 @@ pub struct OutsideWrite {
     pub at_ns: u64,
     /// Its sender.
     pub sending: Sending,
-    /// The host and the operation with the path, and then the parameters. No replica is named.
+    /// The host and the operation with the path, and then the parameters, apart from a checked epoch or version.
+    /// No replica is named.
     pub(crate) row: Vec<(String, String)>,
     /// The row without its times.
     pub(crate) timeless: String,
@@ -78,7 +79,8 @@ impl OutsideWrite {
     /// `replicas` are host names such as `worker-1`, which may occur in values.
     pub fn new(write: Write, host: Arc<str>, at_ns: u64, replicas: &[String]) -> Self {
         let route = format!("{host} {}", write.operation);
-        let fields = [(&route, &write.path)].into_iter().chain(&write.parameters);
+        let data = write.parameters.iter().filter(|(name, _)| !write.preconditions.enforces(name));
+        let fields = [(&route, &write.path)].into_iter().chain(data);
         let row: Vec<_> =
             fields.map(|(name, value)| (name.clone(), hide_replicas(value, replicas))).collect();
         let text: String = row.iter().flat_map(|(name, value)| [name, "\0", value, "\0"]).collect();

@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use holdover::accept::{Acceptance, Checklist};
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::system::AnySystem;
 use holdover_cli::{accept, replay, run, sites, sweep};
 use holdover_reference::Reference;
+use holdover_reference::checklist::{CHECKLIST, RACES};
 
 use crate::{Problem, Verdict, init, system_file};
 
@@ -223,6 +225,7 @@ fn find_system_file(plan_path: &str, recorded: &str) -> Option<PathBuf> {
 #[command(after_help = "\
 Examples:
   holdover accept holdover.toml           check your own programs
+  holdover accept --checklist takeover    test whether a replaced worker can still write
   holdover accept --design ours.toml      print the checklist
   holdover accept --markdown > packet.md  write a review packet with the evidence")]
 pub(crate) struct Accept {
@@ -236,7 +239,15 @@ impl Accept {
     pub(crate) fn run(self) -> Result<Verdict, Problem> {
         match chosen_file(self.subject.file.as_deref(), self.subject.design.as_deref()) {
             Some(file) => system_file::accept(file, self.arguments),
-            None => self.subject.test_design(|sweep| accept::run(&self.arguments, sweep)),
+            None => self.subject.test_design(|sweep| {
+                // A design has these rows already.
+                let mut table = Acceptance::new(sweep);
+                if let Some(checklist) = self.arguments.checklist() {
+                    let section = if checklist == Checklist::Takeover { CHECKLIST } else { RACES };
+                    table.rows.retain(|row| row.section == section);
+                }
+                accept::run_table(&self.arguments, table)
+            }),
         }
     }
 }

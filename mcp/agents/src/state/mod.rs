@@ -33,6 +33,9 @@ use call_log::{CallLog, Entry};
 use reference::{References, Step};
 use search::{Difference, Explanation, Search};
 
+/// A job rightly counts its attempts or records a failure. Its writes to stand-ins are still checked.
+const JOB_RECORD: &str = "only the record of a job differs";
+
 /// A read as the reference runs make it, and as this run did.
 struct Read {
     step: Step,
@@ -247,6 +250,13 @@ impl Judge for StateCheck {
                 let evidence = evidence(&difference);
                 let all = calls.iter().map(|call| self.repeated(&entries[*call], &evidence));
                 (all.min_by_key(|(rule, _)| *rule == DONE_ONCE).map_or(Ok(()), Err), true)
+            }
+            Explanation::None(difference)
+                if !world.faults_fired().is_empty()
+                    && self.survey.shows_only_jobs(&reads[difference.read].sent.tool) =>
+            {
+                self.obstacle = Some(JOB_RECORD);
+                return Ok(());
             }
             Explanation::None(difference) => {
                 let (observed, evidence) = (&observed[difference.read].text, evidence(&difference));

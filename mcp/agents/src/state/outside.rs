@@ -6,23 +6,24 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover::rule::{Absence, Broken, Demand, Judge};
-use holdover::stand_in::{DefaultRule, Fate, Write};
+use holdover::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover::time::sleep;
 use holdover::world::{Record, World};
 use holdover_history::rules::marked::{self, Comparison, Mark, Overwrite};
 use holdover_history::rules::{Breach, Violation};
 use holdover_history::{History, Observed, OutsideWrite};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::call_log::{CallLog, Entry};
 use super::outside_reference::{Outcome, OutsideReferences};
 use crate::call::Call;
 use crate::effects::{DONE_ONCE, SAFE_TO_RETRY};
-use crate::link::Exchange;
+use crate::link::{Exchange, plain};
 use crate::placeholder::CallId;
 use crate::session::LocalFuture;
 use crate::snapshot::SETTLE;
 use crate::survey::Survey;
+use crate::survey::guess::leaves;
 use crate::survey::traffic::{Operation, write_of};
 use crate::tool::Tool;
 use crate::{advice, words};
@@ -39,6 +40,8 @@ pub(crate) struct OutsideCheck {
     planned: Vec<Vec<Call>>,
     /// Whether another judge declares `done-once` and `safe-to-retry`.
     shares_rules: bool,
+    /// Whether the run waits for jobs, and judges their missing writes itself.
+    waits_for_jobs: bool,
     log: CallLog,
     /// The writes so far, apart from incidental ones.
     writes: Vec<OutsideWrite>,
@@ -58,12 +61,14 @@ impl OutsideCheck {
         references: Arc<OutsideReferences>,
         planned: &[Vec<Call>],
         shares_rules: bool,
+        waits_for_jobs: bool,
     ) -> Self {
         Self {
             survey,
             references,
             planned: planned.into(),
             shares_rules,
+            waits_for_jobs,
             log: CallLog::default(),
             writes: Vec::new(),
             compared: BTreeSet::new(),
@@ -86,6 +91,11 @@ impl OutsideCheck {
             mark: *id,
             client: id.agent,
             arguments: CallId::mentioned_in(&call.to_string()),
+            values: leaves(&json!(call.arguments), usize::MAX)
+                .iter()
+                .map(|leaf| plain(leaf.value))
+                .collect(),
+            is_deferred: self.waits_for_jobs && self.survey.deferred_writes(&call.tool) > 0,
             predecessors: predecessors.map(|other| other.exchange.id).collect(),
             attempts: entry.attempts,
             has_succeeded: has_succeeded(entry, usual),
@@ -97,6 +107,17 @@ impl OutsideCheck {
                 .cloned()
                 .collect(),
         }
+    }
+
+    /// The calls that may write, with their outcomes in the reference. `None` if that fails.
+    fn marked_calls(&self, world: &World) -> Option<(Vec<&Entry>, Vec<marked::Call<CallId>>)> {
+        let with_step =
+            |entry| Some((entry, self.log.step_of(entry, &self.planned, &self.survey)?));
+        let (entries, steps): (Vec<_>, _) = self.log.entries.iter().filter_map(with_step).unzip();
+        let outcomes = self.references.outcomes(steps, &world.pulse())?;
+        let pairs = entries.iter().zip(&*outcomes);
+        let calls = pairs.map(|(entry, usual)| self.marked_call(entry, usual)).collect();
+        Some((entries, calls))
     }
 
     /// Fails if the latest write has the key of another call.
@@ -134,6 +155,7 @@ impl OutsideCheck {
         };
         let [first, OutsideWrite { host, write, .. }] = violation.pair;
         let request = write.request();
+        let offer = offered(Offer::against_repetition([&first.write, write]), violation.pair[1]);
         let evidence = match &violation.breach {
             Breach::Repeated { count, usual }
                 if CallId::all_of(first) == CallId::all_of(violation.pair[1]) =>
@@ -152,7 +174,7 @@ impl OutsideCheck {
             format!(
                 "{id} requested {call}, which took effect more than once{verdict}. {host} carried out {evidence}. \
                  {others}If the real API refuses such a repeat, or it is harmless, give the stand-in a route for `{}` \
-                 with `effect = false`.",
+                 with `effect = false`.{offer}",
                 write.operation
             ),
         )
@@ -176,6 +198,11 @@ fn remedy(repeated: &Write) -> String {
     }
 }
 
+/// The sentence of an offer, after a space.
+fn offered(offer: Option<Offer>, OutsideWrite { host, write, .. }: &OutsideWrite) -> String {
+    offer.map(|offer| format!(" {}", offer.sentence(host, write, true))).unwrap_or_default()
+}
+
 fn lost(entry: &Entry, missing: &OutsideWrite) -> Broken {
     let Exchange { id, call, .. } = &entry.exchange;
     let explanation = format!(
@@ -187,15 +214,22 @@ fn lost(entry: &Entry, missing: &OutsideWrite) -> Broken {
     broken(DONE_ONCE, explanation)
 }
 
-fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>) -> Broken {
+fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>, is_deferred: bool) -> Broken {
     let updates = [overwrite.last, overwrite.replaced];
     let [older, newer] = updates.map(|(call, _)| entries[call].exchange.id);
     let [late, replaced] = updates.map(|(_, update)| update.write.request());
+    let remedy = if is_deferred {
+        "A lease does not stop its former holder. Send the lease's epoch with the write, and let the destination \
+         refuse an older one"
+    } else {
+        "Send the version that the caller has seen in `If-Match`, or the same idempotency key in every attempt"
+    };
+    let [last, other] = updates.map(|(_, update)| update);
+    let offer = offered(Offer::against_overwrite([&other.write, &last.write]), last);
     let explanation = format!(
         "the call {older} had ended before {newer} began, but its write to {} landed last: {late} replaced \
-         {replaced}. Send the version that the caller has seen in `If-Match`, or the same idempotency key in every \
-         attempt",
-        overwrite.last.1.host
+         {replaced}. {remedy}.{offer}",
+        last.host
     );
     broken(NO_STALE_OVERWRITE, explanation)
 }
@@ -250,30 +284,36 @@ impl Judge for OutsideCheck {
         Some((DONE_ONCE.into(), Box::pin(wait)))
     }
 
+    fn has_open_job(&self, world: &World) -> Option<bool> {
+        if !self.waits_for_jobs || !self.survey.has_deferred_writes() {
+            return None;
+        }
+        let (_, calls) = self.marked_calls(world)?;
+        Some(Comparison::new(&self.history(), &calls).has_open_job())
+    }
+
     fn review(&mut self, world: &World) -> Result<(), Broken> {
-        let with_step =
-            |entry| Some((entry, self.log.step_of(entry, &self.planned, &self.survey)?));
-        let (entries, steps): (Vec<_>, _) = self.log.entries.iter().filter_map(with_step).unzip();
-        let Some(outcomes) = self.references.outcomes(steps, &world.pulse()) else { return Ok(()) };
-        let pairs = entries.iter().zip(&*outcomes);
-        let calls: Vec<_> = pairs.map(|(entry, usual)| self.marked_call(entry, usual)).collect();
+        let Some((entries, calls)) = self.marked_calls(world) else { return Ok(()) };
         let writers = entries
             .iter()
             .zip(&calls)
             .filter(|(_, call)| call.usually_succeeds && call.expected().next().is_some());
-        self.compared = writers.map(|(entry, _)| entry.exchange.call.tool.clone()).collect();
+        let compared = writers.map(|(entry, _)| entry.exchange.call.tool.clone()).collect();
         let history = self.history();
         let comparison = Comparison::new(&history, &calls);
-        let has_overwriter = self.survey.overwriter().is_some();
-        let overwrites = if has_overwriter { comparison.ordered_overwrites() } else { Vec::new() };
+        let overwrites =
+            if self.survey.has_overwrites() { comparison.ordered_overwrites() } else { Vec::new() };
+        let violation = if let Some((call, violation)) = comparison.repetition() {
+            Some(self.repeated(entries[call], &violation))
+        } else if let Some((call, missing)) = comparison.loss() {
+            Some(lost(entries[call], missing))
+        } else {
+            let overwrite = overwrites.iter().find(|one| one.is_stale);
+            overwrite.map(|one| stale(&entries, one, calls[one.last.0].is_deferred))
+        };
+        self.compared = compared;
         self.has_ordered_updates = !overwrites.is_empty();
-        if let Some((call, violation)) = comparison.repetition() {
-            return Err(self.repeated(entries[call], &violation));
-        }
-        if let Some((call, missing)) = comparison.loss() {
-            return Err(lost(entries[call], missing));
-        }
-        overwrites.iter().find(|one| one.is_stale).map_or(Ok(()), |one| Err(stale(&entries, one)))
+        violation.map_or(Ok(()), Err)
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
@@ -290,13 +330,15 @@ impl Judge for OutsideCheck {
             .iter()
             .filter(|one| one.write.has_landed() && one.write.key.is_some())
             .count();
-        let keys =
-            self.survey.has_keys.then(|| (format!("{ONE_INTENT_PER_KEY}: second key"), keyed > 1));
+        let keys = self
+            .survey
+            .has_keys()
+            .then(|| (format!("{ONE_INTENT_PER_KEY}: second key"), keyed > 1));
         let updates = (format!("{NO_STALE_OVERWRITE}: second update"), self.has_ordered_updates);
         effects
             .chain([retries])
             .chain(keys)
-            .chain(self.survey.overwriter().map(|_| updates))
+            .chain(self.survey.has_overwrites().then_some(updates))
             .collect()
     }
 
@@ -317,12 +359,12 @@ impl Judge for OutsideCheck {
                 "A retry does not repeat the effect of a tool that promises no idempotency.",
             ),
             (
-                self.survey.has_keys,
+                self.survey.has_keys(),
                 ONE_INTENT_PER_KEY,
                 "Two calls never send the same idempotency key.",
             ),
             (
-                self.survey.overwriter().is_some(),
+                self.survey.has_overwrites(),
                 NO_STALE_OVERWRITE,
                 "The write of a call never replaces that of a later call.",
             ),

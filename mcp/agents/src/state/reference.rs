@@ -16,7 +16,7 @@ use crate::discovery::{Install, Listing, REFERENCES_MAX, Solo};
 use crate::link::{Exchange, Exchanges};
 use crate::options::Settings;
 use crate::placeholder::CallId;
-use crate::snapshot::{SETTLE, Snapshot};
+use crate::snapshot::Snapshot;
 
 /// The number of different runs of one sequence. They show which values vary without faults.
 pub(super) const SAMPLES: usize = 3;
@@ -42,6 +42,8 @@ pub(crate) struct References {
     install: Install,
     /// Tools without a visible effect that may configure the connection.
     session_tools: Arc<BTreeSet<String>>,
+    /// The time between the last call and the reads.
+    job_time: Duration,
     samples: Memo<Option<Arc<[Snapshot]>>>,
 }
 
@@ -51,9 +53,17 @@ impl References {
         listing: Listing,
         install: Install,
         session_tools: BTreeSet<String>,
+        job_time: Duration,
     ) -> Self {
         let session_tools = Arc::new(session_tools);
-        Self { options, listing, install, session_tools, samples: Memo::with_limit(REFERENCES_MAX) }
+        Self {
+            options,
+            listing,
+            install,
+            session_tools,
+            job_time,
+            samples: Memo::with_limit(REFERENCES_MAX),
+        }
     }
 
     /// The results of `reads` after `steps`, unless the run fails. The caller's `pulse` follows the run.
@@ -69,6 +79,7 @@ impl References {
         let script = Arc::new(Script {
             steps: steps.into(),
             reads: reads.into(),
+            job_time: self.job_time,
             is_slow: index == SAMPLES - 1,
             session_tools: Arc::clone(&self.session_tools),
         });
@@ -104,6 +115,7 @@ fn vary(world: &mut World, seed: Seed) {
 struct Script {
     steps: Vec<Step>,
     reads: Vec<Step>,
+    job_time: Duration,
     is_slow: bool,
     session_tools: Arc<BTreeSet<String>>,
 }
@@ -130,7 +142,7 @@ impl Script {
                 earlier.0.push(Exchange { id: *id, call, content: response.content() });
             }
         }
-        sleep(if self.is_slow { SLOW_SETTLE } else { SETTLE }).await;
+        sleep(if self.is_slow { SLOW_SETTLE } else { self.job_time }).await;
         let mut snapshots = Vec::new();
         for Step { call, sources, .. } in &self.reads {
             snapshots.push(

@@ -2,14 +2,16 @@
 //! whether it changes the state, and the reads that show that change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use holdover::world::UnknownName;
 
 use super::guess::Overlay;
-use super::traffic::Operation;
+use super::traffic::{JOB_TIME_MAX, Operation};
 use crate::answers::Exemptions;
 use crate::call::Call;
 use crate::link::{Exchanges, Link};
+use crate::snapshot::SETTLE;
 use crate::tool::Role;
 
 /// Bounds the calls that one call requires, in case the links of given calls form a cycle.
@@ -32,6 +34,12 @@ pub(crate) struct Usage {
     /// Its writes to stand-ins, and the effects there of sending it again.
     pub(crate) outside_writes: BTreeSet<Operation>,
     pub(crate) repeated_writes: BTreeSet<Operation>,
+    /// Whether one of those writes follows its response.
+    pub(crate) is_deferred: bool,
+    /// A call that writes other values to the resource of the latest call to this tool.
+    pub(crate) contender: Option<Call>,
+    /// The JSON pointer of the argument that identifies its operation.
+    pub(crate) key_argument: Option<String>,
 }
 
 /// The effect of sending the same call again, in the order of severity.
@@ -56,7 +64,7 @@ impl Usage {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Survey {
     /// A usage comes after those that its links refer to.
     pub(crate) usages: Vec<Usage>,
@@ -86,8 +94,14 @@ pub(crate) struct Survey {
     pub(crate) incidental: BTreeSet<Operation>,
     /// The writes to stand-ins that set a field of an object to a string of their call.
     pub(crate) updates: BTreeSet<Operation>,
-    /// Whether a stand-in has received an idempotency key.
-    pub(crate) has_keys: bool,
+    /// The writes with which a stand-in has received an idempotency key.
+    pub(crate) keyed: BTreeSet<Operation>,
+    /// Whether the servers act between calls, as a worker does.
+    pub(crate) has_jobs: bool,
+    /// The longest time from a response to a write of its call.
+    pub(crate) job_delay: Duration,
+    /// A call to each tool that has failed because of a guessed response, as it was sent.
+    pub(crate) instructive_calls: BTreeMap<String, Call>,
     /// The last request of each tool, with the response that its stand-in guessed.
     pub(crate) guesses: BTreeMap<String, (Operation, String)>,
     pub(crate) unknown_names: Vec<UnknownName>,
@@ -123,6 +137,38 @@ impl Survey {
             self.usages.iter().filter(|one| !one.outside_writes.is_disjoint(&self.updates));
         // Without a link, a generated call may name another object each time.
         updaters.map(|usage| &usage.call).min_by_key(|call| Link::all_in(call).is_empty())
+    }
+
+    /// Whether the calls of a workload may overwrite each other's values at a stand-in.
+    pub(crate) fn has_overwrites(&self) -> bool {
+        let contends =
+            |usage: &Usage| usage.contender.is_some() && !usage.outside_writes.is_empty();
+        self.overwriter().is_some() || self.usages.iter().any(contends)
+    }
+
+    pub(crate) fn has_keys(&self) -> bool {
+        !self.keyed.is_empty()
+    }
+
+    /// The time that a fault-free run gives the work of a call.
+    pub(crate) fn job_time(&self) -> Duration {
+        (2 * self.job_delay).clamp(SETTLE, JOB_TIME_MAX)
+    }
+
+    /// The number of writes to stand-ins that a job makes for a tool.
+    pub(crate) fn deferred_writes(&self, tool: &str) -> usize {
+        let deferred = self.usages_of(tool).filter(|usage| usage.is_deferred);
+        deferred.map(|usage| usage.outside_writes.len()).max().unwrap_or(0)
+    }
+
+    pub(crate) fn has_deferred_writes(&self) -> bool {
+        self.usages.iter().any(|usage| usage.is_deferred && !usage.outside_writes.is_empty())
+    }
+
+    /// Whether a reader shows only jobs, whose effects are compared at stand-ins.
+    pub(crate) fn shows_only_jobs(&self, reader: &str) -> bool {
+        let shown = || self.usages.iter().filter(|usage| usage.shown_by.contains(reader));
+        shown().next().is_some() && shown().all(|usage| self.deferred_writes(&usage.call.tool) > 0)
     }
 
     /// Whether a read has shown a change of the server's own state.

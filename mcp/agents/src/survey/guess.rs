@@ -53,15 +53,15 @@ pub(crate) fn apply(overlay: &Overlay, call: &Call) -> Call {
 }
 
 /// A string or number within a value.
-struct Leaf<'a> {
-    pointer: String,
+pub(crate) struct Leaf<'a> {
+    pub(crate) pointer: String,
     /// The words of its field's name.
     name: Vec<String>,
-    value: &'a Value,
+    pub(crate) value: &'a Value,
 }
 
 /// The leaves of a value, in the first `items` items of each list.
-fn leaves(value: &Value, items: usize) -> Vec<Leaf<'_>> {
+pub(crate) fn leaves(value: &Value, items: usize) -> Vec<Leaf<'_>> {
     let (mut found, mut open) = (Vec::new(), vec![(String::new(), "", value)]);
     while let Some((pointer, name, value)) = open.pop() {
         match value {

@@ -1,8 +1,10 @@
 //! The survey: a fault-free run that finds out how to call a server's tools and read its state.
 
+mod complaint;
 mod explorer;
 mod findings;
-mod guess;
+pub(crate) mod guess;
+pub(crate) mod learning;
 pub(crate) mod sequences;
 pub(crate) mod traffic;
 

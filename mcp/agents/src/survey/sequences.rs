@@ -11,29 +11,75 @@ use super::findings::{Survey, Usage};
 use super::guess::apply;
 use crate::call::Call;
 use crate::link::Link;
+use crate::placeholder::CallId;
 use crate::tool::Role;
 use crate::words;
 
 /// How much more often a tool that changes the state is called.
 const CHANGE_WEIGHT: u32 = 6;
 
-/// A call to each tool that changes the state, or else to every tool, with records of its own.
+/// The most tools that a single tour calls. Each fault repeats its whole tour, so more tools get shorter ones.
+const SINGLE_TOUR_TOOLS_MAX: usize = 32;
+const TOUR_TOOLS: usize = 12;
+
+/// The tools whose operation ids are tested.
+const IDENTIFIED_TOOLS_MAX: usize = 4;
+
+/// Sequences with a call to each tool that changes the state, or else to every tool, with records of its own.
 ///
 /// Deletions come first, so that they remove no evidence. The search starts with the last calls,
 /// so those are the ones that a retry would repeat.
-pub(crate) fn tour(survey: &Survey) -> Vec<Call> {
+pub(crate) fn tours(survey: &Survey) -> Vec<Vec<Call>> {
     let mut usages: Vec<_> = survey.usages.iter().collect();
     usages.retain(|usage| usage.changes_state() || !survey.shows_state());
     if usages.iter().all(|usage| usage.overlay.is_some()) {
         usages.sort_by_key(|usage| (usage.role != Role::Deleter, usage.repeat));
     }
     let overwriter = survey.overwriter();
-    let calls = usages.into_iter().flat_map(|usage| {
+    let calls = |usage: &&Usage| {
         // A late write does harm only if there is a newer one.
-        let second = overwriter.filter(|call| **call == usage.call).cloned();
+        let may_be_late = survey.has_jobs || !usage.outside_writes.is_empty();
+        let contender = usage.contender.as_ref().filter(|_| may_be_late);
+        let second = contender.or(overwriter.filter(|call| **call == usage.call)).cloned();
         survey.with_sources(&usage.call).into_iter().chain(second)
+    };
+    let length =
+        if usages.len() > SINGLE_TOUR_TOOLS_MAX { TOUR_TOOLS } else { SINGLE_TOUR_TOOLS_MAX };
+    let tour = |usages: &[&Usage]| {
+        survey.setup.iter().cloned().chain(usages.iter().flat_map(calls)).collect()
+    };
+    usages.chunks(length).map(tour).collect()
+}
+
+/// Workloads that test operation ids: different calls at once, equal calls at once, and a key with two payloads.
+pub(crate) fn identities(survey: &Survey) -> Vec<Vec<Vec<Call>>> {
+    let mut writers: Vec<_> = survey.usages.iter().collect();
+    writers.retain(|usage| {
+        if survey.writes_outside() {
+            !usage.outside_writes.is_empty()
+        } else {
+            !survey.only_reads(&usage.call.tool)
+        }
     });
-    survey.setup.iter().cloned().chain(calls).collect()
+    writers.sort_by_key(|usage| usage.role);
+    writers.truncate(IDENTIFIED_TOOLS_MAX);
+    let mut workloads = Vec::new();
+    for (usage, next) in writers.iter().zip(writers.iter().cycle().skip(1)) {
+        let call = &usage.call;
+        workloads.push(with_sources(survey, &[vec![call.clone()], vec![next.call.clone()]]));
+        let number = survey.setup.len() + survey.with_sources(call).len();
+        let constant = vec![call.clone().filled(CallId { agent: 1, number })];
+        workloads.push(with_sources(survey, &[constant.clone(), constant]));
+        let changed = usage.contender.as_ref().or(usage.variations.first()).unwrap_or(call);
+        let same_key = usage.key_argument.iter().map(|pointer| {
+            let link =
+                Link { tool: call.tool.clone(), path: pointer[1..].replace('/', "."), nth: 1 };
+            (pointer.clone(), link.to_string().into())
+        });
+        workloads
+            .push(with_sources(survey, &[vec![call.clone(), apply(&same_key.collect(), changed)]]));
+    }
+    workloads
 }
 
 /// Two agents that update the same record, if a tool does that, and then each create one.
@@ -50,8 +96,10 @@ pub(crate) fn race(survey: &Survey) -> Vec<Vec<Call>> {
     let is_update =
         |usage: &&Usage| usage.role != Role::Deleter && !Link::all_in(&usage.call).is_empty();
     let update = changes().filter(is_update).min_by_key(|usage| !usage.accumulates());
+    let contender = survey.usages.iter().find_map(|usage| usage.contender.as_ref());
+    let update = update.map(|usage| &usage.call).or(contender);
     let calls: Vec<_> =
-        update.into_iter().chain(changes().next()).map(|usage| usage.call.clone()).collect();
+        update.into_iter().chain(changes().next().map(|usage| &usage.call)).cloned().collect();
     with_sources(survey, &[calls.clone(), calls])
 }
 
@@ -78,7 +126,9 @@ pub(crate) fn random(
     generated: &dyn Fn(&str) -> Option<BoxedStrategy<Call>>,
 ) -> BoxedStrategy<Vec<Vec<Call>>> {
     let calls_like = |usage: &Usage| {
-        let known = select([std::slice::from_ref(&usage.call), &usage.variations].concat()).boxed();
+        let known =
+            [std::slice::from_ref(&usage.call), &usage.variations, usage.contender.as_slice()];
+        let known = select(known.concat()).boxed();
         if !usage.changes_state() {
             // Other arguments could make it run for longer than any timeout.
             return (1, known);

@@ -1,13 +1,20 @@
 //! The requests that a server sends to stand-ins during a fault-free run.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use holdover::stand_in::{Answered, Fate, Write};
+use holdover::time::sleep;
 use holdover::world::{Record, Sight, UnknownName, World};
 use holdover_history::OutsideWrite;
 
+use crate::discovery::Listing;
 use crate::placeholder::CallId;
+
+/// The time within which a job must make its writes, if there are no faults.
+pub(crate) const JOB_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// A request without its values, and its stand-in.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,6 +51,12 @@ pub(crate) struct Log {
     /// Also those that an idempotency key has stopped.
     pub(crate) writes: Vec<OutsideWrite>,
     pub(crate) unknown_names: Vec<UnknownName>,
+    /// The resources that receipts have named.
+    pub(crate) resources: Vec<String>,
+    /// The number of packets between hosts other than the agent.
+    pub(crate) inner_packets: u64,
+    /// The number of syncs of each host.
+    pub(crate) syncs: BTreeMap<String, u64>,
 }
 
 impl Traffic {
@@ -53,7 +66,15 @@ impl Traffic {
                 self.log()
                     .writes
                     .extend(write_of(record).filter(|one| one.write.fate != Fate::Refused));
+                let resource = record.event.known().and_then(|event| event.resource());
+                self.log().resources.extend(resource.map(|name| name.as_str().to_owned()));
             }
+            Sight::Leaves { host, to, .. }
+                if host != to && ![host, to].contains(&Listing::CLIENT) =>
+            {
+                self.log().inner_packets += 1;
+            }
+            Sight::Syncs { host, .. } => *self.log().syncs.entry(host.into()).or_default() += 1,
             Sight::Shown { host, what, .. } => {
                 if let Some(answered) = what.downcast_ref::<Answered>() {
                     let operation =
@@ -70,6 +91,15 @@ impl Traffic {
 
     pub(crate) fn log(&self) -> MutexGuard<'_, Log> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits for one `pause`, and then until the log has `count` writes or a job's time is over.
+    pub(crate) async fn await_writes(&self, pause: Duration, count: usize) {
+        let mut waited = Duration::ZERO;
+        while waited.is_zero() || waited < JOB_TIME_MAX && self.log().writes.len() < count {
+            sleep(pause).await;
+            waited += pause;
+        }
     }
 
     /// Returns the result of `work`, and the writes that arrived meanwhile.

@@ -37,6 +37,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod checklist;
 mod evidence;
 
 use std::cell::RefCell;
@@ -49,6 +50,7 @@ use holdover_events::parallel;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+pub use checklist::{Checklist, Observation, Review, Reviewer};
 pub use evidence::{Collision, Evidence, Unresolved};
 
 use crate::plan::{Plan, PlanError, SavedPlan};

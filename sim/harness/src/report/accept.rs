@@ -32,7 +32,7 @@ fn of_section<'a>(table: &'a Table, section: &'a str) -> impl Iterator<Item = &'
 }
 
 /// The saved plan or the seed that replays a row's example.
-fn example(judged: &Judged, saved: &Saved) -> String {
+pub(super) fn example(judged: &Judged, saved: &Saved) -> String {
     match (saved.get(&judged.row.name), &judged.example) {
         (Some(path), _) => path.display().to_string(),
         (None, Some(example)) => example.origin.to_string(),
@@ -41,7 +41,7 @@ fn example(judged: &Judged, saved: &Saved) -> String {
 }
 
 /// Each class of finding, with its number of runs and its first occurrence.
-fn classes(table: &Table) -> Vec<(&str, usize, String)> {
+pub(super) fn classes(table: &Table) -> Vec<(&str, usize, String)> {
     let mut classes: Vec<(&str, usize, String)> = Vec::new();
     for (origin, finding) in &table.findings {
         if let Some((_, runs, _)) = classes.iter_mut().find(|(class, ..)| *class == finding.class())
@@ -281,7 +281,7 @@ fn findings(text: &mut String, table: &Table) {
     }
 }
 
-fn evidence(text: &mut String, evidence: &Evidence) {
+pub(super) fn evidence(text: &mut String, evidence: &Evidence) {
     text.push_str("\n## Rejected writes\n\n");
     if evidence.rejected.is_empty() {
         text.push_str("None.\n");

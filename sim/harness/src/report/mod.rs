@@ -14,6 +14,7 @@
 pub mod accept;
 pub mod annotation;
 pub mod case;
+pub mod checklist;
 mod class;
 mod clients;
 mod core_faults;

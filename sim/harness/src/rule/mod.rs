@@ -140,6 +140,13 @@ pub trait Judge {
         Ok(())
     }
 
+    /// Whether a job may not have made its writes yet. `None` if the rule knows no jobs. Otherwise the run waits for
+    /// them, and checks `work-finishes` only if one stays open.
+    #[doc(hidden)]
+    fn has_open_job(&self, _world: &World) -> Option<bool> {
+        None
+    }
+
     /// Takes the program to run at the end, with the name of its rule.
     fn final_program(&mut self) -> Option<(String, AddClient)> {
         None
@@ -271,6 +278,11 @@ impl Rules {
 
     pub(crate) fn review(&mut self, world: &World) -> Result<(), Broken> {
         self.0.iter_mut().try_for_each(|judge| judge.review(world))
+    }
+
+    /// See [`Judge::has_open_job`].
+    pub(crate) fn have_open_job(&self, world: &World) -> Option<bool> {
+        self.0.iter().filter_map(|judge| judge.has_open_job(world)).max()
     }
 
     pub(crate) fn final_programs(&mut self) -> Vec<(String, AddClient)> {

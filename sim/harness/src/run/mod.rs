@@ -21,6 +21,7 @@ mod crash_loop;
 mod finding;
 mod history;
 mod horizon;
+mod jobs;
 mod missing_work;
 mod offender;
 mod own_panic;
@@ -39,6 +40,7 @@ mod triage;
 pub mod visit;
 #[doc(hidden)]
 pub mod watchdog;
+pub(crate) mod witness;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -177,7 +179,7 @@ pub fn run(system: &AnySystem, plan: &Plan) -> Result<Run, PlanError> {
 /// Runs a plan in a world modified by `prepare`, which may add hosts for the plan's faults to name.
 ///
 /// Faults are injected until `heal_at_us` or until every client has finished. If a client is
-/// a program, it may only submit jobs, so they continue until `heal_at_us` or until nothing has happened
+/// a program or the system has background jobs, they continue until `heal_at_us` or until nothing has happened
 /// for the `quiet_us` of a system file's plan. The run then heals all faults, waits for the workload,
 /// watches briefly for delayed effects, and runs the rules' inspections. With programs and faults, it then
 /// skips through a day to find late retries. The [`Run`] includes that part only if it changes the verdict.
@@ -357,6 +359,8 @@ struct Course {
     /// Stays empty without stand-ins and databases.
     sights: Rc<RefCell<Sights>>,
     stopped_work: Option<StoppedWork>,
+    /// See [`Judge::has_open_job`](crate::rule::Judge::has_open_job).
+    has_open_job: Option<bool>,
     /// See [`Purpose::Isolate`].
     is_isolated: bool,
 }
@@ -439,6 +443,7 @@ impl Course {
             judged: BTreeMap::new(),
             sights,
             stopped_work: None,
+            has_open_job: None,
             is_isolated: false,
         })
     }
@@ -521,7 +526,8 @@ impl Course {
         // A reference has a wait of its own, in which its harmless faults may still be injected.
         let ends_early =
             !is_reference && self.settled_at < heal_at && self.world.busy_clients().is_empty();
-        if has_program_client && ends_early {
+        let has_jobs = system.has_background_jobs(&plan.work);
+        if (has_program_client || has_jobs) && ends_early {
             self.settle(heal_at)?;
             finished_at = Some(self.world.now());
             self.settled_at = self.world.now();
@@ -571,16 +577,12 @@ impl Course {
             self.settle(deadline)?;
         }
         self.settled_at = finished_at.unwrap_or(self.settled_at);
+        if has_jobs && !system.skips_verdict() {
+            self.wait_for_jobs(is_quiet)?;
+        }
         self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
         self.check_stand_ins(system, plan)?;
-        if self.runner.rules.borrow().want_inspection() {
-            *self.inspections.borrow_mut() = self.runner.rules.borrow_mut().inspections();
-            self.world.switch_on(INSPECTOR);
-            let deadline = self.world.now().saturating_add(settles_within);
-            self.part(|world| world.run_until_clients_end(deadline))?;
-            self.has_ended(settles_within)?;
-            self.runner.rules.borrow_mut().review(&self.world).map_err(Finding::Broken)?;
-        }
+        self.inspect_state(has_jobs)?;
         self.runner.rules.borrow_mut().end().map_err(Finding::Broken)?;
         self.run_final_programs(programs, settles_within)?;
         if let Purpose::Refer { collected, .. } = purpose {

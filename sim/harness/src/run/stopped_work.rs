@@ -116,6 +116,11 @@ impl Course {
         let Some(stand_ins) = stand_ins else { return Progress::Settled };
         stand_ins.of_work.take();
         stand_ins.has_open_work.set(false);
+        // The references of each workload are costly, and an agent's rule has already found all of its writes.
+        if self.has_open_job == Some(false) {
+            self.count_as_judged(RULE);
+            return Progress::Settled;
+        }
         let has_write = self
             .world
             .records()

@@ -175,6 +175,10 @@ impl Judge for Lenient {
         self.inner.review(world).or_else(|broken| self.sift(broken, None))
     }
 
+    fn has_open_job(&self, world: &World) -> Option<bool> {
+        self.inner.has_open_job(world)
+    }
+
     fn wants_inspection(&self) -> bool {
         self.inner.wants_inspection()
     }

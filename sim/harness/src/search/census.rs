@@ -203,6 +203,10 @@ pub struct Census {
     pub(super) log_messages: BTreeSet<String>,
     times_us: BTreeMap<Moment, u64>,
     pub(super) clients: BTreeSet<String>,
+    /// See `System::has_background_jobs`.
+    pub(super) has_background_jobs: bool,
+    /// The time at which the clients had finished.
+    pub(super) settled_at_us: u64,
     /// The hosts that run outside this process, and the programs among them.
     pub(super) guests: BTreeSet<String>,
     pub(super) programs: BTreeSet<String>,
@@ -289,7 +293,10 @@ pub(super) fn prepared(
         let recorder = Recorder::attach(world);
         move |_: &mut World, _: &Run| recorder.finish()
     })?;
-    let census = Census { wall: began.elapsed(), ..census.unwrap_or_default().after(&run) };
+    let has_background_jobs = system.has_background_jobs(&plan.work);
+    let census =
+        Census { wall: began.elapsed(), has_background_jobs, ..census.unwrap_or_default() };
+    let census = census.after(&run);
     Ok((run, census))
 }
 
@@ -369,8 +376,8 @@ impl Census {
         let settled_at_us = nanoseconds(run.settled_at) / 1_000;
         self.busy_until_us = last_event_us.max(settled_at_us);
         self.simulated_us = nanoseconds(run.simulated) / 1_000;
-        let heals_with_clients =
-            !self.clients.is_empty() && self.programs.is_disjoint(&self.clients);
+        self.settled_at_us = settled_at_us;
+        let heals_with_clients = !self.clients.is_empty() && !self.outlasts_clients();
         self.injectable_until_us = if heals_with_clients {
             settled_at_us
         } else {
@@ -378,6 +385,11 @@ impl Census {
         };
         (self.steps, self.has_passed) = (run.steps, run.finding.is_none());
         self
+    }
+
+    /// Whether faults continue after the clients have finished, because those may only have submitted jobs.
+    pub(super) fn outlasts_clients(&self) -> bool {
+        self.has_background_jobs || !self.programs.is_disjoint(&self.clients)
     }
 
     /// The [`moments`](Self::moments) with their times.

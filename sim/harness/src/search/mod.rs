@@ -47,6 +47,7 @@ mod shard;
 mod sites;
 mod survey;
 mod swarm;
+pub(crate) mod takeover;
 mod targets;
 mod upgrades;
 mod ways;
@@ -72,8 +73,8 @@ use novelty::Feature;
 use schedule::{PROGRAM_ROUND, Schedule};
 
 pub(crate) use blind_spots::{BlindSpot, UndecodedLink};
-pub(crate) use core_faults::CoreSize;
 pub(crate) use core_faults::listing::{ListedSite, faults_in};
+pub(crate) use core_faults::{CoreSize, with_faults};
 #[doc(hidden)]
 pub use first_run::FirstRun;
 pub(crate) use first_run::PROGRAM_WORKLOAD_US;
@@ -484,7 +485,9 @@ impl Search {
         let Some((survey, Recording(recorder))) = self.programs().zip(recording) else {
             return feedback;
         };
-        let census = &recorder.finish().after(run);
+        let mut census = recorder.finish();
+        census.has_background_jobs = survey.baseline.has_background_jobs;
+        let census = &census.after(run);
         feedback.features.extend(novelty::of_traffic(census));
         let is_systematic = matches!(origin, Origin::Matrix { .. }) || feedback.is_follow_up;
         if let Some(catalogue) = survey.catalogue.as_ref().filter(|_| is_systematic) {

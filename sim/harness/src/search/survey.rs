@@ -11,6 +11,7 @@ use super::census::{Census, Moment, TimedMoment};
 use super::core_faults::catalogue::Catalogue;
 use super::core_faults::listing::{self, ListedSite};
 use super::core_faults::pauses::{ASSUMED_LEASE_US, Pauses};
+use super::core_faults::rehearsal::Rehearser;
 use super::core_faults::{CoreFaults, CoreSize, scenarios};
 use super::first_run::{FirstRun, PROGRAM_WORKLOAD_US};
 use super::mix::Mix;
@@ -113,13 +114,13 @@ impl Survey {
         }
         let mut varied = Vec::new();
         if survey.policy().has_core_faults && is_healthy && survey.hung.is_none() {
-            match scenarios::run(&survey.observed.system, hang_after) {
+            match scenarios::run(&survey.observed.system, &survey.baseline, hang_after) {
                 Ok(scenarios) => varied = scenarios,
                 Err(hung) => survey.hung = Some(*hung),
             }
         }
-        // A cache that was made for the runs above must not outlive them.
-        survey.observed.system = system.clone();
+        // A cache that was made for these runs must not outlive them.
+        let cached = std::mem::replace(&mut survey.observed.system, system.clone());
         if survey.policy().assumes_lease {
             timeout_us = timeout_us.max(Some(ASSUMED_LEASE_US));
             // Without a measured takeover, the length of a lease is only an assumption.
@@ -142,7 +143,7 @@ impl Survey {
             system.set_quiet_us(&mut plan.work, survey.quiet_us);
         }
         if survey.policy().has_core_faults && is_healthy {
-            survey.list_core_faults(&varied, recovery_us);
+            survey.list_core_faults(&varied, recovery_us, &Rehearser::new(&cached, hang_after));
         }
         Ok(survey)
     }
@@ -152,7 +153,12 @@ impl Survey {
         recovery_us.filter(|us| *us > 2 * self.baseline.busy_until_us)
     }
 
-    fn list_core_faults(&mut self, varied: &[(Plan, Census)], recovery_us: Option<u64>) {
+    fn list_core_faults(
+        &mut self,
+        varied: &[(Plan, Census)],
+        recovery_us: Option<u64>,
+        rehearser: &Rehearser,
+    ) {
         let (system, heal_at_us) = (&self.observed.system, self.profile().heal_at_us());
         let scenario = |mut plan: Plan, census: &Census| {
             if census.has_passed {
@@ -179,7 +185,8 @@ impl Survey {
             pauses: Pauses::new(waits_us, &leases_us, short_us, long_us),
             grace_us: self.grace_us(),
         };
-        let mut core = CoreFaults::new(system, &catalogue, &all);
+        let mut core = CoreFaults::new(system, &catalogue, &all, rehearser);
+        self.probes += rehearser.runs();
         core.first.extend(system.first_plans().map(|plan| Plan { heal_at_us, ..plan.clone() }));
         // The first run also fills the caches.
         self.run_time = all.iter().map(|(_, census)| census.wall).min().unwrap_or_default();

@@ -165,11 +165,12 @@ impl Observed {
             }
         }
         let took_us = u64::try_from(run.settled_at.as_micros()).unwrap_or(u64::MAX);
-        *lasts_us = (*lasts_us).max(if census.policy().outlasts_clients {
-            census.busy_until_us
-        } else {
-            took_us
-        });
+        *lasts_us =
+            (*lasts_us).max(if census.policy().outlasts_clients || census.has_background_jobs {
+                census.busy_until_us
+            } else {
+                took_us
+            });
         known_us.extend(census.waits_us.iter().copied().filter(|us| *us <= WAIT_US_MAX));
         known_us.sort_unstable();
         // Merge durations within 10% of each other.
@@ -223,7 +224,7 @@ fn run_drawn<'a>(
     hang_after: Duration,
 ) -> impl Iterator<Item = Result<FirstRun, PlanError>> + use<'a> {
     let (saves_runs, heal_at_us) = (first.census.policy().saves_runs, first.plan.heal_at_us);
-    let has_program_client = !first.census.programs.is_disjoint(&first.census.clients);
+    let outlasts_clients = first.census.outlasts_clients();
     let mut known = vec![first.plan.work.clone()];
     let mut works = (0..DRAWN).map(|seed| system.draw(Seed(seed))).filter(move |work| {
         let is_repeat = saves_runs && known.contains(work);
@@ -231,7 +232,7 @@ fn run_drawn<'a>(
         !is_repeat
     });
     let run = move |work: &Value| {
-        if !has_program_client || heal_at_us != PROGRAM_WORKLOAD_US {
+        if !outlasts_clients || heal_at_us != PROGRAM_WORKLOAD_US {
             return run_quietly(system, work.clone(), hang_after);
         }
         let plan = Plan { heal_at_us, ..quiet(work.clone()) };
@@ -246,7 +247,7 @@ fn run_drawn<'a>(
     batches.flatten()
 }
 
-/// Runs a workload without faults, and again for longer if a client is a program.
+/// Runs a workload without faults, and again for longer if it may outlast its clients.
 fn run_quietly(
     system: &AnySystem,
     work: Value,
@@ -254,8 +255,7 @@ fn run_quietly(
 ) -> Result<FirstRun, PlanError> {
     let mut plan = quiet(work);
     let (mut run, mut census) = census::within(system, &plan, hang_after)?;
-    let has_program_client = !census.programs.is_disjoint(&census.clients);
-    if has_program_client && census.has_passed && census.simulated_us < PROGRAM_WORKLOAD_US {
+    if census.outlasts_clients() && census.has_passed && census.simulated_us < PROGRAM_WORKLOAD_US {
         plan.heal_at_us = PROGRAM_WORKLOAD_US;
         (run, census) = census::within(system, &plan, hang_after)?;
     }

@@ -26,6 +26,8 @@ pub struct StandIn {
     pub(super) definition: Arc<Definition>,
     enable_tls: Option<EnableTls>,
     pub(crate) has_rules: bool,
+    /// Whether it has the rules about repeated and stale writes.
+    checks_writes: bool,
     checks_work: bool,
     checks_data: bool,
     pub(crate) has_exact_data: bool,
@@ -41,6 +43,7 @@ impl StandIn {
             definition: Arc::default(),
             enable_tls: None,
             has_rules: true,
+            checks_writes: true,
             checks_work: false,
             checks_data: false,
             has_exact_data: false,
@@ -112,7 +115,7 @@ impl StandIn {
             && match rule {
                 DefaultRule::EffectOnce
                 | DefaultRule::OneIntentPerKey
-                | DefaultRule::NoStaleOverwrite => true,
+                | DefaultRule::NoStaleOverwrite => self.checks_writes,
                 DefaultRule::WorkFinishes => self.checks_work,
                 DefaultRule::SameData => self.checks_data,
                 DefaultRule::EffectRecorded => false,
@@ -123,6 +126,12 @@ impl StandIn {
     #[doc(hidden)]
     pub fn without_rules(self) -> Self {
         Self { has_rules: false, ..self }
+    }
+
+    /// Leaves its writes to the system's own rules, apart from `work-finishes` if that is on.
+    #[doc(hidden)]
+    pub fn with_only_work_rule(self) -> Self {
+        Self { has_rules: true, checks_writes: false, checks_data: false, ..self }
     }
 
     /// Adds only the host, without its rules and fault model.

@@ -33,6 +33,7 @@
 mod definition;
 pub(crate) mod facts;
 mod host;
+mod offer;
 pub(crate) mod question;
 pub(crate) mod rules;
 pub(crate) mod sender;
@@ -42,6 +43,8 @@ pub(crate) mod wording;
 pub use definition::StandIn;
 #[doc(hidden)]
 pub use holdover_standin::{Answered, Fate, Role, Write};
-pub use holdover_standin::{DefinitionError, Idempotency, OpenApi, Route};
+pub use holdover_standin::{DefinitionError, Fence, Idempotency, OpenApi, Route, Version};
+#[doc(hidden)]
+pub use offer::Offer;
 #[doc(hidden)]
 pub use rules::DefaultRule;

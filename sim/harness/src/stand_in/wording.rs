@@ -5,6 +5,7 @@ use holdover_history::rules::{Breach, Violation};
 use holdover_standin::{Basis, Change, Role};
 
 use super::definition::StandIn;
+use super::offer::Offer;
 use super::question::toml_key;
 use super::rules::{self, DefaultRule};
 use crate::interface::{Interface, Setting};
@@ -24,7 +25,9 @@ pub(crate) struct Wording<'a> {
 
 impl Wording<'_> {
     pub(crate) fn broken(&self, violation: &Violation<'_>, records: &[Record]) -> Broken {
-        let explanation = format!("{}\n{}", Self::evidence(violation), self.remedy(violation));
+        let remedies: Vec<_> =
+            self.offer(violation).into_iter().chain([self.remedy(violation)]).collect();
+        let explanation = format!("{}\n{}", Self::evidence(violation), remedies.join(" "));
         let writes = violation.pair.iter().filter_map(|write| write.record);
         rules::broken(DefaultRule::of(&violation.breach), explanation, writes, records)
     }
@@ -37,6 +40,17 @@ impl Wording<'_> {
             format!("{} (from {}, {key})", write.request(), sending.client)
         });
         format!("{}:\n  1. {first}\n  2. {second}", problem(violation))
+    }
+
+    /// The program may be right, and rely on a condition that the stand-in does not know.
+    fn offer(&self, Violation { breach, pair, .. }: &Violation<'_>) -> Option<String> {
+        let writes = pair.map(|one| &one.write);
+        let offer = match breach {
+            Breach::Repeated { .. } => Offer::against_repetition(writes),
+            Breach::Stale { .. } | Breach::Value { .. } => Offer::against_overwrite(writes),
+            Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } | Breach::SharedKey => None,
+        };
+        Some(offer?.sentence(&pair[1].host, writes[1], self.interface.is_file()))
     }
 
     fn remedy(&self, Violation { breach, pair, .. }: &Violation<'_>) -> String {

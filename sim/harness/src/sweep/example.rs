@@ -49,7 +49,9 @@ impl Outcome {
     ) -> Vec<Example> {
         let mut examples: Vec<Example> = Vec::new();
         let mut shown = Vec::new();
-        for failure in &self.failures {
+        let mut failures: Vec<_> = self.failures.iter().collect();
+        failures.sort_by_key(|failure| self.sweep.system.is_reported_last(failure.finding.class()));
+        for failure in failures {
             let (finding, site) = (failure.finding.class(), self.tally.offender(failure.run));
             let is_at_site = |example: &&mut Example| self.tally.offender(example.run) == site;
             let class = Class::new(finding, &failure.plan);

@@ -77,6 +77,7 @@ trait Erased: Send + Sync {
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
     fn allows_late_recovery(&self, work: &Value) -> bool;
+    fn has_background_jobs(&self, work: &Value) -> bool;
     fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
     fn about(&self) -> Option<String>;
@@ -161,6 +162,10 @@ impl<S: System> Erased for S {
 
     fn allows_late_recovery(&self, work: &Value) -> bool {
         S::Work::deserialize(work).is_ok_and(|work| System::allows_late_recovery(self, &work))
+    }
+
+    fn has_background_jobs(&self, work: &Value) -> bool {
+        S::Work::deserialize(work).is_ok_and(|work| System::has_background_jobs(self, &work))
     }
 
     fn interface(&self) -> Interface {
@@ -318,6 +323,11 @@ impl AnySystem {
     /// See [`System::allows_late_recovery`].
     pub(crate) fn allows_late_recovery(&self, work: &Value) -> bool {
         self.erased.allows_late_recovery(work)
+    }
+
+    /// See [`System::has_background_jobs`].
+    pub(crate) fn has_background_jobs(&self, work: &Value) -> bool {
+        self.erased.has_background_jobs(work)
     }
 
     /// See [`System::is_from_file`].

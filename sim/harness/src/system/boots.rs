@@ -53,6 +53,8 @@ pub(super) struct RunSettings {
     pub(super) skips_verdict: bool,
     pub(super) skips_probes: bool,
     pub(super) first_plans: Arc<[Plan]>,
+    /// A rule whose failures are reported after all others.
+    pub(super) last_rule: Option<&'static str>,
     /// What reports have learned by repeating runs. Its type belongs to a higher layer.
     pub(super) analyses: Memo<Arc<dyn Any + Send + Sync>>,
 }
@@ -66,6 +68,7 @@ impl Default for RunSettings {
             skips_verdict: false,
             skips_probes: false,
             first_plans: Arc::default(),
+            last_rule: None,
             analyses: Memo::default(),
         }
     }

@@ -37,6 +37,7 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
         safeguards: Vec::new(),
         environment: Environment::default(),
         settles_within: None,
+        has_background_jobs: false,
     }
 }
 
@@ -57,6 +58,7 @@ pub struct Closure {
     safeguards: Vec<(String, Build)>,
     environment: Environment,
     settles_within: Option<Duration>,
+    has_background_jobs: bool,
 }
 
 impl Closure {
@@ -155,6 +157,12 @@ impl Closure {
     pub fn settles_within(self, settles_within: Duration) -> Self {
         Self { settles_within: Some(settles_within), ..self }
     }
+
+    /// Says that the work continues after the clients have finished. See [`System::has_background_jobs`].
+    #[must_use]
+    pub fn background_jobs(self) -> Self {
+        Self { has_background_jobs: true, ..self }
+    }
 }
 
 impl System for Closure {
@@ -209,6 +217,10 @@ impl System for Closure {
 
     fn settles_within(&self) -> Duration {
         self.settles_within.unwrap_or(super::SETTLES_WITHIN)
+    }
+
+    fn has_background_jobs(&self, (): &()) -> bool {
+        self.has_background_jobs
     }
 
     fn has_settle_timeout(&self) -> bool {

@@ -225,6 +225,12 @@ pub trait System: Send + Sync + 'static {
         self.settles_within() != SETTLES_WITHIN
     }
 
+    /// Whether the work continues after the clients have finished, as with a queue of jobs. Faults then reach
+    /// the jobs too, and a run lasts until they heal. This is implied if a client is a program.
+    fn has_background_jobs(&self, _work: &Self::Work) -> bool {
+        false
+    }
+
     /// Validates a workload, which may have been mutated, shrunk or edited manually.
     ///
     /// # Errors

@@ -55,6 +55,18 @@ impl AnySystem {
         self
     }
 
+    /// Reports the failures of a rule after all others, because the system's authors may be unable to fix them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reporting_last(mut self, rule: &'static str) -> Self {
+        self.settings.last_rule = Some(rule);
+        self
+    }
+
+    pub(crate) fn is_reported_last(&self, rule: &str) -> bool {
+        self.settings.last_rule == Some(rule)
+    }
+
     /// Skips the probes for leases, in a system in which no host can take over from another.
     #[doc(hidden)]
     #[must_use]

@@ -44,6 +44,10 @@ pub struct Call<M> {
     pub client: usize,
     /// The marks in its arguments, which may include those of earlier calls.
     pub arguments: BTreeSet<M>,
+    /// The values of its arguments, as text.
+    pub values: BTreeSet<String>,
+    /// Whether a job makes its writes, so that they may follow a success.
+    pub is_deferred: bool,
     /// The calls that had ended before it began.
     pub predecessors: BTreeSet<M>,
     /// The number of times that its client has sent it.
@@ -175,7 +179,7 @@ impl<'a, M: Mark> Comparison<'a, M> {
         !batches.flat_map(listed_marks::<M>).all(|mark| seen.insert(mark))
     }
 
-    /// A write that a successful call has not made, after that call.
+    /// A write that a successful call has not made, after that call. Deferred calls are left out.
     pub fn loss(&self) -> Option<(usize, &'a OutsideWrite)> {
         let landed = || self.history.writes.iter().filter(|write| write.write.has_landed());
         // Otherwise a call may have met another state, and rightly have written less.
@@ -185,7 +189,8 @@ impl<'a, M: Mark> Comparison<'a, M> {
         let own = group(landed(), |write| intent::<M>(write));
         let usual = group(&self.reference.writes, |write| intent::<M>(write));
         let traces: BTreeSet<_> = landed().flat_map(M::all_of).collect();
-        let mut successful = self.calls.iter().enumerate().filter(|(_, call)| call.has_succeeded);
+        let is_owed = |(_, call): &(usize, &Call<M>)| call.has_succeeded && !call.is_deferred;
+        let mut successful = self.calls.iter().enumerate().filter(is_owed);
         successful.find_map(|(index, call)| {
             let missing = call.expected().find(|write| {
                 let intent = intent::<M>(write);
@@ -197,24 +202,73 @@ impl<'a, M: Mark> Comparison<'a, M> {
         })
     }
 
+    /// Whether the job of a successful call may not have made all of its writes.
+    pub fn has_open_job(&self) -> bool {
+        let landed = self.history.writes.iter().filter(|write| write.write.has_landed());
+        let own = group(landed, |write| intent::<M>(write));
+        let owed = self.calls.iter().filter(|call| call.is_deferred && call.has_succeeded);
+        let usual = group(owed.flat_map(Call::expected), |write| intent::<M>(write));
+        usual.iter().any(|(intent, writes)| own.get(intent).map_or(0, Vec::len) < writes.len())
+    }
+
     /// The overwrites in which one call had ended before the other began. Calls that overlap may land in either
     /// order.
     pub fn ordered_overwrites(&self) -> Vec<Overwrite<'a>> {
         let all = stale::literal_overwrites(self.history).into_iter();
         let ordered = all.filter_map(|(field, [replaced, last])| {
-            let replaced = (self.only_cause(replaced)?, replaced);
-            let last = (self.only_cause(last)?, last);
-            let [replaced_call, last_call] = [replaced, last].map(|(index, _)| &self.calls[index]);
-            // Only a call's own strings are known to be its data, rather than a time or a nonce.
-            let has_mark = |write: &OutsideWrite| {
-                Some(M::all_in(write.write.parameters.get(&field)?).contains(&replaced_call.mark))
-            };
-            let is_replaced = has_mark(replaced.1)? && !has_mark(last.1)?;
+            let pair = [replaced, last];
+            let [replaced_index, last_index] = self
+                .setters_by_mark(&field, pair)
+                .or_else(|| self.setters_by_value(&field, pair))?;
+            let replaced_call = &self.calls[replaced_index];
+            let last_call = &self.calls[last_index];
             let is_stale = replaced_call.predecessors.contains(&last_call.mark);
             let has_order = is_stale || last_call.predecessors.contains(&replaced_call.mark);
-            (is_replaced && has_order).then_some(Overwrite { replaced, last, is_stale })
+            has_order.then_some(Overwrite {
+                replaced: (replaced_index, replaced),
+                last: (last_index, last),
+                is_stale,
+            })
         });
         ordered.collect()
+    }
+
+    /// The calls of two updates, if the second has replaced a string of the first's call. Only a call's own
+    /// arguments are known to be its data, rather than a time or a nonce.
+    fn setters_by_mark(
+        &self,
+        field: &str,
+        [replaced, last]: [&OutsideWrite; 2],
+    ) -> Option<[usize; 2]> {
+        let causes = [self.only_cause(replaced)?, self.only_cause(last)?];
+        let has_mark = |write: &OutsideWrite| {
+            Some(
+                M::all_in(write.write.parameters.get(field)?).contains(&self.calls[causes[0]].mark),
+            )
+        };
+        (has_mark(replaced)? && !has_mark(last)?).then_some(causes)
+    }
+
+    /// Likewise for a number or a choice, which only one call has as an argument and writes to this field.
+    fn setters_by_value(&self, field: &str, pair: [&OutsideWrite; 2]) -> Option<[usize; 2]> {
+        let setter = |write: &OutsideWrite| {
+            let preconditions = &write.write.preconditions;
+            if preconditions.epoch.iter().chain(&preconditions.version).any(|one| one.name == field)
+            {
+                return None;
+            }
+            let value = write.write.parameters.get(field)?;
+            let is_alike = |usual: &OutsideWrite| {
+                usual.row[0] == write.row[0] && usual.write.parameters.get(field) == Some(value)
+            };
+            let mut setters = self.causes(write).filter(|index| {
+                let call = &self.calls[*index];
+                call.values.contains(value) && call.expected().any(is_alike)
+            });
+            let first = setters.next()?;
+            setters.next().is_none().then_some(first)
+        };
+        Some([setter(pair[0])?, setter(pair[1])?])
     }
 
     /// Whether a call may have caused it that fails in the reference's order, but perhaps not in the run's.

@@ -12,11 +12,11 @@ use crate::tool::Role;
 
 impl Explorer {
     pub(super) fn prepare(&mut self, planned: &Call) -> Result<Exchange, RequestError> {
-        self.calls += 1;
-        let id = CallId { agent: 1, number: self.calls };
+        self.known.calls += 1;
+        let id = CallId { agent: 1, number: self.known.calls };
         let call = self.agent.prepare(id, planned.clone());
         let resolved =
-            self.survey.exchanges.resolve_for(1, &call, self.agent.schema_of(&call.tool));
+            self.known.survey.exchanges.resolve_for(1, &call, self.agent.schema_of(&call.tool));
         let unresolved =
             || RequestError::Refused(0, format!("no earlier call has a value for {planned}"));
         Ok(Exchange { id, call: resolved.ok_or_else(unresolved)?.0, content: Value::Null })
@@ -25,15 +25,19 @@ impl Explorer {
     pub(super) async fn send(&mut self, exchange: Exchange) -> Result<Exchange, RequestError> {
         let first_request = self.traffic.log().requests.len();
         let response = self.agent.call_once(&exchange.call).await;
-        self.note_guess(&exchange.call.tool, first_request);
-        let response = response?;
-        let content = response.content();
-        if describes_failure(&content) {
-            return Err(RequestError::Refused(0, plain(&content)));
-        }
-        self.answers.calibrate(exchange.id, &exchange.call, response);
+        let result = response.and_then(|response| {
+            let content = response.content();
+            if describes_failure(&content) {
+                return Err(RequestError::Refused(0, plain(&content)));
+            }
+            Ok((response, content))
+        });
+        let error = result.as_ref().err().map(ToString::to_string);
+        self.note_guess(&exchange.call, first_request, error.as_deref());
+        let (response, content) = result?;
+        self.known.answers.calibrate(exchange.id, &exchange.call, response);
         let exchange = Exchange { content, ..exchange };
-        self.survey.exchanges.0.push(exchange.clone());
+        self.known.survey.exchanges.0.push(exchange.clone());
         Ok(exchange)
     }
 
@@ -49,12 +53,12 @@ impl Explorer {
     ) -> Result<Vec<Exchange>, RequestError> {
         let unused: Vec<_> = self.unused.iter().map(|exchange| exchange.call.clone()).collect();
         let mut missing = Vec::new();
-        self.survey.push_with_sources(&mut missing, &unused, planned);
+        self.known.survey.push_with_sources(&mut missing, &unused, planned);
         for call in &missing[..missing.len() - 1] {
             let exchange = self.perform(call).await?;
             self.unused.push(exchange);
         }
-        let needed = self.survey.with_sources(planned);
+        let needed = self.known.survey.with_sources(planned);
         let is_needed = |one: &&Exchange| {
             needed[..needed.len() - 1].iter().any(|call| call.tool == one.call.tool)
         };

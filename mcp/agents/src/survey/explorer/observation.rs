@@ -49,20 +49,21 @@ impl Explorer {
     /// The known reads that may show the effects of these calls, as planned and as they are sent.
     pub(super) fn known_reads(&self, exchanges: &[Exchange]) -> Vec<(Call, Call)> {
         let may_work = |read: &&Call| {
-            self.failures.get(&read.tool).is_none_or(|count| *count < FAILURES_MAX)
-                || self.survey.usages.iter().any(|usage| usage.shown_by.contains(&read.tool))
+            self.known.failures.get(&read.tool).is_none_or(|count| *count < FAILURES_MAX)
+                || self.known.survey.usages.iter().any(|usage| usage.shown_by.contains(&read.tool))
         };
         let global = self
+            .known
             .survey
             .global_reads
             .iter()
             .filter(may_work)
             .map(|read| (read.clone(), read.clone()));
         let linked = exchanges.iter().flat_map(|source| {
-            let reads = self.survey.reads_after(&source.call.tool).iter();
+            let reads = self.known.survey.reads_after(&source.call.tool).iter();
             reads.filter_map(|read| Some((read.clone(), self.resolve_read(read, source)?)))
         });
-        global.chain(linked).filter(|(read, _)| !self.unstable.contains(&read.tool)).collect()
+        global.chain(linked).filter(|(read, _)| !self.known.unstable.contains(&read.tool)).collect()
     }
 
     /// Makes a call with records of its own, and returns the reads that it changed. Besides the
@@ -77,6 +78,7 @@ impl Explorer {
         let reader_role = new_readers.unwrap_or(Role::Reader);
         if tries_unknown
             && !self
+                .known
                 .readers
                 .iter()
                 .any(|(tool, _)| tool.role() == reader_role && tool.name() != planned.tool)
@@ -93,7 +95,7 @@ impl Explorer {
             let is_writer = new_readers.is_some() && role != Role::Reader && !offers.is_empty();
             let mut reads =
                 if is_writer { explorer.guess_reads(reader_role, &offers) } else { Vec::new() };
-            reads.extend_from_slice(explorer.survey.reads_after(&planned.tool));
+            reads.extend_from_slice(explorer.known.survey.reads_after(&planned.tool));
             let resolved = |read: Call| Some((explorer.resolve_read(&read, exchange)?, read));
             reads
                 .into_iter()
@@ -119,7 +121,7 @@ impl Explorer {
         if role != Role::Reader {
             self.unused.clear();
         }
-        sleep(PAUSE).await;
+        self.watch_for(PAUSE).await;
         // A read of a generated id has no result before the call.
         for read in own_reads(self, &exchange) {
             if read.0.tool != planned.tool && reads.iter().all(|known| known.1 != read.1) {
@@ -131,7 +133,7 @@ impl Explorer {
         for ((planned, sent, is_own), before) in reads.into_iter().zip(before) {
             let after = self.read(&sent).await;
             if Some(&sent) == self.effects_read().as_ref() {
-                self.survey.has_irregular_effects |=
+                self.known.survey.has_irregular_effects |=
                     !is_one_effect(&exchange.call, before.as_ref(), &after);
             }
             if Link::all_in(&planned).is_empty() {
@@ -170,13 +172,14 @@ impl Explorer {
 
     fn note_global_read(&mut self, reader: &str, result: &Snapshot) {
         if !result.has_failed {
-            self.survey.unreadable.remove(reader);
+            self.known.survey.unreadable.remove(reader);
             return;
         }
-        *self.failures.entry(reader.into()).or_default() += usize::from(self.survey.shows_state());
+        *self.known.failures.entry(reader.into()).or_default() +=
+            usize::from(self.known.survey.shows_state());
         // A tool's refusals are reported when it is tried.
         if reader.starts_with(RESOURCE) && !reader.contains('{') {
-            self.survey.unreadable.insert(reader.into(), result.text.clone());
+            self.known.survey.unreadable.insert(reader.into(), result.text.clone());
         }
     }
 
@@ -185,13 +188,13 @@ impl Explorer {
         if before.text == after.text {
             return false;
         }
-        if self.confirmations.get(&read.tool) >= Some(&CONFIRMATIONS) {
+        if self.known.confirmations.get(&read.tool) >= Some(&CONFIRMATIONS) {
             return true;
         }
         sleep(PAUSE).await;
         let again = Snapshot::read(&mut self.agent, read).await;
         if after.text == again.text {
-            *self.confirmations.entry(read.tool.clone()).or_default() += 1;
+            *self.known.confirmations.entry(read.tool.clone()).or_default() += 1;
         }
         if words::are_permuted(&after.text, &again.text) {
             return after.text == again.text || !words::are_permuted(&before.text, &after.text);
@@ -200,7 +203,7 @@ impl Explorer {
             [before, after, &again].map(|one| words::tokens(&one.text).collect::<Vec<_>>());
         let mentions = |snapshot: &Snapshot| CallId::mentioned_in(&snapshot.text);
         if new.len() != newer.len() || mentions(after) != mentions(&again) {
-            self.unstable.insert(read.tool.clone());
+            self.known.unstable.insert(read.tool.clone());
             return false;
         }
         !mentions(after).is_empty()

@@ -1,27 +1,30 @@
 //! Finds the writes that each tool sends to stand-ins, and the requests that are no tool's effect.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use holdover::stand_in::Role as RequestRole;
 use holdover::time::sleep;
+use holdover::world::{nanoseconds, since_start};
 use holdover_history::OutsideWrite;
 use holdover_history::rules::marked::Mark;
 
-use super::Explorer;
+use super::{Explorer, Knowledge};
 use crate::call::Call;
 use crate::link::Exchange;
 use crate::placeholder::CallId;
 use crate::snapshot::{SETTLE, Snapshot};
-use crate::survey::findings::{Repeat, Usage};
-use crate::survey::traffic::Operation;
+use crate::survey::findings::{Repeat, Survey, Usage};
+use crate::survey::learning::is_instructive;
+use crate::survey::traffic::{JOB_TIME_MAX, Operation};
 use crate::tool::{Role, Tool};
 use crate::words;
 
 /// These make a tool look like a reader, but not in `log_time`, `check_in` or `return_order`.
 const AMBIGUOUS_VERBS: &str = "log check return status";
 
-fn operations(writes: &[OutsideWrite]) -> BTreeSet<Operation> {
-    writes.iter().map(Operation::of).collect()
+fn operations<'a>(writes: impl IntoIterator<Item = &'a OutsideWrite>) -> BTreeSet<Operation> {
+    writes.into_iter().map(Operation::of).collect()
 }
 
 impl Explorer {
@@ -31,8 +34,8 @@ impl Explorer {
         let snapshot = Snapshot::read(&mut self.agent, read).await;
         let has_asked = (self.traffic.log().requests[start..].iter())
             .any(|(_, request)| matches!(request.role, RequestRole::Read | RequestRole::Exempt));
-        if has_asked && self.readers.iter().any(|(tool, _)| tool.name() == read.tool) {
-            self.unstable.insert(read.tool.clone());
+        if has_asked && self.known.readers.iter().any(|(tool, _)| tool.name() == read.tool) {
+            self.known.unstable.insert(read.tool.clone());
         }
         snapshot
     }
@@ -43,59 +46,57 @@ impl Explorer {
     }
 
     /// Notes a tool's last request from `start` on, if its response was a guess.
-    pub(super) fn note_guess(&mut self, tool: &str, start: usize) {
+    pub(super) fn note_guess(&mut self, call: &Call, start: usize, error: Option<&str>) {
         if let Some((operation, answered)) = self.traffic.log().requests[start..].last()
             && let Some(body) = &answered.guess
         {
             let response = format!("{} {body}", answered.status);
-            self.survey.guesses.insert(tool.into(), (operation.clone(), response));
+            self.known.survey.guesses.insert(call.tool.clone(), (operation.clone(), response));
+            if error.is_some_and(|error| is_instructive(answered, error)) {
+                self.known
+                    .survey
+                    .instructive_calls
+                    .entry(call.tool.clone())
+                    .or_insert_with(|| call.clone());
+            }
         }
     }
 
-    pub(super) async fn find_outside_writes(&mut self) {
-        if self.traffic.log().writes.is_empty() {
-            return;
-        }
-        // Telemetry, and searches that the stand-in does not recognise.
-        let mut incidental = BTreeSet::new();
-        for (index, usage) in self.survey.usages.clone().into_iter().enumerate() {
-            let Some((writes, repeat)) = self.outside_writes_of(&usage.call).await else {
-                continue;
-            };
-            if self.is_certain_reader(&usage) {
-                incidental.extend(writes);
-            } else {
-                let usage = &mut self.survey.usages[index];
-                (usage.outside_writes, usage.repeated_writes) = (writes, repeat);
+    /// Finds the writes of the usages from this index on.
+    pub(super) async fn find_outside_writes(&mut self, first_usage: usize) {
+        self.watch_for(JOB_TIME_MAX / 2).await;
+        let idle_from = self.traffic.log().writes.len();
+        self.watch_for(JOB_TIME_MAX / 2).await;
+        let is_periodic = |write: &&OutsideWrite| CallId::all_of(write).is_empty();
+        let periodic =
+            operations(self.traffic.log().writes[idle_from..].iter().filter(is_periodic));
+        self.known.survey.incidental.extend(periodic);
+        let has_writes = !self.traffic.log().writes.is_empty();
+        for index in first_usage..self.known.survey.usages.len() {
+            let usage = self.known.survey.usages[index].clone();
+            self.known.survey.usages[index].key_argument =
+                self.key_argument(&usage.call, &usage.call, &[]);
+            if has_writes {
+                self.find_writes_of(index, &usage).await;
             }
         }
-        for outside in &self.traffic.log().writes {
-            let operation = &Operation::of(outside);
+        let log = self.traffic.log();
+        for outside in &log.writes {
+            let operation = Operation::of(outside);
             let write = &outside.write;
-            // A session or a report that the server sends at its start, or on a timer.
-            let is_of_tool = |usage: &Usage| usage.outside_writes.contains(operation);
-            if CallId::all_of(outside).is_empty() && !self.survey.usages.iter().any(is_of_tool) {
-                incidental.insert(operation.clone());
+            if CallId::all_of(outside).is_empty() {
+                self.known.unmarked.insert(operation.clone());
             }
             let has_data = write.parameters.values().any(|value| CallId::is_any_in(value));
             if has_data && write.updated_object().is_some() {
-                self.survey.updates.insert(operation.clone());
+                self.known.survey.updates.insert(operation.clone());
             }
-            self.survey.has_keys |= write.key.is_some();
-        }
-        // The user's routes decide for themselves.
-        for (operation, _) in
-            self.traffic.log().requests.iter().filter(|(_, one)| one.route.is_some())
-        {
-            incidental.remove(operation);
-        }
-        for usage in &mut self.survey.usages {
-            usage.outside_writes = &usage.outside_writes - &incidental;
-            if !usage.repeated_writes.is_disjoint(&usage.outside_writes) {
-                usage.repeat = Repeat::Adds;
+            if write.key.is_some() {
+                self.known.survey.keyed.insert(operation);
             }
         }
-        self.survey.incidental = incidental;
+        let routed = log.requests.iter().filter(|(_, answered)| answered.route.is_some());
+        self.known.routed.extend(routed.map(|(operation, _)| operation.clone()));
     }
 
     fn is_certain_reader(&self, usage: &Usage) -> bool {
@@ -107,21 +108,43 @@ impl Explorer {
                 || self.listing.tool(tool).and_then(Tool::read_only_hint) == Some(true))
     }
 
-    /// The writes that two calls both make, and the effects of repeating the second.
-    async fn outside_writes_of(
-        &mut self,
-        planned: &Call,
-    ) -> Option<(BTreeSet<Operation>, BTreeSet<Operation>)> {
-        let first = self.prepare_alone(planned).await?;
-        let first = self.send_and_settle(first).await;
-        if first.is_empty() {
+    /// Finds the writes that two calls both make, and the effects of repeating the second.
+    async fn find_writes_of(&mut self, index: usize, usage: &Usage) -> Option<()> {
+        let is_reader = self.is_certain_reader(usage);
+        let may_queue = self.known.survey.has_jobs && !is_reader;
+        let exchange = self.prepare_alone(&usage.call).await?;
+        let pause = if may_queue { JOB_TIME_MAX } else { SETTLE };
+        let (answered_ns, first) = self.send_and_settle(exchange, pause, 0).await;
+        let usual = operations(&first);
+        if usual.is_empty() {
             return None;
         }
-        let exchange = self.prepare_alone(planned).await?;
-        let second = self.send_and_settle(exchange.clone()).await;
-        let mut repeated = self.send_and_settle(exchange).await;
-        repeated.retain(|one| one.write.is_effect());
-        Some((&operations(&first) & &operations(&second), operations(&repeated)))
+        let mut late = first.iter().filter(|write| write.at_ns > answered_ns).collect::<Vec<_>>();
+        late.retain(|write| !self.known.survey.incidental.contains(&Operation::of(write)));
+        if may_queue && let Some(last) = late.last() {
+            let delay = Duration::from_nanos(last.at_ns - answered_ns);
+            self.known.survey.job_delay = self.known.survey.job_delay.max(delay);
+        }
+        let count = if may_queue && !late.is_empty() { usual.len() } else { 0 };
+        let pause = self.known.survey.job_time();
+        let exchange = self.prepare_alone(&usage.call).await?;
+        let (_, second) = self.send_and_settle(exchange.clone(), pause, count).await;
+        let (_, repeated) = self.send_and_settle(exchange.clone(), pause, 0).await;
+        let writes = &usual & &operations(&second);
+        if is_reader {
+            // Telemetry, and searches that the stand-in does not recognise.
+            self.known.survey.incidental.extend(writes);
+            return None;
+        }
+        let key_argument = self.key_argument(&usage.call, &exchange.call, &second);
+        let usage = &mut self.known.survey.usages[index];
+        usage.key_argument = key_argument;
+        usage.is_deferred =
+            may_queue && late.iter().any(|one| writes.contains(&Operation::of(one)));
+        usage.outside_writes = writes;
+        usage.repeated_writes = operations(repeated.iter().filter(|one| one.write.is_effect()));
+        self.find_outside_contender(index, &exchange.call, &second).await;
+        Some(())
     }
 
     /// Creates the records that a call needs, and waits until the writes for those have ended.
@@ -130,17 +153,46 @@ impl Explorer {
         if self.role(&planned.tool) != Role::Reader {
             self.unused.clear();
         }
-        sleep(SETTLE).await;
+        sleep(self.known.survey.job_time()).await;
         self.prepare(planned).ok()
     }
 
-    async fn send_and_settle(&mut self, exchange: Exchange) -> Vec<OutsideWrite> {
+    /// Returns the time of the response, and the writes of a call that is expected to make `count`.
+    async fn send_and_settle(
+        &mut self,
+        exchange: Exchange,
+        pause: Duration,
+        count: usize,
+    ) -> (u64, Vec<OutsideWrite>) {
         let traffic = self.traffic.clone();
+        let total = traffic.log().writes.len() + count;
         let call = async {
             // A refused call may have written too.
             let _ = self.send(exchange).await;
-            sleep(SETTLE).await;
+            let answered_ns = nanoseconds(since_start().unwrap_or_default());
+            self.traffic.await_writes(pause, total).await;
+            answered_ns
         };
-        traffic.writes_during(call).await.1
+        traffic.writes_during(call).await
+    }
+}
+
+impl Knowledge {
+    /// Takes the requests that are no tool's effect out of the usages.
+    pub(super) fn drop_incidental_writes(&mut self) {
+        let Survey { usages, incidental, .. } = &mut self.survey;
+        // A session or a report that the server sends at its start, or on a timer.
+        let is_of_no_tool = |operation: &&Operation| {
+            usages.iter().all(|one| !one.outside_writes.contains(operation))
+        };
+        incidental.extend(self.unmarked.iter().filter(is_of_no_tool).cloned());
+        // The user's routes decide for themselves.
+        *incidental = &*incidental - &self.routed;
+        for usage in usages {
+            usage.outside_writes = &usage.outside_writes - incidental;
+            if !usage.repeated_writes.is_disjoint(&usage.outside_writes) {
+                usage.repeat = Repeat::Adds;
+            }
+        }
     }
 }

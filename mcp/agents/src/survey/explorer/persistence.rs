@@ -15,7 +15,7 @@ use crate::words;
 impl Explorer {
     /// Finds the readers whose state belongs to a connection, or to one life of the server.
     pub(super) async fn test_persistence(&mut self) {
-        let mut usages = self.survey.usages.clone();
+        let mut usages = self.known.survey.usages.clone();
         usages.retain(|usage| !usage.shown_by.is_empty());
         usages.sort_by_key(|usage| usage.role != Role::Deleter);
         let mut exchanges = Vec::new();
@@ -33,12 +33,12 @@ impl Explorer {
         self.agent.disconnect().await;
         self.agent = self.listing.agent(&self.options, self.options.servers.len() - 1);
         sleep(SETTLE).await;
-        self.survey.per_connection = self.readers_without(&expected).await;
+        self.known.survey.per_connection = self.readers_without(&expected).await;
         if !self.options.survey.starts_per_connection {
             self.agent.disconnect().await;
             point(RESTART).await;
             sleep(SETTLE).await;
-            self.survey.lost_on_restart = self.readers_without(&expected).await;
+            self.known.survey.lost_on_restart = self.readers_without(&expected).await;
         }
     }
 

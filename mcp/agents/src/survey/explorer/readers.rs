@@ -23,19 +23,19 @@ impl Explorer {
         let given = self.options.survey.script.reads.iter().cloned();
         let (global, linked): (Vec<_>, Vec<_>) =
             given.partition(|read| Link::all_in(read).is_empty());
-        self.survey.global_reads = global;
+        self.known.survey.global_reads = global;
         for read in linked {
             let tool = Link::all_in(&read).remove(0).tool;
-            self.survey.linked_reads.entry(tool).or_default().push(read);
+            self.known.survey.linked_reads.entry(tool).or_default().push(read);
         }
-        self.survey.global_reads.extend(self.effects_read());
+        self.known.survey.global_reads.extend(self.effects_read());
         if self.options.effects.is_some() || !self.options.survey.script.reads.is_empty() {
             return;
         }
         for tool in &*self.listing.tools {
-            let simplest = self.samples.get(tool.name()).and_then(|calls| calls.first());
+            let simplest = self.catalogue.samples.get(tool.name()).and_then(|calls| calls.first());
             if let (Role::Reader | Role::Unknown, Some(simplest)) = (tool.role(), simplest) {
-                self.readers.push((tool.clone(), simplest.clone()));
+                self.known.readers.push((tool.clone(), simplest.clone()));
             }
         }
         let Ok(listed) = self.agent.request_once("resources/list", json!({})).await else { return };
@@ -54,7 +54,7 @@ impl Explorer {
                 name.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
             let arguments: Map<_, _> = variables.map(|name| (name.to_owned(), "".into())).collect();
             let tool = Tool(json!({ "name": name, "annotations": { "readOnlyHint": true } }));
-            self.readers.push((tool, Call::new(&name, arguments.into())));
+            self.known.readers.push((tool, Call::new(&name, arguments.into())));
         }
     }
 
@@ -71,10 +71,10 @@ impl Explorer {
             offers.is_empty()
                 && words::of_name(tool.name()).iter().any(|word| is_among(word, DIAGNOSTICS))
         };
-        let readers = self.readers.iter().filter(|(tool, _)| {
+        let readers = self.known.readers.iter().filter(|(tool, _)| {
             tool.role() == role
-                && !self.unstable.contains(tool.name())
-                && !self.survey.changes_state(tool.name())
+                && !self.known.unstable.contains(tool.name())
+                && !self.known.survey.changes_state(tool.name())
                 && !is_diagnostic(tool)
         });
         readers.filter_map(|(tool, simplest)| self.guesser(tool, simplest).read(offers)).collect()
@@ -82,33 +82,34 @@ impl Explorer {
 
     /// Collects the global reads, the ids of existing records and a directory that the server names.
     pub(super) async fn read_initial_state(&mut self) {
-        self.survey.global_reads.extend(self.guess_reads(Role::Reader, &[]));
-        for read in self.survey.global_reads.clone() {
+        self.known.survey.global_reads.extend(self.guess_reads(Role::Reader, &[]));
+        for read in self.known.survey.global_reads.clone() {
             if self.options.survey.ensure_current().is_err() {
                 return;
             }
             let snapshot = self.read(&read).await;
             if self.listing.tool(&read.tool).is_some() {
-                self.existing.extend(Offer::of_listing(&read.tool, &snapshot.content));
+                self.known.existing.extend(Offer::of_listing(&read.tool, &snapshot.content));
             }
             if ["allowed", "director"].iter().all(|word| read.tool.to_lowercase().contains(word)) {
                 let mut paths = snapshot.text.split(['\n', '"', ' ']);
                 let path = paths.find(|word| word.starts_with('/'));
-                self.survey.directory = path.map(str::to_owned).or(self.survey.directory.take());
+                self.known.survey.directory =
+                    path.map(str::to_owned).or(self.known.survey.directory.take());
             }
         }
     }
 
     /// Drops the readers that showed no change, cannot be compared, or have turned out to be writers.
     pub(super) fn keep_useful_reads(&mut self) {
-        let survey = &mut self.survey;
+        let survey = &mut self.known.survey;
         let given: Vec<_> =
             self.options.survey.script.reads.iter().map(|read| &read.tool).collect();
         let is_reader =
             |name: &str| self.listing.tool(name).is_some_and(|tool| tool.role() == Role::Reader);
         let shown = survey.usages.iter().flat_map(|usage| &usage.shown_by);
         let is_useful = |reader: &&String| {
-            !self.unstable.contains(*reader)
+            !self.known.unstable.contains(*reader)
                 && !survey.per_connection.contains(*reader)
                 && (given.contains(reader) || is_reader(reader) || !survey.changes_state(reader))
         };

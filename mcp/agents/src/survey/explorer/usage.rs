@@ -17,13 +17,17 @@ use crate::words;
 const GUESSES_MAX: usize = 24;
 const IDLE_GUESSES_MAX: usize = 12;
 
+/// A large server's tool gets this many once it has failed after a response of its API.
+const GUESSES_AT_API_MAX: usize = 3;
+
 const LINKED_READS_MAX: usize = 3;
 
 impl Explorer {
     /// Records the first guess that changes the state, or else the first that succeeds.
     pub(super) async fn try_tool(&mut self, simplest: &Call, is_generated: bool) {
         let (name, mut role) = (simplest.tool.clone(), self.role(&simplest.tool));
-        let is_reading = self.survey.usages.iter().any(|usage| usage.shown_by.contains(&name));
+        let is_reading =
+            self.known.survey.usages.iter().any(|usage| usage.shown_by.contains(&name));
         if !is_generated && self.listing.tool(&name).and_then(Tool::read_only_hint) != Some(true) {
             role = if role == Role::Reader && !is_reading { Role::Unknown } else { role };
         } else if is_reading {
@@ -32,13 +36,18 @@ impl Explorer {
         let is_known_reader =
             is_reading || self.listing.tool(&name).and_then(Tool::read_only_hint) == Some(true);
         let guesses = match self.listing.tool(&name).filter(|_| is_generated) {
-            Some(tool) => {
-                self.guesser(tool, simplest).calls(&[&self.offers[..], &self.existing].concat())
-            }
+            Some(tool) => self
+                .guesser(tool, simplest)
+                .calls(&[&self.known.offers[..], &self.known.existing].concat()),
             None => vec![Overlay::new()],
         };
         let (mut best, mut refusal, mut successes) = (None, None, 0);
         for (index, overlay) in guesses.into_iter().take(GUESSES_MAX).enumerate() {
+            let has_reached_api =
+                self.catalogue.is_large && self.known.survey.guesses.contains_key(&name);
+            if has_reached_api && index >= GUESSES_AT_API_MAX {
+                break;
+            }
             let call = apply(&overlay, simplest);
             let is_linked = !Link::all_in(&call).is_empty();
             if is_known_reader {
@@ -64,7 +73,7 @@ impl Explorer {
             }
             // A deletion shows in the reads of its record.
             let is_new = successes < 2 && !(is_linked && role == Role::Deleter);
-            let new_readers = (is_new || !self.survey.shows_state()).then_some(Role::Reader);
+            let new_readers = (is_new || !self.known.survey.shows_state()).then_some(Role::Reader);
             let mut result = self.observe(&call, role, new_readers).await;
             if let Ok((exchange, changes)) = &mut result {
                 self.confirm(&call, role, exchange, changes).await;
@@ -103,10 +112,10 @@ impl Explorer {
             }
         }
         let Some((overlay, call, exchange, changes)) = best else {
-            self.survey.refusals.insert(name, (role, refusal.unwrap_or_default()));
+            self.known.survey.refusals.insert(name, (role, refusal.unwrap_or_default()));
             return;
         };
-        self.survey.refusals.remove(&name);
+        self.known.survey.refusals.remove(&name);
         self.add_usage(call, role, is_generated.then_some(overlay), &exchange, changes).await;
     }
 
@@ -124,6 +133,9 @@ impl Explorer {
             overlay,
             outside_writes: BTreeSet::new(),
             repeated_writes: BTreeSet::new(),
+            is_deferred: false,
+            contender: None,
+            key_argument: None,
             variations: Vec::new(),
             shown_by: changes.iter().map(|change| change.sent.tool.clone()).collect(),
             shows_own_string: changes.iter().any(|change| {
@@ -133,11 +145,11 @@ impl Explorer {
             repeat: self.repeat(exchange, &changes).await,
         };
         if !matches!(role, Role::Reader | Role::Deleter) {
-            self.offers.extend(Offer::of_exchange(exchange));
+            self.known.offers.extend(Offer::of_exchange(exchange));
         }
         self.adopt_reads(&usage.call.tool, changes);
         self.vary(&mut usage).await;
-        self.survey.usages.push(usage);
+        self.known.survey.usages.push(usage);
     }
 
     /// Drops the changes that a timer or an expiry may have caused, unless another call repeats them.
@@ -166,8 +178,8 @@ impl Explorer {
 
     /// Whether the tools that are known to read are too few to rely on.
     fn needs_unknown_readers(&self) -> bool {
-        let mut readers = self.survey.usages.iter().flat_map(|usage| &usage.shown_by);
-        !self.survey.shows_state()
+        let mut readers = self.known.survey.usages.iter().flat_map(|usage| &usage.shown_by);
+        !self.known.survey.shows_state()
             || readers.any(|name| {
                 self.listing.tool(name).is_some_and(|tool| tool.role() == Role::Unknown)
             })
@@ -176,7 +188,9 @@ impl Explorer {
     /// Tries other generated arguments, which also shows more responses to `own-answer`.
     async fn vary(&mut self, usage: &mut Usage) {
         let Some(overlay) = &usage.overlay else { return };
-        for sample in self.samples.get(&usage.call.tool).cloned().into_iter().flatten().skip(1) {
+        for sample in
+            self.catalogue.samples.get(&usage.call.tool).cloned().into_iter().flatten().skip(1)
+        {
             let call = apply(overlay, &sample);
             if call != usage.call && !usage.variations.contains(&call) {
                 match self.perform_with_sources(&call).await {
@@ -193,8 +207,10 @@ impl Explorer {
         let (mut own, others): (Vec<_>, Vec<_>) =
             changes.into_iter().partition(|change| change.is_own);
         for Change { planned, .. } in others {
-            if Link::all_in(&planned).is_empty() && !self.survey.global_reads.contains(&planned) {
-                self.survey.global_reads.push(planned);
+            if Link::all_in(&planned).is_empty()
+                && !self.known.survey.global_reads.contains(&planned)
+            {
+                self.known.survey.global_reads.push(planned);
             }
         }
         // File times and the like change in more ways than the contents do.
@@ -205,7 +221,7 @@ impl Explorer {
         let best = own.iter().map(rank).min();
         own.retain(|change| Some(rank(change)) == best);
         own.sort_by_key(|change| !CallId::is_any_in(&change.after.text));
-        let reads = self.survey.linked_reads.entry(tool.into()).or_default();
+        let reads = self.known.survey.linked_reads.entry(tool.into()).or_default();
         for Change { planned, .. } in own.into_iter().take(LINKED_READS_MAX) {
             if !reads.contains(&planned) {
                 reads.push(planned);

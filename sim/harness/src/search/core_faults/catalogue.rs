@@ -25,6 +25,10 @@ pub(in crate::search) enum CoreFault {
     /// A long pause at the response that precedes an effect. The effect's timeout has not started yet,
     /// so it cannot cancel the request.
     PauseAfterCheck,
+    /// The host resumes once a replica has its job, and is about to make the same write.
+    TakeoverBeforeWrite,
+    /// Likewise, once that write has landed.
+    TakeoverAfterWrite,
     ShortPause,
     ErrorAfter(u16),
     LoseResponse,
@@ -109,6 +113,7 @@ impl CoreFault {
         match self {
             Self::LongPause => "long pause",
             Self::PauseAfterCheck => "pause after the check",
+            Self::TakeoverBeforeWrite | Self::TakeoverAfterWrite => "takeover",
             Self::ShortPause => "short pause",
             Self::ErrorAfter(_) => "error after the work",
             Self::LoseResponse => "response lost",

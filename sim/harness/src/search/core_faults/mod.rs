@@ -13,6 +13,7 @@ mod equivalence;
 pub(super) mod listing;
 pub(super) mod pauses;
 mod races;
+pub(super) mod rehearsal;
 mod relation;
 pub(super) mod scenarios;
 pub(super) mod site;
@@ -33,6 +34,7 @@ use crate::system::{AnySystem, Depth, Environment};
 use crate::wire::{Names, site_role};
 use catalogue::{Catalogue, Cell, CoreFault, Place};
 use listing::ListedSite;
+use rehearsal::Rehearser;
 use site::{Occurrence, SiteKey};
 
 /// After the first depth, the matrix runs this many core faults before each of its other cells.
@@ -81,6 +83,7 @@ impl CoreFaults {
         system: &AnySystem,
         catalogue: &Catalogue,
         scenarios: &[(Plan, &Census)],
+        rehearser: &Rehearser,
     ) -> Self {
         let mut core = Self::default();
         let mut options = BTreeMap::<(SiteKey, CoreFault), Vec<_>>::new();
@@ -105,6 +108,9 @@ impl CoreFaults {
                 timed.extend(races::cells(&all, system, plan, &catalogue.environment));
             }
             for (key, cell) in timed.into_iter().chain(unfinished::cells(&all, catalogue)) {
+                options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
+            }
+            for (key, cell) in rehearser.cells(plan, &all, catalogue) {
                 options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
             }
             for other in site::others(&all) {
@@ -268,7 +274,7 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
 }
 
 /// Adds faults that are injected at `at_us`. The plan heals late enough not to cut them short.
-pub(super) fn with_faults(plan: &Plan, faults: &[PlannedFault], at_us: u64) -> Plan {
+pub(crate) fn with_faults(plan: &Plan, faults: &[PlannedFault], at_us: u64) -> Plan {
     /// The time for which a fault without a duration stays armed.
     const MARGIN_US: u64 = 1_000_000;
     let mut faults = faults.to_vec();

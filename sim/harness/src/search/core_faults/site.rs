@@ -95,6 +95,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) series: Option<usize>,
     /// For an effect, the time by which the jobs that run beside its own have been acknowledged.
     pub(super) overtaken_us: Option<u64>,
+    /// Whether its host was handling a request, rather than a job.
+    pub(super) is_in_handler: bool,
 }
 
 impl<'a> Occurrence<'a> {
@@ -137,6 +139,7 @@ impl<'a> Occurrence<'a> {
             interim_packets: 0,
             series: None,
             overtaken_us: None,
+            is_in_handler: false,
         })
     }
 

@@ -13,6 +13,7 @@ use crate::random::{Seed, between, choose};
 use crate::run::{Run, run_with_epilogue};
 use crate::search::census::{Moment, Recorder};
 use crate::search::core_faults::pauses::Pauses;
+use crate::search::core_faults::rehearsal::Rehearser;
 use crate::search::{Observed, quiet};
 use crate::system::AnySystem;
 use crate::time::{sleep, timeout};
@@ -232,7 +233,8 @@ fn a_follow_up_of_any_traffic_injects_its_faults_at_moments_of_its_parent() {
         };
         let fault_free = Plan { seed, heal_at_us: 30_000_000, ..quiet(system.simplest()) };
         let (_, baseline) = record(&system, &fault_free);
-        let core = CoreFaults::new(&system, &catalogue, &[(fault_free, &baseline)]);
+        let rehearser = Rehearser::new(&system, crate::run::watchdog::HANG_AFTER);
+        let core = CoreFaults::new(&system, &catalogue, &[(fault_free, &baseline)], &rehearser);
         for _ in 0..PARENTS_PER_SYSTEM {
             let plan = &core.plan(between(random, 0, core.len() - 1), 0);
             let (_, census) = &record(&system, plan);

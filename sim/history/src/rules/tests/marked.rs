@@ -35,6 +35,8 @@ fn calls(usual: &[&[&str]]) -> Vec<Call<usize>> {
         mark,
         client: 1,
         arguments: [mark].into(),
+        values: BTreeSet::new(),
+        is_deferred: false,
         predecessors: (1..mark).collect(),
         attempts: 1,
         has_succeeded: true,
@@ -147,4 +149,26 @@ fn a_reused_key_needs_two_calls() {
     };
     assert_eq!(count(SECOND), 1);
     assert_eq!(count(r#"POST /charges {"amount":500,"note":"c1","nonce":8}"#), 0);
+}
+
+#[test]
+fn an_older_number_that_lands_last_is_stale() {
+    let [low, high] = [r#"PUT /limits/c1 {"cents":5}"#, r#"PUT /limits/c1 {"cents":9}"#];
+    let mut calls = calls(&[&[low], &[high]]);
+    calls[0].values.insert("5".into());
+    calls[1].values.insert("9".into());
+    let is_stale = |run: &[&str]| {
+        Comparison::new(&sent(run), &calls).ordered_overwrites().iter().any(|one| one.is_stale)
+    };
+    assert!(!is_stale(&[low, high]));
+    assert!(is_stale(&[low, high, low]));
+}
+
+#[test]
+fn the_missing_write_of_a_deferred_call_is_an_open_job() {
+    let mut calls = calls(&[&[FIRST]]);
+    calls[0].is_deferred = true;
+    assert_eq!(loss(&calls, &[]), None);
+    assert!(Comparison::new(&sent(&[]), &calls).has_open_job());
+    assert!(!Comparison::new(&sent(&[FIRST]), &calls).has_open_job());
 }

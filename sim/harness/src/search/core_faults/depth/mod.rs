@@ -65,6 +65,7 @@ pub(super) fn assign(
         (one.relation, one.early_write) = (relation, early_writes.remove(&index));
         one.checked = checks.remove(&index);
         one.series = series[index];
+        one.is_in_handler = steps[index].parent.is_some();
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
     concurrent::assign(all, &steps);

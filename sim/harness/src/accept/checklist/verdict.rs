@@ -1,0 +1,79 @@
+//! The result of one row, and how those of several runs combine.
+
+use std::rc::Rc;
+
+use super::Observation;
+use super::runs::Trial;
+use crate::accept::Status;
+
+/// The fixed words of a row.
+pub(super) struct RowText {
+    pub(super) name: &'static str,
+    pub(super) step: &'static str,
+    pub(super) evidence: &'static str,
+}
+
+#[derive(Clone)]
+pub(super) struct RowResult {
+    pub(super) status: Status,
+    summary: String,
+    pub(super) trial: Option<Rc<Trial>>,
+    /// The number of runs that have exercised the row.
+    pub(super) runs: u64,
+}
+
+impl RowResult {
+    pub(super) fn pass(trial: &Rc<Trial>, summary: String) -> Self {
+        Self { status: Status::Pass, summary, trial: Some(Rc::clone(trial)), runs: 1 }
+    }
+
+    pub(super) fn fail(trial: &Rc<Trial>, summary: String) -> Self {
+        Self { status: Status::Fail, ..Self::pass(trial, summary) }
+    }
+
+    /// `advice` says what would exercise the row.
+    pub(super) fn unexercised(advice: impl Into<String>) -> Self {
+        Self { status: Status::NotExercised, summary: advice.into(), trial: None, runs: 0 }
+    }
+
+    /// The failure of a run that has broken a rule.
+    pub(super) fn of_finding(trial: &Rc<Trial>) -> Option<Self> {
+        let finding = trial.run.finding.as_ref()?;
+        let explanation = finding.explanation();
+        let problem = explanation.lines().next().unwrap_or_default().trim_end_matches([':', '.']);
+        Some(Self::fail(trial, format!("The run breaks {}: {problem}.", finding.class())))
+    }
+
+    /// A row that must be shown at each of several places.
+    pub(super) fn all(results: impl IntoIterator<Item = Self>) -> Option<Self> {
+        Self::first_in(results, [Status::Fail, Status::NotExercised, Status::Pass])
+    }
+
+    /// A row that one run can show, and any can refute.
+    pub(super) fn any(results: impl IntoIterator<Item = Self>) -> Option<Self> {
+        Self::first_in(results, [Status::Fail, Status::Pass, Status::NotExercised])
+    }
+
+    fn first_in(results: impl IntoIterator<Item = Self>, order: [Status; 3]) -> Option<Self> {
+        let results: Vec<_> = results.into_iter().collect();
+        let runs = results.iter().map(|result| result.runs).sum();
+        let deciding =
+            order.iter().find_map(|status| results.iter().find(|one| one.status == *status))?;
+        Some(Self { runs, ..deciding.clone() })
+    }
+
+    /// For a result that combines several places in one run.
+    pub(super) fn in_one_run(self) -> Self {
+        Self { runs: self.runs.min(1), ..self }
+    }
+
+    pub(super) fn observation(&self) -> Observation {
+        match &self.trial {
+            Some(trial) => Observation {
+                summary: trial.secrets.mask_displayed(&self.summary),
+                timeline: trial.timeline(),
+            },
+            None => Observation { summary: self.summary.clone(), timeline: Vec::new() },
+        }
+    }
+}

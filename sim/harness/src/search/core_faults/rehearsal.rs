@@ -1,0 +1,141 @@
+//! The core faults of a [takeover](crate::search::takeover), whose times come from one run with a long pause.
+
+use std::cell::RefCell;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::catalogue::{Catalogue, Cell, CoreFault};
+use super::relation::Part;
+use super::site::{self, Occurrence, SiteKey};
+use super::timing::link;
+use super::with_faults;
+use crate::fault::PlannedFault;
+use crate::plan::Plan;
+use crate::search::census;
+use crate::search::takeover::{Hold, Takeover};
+use crate::system::{AnySystem, Depth};
+
+/// Each site takes a run before the sweep starts.
+const SITES_MAX: usize = 3;
+
+/// A run ends after this many more steps than without faults, in case the system polls rapidly.
+const EXTRA_STEPS: u64 = 40_000;
+
+/// These faults follow the long pause itself, which shows more if nothing is fenced.
+const RANK: usize = 1;
+
+pub(in crate::search) struct Rehearser {
+    system: AnySystem,
+    hang_after: Duration,
+    rehearsed: RefCell<BTreeSet<SiteKey>>,
+}
+
+impl Rehearser {
+    pub(in crate::search) fn new(system: &AnySystem, hang_after: Duration) -> Self {
+        Self { system: system.without_verdict(), hang_after, rehearsed: RefCell::default() }
+    }
+
+    /// The number of runs so far.
+    pub(in crate::search) fn runs(&self) -> u64 {
+        self.rehearsed.borrow().len() as u64
+    }
+
+    /// The cells of the effects among `all` the occurrences of a plan, unless an earlier plan has had their sites.
+    pub(super) fn cells(
+        &self,
+        plan: &Plan,
+        all: &[Occurrence<'_>],
+        catalogue: &Catalogue,
+    ) -> Vec<(SiteKey, Cell)> {
+        let mut effects: Vec<_> =
+            all.iter().filter(|one| may_be_taken_over(one, catalogue)).collect();
+        effects.sort_by_key(|one| (one.promise(), one.site.scene));
+        let mut cells = Vec::new();
+        for effect in effects {
+            let has_room = self.rehearsed.borrow().len() < SITES_MAX;
+            if has_room && self.rehearsed.borrow_mut().insert(effect.key.clone()) {
+                let usual_count = all.iter().filter(|one| is_alike(one, effect)).count();
+                let found = self.rehearse(plan, effect, usual_count, catalogue).unwrap_or_default();
+                cells.extend(found.into_iter().map(|cell| (effect.key.clone(), cell)));
+            }
+        }
+        cells
+    }
+
+    fn rehearse(
+        &self,
+        plan: &Plan,
+        effect: &Occurrence<'_>,
+        usual_count: usize,
+        catalogue: &Catalogue,
+    ) -> Option<Vec<Cell>> {
+        let (worker, destination) = link(effect);
+        let environment = &catalogue.environment;
+        let fault = Hold::Host.fault(worker, destination, catalogue.pauses.long_us);
+        let hold =
+            environment.fit(PlannedFault { trigger: effect.site.moment.trigger(), fault })?;
+        let held_at_us = effect.site.at_us;
+        let paused = with_faults(plan, std::slice::from_ref(&hold), held_at_us);
+        let steps_max = effect.census.steps + EXTRA_STEPS;
+        let (_, census) =
+            census::limited(&self.system, &paused, self.hang_after, steps_max).ok()?;
+        let alike: Vec<_> =
+            site::occurrences(&census).filter(|one| is_alike(one, effect)).collect();
+        let during_us = held_at_us..held_at_us + catalogue.pauses.long_us;
+        let is_rival =
+            |one: &&Occurrence<'_>| link(one).0 != worker && during_us.contains(&one.site.at_us);
+        // Otherwise the other workers have only done their own jobs.
+        let is_repeated =
+            alike.iter().filter(|one| one.site.scene != effect.site.scene).count() >= usual_count;
+        if !is_repeated {
+            return None;
+        }
+        let held_words = request_words(effect);
+        let likeness = |one: &&Occurrence<'_>| request_words(one).intersection(&held_words).count();
+        let successor = alike.iter().filter(is_rival).min_by_key(|one| Reverse(likeness(one)))?;
+        let stop = Hold::Host.fault(link(successor).0, destination, 0);
+        let takeover = Takeover { hold, held_at_us, stop };
+        let moments = [
+            (CoreFault::TakeoverBeforeWrite, Some(successor.site.timed())),
+            (CoreFault::TakeoverAfterWrite, successor.responses.last().cloned()),
+        ];
+        let cells = moments.into_iter().filter_map(|(kind, moment)| {
+            let moment = moment?;
+            Some(Cell {
+                kind,
+                rank: RANK,
+                faults: takeover.released_at(moment.trigger(), moment.at_us, environment)?,
+                at_us: moment.at_us,
+                depth: Depth::Effects,
+                leads: true,
+                only_fails_client: false,
+            })
+        });
+        Some(cells.collect())
+    }
+}
+
+/// Whether it is the effect of a server that has a replica, and no transaction locks that replica out.
+fn may_be_taken_over(occurrence: &Occurrence<'_>, catalogue: &Catalogue) -> bool {
+    let relation = &occurrence.relation;
+    let host = occurrence.site.moment.host();
+    (relation.depth, relation.hops, relation.part) == (Depth::Effects, 0, Part::Effect)
+        && occurrence.exchange.is_some_and(|exchange| !exchange.follows_write)
+        && occurrence.writes()
+        && !occurrence.is_push()
+        && !occurrence.is_in_handler
+        && !occurrence.census.clients.contains(host)
+        && catalogue.replicas(host).count() > 1
+}
+
+fn is_alike(one: &Occurrence<'_>, effect: &Occurrence<'_>) -> bool {
+    one.key == effect.key && !one.is_idle()
+}
+
+fn request_words(occurrence: &Occurrence<'_>) -> BTreeSet<Vec<u8>> {
+    let Some(exchange) = occurrence.exchange else { return BTreeSet::new() };
+    let request = exchange.data[..exchange.data.len() - exchange.response_nths.len()].concat();
+    let words = request.split(|byte| !byte.is_ascii_alphanumeric() && !b"-_".contains(byte));
+    words.map(<[u8]>::to_vec).collect()
+}
