@@ -90,7 +90,7 @@ fn a_description_replaces_a_guess_that_the_adapter_cannot_read() {
     let folder = adapter();
     let report = output(folder.path(), &command("--seeds 2", "strict"), 1);
     assert_has(&report, "after the guessed response to POST /charges");
-    let content = json!({ "application/json": { "example": { "receipt_url": "r" } } });
+    let content = json!({ "application/json": { "example": { "receipt": { "url": "r" } } } });
     let paths =
         json!({ "/charges": { "post": { "responses": { "200": { "content": content } } } } });
     fs::write(
@@ -129,6 +129,21 @@ fn a_write_that_lands_after_a_later_calls_is_found() {
     assert_has(&report, "order=agent-1-1 replaced PATCH /carts/7 order=agent-1-2");
     let report = output(adapter().path(), &command("--seeds 16", "renames-once"), 0);
     assert!(!report.contains("no-stale-overwrite: second update"), "{report}");
+}
+
+#[test]
+fn a_stand_in_learns_the_field_that_an_adapter_misses() {
+    let system = fs::read_to_string(printed("", "curious").path().join("holdover.toml")).unwrap();
+    assert_has(&system, "request = \"POST /charges\"");
+    assert_has(&system, "receipt_url = ");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn many_tools_are_surveyed_in_batches() {
+    let report = output(adapter().path(), &command("--seeds 1 --no-shrink", "many"), 1);
+    assert_eq!(report.matches(" writes with POST ").count(), 42, "{report}");
+    assert_has(&report, "no idempotency key was seen in such a request: create_au,");
 }
 
 #[test]

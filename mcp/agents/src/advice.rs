@@ -72,7 +72,7 @@ fn responsibilities(survey: &Survey, listing: &Listing) -> Vec<String> {
     }
     if !without_keys.is_empty() {
         lines.push(format!(
-            "note: these tools repeat their effect, and no idempotency key was seen at their API: {}. Without a key or a unique field there, no adapter can make a retry safe. It can look for the earlier result first, and tell the agent not to retry blindly.",
+            "note: these tools repeat their effect, and no idempotency key was seen in such a request: {}. Unless the API has a key or a unique field for it, no adapter can make a retry safe. It can look for the earlier result first, and tell the agent not to retry blindly.",
             list(&without_keys)
         ));
     }

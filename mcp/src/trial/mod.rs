@@ -87,6 +87,7 @@ pub struct Trial {
     rules: Vec<MakeRules>,
     safeguards: Vec<(String, Instance)>,
     environment: Environment,
+    has_background_jobs: bool,
     tools: OnceLock<Vec<Tool>>,
     workload: OnceLock<Arc<Workload>>,
 }
@@ -161,6 +162,7 @@ impl Trial {
             rules: Vec::new(),
             safeguards: Vec::new(),
             environment: Environment::default(),
+            has_background_jobs: false,
             workload: OnceLock::new(),
             tools: OnceLock::new(),
         }
@@ -275,6 +277,12 @@ impl Trial {
     #[must_use]
     pub fn environment(self, environment: Environment) -> Self {
         Self { environment, ..self }
+    }
+
+    /// Lets faults continue after the last call, because a tool only queues its work.
+    #[must_use]
+    pub fn background_jobs(self) -> Self {
+        Self { has_background_jobs: true, ..self }
     }
 
     /// Registers a variant of the server with an extra safeguard. A failure report states whether
@@ -393,6 +401,10 @@ impl System for Trial {
         let [_, effects] = self.workload().rule_situations();
         let required = self.survey.is_some().then(|| effects.required());
         self.workload().situations().into_iter().chain(required).collect()
+    }
+
+    fn has_background_jobs(&self, _: &Self::Work) -> bool {
+        self.has_background_jobs
     }
 
     fn environment(&self) -> Environment {

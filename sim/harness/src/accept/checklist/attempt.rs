@@ -302,9 +302,15 @@ impl Reader<'_> {
             _ => return None,
         };
         let last_call = self.call_behind(record, holder.worker.as_str(), id.as_str())?;
-        let base = self.of_call(last_call, record.at_ns)?;
+        let mut base = self.of_call(last_call, record.at_ns)?;
+        let call = self.transaction_start(last_call);
+        let statements = (call..last_call).filter_map(|index| self.of_call(index, 0));
+        let own = statements
+            .filter(|one| (&one.sender, &one.destination) == (&base.sender, &base.destination));
+        let values: Vec<_> = own.flat_map(|statement| statement.values).collect();
+        base.values.extend(values.into_iter().chain(self.client_values(resource.as_str(), &[])));
         Some(Attempt {
-            call: self.transaction_start(last_call),
+            call,
             text: format!("{} for {} ({})", base.route, resource.as_str(), id.as_str()),
             resource: resource.as_str().into(),
             hash: Some(hash.to_string()),

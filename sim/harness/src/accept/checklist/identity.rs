@@ -48,6 +48,9 @@ pub(super) const ROWS: [RowText; 4] = [
 /// The pause of the servers during which concurrent requests queue up.
 const BARRIER_US: u64 = 250_000;
 
+/// The time in which the copy of a request overtakes the original. It is within most timeouts.
+const OVERTAKING_US: u64 = 900_000;
+
 /// The time after a fault in which a system can retry.
 const RECOVERY_US: u64 = 60_000_000;
 
@@ -105,7 +108,7 @@ pub(super) fn results(
                 continue;
             }
             if !views.iter().any(|other| other.has_overlapping_copies(&dispatch.attempt.route)) {
-                identical.extend(view.copy(runs, dispatch)?);
+                identical.extend(view.double_clicks(runs, dispatch)?);
             }
             crashes.push(view.crash(runs, dispatch)?);
         }
@@ -168,6 +171,12 @@ impl<'a> View<'a> {
                 (shared, has_id, request.payload.tool.is_some())
             };
             let cause = earlier.max_by_key(likeness)?;
+            let (shared, has_id, _) = likeness(&cause);
+            let is_pending = trial.operation(cause.call).end_ns() >= sent_ns;
+            // No request causes a heartbeat.
+            if shared == 0 && !has_id && !is_pending && attempt.id.is_none() {
+                return None;
+            }
             let is_stored = |id: &&str| {
                 trial
                     .history
@@ -304,7 +313,7 @@ impl<'a> View<'a> {
             first.payload.has_intent_of(&later.payload)
                 && first.payload.id == later.payload.id
                 && other.delivery.arrived_ns.is_some()
-                && other.at_ns <= own.end_ns()
+                && (other.at_ns <= own.end_ns() || other.delivery.packet.is_none())
         })
     }
 
@@ -358,28 +367,53 @@ impl<'a> View<'a> {
         Some(self.unless_broken(RowResult::any(results)?.in_one_run()))
     }
 
-    /// Sends the request of a dispatch twice at once.
-    fn copy(
+    /// Sends the request of a dispatch twice at once. The copy overtakes the first write of its handler, which may claim
+    /// the id, and in another run the dispatch.
+    fn double_clicks(
         &self,
         runs: &mut Runs<'_>,
         dispatch: &Dispatch<'_>,
-    ) -> Result<Option<RowResult>, PlanError> {
-        let call = self.trial.operation(dispatch.cause.call);
-        let moment = self
-            .trial
-            .request(dispatch.cause.call)
-            .filter(|_| dispatch.cause.payload.line.is_some());
-        let Some((Moment { trigger, at_us }, server)) = moment.zip(call.peer_name()) else {
-            return Ok(None);
+    ) -> Result<Vec<RowResult>, PlanError> {
+        let trial = self.trial;
+        let request = trial.operation(dispatch.cause.call);
+        let Some(server) = request.peer_name().filter(|_| dispatch.cause.payload.line.is_some())
+        else {
+            return Ok(Vec::new());
         };
-        let fault =
-            ProxyFault::new(&*call.host.name, server, ProxyFaultKind::ConcurrentRequest).into();
-        let Some(copy) = runs.environment(self.trial).fit(PlannedFault { trigger, fault }) else {
-            return Ok(None);
+        let environment = runs.environment(trial);
+        let copy = Fault::from(ProxyFault::new(
+            &*request.host.name,
+            server,
+            ProxyFaultKind::ConcurrentRequest,
+        ));
+        let is_of_handler = |call: &usize| {
+            let call = trial.operation(*call);
+            *call.host.name == *server && call.is_write() && call.at_ns <= request.end_ns()
         };
-        let trial =
-            runs.with_faults(ROWS[1].name, self.trial, &[copy], [at_us, at_us + RECOVERY_US])?;
-        Ok(trial.and_then(|trial| View::of(&trial).identical_retries()))
+        let first_write = (dispatch.cause.call..dispatch.attempt.call).find(is_of_handler);
+        let writes =
+            first_write.into_iter().chain(Some(dispatch.attempt.call).filter(is_of_handler));
+        let mut plans = Vec::new();
+        for write in writes {
+            let to = trial.operation(write).peer_name().unwrap_or_default().into();
+            let late = Fault::Late { from: server.into(), to, extra_us: OVERTAKING_US };
+            plans.push((trial.request(write), vec![copy.clone(), late]));
+        }
+        if plans.is_empty() {
+            plans.push((trial.request(dispatch.cause.call), vec![copy]));
+        }
+        let mut results = Vec::new();
+        for (moment, faults) in plans {
+            let Some(Moment { trigger, at_us }) = moment else { continue };
+            let fit = |fault| environment.fit(PlannedFault { trigger: trigger.clone(), fault });
+            let Some(faults) = faults.into_iter().map(fit).collect::<Option<Vec<_>>>() else {
+                continue;
+            };
+            let trial =
+                runs.with_faults(ROWS[1].name, trial, &faults, [at_us, at_us + RECOVERY_US])?;
+            results.extend(trial.and_then(|trial| View::of(&trial).identical_retries()));
+        }
+        Ok(results)
     }
 
     /// The id that a client has chosen: a field with such a name, or an argument that the dispatch has in its id.

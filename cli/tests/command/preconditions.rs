@@ -1,0 +1,58 @@
+//! The keys `fence`, `version` and `unique` of a stand-in's routes.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::host_keys::assert_has;
+use super::{folder, holdover, is_refused, text};
+
+const CREATE: &str = r#"import http.client
+while True:
+    connection = http.client.HTTPConnection("git", timeout=2)
+    try:
+        connection.request("POST", "/repos", '{"name": "website"}')
+        if connection.getresponse().status in (201, 409):
+            break
+    except OSError:
+        pass
+"#;
+
+fn system(route: &str) -> TempDir {
+    let folder = folder();
+    let text = format!(
+        "name = 'repos'\n[clients.app]\ncommand = ['python3', '-S', 'app.py']\nafter = 'git'\n\
+         [hosts.git]\nservice = 'http'\n[[hosts.git.routes]]\nrequest = 'POST /repos'\n{route}\n"
+    );
+    fs::write(folder.path().join("holdover.toml"), text).unwrap();
+    fs::write(folder.path().join("app.py"), CREATE).unwrap();
+    folder
+}
+
+#[test]
+fn a_report_offers_the_key_with_which_a_repetition_is_refused() {
+    let run = |route, code| {
+        let fault = "lose a response git -> app after POST /repos";
+        let run = holdover(system(route).path(), &["run", "--fault", fault]);
+        let report = text(&run.stderr) + &text(&run.stdout);
+        assert_eq!(run.status.code(), Some(code), "{report}");
+        report.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    assert_has(&run("", 1), "give its route `unique = [\"name\"]`");
+    run("unique = ['name']", 0);
+}
+
+#[test]
+fn a_malformed_key_is_refused() {
+    for (route, problem) in [
+        ("fence = { name = 'epoch' }", "a table with `field` and an optional `by`"),
+        ("fence = { field = 'epoch', by = '${path.rule}' }", "needs `{rule}` in the route's path"),
+        ("version = { field = 'v', sends = 'last' }", "\"next\" or \"current\""),
+        ("unique = []", "at least one field"),
+    ] {
+        is_refused(system(route).path(), &["run"], &["holdover.toml:", problem]);
+    }
+    is_refused(folder().path(), &["accept", "--checklist", "all"], &["takeover or identity"]);
+}
