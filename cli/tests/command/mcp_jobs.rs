@@ -12,7 +12,7 @@ use super::{folder, holdover, text};
 
 const FENCE: &str = "[[hosts.routing.routes]]\nrequest = 'PUT /rules/{rule}'\nfence = 'epoch'\n";
 const PAUSE: &str = "freeze worker-1 for 30s before PUT /rules/{id}";
-const LOSS: &str = "lose a request worker-1 -> routing before PUT /rules/{id}";
+const LOSS: &str = "lose a request worker-1 -> routing before PUT /rules/{id} (occurrence 2)";
 
 fn routing(mode: &str, routes: &str) -> TempDir {
     let folder = folder();

@@ -242,6 +242,8 @@ fn has_succeeded(entry: &Entry, outcome: &Outcome) -> bool {
 
 fn resembles(content: &Value, usual: &Value) -> bool {
     match (content, usual) {
+        // The events of a call do not tell these two forms of an empty result apart.
+        (Value::Object(fields), Value::String(usual)) => fields.is_empty() && usual.is_empty(),
         (Value::Object(fields), Value::Object(usual)) => {
             let is_status = |name: &&String| {
                 words::of_name(name).iter().any(|word| words::is_among(word, "status code"))
@@ -288,7 +290,11 @@ impl Judge for OutsideCheck {
         if !self.waits_for_jobs || !self.survey.has_deferred_writes() {
             return None;
         }
-        let (_, calls) = self.marked_calls(world)?;
+        let (entries, mut calls) = self.marked_calls(world)?;
+        // `work-finishes` decides whether an unusual response has promised the work.
+        for (entry, call) in entries.iter().zip(&mut calls) {
+            call.has_succeeded = entry.is_acknowledged;
+        }
         Some(Comparison::new(&self.history(), &calls).has_open_job())
     }
 
