@@ -73,6 +73,8 @@ enum Design {
     Forgetful,
     /// Like `Fenced`, with one worker and a lease that never expires.
     Irreplaceable,
+    /// Like `Fenced`, but a worker that is refused tries the next epoch.
+    Stealing,
 }
 
 #[derive(Default)]
@@ -111,7 +113,12 @@ async fn work(design: Design) -> Option<()> {
     if !matches!(design, Design::Unfenced | Design::HighestSeen) {
         call("api", "PUT /fences/checkout", &json!({ "epoch": epoch })).await?;
     }
-    if call("api", "PUT /rules/checkout", &job).await?.0 == 200 {
+    let status = call("api", "PUT /rules/checkout", &job).await?.0;
+    if status == 409 && design == Design::Stealing {
+        let stolen = json!({ "epoch": epoch.as_u64()? + 1, "upstream": job["upstream"] });
+        call("api", "PUT /rules/checkout", &stolen).await?;
+    }
+    if status == 200 {
         call("queue", "POST /finish", &job).await?;
     }
     Some(())
@@ -178,6 +185,17 @@ fn a_takeover_passes_only_if_the_fence_advances_first() {
     assert_rows(Checklist::Takeover, routing(Design::HighestSeen), "pFFppp");
     let unfenced = assert_rows(Checklist::Takeover, routing(Design::Unfenced), "pFFFFF");
     assert!(unfenced.table.findings[0].1.explanation().contains("`Route::fence`"));
+}
+
+#[test]
+fn a_refused_worker_may_not_get_its_write_through_with_another_epoch() {
+    let review = Checklist::Takeover.of(routing(Design::Stealing)).run().unwrap();
+    let report = terminal(&review, &Saved::new());
+    assert!(
+        !review.is_accepted()
+            && review.observations.iter().any(|one| one.summary.contains("without a new claim")),
+        "{report}"
+    );
 }
 
 #[test]

@@ -148,9 +148,9 @@ impl History {
         calls.map(|request| self.operations[request.call].at_ns).max().unwrap_or(0)
     }
 
-    /// Whether any host has synced its disk in a span of time.
-    pub fn has_synced(&self, during_ns: &RangeInclusive<u64>) -> bool {
-        self.syncs_ns.values().flatten().any(|at_ns| during_ns.contains(at_ns))
+    /// Whether a host has synced its disk in a span of time.
+    pub fn has_synced(&self, host: &str, during_ns: &RangeInclusive<u64>) -> bool {
+        self.syncs_ns.get(host).into_iter().flatten().any(|at_ns| during_ns.contains(at_ns))
     }
 
     /// Every word that the clients have sent.

@@ -155,6 +155,8 @@ pub enum Unmet {
     Tag,
     /// The request has no integer in this field.
     Missing(String),
+    /// The request lacks a field of this template, which names the fence's resource.
+    Unnamed(String),
     /// The resource has seen this higher epoch.
     Fence(i128),
     /// The object has this version.
@@ -173,7 +175,7 @@ impl Unmet {
                     "The object has another version.",
                 );
             }
-            Self::Missing(_) => "precondition_missing",
+            Self::Missing(_) | Self::Unnamed(_) => "precondition_missing",
             Self::Fence(_) => "stale_epoch",
             Self::Version(_) => "version_conflict",
             Self::Unique(_) => "already_exists",
@@ -187,6 +189,7 @@ impl fmt::Display for Unmet {
         match self {
             Self::Tag => write!(f, "the object has another ETag"),
             Self::Missing(field) => write!(f, "it has no integer in {field}"),
+            Self::Unnamed(by) => write!(f, "it lacks a field of {by}, which names its resource"),
             Self::Fence(highest) => write!(f, "the resource has seen the epoch {highest}"),
             Self::Version(stored) => write!(f, "the object has the version {stored}"),
             Self::Unique(fields) => write!(f, "another object has its {}", fields.join(" and ")),

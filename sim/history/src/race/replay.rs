@@ -80,7 +80,7 @@ fn with_versions_of(request: &[u8], earlier: &[u8]) -> Option<String> {
         let mut conditions = earlier_head.lines().filter(|_| PRECONDITIONS.contains(&&*name));
         conditions.find(|other| name_of(other) == name).unwrap_or(line).into()
     });
-    Some(format!("{}\r\n\r\n{body}", Vec::from_iter(lines).join("\r\n")))
+    Some(format!("{}\r\n\r\n{body}", lines.collect::<Vec<_>>().join("\r\n")))
 }
 
 /// `None` if nothing changes.

@@ -43,7 +43,7 @@ impl Link {
         let mut names = BTreeMap::new();
         for Masked { row, values, .. } in parent_layout.mask(&[parent], noise) {
             let timeless = values.into_iter().flatten().filter(|value| date_of(value).is_none());
-            names.insert(row.get(key)?, Vec::from_iter(timeless).join("\0"));
+            names.insert(row.get(key)?, timeless.collect::<Vec<_>>().join("\0"));
         }
         let read_place = child.columns.iter().position(|column| column.name == self.column)?;
         let compared_place = child_layout.columns().position(|name| *name == self.column)?;

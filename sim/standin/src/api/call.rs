@@ -184,13 +184,19 @@ impl<'a> Call<'a> {
     fn preconditions(&self) -> Preconditions {
         let fence = self.route.and_then(|route| route.fence.as_ref());
         let version = self.route.and_then(|route| route.version.as_ref());
-        let fenced = fence.map(|fence| match &fence.by {
+        let fenced = fence.and_then(|fence| match &fence.by {
             Some(by) => {
-                words::text(&template::render(&by.as_str().into(), &self.variables(None, &[])))
+                let variables = self.variables(None, &[]);
+                let render = |text: String| template::render(&text.into(), &variables);
+                let by_template = by.as_str().into();
+                let mut names = template::placeholders(&by_template).into_iter();
+                // Without its name, a resource would share the epochs of all others.
+                let is_named = names.all(|name| !render(format!("${{{name}}}")).is_null());
+                is_named.then(|| words::text(&render(by.clone())))
             }
-            None => {
-                self.path.clone().unwrap_or_else(|| format!("/{}", self.input.segments.join("/")))
-            }
+            None => Some(
+                self.path.clone().unwrap_or_else(|| format!("/{}", self.input.segments.join("/"))),
+            ),
         });
         Preconditions { fenced, ..Preconditions::read(&self.input, fence, version) }
     }

@@ -16,7 +16,10 @@ impl Api {
         let Some(epoch) = &write.preconditions.epoch else {
             return Some(Unmet::Missing(fence.field.clone()));
         };
-        let highest = *self.epochs.get(write.preconditions.fenced.as_ref()?)?;
+        let Some(resource) = &write.preconditions.fenced else {
+            return Some(Unmet::Unnamed(fence.by.clone()?));
+        };
+        let highest = *self.epochs.get(resource)?;
         (epoch.value < highest).then_some(Unmet::Fence(highest))
     }
 

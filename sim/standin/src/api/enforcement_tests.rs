@@ -122,3 +122,12 @@ fn a_malformed_precondition_is_an_error() {
     assert!(route("PUT /rules").version(Version::next("")).is_err());
     assert!(route("PUT /rules").unique([""; 0]).is_err());
 }
+
+#[test]
+fn a_write_that_does_not_name_its_resource_is_refused() {
+    let route = Route::new("PUT /r/{rule}").unwrap().fence(Fence::new("epoch").by("${body.name}"));
+    let mut client = Client::new([route.unwrap()]);
+    assert_eq!(client.send("PUT /r/a", &json!({ "epoch": 5, "name": "a" })).0 / 100, 2);
+    let (status, body) = client.send("PUT /r/b", &json!({ "epoch": 6 }));
+    assert!(status == 409 && body.to_string().contains("${body.name}"), "{body}");
+}

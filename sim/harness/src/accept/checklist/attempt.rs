@@ -22,6 +22,12 @@ const VALUE_BYTES_MIN: usize = 3;
 /// The words in the fields of a write that only says who holds a resource.
 const HOLDER_FIELDS: &str = "worker owner holder lease ttl expires job operation attempt";
 
+/// Those with which it names the job, whose id a client may have chosen.
+const JOB_FIELDS: &str = "job operation";
+
+/// The words in a route that only advances a fence, whatever its fields.
+const FENCE_ROUTES: &str = "fence fences epoch epochs lease leases";
+
 /// The statuses with which a service refuses a write for its authority or its version.
 const REJECTIONS: [&str; 5] = ["403", "409", "410", "412", "423"];
 
@@ -229,9 +235,15 @@ impl Reader<'_> {
         let resource = resource.unwrap_or(&write.path).clone();
         let names_holder =
             |(name, value): &(&str, &str)| has_any(name, HOLDER_FIELDS) || *value == resource;
-        let is_announcement = conditions.epoch.is_some()
+        let has_client_data = data.iter().any(|field| {
+            field.1 != resource
+                && !has_any(field.0, JOB_FIELDS)
+                && !self.client_values(field.1, &[*field]).is_empty()
+        });
+        let is_announcement = conditions.epoch.as_ref().is_some_and(|epoch| epoch.is_enforced)
             && write.change != Change::Deletes
-            && data.iter().all(names_holder)
+            && !has_client_data
+            && (data.iter().all(names_holder) || has_any(&write.operation, FENCE_ROUTES))
             && self.precedes_other_route(outside);
         let base = self.of_call(outside.call?, outside.at_ns)?;
         Some(Attempt {
@@ -404,6 +416,7 @@ impl Reader<'_> {
             (queue != operation.peer_name()).then_some(Attempt {
                 outcome,
                 is_guarded: base.epoch.is_some(),
+                purpose: if is_update { Purpose::Update } else { Purpose::Addition },
                 ..base
             })
         };

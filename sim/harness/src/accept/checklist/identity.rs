@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use holdover_events::event::{Event, OperationStatus};
 use holdover_history::{HostKind, Operation};
-use holdover_standin::words::contains_whole;
+use holdover_standin::words::{contains_whole, has_any};
 use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Submission};
@@ -148,6 +148,13 @@ fn is_stored_write(call: &Operation) -> bool {
         && call.is_write()
         && call.delivery.store.is_some()
         && !call.is_idle
+}
+
+/// Whether two requests have the same value in a field such as `payment_id`, by which a server may tell a retry.
+fn shares_id_field(one: &Submission, other: &Submission) -> bool {
+    one.payload.fields.iter().any(|(name, value)| {
+        has_any(name, "id key reference token") && other.payload.fields.get(name) == Some(value)
+    })
 }
 
 fn overlap(one: &RangeInclusive<u64>, other: &RangeInclusive<u64>) -> bool {
@@ -472,6 +479,7 @@ impl<'a> View<'a> {
             } else if is_dispatched {
                 RowResult::unexercised(NO_ID)
             } else if presented.is_none()
+                && !(shares_id_field(first, changed) && self.has_succeeded(changed))
                 || self.trial.operation(changed.call).delivery.reply.is_none()
             {
                 return None;
@@ -525,7 +533,9 @@ impl<'a> View<'a> {
             during_ns.contains(&at_ns) && matches!(event, Event::OperationClaimed { .. })
         };
         self.trial.receipts().any(is_claim)
-            || self.trial.history.has_synced(&during_ns)
+            || self.trial.run.hosts.iter().any(|host| {
+                !host.is_client && self.trial.history.has_synced(&host.name, &during_ns)
+            })
             || self
                 .trial
                 .history

@@ -117,7 +117,13 @@ fn mutations<'a>(base: &'a Trial, notes: &mut BTreeSet<String>) -> Vec<&'a Attem
     let is_of_server = |write: &&Attempt| steps[write.call].host.kind == HostKind::Server;
     let may_be_stale = |write: &&Attempt| write.purpose == Purpose::Update || write.epoch.is_some();
     let landed = base.attempts.iter().filter(|write| write.outcome == Outcome::Landed);
-    let all: Vec<_> = landed.filter(|write| write.purpose != Purpose::Announcement).collect();
+    let (announcements, all): (Vec<_>, Vec<_>) =
+        landed.partition(|write| write.purpose == Purpose::Announcement);
+    for Attempt { route, destination, .. } in announcements {
+        notes.insert(base.secrets.mask_displayed(&format!(
+            "`{route}` to {destination} was taken to advance the fence only, so it was not tested as a write."
+        )));
+    }
     let mut kept = all.clone();
     let preferences: [&dyn Fn(&&Attempt) -> bool; 3] = [&is_of_server, &is_of_job, &may_be_stale];
     for is_preferred in preferences {
@@ -134,6 +140,27 @@ fn mutations<'a>(base: &'a Trial, notes: &mut BTreeSet<String>) -> Vec<&'a Attem
         )));
     }
     kept
+}
+
+/// A later attempt with which the sender of a refused write gets it through, although it has not claimed the job again.
+fn unclaimed_retry<'a>(trial: &'a Trial, refused: &Attempt) -> Option<&'a Attempt> {
+    let is_attempt =
+        |call: usize| trial.attempts.iter().any(|one| (one.call..=one.last_call).contains(&call));
+    let mut later = trial.history.operations.iter().enumerate().skip(refused.last_call + 1);
+    let claim = later.find(|(index, call)| {
+        call.host.name == refused.sender
+            && (call.is_write() || call.kind == Kind::Push)
+            && !call.is_idle
+            && !is_attempt(*index)
+    });
+    let unclaimed = refused.last_call + 1..claim.map_or(usize::MAX, |(index, _)| index);
+    trial.attempts.iter().find(|retry| {
+        unclaimed.contains(&retry.call)
+            && retry.at_ns > refused.at_ns
+            && retry.outcome == Outcome::Landed
+            && (&retry.sender, &retry.resource) == (&refused.sender, &refused.resource)
+            && retry.has_intent_of(refused)
+    })
 }
 
 /// One write of a fault-free run.
@@ -335,6 +362,15 @@ impl Site<'_> {
             held.holder(),
             held.outcome_in_words()
         );
+        if held.outcome != Outcome::Landed
+            && let Some(retry) = unclaimed_retry(trial, held)
+        {
+            let retried = format!(
+                " It then sent `{}` without a new claim, and that was accepted.",
+                retry.text
+            );
+            return RowResult::fail(trial, summary + &retried);
+        }
         match held.outcome {
             Outcome::Rejected => RowResult::pass(trial, summary),
             Outcome::Replayed if is_fenced => RowResult::pass(trial, summary),
@@ -525,13 +561,17 @@ impl Site<'_> {
             call.kind == Kind::Call
                 && !call.writes
                 && call.peer_name() == Some(destination)
+                // A monitor's read decides nothing.
+                && [Some(write), retry].into_iter().flatten().any(|one| role_of(&one.sender) == role_of(&call.host.name))
                 && call.delivery.reply.as_ref().is_some_and(|reply| {
                     unknown_ns.start < call.at_ns && reply.at_ns <= unknown_ns.end
                 })
                 && write.is_named_by(call)
         });
         let is_reconciled = trial.receipts().any(|(at_ns, event)| {
-            unknown_ns.contains(&at_ns) && matches!(event, Event::Reconciled { .. })
+            unknown_ns.contains(&at_ns)
+                && matches!(event, Event::Reconciled { operation_id, .. }
+                    if write.id.as_deref().is_none_or(|id| id == operation_id.as_str()))
         });
         let summary = match (read, retry) {
             _ if is_reconciled => "The outcome was reconciled before any retry.".into(),

@@ -65,8 +65,8 @@ impl Arrangement {
                 ..scene.recorded(own.first)
             }))
         };
-        let starts_ns = [held, rival].map(|one| one.start().at_ns);
-        let stop_ns = starts_ns[0].min(starts_ns[1]);
+        let usual_ns = [held, rival].map(|one| one.start().at_ns);
+        let stop_ns = usual_ns[0].min(usual_ns[1]);
         let jobs = [held, rival].into_iter().filter(|one| one.is_job);
         let start_ns = jobs.map(|job| job.start().at_ns).fold(stop_ns, u64::max);
         if held.is_job && rival.is_job && start_ns - stop_ns > JOB_DELAY_NS_MAX {
@@ -82,7 +82,7 @@ impl Arrangement {
                 .map(|one| one.length_ns() + if one.is_job { JOB_MARGIN_NS } else { MARGIN_NS }),
             stop_ns,
             start_ns,
-            lead_ns: held.write_ns(call) - starts_ns[0] + MARGIN_NS,
+            lead_ns: held.write_ns(call) - usual_ns[0] + MARGIN_NS,
         })
     }
 

@@ -101,15 +101,11 @@ impl Race {
     /// Schedules the plan's fault. Its own trigger counts the requests that this run leaves out.
     pub(super) fn schedule(&self, world: &mut World, fault: &Fault) -> Result<usize, UnknownHost> {
         let start_ns = self.arrangement.held_from_ns();
-        match self.write.clone() {
-            Some((link, nth)) => {
-                wire::schedule_at_write(world, fault.clone(), link, (start_ns, nth))
-            }
-            None => {
-                let trigger = Trigger::At { at_us: start_ns.div_ceil(1_000) };
-                world.plan(PlannedFault { trigger, fault: fault.clone() })
-            }
+        if let Some((link, nth)) = self.write.clone() {
+            return wire::schedule_at_write(world, fault.clone(), link, (start_ns, nth));
         }
+        let trigger = Trigger::At { at_us: start_ns.div_ceil(1_000) };
+        world.plan(PlannedFault { trigger, fault: fault.clone() })
     }
 
     fn reference(&self, timetable: Timetable) -> Recipe {

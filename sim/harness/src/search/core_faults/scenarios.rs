@@ -34,7 +34,7 @@ pub(in crate::search) fn run(
     works.resize(works.len().max(LINKS.len()), system.simplest());
     let plans =
         works.into_iter().zip(LINKS.into_iter().cycle()).zip(1..).map(|((work, link), seed)| {
-            let plan = Plan { link, heal_at_us, ..quiet(work) };
+            let plan = Plan { heal_at_us, link, ..quiet(work) };
             // Without a boot seed, only the first seed has boot images.
             if system.boot_seed(&plan).is_some() { Plan { seed: Seed(seed), ..plan } } else { plan }
         });
