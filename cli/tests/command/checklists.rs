@@ -73,7 +73,7 @@ enum Design {
     Forgetful,
     /// Like `Fenced`, with one worker and a lease that never expires.
     Irreplaceable,
-    /// Like `Fenced`, but a worker that is refused tries the next epoch.
+    /// Like `Fenced`, but a worker whose write fails tries the next epoch.
     Stealing,
 }
 
@@ -113,12 +113,12 @@ async fn work(design: Design) -> Option<()> {
     if !matches!(design, Design::Unfenced | Design::HighestSeen) {
         call("api", "PUT /fences/checkout", &json!({ "epoch": epoch })).await?;
     }
-    let status = call("api", "PUT /rules/checkout", &job).await?.0;
-    if status == 409 && design == Design::Stealing {
+    let status = call("api", "PUT /rules/checkout", &job).await.map(|(status, _)| status);
+    if status != Some(200) && design == Design::Stealing {
         let stolen = json!({ "epoch": epoch.as_u64()? + 1, "upstream": job["upstream"] });
         call("api", "PUT /rules/checkout", &stolen).await?;
     }
-    if status == 200 {
+    if status == Some(200) {
         call("queue", "POST /finish", &job).await?;
     }
     Some(())

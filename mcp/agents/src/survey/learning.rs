@@ -172,7 +172,7 @@ impl Lesson {
             (Expected::Value(value), _) => value.clone_into(slot),
             (Expected::Longer, _) => match slot {
                 Value::Array(items) => {
-                    items.push(items.last().cloned().unwrap_or_else(|| json!({})))
+                    items.push(items.last().cloned().unwrap_or_else(|| json!({})));
                 }
                 other => *other = json!([{}]),
             },

@@ -57,7 +57,7 @@ pub fn terminal(review: &Review, saved: &Saved) -> String {
     printable(&text)
 }
 
-/// The keys of [`accept::json`], with `checklist`, `notes`, and each row's `summary` and `timeline`.
+/// The keys of [`accept::json()`], with `checklist`, `notes`, and each row's `summary` and `timeline`.
 pub fn json(review: &Review, saved: &Saved) -> Value {
     let mut report = json!(accept::json(&review.table, saved));
     report["checklist"] = review.checklist.as_str().into();
