@@ -3,6 +3,7 @@
 mod call_faults;
 
 use std::collections::BTreeSet;
+use std::panic::RefUnwindSafe;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -265,7 +266,9 @@ impl Agents {
 }
 
 /// Shows the progress of a long survey, in an indicator that it creates in `watch`.
-fn survey_progress(watch: Arc<Mutex<Option<Watch>>>) -> Arc<dyn Fn(usize, usize) + Send + Sync> {
+fn survey_progress(
+    watch: Arc<Mutex<Option<Watch>>>,
+) -> Arc<dyn Fn(usize, usize) + Send + Sync + RefUnwindSafe> {
     Arc::new(move |tried, all| {
         let mut watch = watch.lock().unwrap_or_else(PoisonError::into_inner);
         watch

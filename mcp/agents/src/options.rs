@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -109,7 +110,7 @@ pub struct SurveyOptions {
     pub lessons: Option<Lessons>,
     /// Receives the number of tools that have been tried, and of all tools, if there are many.
     #[doc(hidden)]
-    pub progress: Option<Arc<dyn Fn(usize, usize) + Send + Sync>>,
+    pub progress: Option<Arc<dyn Fn(usize, usize) + Send + Sync + RefUnwindSafe>>,
 }
 
 impl SurveyOptions {
