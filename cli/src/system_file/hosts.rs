@@ -205,7 +205,7 @@ impl Context<'_> {
                     .fold(server, |server, (name, value)| server.setting(name, &value))
                     .prepare()
             }
-            Service::Http => unreachable!("a stand-in has no program"),
+            Service::Http | Service::Stripe => unreachable!("a stand-in has no program"),
             Service::Redis => {
                 let server = init.iter().fold(Redis::new(), Redis::init_file);
                 let server =

@@ -29,6 +29,7 @@ mod selector;
 mod stand_ins;
 mod start_time;
 mod system;
+mod webhooks;
 
 use std::path::Path;
 

@@ -77,6 +77,9 @@ pub(super) struct Host {
     /// For `service = "http"`: the responses to some requests. The first route that matches applies.
     #[serde(default)]
     pub(super) routes: Vec<Route>,
+    /// For a stand-in: the endpoint to which it sends events. For a client: those of its requests that are a
+    /// provider's webhooks, such as "POST /hooks/billing".
+    pub(super) webhooks: Option<Webhooks>,
     /// For a stand-in or a database: `false` lets writes to it be lost, by turning off the rule `work-finishes`.
     pub(super) work_finishes: Option<bool>,
     /// For a stand-in or a database: `false` turns off the rule `same-data` for its objects or rows. With `true`, even
@@ -224,11 +227,12 @@ pub(super) enum Service {
     Mysql,
     Redis,
     Http,
+    Stripe,
 }
 
 impl Host {
     pub(super) fn is_stand_in(&self) -> bool {
-        matches!(self.service, Some(Service::Http))
+        matches!(self.service, Some(Service::Http | Service::Stripe))
     }
 }
 
@@ -242,6 +246,54 @@ pub(super) struct Idempotency {
     /// The time after which a key is forgotten. The default is "24h".
     #[schemars(with = "Option<String>")]
     pub(super) keep: Option<Scalar>,
+}
+
+#[derive(JsonSchema)]
+#[schemars(untagged)]
+pub(super) enum Webhooks {
+    Endpoint(Endpoint),
+    Requests(Vec<String>),
+}
+
+/// An untagged enum would hide the place and the cause of an error within the table.
+impl<'de> Deserialize<'de> for Webhooks {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+        use serde::de::{MapAccess, SeqAccess};
+
+        struct Visitor;
+        impl<'de> serde::de::Visitor<'de> for Visitor {
+            type Value = Webhooks;
+
+            fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str("a table with `url`, or for a client a list such as [\"POST /hooks\"]")
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Webhooks, A::Error> {
+                Deserialize::deserialize(MapAccessDeserializer::new(table)).map(Webhooks::Endpoint)
+            }
+
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Webhooks, A::Error> {
+                Deserialize::deserialize(SeqAccessDeserializer::new(list)).map(Webhooks::Requests)
+            }
+        }
+        deserializer.deserialize_any(Visitor)
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Endpoint {
+    /// The handler, such as `http://web:8000/hooks`.
+    pub(super) url: String,
+    /// The provider whose headers, signature and retries are used: "stripe", "github", "shopify", "slack", "twilio"
+    /// or "standard".
+    pub(super) style: Option<String>,
+    /// The secret with which events are signed. Use a dummy.
+    pub(super) secret: Option<String>,
+    /// The types of the events to send. The default is all.
+    #[serde(default)]
+    pub(super) events: Names,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -262,6 +314,9 @@ pub(super) struct Route {
     pub(super) stream: Vec<StreamEvent>,
     /// The name of an event with the request's fields, for rules.
     pub(super) event: Option<String>,
+    /// The body of a webhook that each write causes, or a list of them. Strings may have placeholders.
+    #[schemars(with = "Option<serde_json::Value>")]
+    pub(super) webhook: Option<toml::Value>,
     /// Whether each request is an effect. Use false for one that only reads, or that no rule should judge.
     pub(super) effect: Option<bool>,
     /// Whether the API ignores a repetition, as with an upsert. The request must still arrive.

@@ -10,10 +10,11 @@ use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy, UserMessageFormatter};
 
 use super::error::Invalid;
-use super::schema::{self, Host, SentVersion, SystemFile};
+use super::schema::{self, Host, SentVersion, Service, SystemFile};
+use super::webhooks;
 use crate::near;
 
-const KEYS: [&str; 9] = [
+const KEYS: [&str; 10] = [
     "service",
     "aliases",
     "idempotency",
@@ -21,6 +22,7 @@ const KEYS: [&str; 9] = [
     "port",
     "routes",
     "tls",
+    "webhooks",
     "work-finishes",
     "same-data",
 ];
@@ -60,12 +62,14 @@ pub(super) fn all(
             )));
         } else if let Some(key) = keys.find(|key| !KEYS.contains(&key.as_str())) {
             let message = format!(
-                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi`, `port`, `routes`, `work-finishes` or `same-data`"
+                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi`, `port`, `routes`, `webhooks`, `work-finishes` or `same-data`"
             );
             return Err(locate(Invalid::at(key, message)));
         } else {
             let has_tls = host.tls || table.is_none_or(|table| !table.contains_key("tls"));
             let plain = stand_in(name, host, &mut descriptions).map_err(locate)?;
+            let endpoint = webhooks::endpoint(file, host).map_err(locate)?;
+            let plain = endpoint.into_iter().fold(plain, StandIn::webhooks);
             // A file may have had a rule of its own with one of these names before they were built in.
             let is_on = |rule: DefaultRule, setting: Option<bool>| {
                 setting.unwrap_or_else(|| file.rules.iter().all(|own| own.name != rule.name()))
@@ -110,7 +114,11 @@ fn stand_in(
     host: &Host,
     descriptions: &mut Descriptions<'_>,
 ) -> Result<StandIn, Invalid> {
-    let mut stand_in = host.aliases.iter().fold(StandIn::new(name), |one, alias| one.alias(alias));
+    let blank = match host.service {
+        Some(Service::Stripe) => StandIn::stripe(name),
+        _ => StandIn::new(name),
+    };
+    let mut stand_in = host.aliases.iter().fold(blank, |one, alias| one.alias(alias));
     if let Some(port) = host.port {
         stand_in = stand_in.port(port);
     }
@@ -177,6 +185,11 @@ fn route(table: &schema::Route) -> Result<Route, Invalid> {
         }
         route = route.event(name);
     }
+    let bodies = match table.webhook.as_ref().map(json) {
+        Some(Value::Array(bodies)) => bodies,
+        body => Vec::from_iter(body),
+    };
+    route = bodies.into_iter().try_fold(route, Route::webhook).map_err(at("webhook"))?;
     route = table.fence.iter().map(fence).try_fold(route, Route::fence).map_err(at("fence"))?;
     route =
         table.version.iter().map(version).try_fold(route, Route::version).map_err(at("version"))?;

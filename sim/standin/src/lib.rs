@@ -19,12 +19,13 @@ pub mod schema;
 mod size;
 mod store;
 mod template;
+mod webhook;
 #[doc(hidden)]
 pub mod words;
 mod write;
 
 #[doc(hidden)]
-pub use api::{Answer, Api, Definition, Now};
+pub use api::{Answer, Api, Definition, Now, Provider};
 pub use error::DefinitionError;
 pub use idempotency::Idempotency;
 #[doc(hidden)]
@@ -34,5 +35,8 @@ pub use openapi::OpenApi;
 pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name};
 pub use precondition::{Fence, Version};
 pub use route::Route;
+#[doc(hidden)]
+pub use webhook::{Miss, WebhookEvent};
+pub use webhook::{WebhookStyle, Webhooks};
 #[doc(hidden)]
 pub use write::{Answered, Basis, Change, Fate, Role, Write};

@@ -95,6 +95,7 @@ pub struct Route {
     pub(crate) response: Option<Value>,
     pub(crate) stream: Vec<(Option<String>, Value)>,
     pub(crate) event: Option<String>,
+    pub(crate) webhooks: Vec<Value>,
     /// The class that the user has declared.
     pub(crate) role: Option<Role>,
     pub(crate) fence: Option<Fence>,
@@ -149,6 +150,7 @@ impl Route {
             response: None,
             stream: Vec::new(),
             event: None,
+            webhooks: Vec::new(),
             role: None,
             fence: None,
             version: None,
@@ -221,6 +223,22 @@ impl Route {
         Self { event: Some(name.into()), ..self }
     }
 
+    /// Sends this body to the stand-in's [`Webhooks`](crate::Webhooks) whenever a write is carried out. Its field
+    /// `type` or `topic` is the type of the event. Each call adds an event.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it is no object, a [placeholder](Self::response) is unknown, or the route's method only reads.
+    pub fn webhook(mut self, body: Value) -> Result<Self, DefinitionError> {
+        if !body.is_object() {
+            let message = "expected a table of fields, such as { type = \"payment.succeeded\" }";
+            return Err(DefinitionError(message.into()));
+        }
+        self.check_write("only a write causes a webhook")?;
+        self.webhooks.push(self.checked(body, "webhook")?);
+        Ok(self)
+    }
+
     /// Says whether each request is an effect. With `false`, the default rules ignore the route.
     #[must_use]
     pub fn effect(self, is_effect: bool) -> Self {
@@ -284,13 +302,18 @@ impl Route {
     }
 
     fn check_precondition(&self, field: &str) -> Result<(), DefinitionError> {
+        self.check_write("only a write can be refused")?;
+        check_field(field)
+    }
+
+    fn check_write(&self, problem: &str) -> Result<(), DefinitionError> {
         if words::is_among(&self.method, "GET HEAD OPTIONS QUERY") {
             return Err(DefinitionError(format!(
-                "only a write can be refused; expected POST, PUT, PATCH or DELETE, not {}",
+                "{problem}; expected POST, PUT, PATCH or DELETE, not {}",
                 self.method
             )));
         }
-        check_field(field)
+        Ok(())
     }
 
     pub(crate) fn has_precondition(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::num::NonZeroU16;
 use std::sync::Arc;
 
-use holdover_standin::{Api, Definition, Idempotency, OpenApi, Route};
+use holdover_standin::{Api, Definition, Idempotency, OpenApi, Provider, Route, Webhooks};
 
 use super::host;
 use super::rules::DefaultRule;
@@ -50,6 +50,13 @@ impl StandIn {
         }
     }
 
+    /// Creates a stand-in for Stripe, with its DNS names, idempotency keys, objects and events.
+    pub fn stripe(name: &str) -> Self {
+        let mut stand_in = Self::new(name).alias("api.stripe.com");
+        Arc::make_mut(&mut stand_in.definition).provider = Provider::Stripe;
+        stand_in.idempotency(Idempotency::header("Idempotency-Key"))
+    }
+
     /// The host's name.
     pub fn name(&self) -> &str {
         &self.name
@@ -57,7 +64,9 @@ impl StandIn {
 
     /// Adds a DNS name, such as that of the real API.
     pub fn alias(mut self, name: &str) -> Self {
-        self.aliases.push(name.into());
+        if self.aliases.iter().all(|alias| alias != name) {
+            self.aliases.push(name.into());
+        }
         self
     }
 
@@ -81,6 +90,12 @@ impl StandIn {
     /// Takes the statuses and the shapes of responses from a description.
     pub fn openapi(mut self, description: OpenApi) -> Self {
         Arc::make_mut(&mut self.definition).description = Some(description);
+        self
+    }
+
+    /// Sends the events of its [routes](Route::webhook), or those of Stripe, to an endpoint.
+    pub fn webhooks(mut self, endpoint: Webhooks) -> Self {
+        Arc::make_mut(&mut self.definition).webhooks = Some(endpoint);
         self
     }
 
@@ -139,7 +154,7 @@ impl StandIn {
     pub fn add_to(&self, world: &mut World) {
         let Self { name, definition, port, .. } = self.clone();
         world.built_in_host(&self.name, move || {
-            host::serve(Api::new(&name, Arc::clone(&definition)), port)
+            host::serve(Api::new(&name, Arc::clone(&definition)), definition.webhooks.clone(), port)
         });
         for alias in &self.aliases {
             world.alias(alias, [&self.name]);

@@ -8,10 +8,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use holdover_engine::net::{TcpListener, TcpStream};
-use holdover_standin::{Answer, Api, BODY_BYTES_MAX, Now, Request, Response};
+use holdover_standin::{Answer, Api, BODY_BYTES_MAX, Now, Request, Response, Webhooks};
 use holdover_wire::http1::{Head, Message, Piece, Reader};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
+use super::courier::Courier;
 use crate::evidence::Evidence;
 use crate::time::{sleep, unix_now};
 use crate::world;
@@ -21,15 +22,41 @@ const EVENT_GAP: Duration = Duration::from_millis(1);
 
 const HTTP_PORT: u16 = 80;
 
-pub(super) async fn serve(api: Api, further_port: Option<NonZeroU16>) {
-    let api = Rc::new(RefCell::new(api));
+/// What the tasks of one stand-in share.
+struct Provider {
+    api: RefCell<Api>,
+    courier: Option<Courier>,
+}
+
+impl Provider {
+    /// Sends the new events, and waits for the next change that needs no request.
+    fn follow_up(self: &Rc<Self>) {
+        let events = self.api.borrow_mut().take_events();
+        if let Some(courier) = &self.courier {
+            courier.send(events);
+        }
+        let Some(due) = self.api.borrow().next_change() else { return };
+        let provider = Rc::clone(self);
+        drop(tokio::task::spawn_local(async move {
+            sleep(due.saturating_sub(now().since_start)).await;
+            if provider.api.borrow().next_change().is_some_and(|next| next <= due) {
+                provider.api.borrow_mut().advance(now());
+                provider.follow_up();
+            }
+        }));
+    }
+}
+
+pub(super) async fn serve(api: Api, endpoint: Option<Webhooks>, further_port: Option<NonZeroU16>) {
+    let courier = endpoint.map(Courier::start);
+    let api = Rc::new(Provider { api: RefCell::new(api), courier });
     if let Some(port) = further_port.map(NonZeroU16::get).filter(|port| *port != HTTP_PORT) {
         drop(tokio::task::spawn_local(listen(port, Rc::clone(&api))));
     }
     listen(HTTP_PORT, api).await;
 }
 
-async fn listen(port: u16, api: Rc<RefCell<Api>>) {
+async fn listen(port: u16, api: Rc<Provider>) {
     let address = format!("0.0.0.0:{port}");
     let listener = TcpListener::bind(&*address).await.expect("a new host has free ports");
     loop {
@@ -42,7 +69,7 @@ async fn listen(port: u16, api: Rc<RefCell<Api>>) {
     }
 }
 
-async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<RefCell<Api>>) -> io::Result<()> {
+async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<Provider>) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
     loop {
         let (head, body) = match read(&mut stream).await? {
@@ -53,7 +80,8 @@ async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<RefCell<Api>>) ->
             || head.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
         let request =
             Request { method: head.method, target: head.target, headers: head.headers, body };
-        let (response, mut delay) = handle(&mut api.borrow_mut(), &request, peer);
+        let (response, mut delay) = handle(&mut api.api.borrow_mut(), &request, peer);
+        api.follow_up();
         for part in response.parts(&request.method, closes) {
             if !delay.is_zero() {
                 sleep(delay).await;
@@ -94,10 +122,14 @@ async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Result<(Head, Vec
     }
 }
 
-fn handle(api: &mut Api, request: &Request, peer: SocketAddr) -> (Response, Duration) {
+pub(super) fn now() -> Now {
     let since_start = world::since_start().unwrap_or_default();
     let unix_s = (unix_now().unix_ns / 1_000_000_000).try_into().unwrap_or_default();
-    match api.handle(request, peer, Now { since_start, unix_s }) {
+    Now { since_start, unix_s }
+}
+
+fn handle(api: &mut Api, request: &Request, peer: SocketAddr) -> (Response, Duration) {
+    match api.handle(request, peer, now()) {
         Ok(Answer { response, delay, answered, write, event }) => {
             world::show(&answered);
             let event = event.map(|(name, fields)| Evidence::named(&name, fields));

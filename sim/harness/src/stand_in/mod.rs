@@ -30,6 +30,7 @@
 //! assert_eq!(shop.sweep().first_failure().unwrap().finding.class(), "effect-once");
 //! ```
 
+mod courier;
 mod definition;
 pub(crate) mod facts;
 mod host;
@@ -43,7 +44,9 @@ pub(crate) mod wording;
 pub use definition::StandIn;
 #[doc(hidden)]
 pub use holdover_standin::{Answered, Fate, Role, Write};
-pub use holdover_standin::{DefinitionError, Fence, Idempotency, OpenApi, Route, Version};
+pub use holdover_standin::{
+    DefinitionError, Fence, Idempotency, OpenApi, Route, Version, WebhookStyle, Webhooks,
+};
 #[doc(hidden)]
 pub use offer::Offer;
 #[doc(hidden)]

@@ -64,7 +64,7 @@ impl<'a> Call<'a> {
         let route = route_index.map(|index| &routes[index]);
         let declared = route.and_then(|route| route.role);
         let is_write = matches!(declared, Some(Role::Effect | Role::Update))
-            || route.is_some_and(Route::has_precondition);
+            || route.is_some_and(|route| route.has_precondition() || !route.webhooks.is_empty());
         if is_write && !operation.action.writes() {
             operation.action = Action::Create;
         }
@@ -312,6 +312,13 @@ impl<'a> Call<'a> {
             "path": self.path_parameters(),
             "header": headers.map(|(name, value)| (name.to_lowercase(), &**value)).collect::<Value>(),
         })
+    }
+
+    /// The bodies of the route's webhooks, after a write has left this object.
+    pub(super) fn webhooks(&self, object: &Object) -> Vec<Value> {
+        let variables = self.variables(Some(object), &[]);
+        let templates = self.route.iter().flat_map(|route| &route.webhooks);
+        templates.map(|body| template::render(body, &variables)).collect()
     }
 
     /// The name and the fields of the route's event.

@@ -24,13 +24,25 @@ use crate::operation::{self, Action, Style};
 use crate::precondition::Unmet;
 use crate::route::Route;
 use crate::store::{self, Object, Store};
+use crate::webhook::{WebhookEvent, Webhooks};
 use crate::words;
 use crate::write::{Answered, Basis, Fate, Role, Write};
 use call::{Call, Reply};
 
+/// The API whose objects and rules a stand-in knows without routes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[doc(hidden)]
+pub enum Provider {
+    #[default]
+    Generic,
+    Stripe,
+}
+
 #[derive(Clone, Debug, Default)]
 #[doc(hidden)]
 pub struct Definition {
+    pub provider: Provider,
+    pub webhooks: Option<Webhooks>,
     pub routes: Vec<Route>,
     pub idempotency: Option<Idempotency>,
     pub description: Option<OpenApi>,
@@ -74,6 +86,8 @@ pub struct Api {
     /// The highest epoch of each fenced resource.
     epochs: BTreeMap<String, i128>,
     requests: u32,
+    /// The events that have not been taken yet.
+    events: Vec<WebhookEvent>,
 }
 
 impl Api {
@@ -84,8 +98,25 @@ impl Api {
             keys: Keys::default(),
             epochs: BTreeMap::new(),
             requests: 0,
+            events: Vec::new(),
         }
     }
+
+    /// The events since the last call that the endpoint subscribes to, in order.
+    pub fn take_events(&mut self) -> Vec<WebhookEvent> {
+        let mut events = std::mem::take(&mut self.events);
+        let endpoint = self.definition.webhooks.as_ref();
+        events.retain(|event| endpoint.is_some_and(|endpoint| endpoint.subscribes_to(event)));
+        events
+    }
+
+    /// The time since the start at which an object changes without a request, as when a buyer pays.
+    pub fn next_change(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Makes the changes that are due.
+    pub fn advance(&mut self, _now: Now) {}
 
     /// Carries out a request at once.
     ///
@@ -98,7 +129,7 @@ impl Api {
         peer: SocketAddr,
         now: Now,
     ) -> Result<Answer, Response> {
-        let Definition { routes, idempotency, description } = &*Arc::clone(&self.definition);
+        let Definition { routes, idempotency, description, .. } = &*Arc::clone(&self.definition);
         let input = Input::read(request)?;
         let call = Call::new(input, routes, description.as_ref(), &self.store, now.unix_s);
         self.requests += 1;
@@ -223,6 +254,9 @@ impl Api {
                 reply.response.set_header("Location", &path);
             }
             write.object = Some(path);
+        }
+        for body in call.webhooks(&object) {
+            self.events.push(WebhookEvent::of_route(self.store.transient().number, body));
         }
         if let Some(path) = &write.object {
             write.issued = (is_new && call.creates(write.role)).then_some(object.number);

@@ -1,0 +1,75 @@
+//! The key `webhooks` of stand-ins and clients.
+
+use holdover::stand_in::{WebhookStyle, Webhooks};
+
+use super::error::Invalid;
+use super::schema::{self, Host, Service, SystemFile};
+
+/// The endpoint of a stand-in.
+pub(super) fn endpoint(file: &SystemFile, host: &Host) -> Result<Option<Webhooks>, Invalid> {
+    let is_stripe = matches!(host.service, Some(Service::Stripe));
+    let first_event = host.routes.iter().position(|route| route.webhook.is_some());
+    match (&host.webhooks, first_event) {
+        (None, None) => Ok(None),
+        (None, Some(index)) => {
+            let message = "`webhook` needs an endpoint; give the host `webhooks = { url = \"http://web:8000/hooks\" }`";
+            Err(Invalid::at("webhook", message).within(index).within("routes"))
+        }
+        (Some(schema::Webhooks::Requests(_)), _) => {
+            let message =
+                "a stand-in's `webhooks` is a table, such as { url = \"http://web:8000/hooks\" }";
+            Err(Invalid::at("webhooks", message))
+        }
+        (Some(schema::Webhooks::Endpoint(_)), None) if !is_stripe => {
+            let message = "`webhooks` needs a route that causes an event, as with `webhook = { type = \"payment.succeeded\" }`";
+            Err(Invalid::at("webhooks", message))
+        }
+        (Some(schema::Webhooks::Endpoint(table)), _) => {
+            let endpoint = checked(file, table, is_stripe);
+            endpoint.map(Some).map_err(|error| error.within("webhooks"))
+        }
+    }
+}
+
+fn checked(
+    file: &SystemFile,
+    table: &schema::Endpoint,
+    is_stripe: bool,
+) -> Result<Webhooks, Invalid> {
+    let at = |key| move |error| Invalid::at(key, error);
+    let mut endpoint = Webhooks::new(&table.url).map_err(at("url"))?;
+    check_recipient(file, endpoint.host()).map_err(|message| Invalid::at("url", message))?;
+    let style = table.style.as_deref().map(str::parse).transpose().map_err(at("style"))?;
+    if let Some(style) = style.or(is_stripe.then_some(WebhookStyle::Stripe)) {
+        endpoint = endpoint.style(style);
+    }
+    if let Some(secret) = &table.secret {
+        endpoint = endpoint.secret(secret).map_err(at("secret"))?;
+    }
+    Ok(table.events.iter().fold(endpoint, |endpoint, kind| endpoint.event(kind)))
+}
+
+/// Fails unless a program of the file has this name.
+fn check_recipient(file: &SystemFile, recipient: &str) -> Result<(), String> {
+    let programs = || file.host_tables().filter(|(.., host)| !host.is_stand_in() && !host.prepare);
+    let is_recipient = |(_, name, host): (_, &str, &Host)| {
+        let number = recipient.strip_prefix(name).and_then(|rest| rest.strip_prefix('-'));
+        let number = number.and_then(|number| number.parse().ok());
+        name == recipient
+            || host.aliases.iter().any(|alias| alias == recipient)
+            || number.is_some_and(|number| (1..=host.replicas.unwrap_or(0)).contains(&number))
+    };
+    if programs().any(is_recipient) {
+        return Ok(());
+    }
+    let names: Vec<_> = programs()
+        .filter(|(section, _, host)| *section == "hosts" && host.service.is_none())
+        .map(|(_, name, _)| format!("`{name}`"))
+        .collect();
+    let expected =
+        if names.is_empty() { "a host with a `command`".into() } else { names.join(", ") };
+    Err(format!(
+        "the URL's host `{}` is no program of this file; expected {expected}",
+        recipient.escape_debug()
+    ))
+}

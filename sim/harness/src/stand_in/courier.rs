@@ -1,0 +1,94 @@
+//! Delivers a stand-in's webhooks, and retries them by the provider's policy.
+//!
+//! Without faults, events arrive one at a time and in order, after their caller has recorded its response. Every
+//! other timing is the result of a fault.
+
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use holdover_engine::net::TcpStream;
+use holdover_standin::{Miss, WebhookEvent, Webhooks};
+use holdover_wire::http1::{Message, Method, Piece, Reader};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::sync::mpsc;
+
+use super::host::now;
+use crate::time::{sleep, timeout};
+
+/// The time from a change to its first delivery.
+const DELAY: Duration = Duration::from_millis(500);
+
+/// The longest time for which an event waits for the previous one.
+const TURN: Duration = Duration::from_secs(1);
+
+/// The queue of one endpoint.
+pub(super) struct Courier(mpsc::UnboundedSender<(Duration, WebhookEvent)>);
+
+impl Courier {
+    pub(super) fn start(endpoint: Webhooks) -> Self {
+        let (sender, mut queue) = mpsc::unbounded_channel::<(Duration, WebhookEvent)>();
+        let endpoint = Rc::new(endpoint);
+        drop(tokio::task::spawn_local(async move {
+            while let Some((due, event)) = queue.recv().await {
+                sleep(due.saturating_sub(now().since_start)).await;
+                let delivery = tokio::task::spawn_local(deliver(Rc::clone(&endpoint), event));
+                drop(timeout(TURN, delivery).await);
+            }
+        }));
+        Self(sender)
+    }
+
+    pub(super) fn send(&self, events: Vec<WebhookEvent>) {
+        for event in events {
+            drop(self.0.send((now().since_start + DELAY, event)));
+        }
+    }
+}
+
+async fn deliver(endpoint: Rc<Webhooks>, event: WebhookEvent) {
+    let mut misses = Vec::new();
+    while let Err(miss) = attempt(&endpoint, &event, &misses).await {
+        misses.push(miss);
+        let Some(wait) = endpoint.policy().retry_after(&misses) else { return };
+        sleep(wait).await;
+    }
+}
+
+async fn attempt(endpoint: &Webhooks, event: &WebhookEvent, misses: &[Miss]) -> Result<(), Miss> {
+    let limit = endpoint.policy().timeout();
+    let address = format!("{}:{}", endpoint.host(), endpoint.port());
+    let Ok(Ok(stream)) = timeout(limit, TcpStream::connect(&*address)).await else {
+        return Err(Miss::Unreachable);
+    };
+    let request = endpoint.request(event, misses, now().unix_s);
+    match timeout(limit, exchange(stream, &request)).await {
+        Ok(Ok(200..300)) => Ok(()),
+        Ok(Ok(status)) => Err(Miss::Status(status)),
+        Ok(Err(_)) => Err(Miss::Dropped),
+        Err(_) => Err(Miss::TimedOut),
+    }
+}
+
+/// Sends a request, and returns the status of its response.
+async fn exchange(stream: TcpStream, request: &[u8]) -> io::Result<u16> {
+    let mut stream = BufReader::new(stream);
+    stream.write_all(request).await?;
+    let mut reader = Reader::default();
+    let mut status = None;
+    loop {
+        let mut data = stream.fill_buf().await?;
+        let available = data.len();
+        if available == 0 || reader.is_opaque() {
+            return status.ok_or_else(|| io::ErrorKind::UnexpectedEof.into());
+        }
+        if let Piece::Head(head) = reader.read(&mut data, Message::ResponseTo(Method::Other)) {
+            status = Some(head.status).filter(|status| *status >= 200);
+        }
+        let consumed = available - data.len();
+        stream.consume(consumed);
+        if let Some(status) = status.filter(|_| reader.is_between_messages()) {
+            return Ok(status);
+        }
+    }
+}

@@ -1,0 +1,1 @@
+//! Signatures against published test vectors, and the settings of an endpoint.
