@@ -85,6 +85,9 @@ pub(super) struct Work {
     /// Whether a run queries its database servers at the end. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reads_rows: bool,
+    /// Whether a test's signed webhooks are delivered again. Earlier releases' plans keep their digests without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    redelivers_webhooks: bool,
     /// The time without any activity after which the run may end before its faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
     quiet_us: Option<u64>,
@@ -208,6 +211,7 @@ impl ProgramSystem {
         let names = HostNames::of(file)?;
         let environment =
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
+        let environment = super::webhooks::of_clients(file, &names, environment)?;
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
@@ -273,6 +277,7 @@ impl ProgramSystem {
                 late_recovery: agents.is_none() || waits_for_jobs,
                 waits_for_jobs,
                 reads_rows: !databases.servers.is_empty(),
+                redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
@@ -405,6 +410,10 @@ impl System for ProgramSystem {
         work.late_recovery && self.settle_timeout.is_none()
     }
 
+    fn redelivers_webhooks(&self, work: &Work) -> bool {
+        work.redelivers_webhooks
+    }
+
     fn has_background_jobs(&self, work: &Work) -> bool {
         work.waits_for_jobs
     }
@@ -443,6 +452,7 @@ impl System for ProgramSystem {
             "long_startups",
             "quiet_us",
             "reads_rows",
+            "redelivers_webhooks",
             "start_time",
             "on_timeout",
             "surveyed",

@@ -1,9 +1,40 @@
 //! The key `webhooks` of stand-ins and clients.
 
 use holdover::stand_in::{WebhookStyle, Webhooks};
+use holdover::system::Environment;
 
 use super::error::Invalid;
+use super::names::HostNames;
 use super::schema::{self, Host, Service, SystemFile};
+
+/// Adds the requests with which clients play a provider.
+pub(super) fn of_clients(
+    file: &SystemFile,
+    names: &HostNames,
+    mut environment: Environment,
+) -> Result<Environment, Invalid> {
+    for (section, name, host) in file.host_tables().filter(|(.., host)| !host.is_stand_in()) {
+        let locate = |error: Invalid| error.within(name).within(section);
+        let requests = match &host.webhooks {
+            None => continue,
+            Some(schema::Webhooks::Requests(requests)) if section == "clients" && !host.prepare => {
+                requests
+            }
+            Some(_) => {
+                let message = "`webhooks` is a table on the stand-in that sends them, such as { url = \"http://web:8000/hooks\" }, or a list on the client that does, such as [\"POST /hooks\"]";
+                return Err(locate(Invalid::at("webhooks", message)));
+            }
+        };
+        for (index, request) in requests.iter().enumerate() {
+            for client in names.replicas(name) {
+                environment = environment
+                    .with_webhook(client, request)
+                    .map_err(|error| locate(Invalid::at(index, error).within("webhooks")))?;
+            }
+        }
+    }
+    Ok(environment)
+}
 
 /// The endpoint of a stand-in.
 pub(super) fn endpoint(file: &SystemFile, host: &Host) -> Result<Option<Webhooks>, Invalid> {

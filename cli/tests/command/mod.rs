@@ -64,6 +64,7 @@ mod tls;
 mod unknown_names;
 mod usage;
 mod verdicts;
+mod webhooks;
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -14,6 +14,7 @@ use crate::rows::table::Table;
 use crate::rows::write::{RowWrite, statements};
 use crate::text::Words;
 use crate::transaction::transactions;
+use crate::webhook::{SentEvent, settle_copies};
 
 /// What an observer has recorded of a run.
 #[derive(Default)]
@@ -22,6 +23,8 @@ pub struct Observed {
     pub operations: Vec<Operation>,
     /// The requests that stand-ins have received, apart from plain reads, in the order of their arrival.
     pub writes: Vec<OutsideWrite>,
+    /// The events that stand-ins have sent or are going to.
+    pub events: Vec<SentEvent>,
     /// The writes to SQLite files.
     pub file_writes: Vec<RowWrite>,
     /// The servers with names such as `worker-1`, which may occur in values.
@@ -56,6 +59,7 @@ pub struct History {
     pub row_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Vec<Table>>,
+    pub(crate) events: Vec<SentEvent>,
     pub(crate) replicas: Vec<String>,
     /// The requests that only a guess makes repeatable, as if each were an effect.
     pub(crate) guessed: Vec<OutsideWrite>,
@@ -75,8 +79,9 @@ impl History {
     /// Derives the outcomes, the clients' requests and the compensations.
     pub fn new(observed: Observed) -> Self {
         let Observed {
-            operations,
+            mut operations,
             mut writes,
+            events,
             file_writes,
             replicas,
             syncs_ns,
@@ -84,6 +89,7 @@ impl History {
             has_failed_client,
             end_ns,
         } = observed;
+        let substitutes = settle_copies(&mut operations);
         for write in &mut writes {
             if let Some(index) = write.call {
                 write.sending = Sending::of(&operations[index]);
@@ -99,7 +105,9 @@ impl History {
                 && !operation.goes_to(HostKind::StandIn)
         };
         let requests = operations.iter().enumerate().filter(|(_, operation)| is_request(operation));
-        let requests = requests.map(|(index, operation)| ClientRequest::of(index, operation));
+        let requests = requests.map(|(index, operation)| {
+            ClientRequest::of(index, operation, substitutes.contains(&index))
+        });
         let (requests, reads) = requests.partition(|request| operations[request.call].writes);
         let outcomes = outcomes(&operations);
         let mut row_writes = statements(&operations, |index| outcomes[index].is_applied);
@@ -108,6 +116,7 @@ impl History {
         Self {
             row_writes,
             tables: None,
+            events,
             replicas,
             requests,
             reads,

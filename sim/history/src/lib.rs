@@ -26,6 +26,8 @@ pub mod rules;
 mod testing;
 mod text;
 mod transaction;
+#[doc(hidden)]
+pub mod webhook;
 mod workload;
 
 #[doc(hidden)]
@@ -35,5 +37,6 @@ pub use self::{
     operation::{Delivery, Host, HostKind, Kind, Operation, Reply, Store},
     outside::{OutsideWrite, Sending},
     transaction::transactions,
+    webhook::{EventState, SentEvent},
     workload::{Alignment, Bound},
 };

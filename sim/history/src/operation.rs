@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_wire::{Request, ResponseClass};
+use holdover_standin::WebhookStyle;
+use holdover_wire::{Request, ResponseClass, expects_redelivery};
 
 /// The part that a host plays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,6 +60,8 @@ pub struct Operation {
     pub writes: bool,
     /// Whether it found nothing to do, like most polls.
     pub is_idle: bool,
+    /// Its provider's style, if it is the webhook of a stand-in or a client.
+    pub webhook: Option<WebhookStyle>,
     /// The time at which it was sent or occurred.
     pub at_ns: u64,
     /// The time at which the last packet of its response was sent.
@@ -126,6 +129,11 @@ impl Operation {
     /// Whether it is work that may change data.
     pub fn is_write(&self) -> bool {
         self.is_work && self.writes
+    }
+
+    /// Whether its server has to take a copy of it for the same request.
+    pub fn expects_redelivery(&self) -> bool {
+        self.webhook.is_some() || expects_redelivery(self.sent.iter().map(|data| &**data))
     }
 
     /// The name of the other end.

@@ -10,11 +10,14 @@ pub(crate) struct ClientRequest {
     pub(crate) call: usize,
     pub(crate) sending: Sending,
     pub(crate) tokens: Words,
+    /// Whether a proxy has sent it, apart from a webhook that stands for the client's own attempt.
+    pub(crate) is_copy: bool,
 }
 
 impl ClientRequest {
-    pub(crate) fn of(call: usize, operation: &Operation) -> Self {
-        Self { call, sending: Sending::of(operation), tokens: words_of(&operation.sent) }
+    pub(crate) fn of(call: usize, operation: &Operation, is_substitute: bool) -> Self {
+        let is_copy = operation.delivery.packet.is_none() && !is_substitute;
+        Self { call, sending: Sending::of(operation), tokens: words_of(&operation.sent), is_copy }
     }
 
     pub(crate) fn repeats(&self, other: &Self) -> bool {

@@ -69,6 +69,7 @@ impl Script {
             writes: request.writes,
             request: Some(Arc::new(request)),
             is_idle: false,
+            webhook: None,
             at_ns,
             answered_ns: None,
             thread: None,

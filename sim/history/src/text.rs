@@ -27,6 +27,13 @@ pub(crate) fn words_of(packets: &[Bytes]) -> Words {
     words::tokens(&text).map(Into::into).collect()
 }
 
+/// The bytes after the head of an HTTP/1 message.
+pub(crate) fn body_of(packets: &[Bytes]) -> Vec<u8> {
+    let mut data = packets.concat();
+    let start = memmem::find(&data, b"\r\n\r\n").map_or(data.len(), |end| end + 4);
+    data.split_off(start)
+}
+
 /// The method and the path of an HTTP/1 request.
 pub(crate) fn request_line(packets: &[Bytes]) -> Option<(&str, &str)> {
     let first = packets.first()?;

@@ -261,6 +261,7 @@ impl Alignment {
         let is_covered = ordinary.is_empty()
             && matcher.has_each_poll()
             && !has_unreadable_failure(run)
+            && run.lost_event(baseline).is_none()
             && !lacks_own_writes(run, reference);
         for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
             attempts.retain(|attempt| !matcher.fail(attempt, closeness));
@@ -317,9 +318,7 @@ fn own_attempts<'a>(run: &'a History, workload: &Workload) -> Vec<&'a ClientRequ
         let is_repeated = has_id
             && verdict(run, request) == Verdict::Success
             && !identified.insert((&request.sending.client, &request.tokens));
-        run.operations[request.call].delivery.packet.is_some()
-            && !workload.is_poll(run, request)
-            && !is_repeated
+        !request.is_copy && !workload.is_poll(run, request) && !is_repeated
     });
     attempts.collect()
 }

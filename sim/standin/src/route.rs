@@ -325,6 +325,25 @@ impl Route {
         self.method == "GET" && self.response.is_some() && self.pattern.is_match(segments)
     }
 
+    /// The route of a client's webhook.
+    #[doc(hidden)]
+    pub fn of_webhook(request: &str) -> Result<Self, DefinitionError> {
+        let route = Self::new(request)?;
+        if route.name.is_some() || !words::is_among(&route.method, "POST PUT PATCH") {
+            let message =
+                "a webhook is a path after POST, PUT or PATCH, such as \"POST /hooks/billing\"";
+            return Err(DefinitionError(message.into()));
+        }
+        Ok(route)
+    }
+
+    /// Whether it matches the method and the target of a request.
+    #[doc(hidden)]
+    pub fn has_line(&self, method: &str, target: &str) -> bool {
+        let path = target.split('?').next().unwrap_or_default();
+        self.method == method && self.pattern.is_match(&Pattern::new(path).0)
+    }
+
     /// Whether this route matches every request of a later one.
     #[doc(hidden)]
     pub fn hides(&self, later: &Self) -> bool {

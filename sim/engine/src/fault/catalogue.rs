@@ -146,6 +146,7 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::QuietPeriod(_) => QUIET_PERIOD,
         ProxyFaultKind::ReplicaLag(_) => REPLICA_LAG,
         ProxyFaultKind::Race(_) => RACE,
+        ProxyFaultKind::SavedError => SAVED_ERROR,
     }
 }
 
@@ -601,6 +602,14 @@ const RACE: Entry = Entry {
     meaning: "Holds a write back while another request or a job runs. See [races](races.md).",
     ranges: &[],
     real_case: "Two users edit one record, or one cancels a job while a worker starts it.",
+};
+
+const SAVED_ERROR: Entry = Entry {
+    meaning: "A stand-in carries out the next write, but answers with a 500 of its own. It saves \
+              that under the request's idempotency key, so a retry gets it too. See \
+              [Stripe](stripe.md).",
+    ranges: &[],
+    real_case: "Stripe stores the first response to a key, even if that is a 500.",
 };
 
 const OUTAGE: Entry = Entry {

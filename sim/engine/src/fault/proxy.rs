@@ -86,6 +86,9 @@ pub enum ProxyFaultKind {
     /// If `from` is a client, the writes of `to` to its own files are slow instead. The rival is brought forward only
     /// in a system with a database, and if the plan has no other fault.
     Race(u16),
+    /// A stand-in carries out the next write, but answers with a 500 of its own. It saves that under the request's
+    /// idempotency key, so a retry gets it too.
+    SavedError,
 }
 
 impl ProxyFaultKind {
@@ -110,6 +113,7 @@ impl ProxyFaultKind {
         Self::SqlLockTimeout,
         Self::RetryRequest,
         Self::Race(1),
+        Self::SavedError,
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -139,6 +143,7 @@ impl ProxyFaultKind {
             | Self::ConcurrentRequest
             | Self::RetryRequest
             | Self::Race(_)
+            | Self::SavedError
             | Self::QuietPeriod(_)
             | Self::ReplicaLag(_) => None,
         }
@@ -186,6 +191,7 @@ impl ProxyFaultKind {
             None => match self {
                 Self::ConcurrentRequest | Self::RetryRequest => &[FaultKind::Redeliver],
                 Self::Race(_) => &[FaultKind::Late],
+                Self::SavedError => &[FaultKind::LoseResponse],
                 Self::QuietPeriod(_) => &[FaultKind::Freeze],
                 Self::ReplicaLag(_) => &[FaultKind::Delay],
                 _ => &[FaultKind::Reset, FaultKind::Partition],
@@ -199,6 +205,7 @@ impl ProxyFaultKind {
             Self::ConcurrentRequest => "concurrent-request",
             Self::RetryRequest => "retry-request",
             Self::Race(_) => "race",
+            Self::SavedError => "saved-error",
             Self::QuietPeriod(_) => "quiet-period",
             Self::ReplicaLag(_) => "replica-lag",
             _ => self.request_fault().map_or("forget-connection", RequestFault::name),
@@ -269,11 +276,14 @@ impl ProxyFault {
         })
     }
 
-    /// The general fault with which a race holds back a write of `from`, or else the writes of its server.
-    pub(crate) fn held_write(&self, is_from_client: bool) -> Fault {
+    /// The general fault with which a race holds back a write of `from`, or else the writes of its server. A write
+    /// to a stand-in lands, so that its webhook can be the rival, and its response is held.
+    pub(crate) fn held_write(&self, is_from_client: bool, is_to_stand_in: bool) -> Fault {
         let Self { from, to, .. } = self.clone();
         if is_from_client {
             Fault::Disk(DiskFault::Latency { host: to, by_us: RACE_WRITE_US, for_us: RACE_HOLD_US })
+        } else if is_to_stand_in {
+            Fault::Late { from: to, to: from, extra_us: RACE_HOLD_US }
         } else {
             Fault::Late { from, to, extra_us: RACE_HOLD_US }
         }
@@ -293,6 +303,11 @@ impl ProxyFault {
                 }
                 ProxyFaultKind::Race(_) => {
                     format!("other work raced the request from {from} to {to}")
+                }
+                ProxyFaultKind::SavedError => {
+                    format!(
+                        "{to} processed the request from {from}, but responded with HTTP 500 and saved that under its key"
+                    )
                 }
                 ProxyFaultKind::QuietPeriod(minutes) => {
                     format!("{from} fell quiet for {minutes} min")
@@ -322,6 +337,9 @@ impl fmt::Display for ProxyFault {
                     write!(f, "retry an unanswered request {from} -> {to}")
                 }
                 ProxyFaultKind::Race(rival) => write!(f, "race {from} -> {to} with rival {rival}"),
+                ProxyFaultKind::SavedError => {
+                    write!(f, "save an error for a request {from} -> {to}")
+                }
                 ProxyFaultKind::QuietPeriod(minutes) => {
                     write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
                 }

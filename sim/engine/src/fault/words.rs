@@ -126,6 +126,7 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::QuietPeriod(COUNT),
         ProxyFaultKind::ReplicaLag(COUNT),
         ProxyFaultKind::Race(COUNT),
+        ProxyFaultKind::SavedError,
     ];
     samples
         .extend(of_stores_and_timing.map(|kind| Fault::from(ProxyFault::new(from(), to(), kind))));

@@ -2,6 +2,7 @@
 
 use holdover_events::text::one_line;
 use holdover_history::Operation;
+use holdover_history::race::Disorder;
 use holdover_history::rules::races::{RaceBreach, RaceViolation};
 
 use super::row_table;
@@ -17,6 +18,7 @@ pub(crate) struct RaceWording<'a> {
     pub(crate) violation: &'a RaceViolation,
     /// The held contender and its rival.
     pub(crate) labels: &'a [String; 2],
+    pub(crate) disorder: Option<Disorder>,
     /// Their statuses in the run, with A first, and with B first.
     pub(crate) statuses: [[Option<u16>; 2]; 3],
     /// The held contender's read, if that is known, and its write. Empty for a file.
@@ -39,6 +41,9 @@ impl RaceWording<'_> {
         };
         let place = format!("`{}` on {}", one_line(self.table_name), self.host);
         let problem = match breach {
+            RaceBreach::Rows if self.disorder.is_some() => {
+                format!("{place} ends otherwise than in the test's order")
+            }
             RaceBreach::Rows => format!("{place} ends as in neither of their orders"),
             RaceBreach::Effects { route, count, usual: [one, other] } => {
                 let (api, operation) = route.split_once(' ').unwrap_or_default();
@@ -61,6 +66,20 @@ impl RaceWording<'_> {
         };
         let rows = table.as_ref().map(|table| row_table::rows(table, self.secrets));
         let rows = rows.map_or(".".into(), |rows| format!(":{rows}"));
+        match self.disorder {
+            Some(Disorder::Early) => {
+                let steps = self.numbered_steps();
+                return format!(
+                    "the webhook {rival} (B) arrived before {held} (A) had the response to the call that causes it, and {problem}{rows}{steps}\nThe reference runs A first."
+                );
+            }
+            Some(Disorder::Late) => {
+                return format!(
+                    "the webhook {held} (A) arrived after the later {rival} (B), and {problem}{rows}\nThe reference runs A first."
+                );
+            }
+            None => {}
+        }
         format!(
             "{contenders} raced, and {problem}{rows}{}\nThe references run the two in both orders. The nearest has {} \
              first.{}",
@@ -71,9 +90,22 @@ impl RaceWording<'_> {
     }
 
     pub(crate) fn advice(&self) -> String {
+        let remedy = match self.disorder {
+            Some(Disorder::Early) => {
+                "If a handler cannot do its work yet, respond with an error, or store the event and handle it later. \
+                 The caller's write must not undo the handler's."
+            }
+            Some(Disorder::Late) => {
+                "A provider promises no order. Ignore an event that is older than the stored state, or fetch the \
+                 current state from the provider."
+            }
+            None => {
+                "Lock the row when you read it, or make the write conditional on what was read and check that it has \
+                 changed a row."
+            }
+        };
         format!(
-            "Lock the row when you read it, or make the write conditional on what was read and check that it has \
-             changed a row. If this result is intended, add `{}` to {}.",
+            "{remedy} If this result is intended, add `{}` to {}.",
             ignore_line(&self.entry(), self.interface),
             settings_place(self.host, self.interface)
         )

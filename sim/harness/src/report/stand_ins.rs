@@ -133,6 +133,16 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         Fact::Overtaken { request: later } => format!(
             "note: after some faults, {request} never took effect, because the later `{later}` came first"
         ),
+        Fact::UnhandledWebhook { outcome } => format!(
+            "warning: without faults, the webhook `{}` of {host} got {outcome}, so no rule saw its work. Check the \
+             endpoint's URL and secret, or leave the event out of its subscriptions",
+            operation.escape_debug()
+        ),
+        Fact::LostWebhook => format!(
+            "note: after some faults, {host} gave up on the webhook `{}`, as the real provider does. Those runs were \
+             not checked for lost work or data",
+            operation.escape_debug()
+        ),
         Fact::Route => format!("warning: no request matched the route `{operation}` of {host}"),
         Fact::Uncounted => format!(
             "warning: effect-once did not check {request}, because fault-free runs repeat it a varying \

@@ -13,7 +13,9 @@ use holdover_standin::{Answered, Write};
 
 use super::is_inspector;
 use crate::stand_in::StandIn;
+use crate::stand_in::deliveries::Deliveries;
 use crate::stand_in::sender::call_index;
+use crate::system::webhooks::WebhookSources;
 use crate::wire::{Call, ConnectionId, Request, ResponseClass, site_role};
 use crate::world::{HostFacts, Sight, SightKind, Watches, World, nanoseconds};
 
@@ -22,6 +24,7 @@ use crate::world::{HostFacts, Sight, SightKind, Watches, World, nanoseconds};
 pub(super) struct Sights {
     /// The requests to stand-ins that have no event, after their host and time.
     unwatched: Vec<(Arc<str>, u64, Write)>,
+    pub(super) deliveries: Deliveries,
     syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
     stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
 }
@@ -44,6 +47,10 @@ impl Sights {
             Sight::Shown { at_ns, host, what } => {
                 if let Some(Answered { unwatched: Some(write), .. }) = what.downcast_ref() {
                     self.unwatched.push((host.into(), at_ns, Write::clone(write)));
+                } else if let Some(step) = what.downcast_ref() {
+                    self.deliveries.add_step(at_ns, host, step);
+                } else if let Some(change) = what.downcast_ref() {
+                    self.deliveries.add_change(host, change);
                 }
             }
             Sight::Syncs { at_ns, host } => {
@@ -68,12 +75,13 @@ pub(super) fn of(
     calls: &[Call],
     sights: &Sights,
     stand_ins: &[StandIn],
+    webhook_sources: &WebhookSources,
     file_writes: Vec<RowWrite>,
 ) -> History {
     let hosts = world.hosts();
     let replicas = replicas(&hosts);
     let mut places = Vec::new();
-    let mut converter = Converter::new(&hosts, stand_ins);
+    let mut converter = Converter::new(&hosts, stand_ins, webhook_sources);
     let mut operations = Vec::new();
     for call in calls {
         places.push(is_own_call(call).then_some(operations.len()));
@@ -101,6 +109,7 @@ pub(super) fn of(
     History::new(Observed {
         operations,
         writes,
+        events: sights.deliveries.events(),
         file_writes,
         replicas,
         syncs_ns: sights.syncs_ns.clone(),
@@ -116,12 +125,17 @@ type SiteKey = (Arc<str>, Arc<str>, Option<Arc<Request>>);
 /// Turns calls into operations, and numbers their sites and connections.
 struct Converter<'a> {
     hosts: BTreeMap<&'a str, Host>,
+    webhook_sources: &'a WebhookSources,
     sites: BTreeMap<SiteKey, usize>,
     connections: BTreeMap<ConnectionId, usize>,
 }
 
 impl<'a> Converter<'a> {
-    fn new(hosts: &'a [HostFacts], stand_ins: &[StandIn]) -> Self {
+    fn new(
+        hosts: &'a [HostFacts],
+        stand_ins: &[StandIn],
+        webhook_sources: &'a WebhookSources,
+    ) -> Self {
         let host = |facts: &'a HostFacts| {
             let kind = if facts.is_client {
                 HostKind::Client
@@ -135,6 +149,7 @@ impl<'a> Converter<'a> {
         };
         Self {
             hosts: hosts.iter().map(host).collect(),
+            webhook_sources,
             sites: BTreeMap::new(),
             connections: BTreeMap::new(),
         }
@@ -150,6 +165,10 @@ impl<'a> Converter<'a> {
         let key = (Arc::clone(&sender.role), Arc::clone(&recipient.role), request.clone());
         let site = number(&mut self.sites, key);
         let delivery = self.delivery(call);
+        let webhook = self
+            .webhook_sources
+            .style(&sender.name, sender.kind == HostKind::Client, &call.data)
+            .filter(|_| recipient.kind == HostKind::Server);
         let (kind, host, peer) = if call.is_push {
             (Kind::Push, recipient, sender)
         } else {
@@ -165,6 +184,7 @@ impl<'a> Converter<'a> {
             is_work,
             writes: call.request.writes || !is_decoded,
             is_idle: delivery.served == Some(ResponseClass::Empty),
+            webhook,
             at_ns: call.sent_ns,
             answered_ns: call.response.as_ref().map(|response| response.end_ns),
             thread: None,

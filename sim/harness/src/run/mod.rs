@@ -40,6 +40,7 @@ mod triage;
 pub mod visit;
 #[doc(hidden)]
 pub mod watchdog;
+mod webhooks;
 pub(crate) mod witness;
 
 use std::cell::{Cell, RefCell};
@@ -58,6 +59,7 @@ use crate::policy::Policy;
 use crate::rule::{AddClient, Broken, Inspection, Rules};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
+use crate::system::webhooks::WebhookSources;
 use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 use connection_advice::ConnectionAdvice;
@@ -255,6 +257,9 @@ fn execute(
     }
     if let Some(stand_ins) = &course.stand_ins {
         activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
+        if needs_verdict {
+            activity.stand_ins.extend(course.webhook_facts(system, plan));
+        }
     }
     activity.stand_ins.extend(course.rows.facts(run.finding.is_some()).cloned());
     if course.is_stopped_work(run.finding.as_ref()) {
@@ -335,6 +340,7 @@ struct Course {
     runner: Rc<RuleRunner>,
     triage: Rc<Triage>,
     stand_ins: Option<Rc<StandIns>>,
+    webhook_sources: WebhookSources,
     databases: Option<Rc<Databases>>,
     rows: RowCheck,
     /// The race that the plan's only fault names.
@@ -427,6 +433,7 @@ impl Course {
             runner,
             triage,
             stand_ins,
+            webhook_sources: WebhookSources::of(system),
             databases,
             rows,
             race: race.map(Rc::new),
@@ -550,7 +557,12 @@ impl Course {
             self.part(|world| world.run_until_true(deadline, |world| !world.has_delayed_starts()))?;
         }
         let deadline = self.world.now().saturating_add(settles_within);
-        self.settle(deadline)?;
+        self.settle_clients(deadline)?;
+        if !is_reference && self.stands_in_for_tests(system, plan) {
+            self.deliver_for_tests(system, plan)?;
+        }
+        self.wait_for_webhooks(healed_at, deadline)?;
+        self.settle_goals(deadline)?;
         if system.skips_verdict() && !is_reference && system.boot_seed(plan).is_some() {
             self.settled_at = finished_at.unwrap_or(self.settled_at);
             return self.part(|world| world.run_for(WATCH_FOR));
@@ -657,6 +669,11 @@ impl Course {
 
     /// Waits until every client has finished and every liveness goal is met.
     fn settle(&mut self, deadline: Duration) -> Result<(), Finding> {
+        self.settle_clients(deadline)?;
+        self.settle_goals(deadline)
+    }
+
+    fn settle_clients(&mut self, deadline: Duration) -> Result<(), Finding> {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
             self.part(|world| world.run_until_clients_end(deadline))?;
@@ -668,6 +685,10 @@ impl Course {
             self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();
         }
+        Ok(())
+    }
+
+    fn settle_goals(&mut self, deadline: Duration) -> Result<(), Finding> {
         if !self.runner.rules.borrow().are_settled() {
             self.runner.ends_when_settled.set(true);
             let end = self.part(|world| world.run_until(deadline));

@@ -122,6 +122,16 @@ impl Recipe {
         }
     }
 
+    /// A run that repeats a plan without its faults, and keeps the sites of its packets.
+    pub(super) fn without_faults(
+        plan: &Plan,
+        wait: Duration,
+        timetable: Option<Timetable>,
+    ) -> Self {
+        let plan = Plan { faults: Vec::new(), ..plan.clone() };
+        Self { has_anchors: true, ..Self::exact(plan, wait, timetable) }
+    }
+
     /// Adds faults on the clients' links. The workload's last request is at `last_request_ns`.
     pub(super) fn deny(
         &mut self,

@@ -9,6 +9,7 @@ use super::{Run, watchdog};
 use crate::evidence::Secrets;
 use crate::plan::{Plan, PlanError};
 use crate::system::AnySystem;
+use crate::system::webhooks::WebhookSources;
 use crate::wire::{Call, Capture, Labels};
 use crate::world::World;
 
@@ -31,13 +32,15 @@ impl Witnessed {
         for stand_in in &mut stand_ins {
             stand_in.has_rules = true;
         }
+        let sources = WebhookSources::of(system);
         let (run, seen) = watchdog::observe(system, plan, hang_after, move |world| {
             let capture = Capture::default();
             capture.attach_at_both_ends(world);
             let sights = Sights::watch(world);
             move |world: &mut World, _: &Run| {
                 let mut calls = capture.calls(&Labels::default());
-                let history = history::of(world, &calls, &sights.borrow(), &stand_ins, Vec::new());
+                let history =
+                    history::of(world, &calls, &sights.borrow(), &stand_ins, &sources, Vec::new());
                 calls.retain(is_own_call);
                 (history, calls, capture.secrets())
             }

@@ -13,46 +13,64 @@ use holdover_wire::http1::{Message, Method, Piece, Reader};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::sync::mpsc;
 
+use super::deliveries::{DeliveryStep, Progress};
 use super::host::now;
 use crate::time::{sleep, timeout};
+use crate::world;
 
 /// The time from a change to its first delivery.
-const DELAY: Duration = Duration::from_millis(500);
+pub(crate) const DELAY_US: u64 = 500_000;
 
 /// The longest time for which an event waits for the previous one.
-const TURN: Duration = Duration::from_secs(1);
+pub(crate) const TURN_US: u64 = 1_000_000;
 
 /// The queue of one endpoint.
-pub(super) struct Courier(mpsc::UnboundedSender<(Duration, WebhookEvent)>);
+pub(super) struct Courier {
+    /// Each event follows the time of its first attempt.
+    queue: mpsc::UnboundedSender<(Duration, WebhookEvent)>,
+    is_repeatable: bool,
+}
 
 impl Courier {
     pub(super) fn start(endpoint: Webhooks) -> Self {
         let (sender, mut queue) = mpsc::unbounded_channel::<(Duration, WebhookEvent)>();
+        let is_repeatable = endpoint.policy().repeats();
         let endpoint = Rc::new(endpoint);
         drop(tokio::task::spawn_local(async move {
             while let Some((due, event)) = queue.recv().await {
                 sleep(due.saturating_sub(now().since_start)).await;
                 let delivery = tokio::task::spawn_local(deliver(Rc::clone(&endpoint), event));
-                drop(timeout(TURN, delivery).await);
+                drop(timeout(Duration::from_micros(TURN_US), delivery).await);
             }
         }));
-        Self(sender)
+        Self { queue: sender, is_repeatable }
     }
 
     pub(super) fn send(&self, events: Vec<WebhookEvent>) {
         for event in events {
-            drop(self.0.send((now().since_start + DELAY, event)));
+            show(
+                &event,
+                Progress::Queued { kind: event.kind.clone(), is_repeatable: self.is_repeatable },
+            );
+            drop(self.queue.send((now().since_start + Duration::from_micros(DELAY_US), event)));
         }
     }
+}
+
+fn show(event: &WebhookEvent, progress: Progress) {
+    world::show(&DeliveryStep { id: event.id.clone(), progress });
 }
 
 async fn deliver(endpoint: Rc<Webhooks>, event: WebhookEvent) {
     let mut misses = Vec::new();
     while let Err(miss) = attempt(&endpoint, &event, &misses).await {
         misses.push(miss);
-        let Some(wait) = endpoint.policy().retry_after(&misses) else { return };
+        let wait = endpoint.policy().retry_after(&misses);
+        show(&event, Progress::Missed { miss, retry_in_ns: wait.map(world::nanoseconds) });
+        let Some(wait) = wait else { return };
         sleep(wait).await;
     }
+    show(&event, Progress::Acknowledged);
 }
 
 async fn attempt(endpoint: &Webhooks, event: &WebhookEvent, misses: &[Miss]) -> Result<(), Miss> {
@@ -62,6 +80,7 @@ async fn attempt(endpoint: &Webhooks, event: &WebhookEvent, misses: &[Miss]) -> 
         return Err(Miss::Unreachable);
     };
     let request = endpoint.request(event, misses, now().unix_s);
+    show(event, Progress::Sent(request.clone().into()));
     match timeout(limit, exchange(stream, &request)).await {
         Ok(Ok(200..300)) => Ok(()),
         Ok(Ok(status)) => Err(Miss::Status(status)),

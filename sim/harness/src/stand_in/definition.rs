@@ -3,7 +3,9 @@
 use std::num::NonZeroU16;
 use std::sync::Arc;
 
-use holdover_standin::{Api, Definition, Idempotency, OpenApi, Provider, Route, Webhooks};
+use holdover_standin::{
+    Api, Definition, Idempotency, OpenApi, Provider, Route, WebhookStyle, Webhooks,
+};
 
 use super::host;
 use super::rules::DefaultRule;
@@ -121,6 +123,16 @@ impl StandIn {
     /// sweep asks about it.
     pub fn exact_data(self, is_exact: bool) -> Self {
         Self { has_exact_data: is_exact, ..self }
+    }
+
+    /// The style whose retries its webhooks have, if it sends any.
+    pub(crate) fn webhook_style(&self) -> Option<WebhookStyle> {
+        self.definition.webhooks.as_ref().map(Webhooks::policy)
+    }
+
+    /// Whether a 500 of its own stays under an idempotency key.
+    pub(crate) fn saves_errors(&self) -> bool {
+        self.definition.provider == Provider::Stripe
     }
 
     /// Whether a default rule judges its writes.

@@ -79,6 +79,12 @@ pub(crate) enum Fact {
     Overtaken {
         request: String,
     },
+    /// Without faults, the endpoint does not accept this type of event.
+    UnhandledWebhook {
+        outcome: String,
+    },
+    /// A provider has given up on this type of event.
+    LostWebhook,
     /// The workload writes this table, and its rows are compared. The facts from here on are about databases.
     ComparedTable,
     /// Fault-free runs end with different rows in it.

@@ -13,6 +13,7 @@ use holdover_wire::http1::{Head, Message, Piece, Reader};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::courier::Courier;
+use super::deliveries::NextChange;
 use crate::evidence::Evidence;
 use crate::time::{sleep, unix_now};
 use crate::world;
@@ -35,7 +36,9 @@ impl Provider {
         if let Some(courier) = &self.courier {
             courier.send(events);
         }
-        let Some(due) = self.api.borrow().next_change() else { return };
+        let due = self.api.borrow().next_change();
+        world::show(&NextChange(due.map(world::nanoseconds)));
+        let Some(due) = due else { return };
         let provider = Rc::clone(self);
         drop(tokio::task::spawn_local(async move {
             sleep(due.saturating_sub(now().since_start)).await;

@@ -30,8 +30,9 @@
 //! assert_eq!(shop.sweep().first_failure().unwrap().finding.class(), "effect-once");
 //! ```
 
-mod courier;
+pub(crate) mod courier;
 mod definition;
+pub(crate) mod deliveries;
 pub(crate) mod facts;
 mod host;
 mod offer;

@@ -75,6 +75,10 @@ impl StopWording<'_> {
                 "Use an outbox: store that this step is due in the same transaction as the step before it, and \
                  let a worker carry out what is due. A retry must not skip it."
             }
+            Remedy::RefusedWebhook => {
+                "A provider never repeats a webhook that was acknowledged. If its handler cannot do the work yet, \
+                 respond with an error, or store the event and handle it later."
+            }
             Remedy::ExpiringClaim => {
                 "Use a claim that expires: take a job again if it has been running for longer than its lease, or \
                  mark it as failed."

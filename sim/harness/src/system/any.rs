@@ -77,6 +77,7 @@ trait Erased: Send + Sync {
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
     fn allows_late_recovery(&self, work: &Value) -> bool;
+    fn redelivers_webhooks(&self, work: &Value) -> bool;
     fn has_background_jobs(&self, work: &Value) -> bool;
     fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
@@ -162,6 +163,10 @@ impl<S: System> Erased for S {
 
     fn allows_late_recovery(&self, work: &Value) -> bool {
         S::Work::deserialize(work).is_ok_and(|work| System::allows_late_recovery(self, &work))
+    }
+
+    fn redelivers_webhooks(&self, work: &Value) -> bool {
+        S::Work::deserialize(work).is_ok_and(|work| System::redelivers_webhooks(self, &work))
     }
 
     fn has_background_jobs(&self, work: &Value) -> bool {
@@ -263,7 +268,9 @@ impl AnySystem {
     /// See [`System::environment`].
     pub fn environment(&self) -> Environment {
         let own = self.erased.environment();
-        self.stand_ins().iter().map(StandIn::name).fold(own, Environment::with_stand_in)
+        self.stand_ins()
+            .iter()
+            .fold(own, |all, one| all.with_stand_in(one.name(), one.webhook_style()))
     }
 
     /// See [`System::stand_ins`].
@@ -325,9 +332,15 @@ impl AnySystem {
         self.erased.allows_late_recovery(work)
     }
 
-    /// See [`System::has_background_jobs`].
+    /// See [`System::redelivers_webhooks`].
+    pub(crate) fn redelivers_webhooks(&self, work: &Value) -> bool {
+        self.erased.redelivers_webhooks(work)
+    }
+
+    /// See [`System::has_background_jobs`]. A stand-in's webhook is such a job.
     pub(crate) fn has_background_jobs(&self, work: &Value) -> bool {
         self.erased.has_background_jobs(work)
+            || self.stand_ins().iter().any(|one| one.webhook_style().is_some())
     }
 
     /// See [`System::is_from_file`].

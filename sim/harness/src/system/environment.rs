@@ -8,6 +8,8 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use holdover_standin::{DefinitionError, Route, WebhookStyle};
+
 use super::proxy_model::ProxyModel;
 use crate::fault::{
     DiskFault, Fault, FaultKind, FaultName, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
@@ -48,6 +50,8 @@ pub struct Environment {
     proxies: ProxyModel,
     /// The grace period of each host that has its own.
     graces_us: BTreeMap<String, u64>,
+    /// The requests with which a client plays a provider, after the client's name.
+    pub(super) webhooks: BTreeSet<(String, String)>,
 }
 
 /// One assumption of a fault model.
@@ -142,7 +146,7 @@ impl Environment {
     /// | `disk.fail` | `disk.fail-sync`, `disk.fail-metadata` |
     /// | `disk.slow` | `disk.latency` |
     /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*`, `outage*` |
-    /// | `lose-response` | `http-error-after`, `outage-after`, `cut-response`, `end-stream` |
+    /// | `lose-response` | `http-error-after`, `outage-after`, `cut-response`, `end-stream`, `saved-error` |
     /// | `redeliver` | `duplicate-request`, `concurrent-request`, `retry-request` |
     /// | `reset` | `forget-connection` |
     #[must_use]
@@ -432,6 +436,11 @@ impl Environment {
         if let Some(proxy) = fault.check_proxy()? {
             return self.admits_proxy(&proxy);
         }
+        if let Fault::LoseRequest { from, .. } | Fault::LoseResponse { from, .. } = fault
+            && let Some(assumption) = self.proxies.single_delivery(from)
+        {
+            return Err(assumption);
+        }
         if let Some(host) = fault.takes_away()
             && !self.losable.iter().any(|group| group.contains(host))
         {
@@ -455,13 +464,26 @@ impl Environment {
     }
 
     /// Spares a stand-in the faults that its provider would have to handle.
-    pub(super) fn with_stand_in(self, host: &str) -> Self {
+    pub(super) fn with_stand_in(mut self, host: &str, webhooks: Option<WebhookStyle>) -> Self {
         let clocks = [FaultKind::ClockStep, FaultKind::ClockDrift];
         let kinds =
             FaultKind::POWER_LOSSES.into_iter().chain(KILLS).chain(DISK).chain(clocks).collect();
         let meaning = "never crashes or loses data".into();
+        self.proxies.spare_stand_in(host, webhooks);
         self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
-            .never_proxy_faults(host, [ProxyFaultKind::DuplicateRequest])
+    }
+
+    /// Says that a client plays a provider when it sends this request, such as `POST /hooks/{provider}`. If
+    /// [`RetryRequest`](ProxyFaultKind::RetryRequest) is allowed, the request is then delivered until it succeeds,
+    /// also after the client has given up.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless `request` is a path after `POST`, `PUT` or `PATCH`.
+    pub fn with_webhook(mut self, client: &str, request: &str) -> Result<Self, DefinitionError> {
+        Route::of_webhook(request)?;
+        self.webhooks.insert((client.into(), request.into()));
+        Ok(self)
     }
 
     /// Clamps a fault to the fault model. Returns `None` if it is excluded.

@@ -46,6 +46,7 @@ mod proxy_model;
 pub(crate) mod references;
 mod run_settings;
 mod scope;
+pub(crate) mod webhooks;
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -320,6 +321,12 @@ pub trait System: Send + Sync + 'static {
     /// Whether programs may still finish this workload after [`settles_within`](Self::settles_within).
     #[doc(hidden)]
     fn allows_late_recovery(&self, _work: &Self::Work) -> bool {
+        false
+    }
+
+    /// Whether a client's signed webhooks are delivered again if it fails to get them through.
+    #[doc(hidden)]
+    fn redelivers_webhooks(&self, _work: &Self::Work) -> bool {
         false
     }
 

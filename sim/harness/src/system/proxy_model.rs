@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use holdover_standin::WebhookStyle;
+
 use crate::fault::{OutageKind, ProxyFault, ProxyFaultKind};
 
 /// The enabled and excluded proxy faults. Kinds are kept by name, so their status is ignored.
@@ -13,6 +15,8 @@ pub(super) struct ProxyModel {
     exclusions: Vec<Exclusion>,
     /// Hosts whose incoming connections stand for pipes.
     pub(super) stdio_servers: BTreeSet<String>,
+    /// The stand-ins that send each webhook once.
+    single_senders: BTreeSet<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +24,8 @@ struct Exclusion {
     /// `None` for every host.
     host: Option<String>,
     names: BTreeSet<&'static str>,
+    /// Whether the host's own requests are not covered.
+    is_inbound: bool,
 }
 
 impl ProxyModel {
@@ -30,8 +36,30 @@ impl ProxyModel {
     ) {
         let names: BTreeSet<_> = kinds.into_iter().map(ProxyFaultKind::name).collect();
         if !names.is_empty() {
-            self.exclusions.push(Exclusion { host: host.map(str::to_owned), names });
+            self.exclusions.push(Exclusion {
+                host: host.map(str::to_owned),
+                names,
+                is_inbound: false,
+            });
         }
+    }
+
+    /// No request reaches a stand-in twice, and its webhooks have only the faults that their provider mends.
+    pub(super) fn spare_stand_in(&mut self, host: &str, webhooks: Option<WebhookStyle>) {
+        let names = [ProxyFaultKind::DuplicateRequest.name()].into();
+        self.exclusions.push(Exclusion {
+            host: Some(host.into()),
+            names,
+            is_inbound: webhooks.is_some(),
+        });
+        if webhooks.is_some_and(|style| !style.repeats()) {
+            self.single_senders.insert(host.into());
+        }
+    }
+
+    /// The assumption that no request of this host is lost or repeated, if there is one.
+    pub(super) fn single_delivery(&self, host: &str) -> Option<String> {
+        self.single_senders.contains(host).then(|| format!("{host} delivers each webhook once"))
     }
 
     /// Whether this kind is allowed on any host.
@@ -48,15 +76,22 @@ impl ProxyModel {
         if self.stdio_servers.contains(to) {
             return Some(format!("{to} is reached over stdio, without a proxy"));
         }
+        if let Some(assumption) = self.single_delivery(from) {
+            return Some(assumption);
+        }
         let applies = |exclusion: &&Exclusion| {
             exclusion.covers(*kind)
-                && exclusion.host.as_ref().is_none_or(|host| host == from || host == to)
+                && exclusion
+                    .host
+                    .as_ref()
+                    .is_none_or(|host| host == from && !exclusion.is_inbound || host == to)
         };
         self.exclusions.iter().find(applies).map(Exclusion::describe)
     }
 
     pub(super) fn assumptions(&self) -> impl Iterator<Item = String> {
-        self.exclusions.iter().map(Exclusion::describe)
+        let single = self.single_senders.iter().filter_map(|host| self.single_delivery(host));
+        self.exclusions.iter().map(Exclusion::describe).chain(single)
     }
 }
 
@@ -83,6 +118,7 @@ impl Exclusion {
     fn describe(&self) -> String {
         let names = self.names.iter().copied().collect::<Vec<_>>().join(", ");
         match &self.host {
+            Some(host) if self.is_inbound => format!("requests to {host} are exempt from {names}"),
             Some(host) => format!("{host} is exempt from {names}"),
             None => format!("faults exclude {names}"),
         }

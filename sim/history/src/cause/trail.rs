@@ -27,7 +27,7 @@ impl Trail {
         let mut trail = Self { sequel: Job::around(steps, last).after, ..Self::default() };
         trail.follow(steps, last, 0);
         if trail.request.is_none() {
-            // A job in memory, or in a queue that was not recognised, leaves no link.
+            // A job in memory, a queue that was not recognised and a provider leave no link.
             let earlier = steps[..last]
                 .iter()
                 .enumerate()
@@ -41,6 +41,11 @@ impl Trail {
     fn follow(&mut self, steps: &[Step<'_>], index: usize, hops: usize) {
         if hops > 0 && steps[index].host.kind == HostKind::Client {
             self.request = Some(index);
+            return;
+        }
+        if steps[index].webhook.is_some() {
+            // Its provider's other events are no part of the same job.
+            self.steps.push(index);
             return;
         }
         let job = Job::around(steps, index);

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::contender::{Contender, is_statement};
+use super::disorder::{Disorder, cause_of};
 use crate::cause::{self, Rhythm};
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
@@ -148,7 +149,28 @@ impl<'a> Footprint<'a> {
         windows.sort_by_key(|window| (window.held, Reverse(window.shared_count)));
         windows.dedup_by_key(|window| window.held);
         windows.extend(self.file_window(rival));
+        windows.splice(..0, self.disorder_window(rival));
         windows
+    }
+
+    /// The place at which a webhook leaves its order, if the two use one table.
+    fn disorder_window(&self, rival: &Footprint<'_>) -> Option<Window> {
+        let early = cause_of(&rival.contender, &self.contender);
+        let held = early.unwrap_or(self.contender.first);
+        Disorder::of(&self.contender, held, &rival.contender)?;
+        let writes_for = |one: &Footprint<'_>, other: &Footprint<'_>| {
+            one.written
+                .iter()
+                .any(|(table, _)| other.statements.iter().any(|own| own.names.contains(table)))
+                || !one.file_tables.is_disjoint(&other.file_tables)
+        };
+        let shared_count = self.request_values.intersection(&rival.request_values).count();
+        let shared_count = shared_count + usize::from(early.is_some());
+        (early.is_some() || writes_for(self, rival) || writes_for(rival, self)).then_some(Window {
+            held,
+            rival_call: None,
+            shared_count,
+        })
     }
 
     fn has_changed_rows(&self) -> bool {

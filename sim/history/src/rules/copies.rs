@@ -5,8 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use holdover_wire::expects_redelivery;
-
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
 
@@ -29,7 +27,7 @@ pub fn second_requests(history: &History) -> Vec<SecondRequest> {
             && call.delivery.packet.is_none()
             && call.is_write()
             && !call.goes_to(HostKind::StandIn)
-            && !expects_redelivery(call.sent.iter().map(|data| &**data))
+            && !call.expects_redelivery()
     };
     let copies = operations.iter().enumerate().filter(|(_, call)| is_copy(call));
     let requests = copies.map(|(index, copy)| {

@@ -257,6 +257,8 @@ pub enum Remedy {
     ReturnError,
     /// Nothing durable says that the next step is due.
     Outbox,
+    /// A webhook was acknowledged, although its handler had found nothing to do.
+    RefusedWebhook,
     /// The job is still claimed.
     ExpiringClaim,
     /// The step has failed, and the job has left its queue all the same.
@@ -379,6 +381,9 @@ impl Progress<'_> {
             }
             Some(_) if has_survived => (missing_step, Remedy::RaisedError),
             Some(&(claim, _)) => (claim, Remedy::LateAcknowledgement),
+            None if attempt.is_none() && self.is_skipped_by_handler(missing_step) => {
+                (missing_step, Remedy::RefusedWebhook)
+            }
             None if acknowledged
                 .is_some_and(|request| self.has_failed_within(missing_step, request)) =>
             {
@@ -406,6 +411,19 @@ impl Progress<'_> {
         // A poll that is not known to have returned work says nothing.
         self.steps[step].rhythm != Rhythm::Periodic
             && result_count(self.history, &site) >= result_count(self.reference, &site)
+    }
+
+    /// Whether a step belongs to the handler of a webhook that the run has acknowledged at its first attempt.
+    fn is_skipped_by_handler(&self, step: usize) -> bool {
+        let Some(webhook) = self.steps[step].parent.map(|parent| &self.steps[parent]) else {
+            return false;
+        };
+        let site = webhook.site_name();
+        let mut calls = self.history.operations.iter().zip(&self.history.outcomes);
+        webhook.webhook.is_some()
+            && calls.all(|(call, outcome)| {
+                call.site_name() != site || outcome.is_applied && call.delivery.packet.is_some()
+            })
     }
 
     fn failed_attempt(&self, step: usize) -> Option<usize> {
@@ -452,8 +470,12 @@ impl Progress<'_> {
     fn overtakers(&self, goal: usize, request: Option<usize>) -> Vec<usize> {
         let write = &self.reference.operations[goal];
         let landed_ns = write.delivery.arrived_ns.unwrap_or(write.at_ns);
+        let is_redelivered = |(usual, own): (usize, usize)| {
+            Some(usual) == request && self.history.operations[own].delivery.packet.is_none()
+        };
+        let is_late = self.alignment.acknowledged().any(is_redelivered);
         let request = request.map(|request| &self.reference.operations[request]);
-        if request.is_some_and(|request| request.end_ns() >= landed_ns) {
+        if !is_late && request.is_some_and(|request| request.end_ns() >= landed_ns) {
             return Vec::new();
         }
         let is_sibling = |later: &Operation| {

@@ -109,10 +109,18 @@ impl WebhookStyle {
         !matches!(self, Self::GitHub | Self::Twilio)
     }
 
-    /// Whether its retries outlast an outage, so that an application may rely on them.
+    /// The style whose signature a header has.
     #[doc(hidden)]
-    pub fn persists(self) -> bool {
-        self.waits_s().iter().sum::<u64>() >= HOUR_S
+    pub fn of_header(name: &str) -> Option<Self> {
+        Some(match &*name.to_ascii_lowercase() {
+            "stripe-signature" => Self::Stripe,
+            "x-hub-signature" | "x-hub-signature-256" => Self::GitHub,
+            "x-shopify-hmac-sha256" => Self::Shopify,
+            "x-slack-signature" => Self::Slack,
+            "x-twilio-signature" => Self::Twilio,
+            "webhook-signature" | "svix-signature" => Self::Standard,
+            _ => return None,
+        })
     }
 
     /// The content type and the body. An event gets its id where the provider has it in the body.

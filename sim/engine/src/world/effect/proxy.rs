@@ -26,10 +26,16 @@ impl Core {
         let is_at_request = matches!(cause, Cause::Plan(index)
             if matches!(&self.plans.planned[index].trigger, Trigger::BeforePacket { from, to, .. }
                 if (from, to) == (&fault.from, &fault.to)));
-        if let ProxyFaultKind::Outage(outage) = fault.kind {
+        if fault.kind == ProxyFaultKind::SavedError {
+            // The stand-in sees the fault strike, and needs no proxy.
+        } else if let ProxyFaultKind::Outage(outage) = fault.kind {
             self.network.proxies.outages.begin(self.faults.next_id(), link, outage);
         } else if let ProxyFaultKind::Race(_) = fault.kind {
-            self.begin_hold(fault.held_write(self.hosts[link.0].client.is_some()), cause);
+            let is_from_client = self.hosts[link.0].client.is_some();
+            self.begin_hold(
+                fault.held_write(is_from_client, self.hosts[link.1].lifecycle.is_built_in),
+                cause,
+            );
         } else if let Some(hold) = fault.hold() {
             self.begin_hold(hold, cause);
         } else if fault.kind == ProxyFaultKind::ForgetConnection && !is_at_request {

@@ -12,7 +12,7 @@ mod verdict;
 use std::time::Duration;
 
 use holdover_events::text::one_line;
-use holdover_history::race::Contender;
+use holdover_history::race::{Contender, Disorder};
 
 use super::recipe::Recipe;
 use super::references::{self, References};
@@ -44,6 +44,8 @@ impl Lack {
 /// A race that is ready to run.
 pub(super) struct Race {
     arrangement: Arrangement,
+    /// The way in which it takes a test's webhook out of its order, if it does.
+    disorder: Option<Disorder>,
     /// The fault-free run that has the held contender, with the indices of its read and its write.
     scene: Scene,
     steps: Vec<usize>,
@@ -90,6 +92,7 @@ impl Race {
         let read = held.read_before(call);
         Ok(Some(Self {
             arrangement,
+            disorder: Disorder::of(&held, call, &rival),
             steps: read.into_iter().chain([call]).filter(|_| call != held.first).collect(),
             labels: [&held, &rival].map(label),
             store: site_role(store).into(),

@@ -9,10 +9,10 @@ use holdover_history::History;
 use holdover_history::race::{self, Contender};
 
 use crate::fault::Trigger;
-use crate::plan::Plan;
 use crate::run::recipe::Recipe;
 use crate::run::references::References;
 use crate::run::timetable::{Start, Timetable};
+use crate::run::webhooks;
 use crate::system::references::Observation;
 use crate::wire::Site;
 use crate::world::RecordedRequest;
@@ -27,23 +27,14 @@ pub(super) struct Scene {
 
 impl Scene {
     fn of(references: &References<'_>, timetable: Option<Timetable>) -> Option<Self> {
-        let plan = Plan { faults: Vec::new(), ..references.plan.clone() };
-        let recipe =
-            Recipe { has_anchors: true, ..Recipe::exact(plan, references.wait, timetable) };
+        let recipe = Recipe::without_faults(references.plan, references.wait, timetable);
         let observation = references.observe(&recipe);
         Some(Self { history: observation.history.clone()?, recipe, observation })
     }
 
     /// A client's request, for another run to send.
     pub(super) fn recorded(&self, request: usize) -> RecordedRequest {
-        let call = &self.observation.calls[request];
-        let (client, server, _) = call.connection;
-        RecordedRequest {
-            hosts: [call.client.to_string(), call.server.to_string()],
-            addresses: [client, server],
-            bytes: call.data.clone(),
-            prefers_replica: false,
-        }
+        webhooks::recorded(&self.observation.calls[request])
     }
 
     /// The trigger at a call, by its site. `None` if it has none.

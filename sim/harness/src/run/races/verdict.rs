@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::History;
+use holdover_history::race::Disorder;
 use holdover_history::rules::races::{RaceJudge, RaceViolation};
 
 use super::{Lack, Race};
@@ -37,8 +38,15 @@ impl Course {
         plan: &Plan,
     ) -> Result<(), Finding> {
         let references = self.references(system, plan);
+        let timetable = match race.disorder {
+            Some(Disorder::Late) => race.arrangement.serial(1, 0),
+            Some(Disorder::Early) | None => race.arrangement.interleaved(),
+        };
         let result = self
-            .follow(&race.arrangement.interleaved(), plan)
+            .follow(&timetable, plan)
+            .and_then(
+                |()| if race.disorder.is_some() { self.redeliver(system, plan) } else { Ok(()) },
+            )
             .and_then(|()| self.part(|world| world.wait_for(references.wait)));
         self.settled_at = Duration::from_nanos(race.arrangement.span_ns()[1]);
         match result {
@@ -50,7 +58,7 @@ impl Course {
                     let recipe = race.reference(race.arrangement.serial(first, 0));
                     references.observe(&recipe).failure.is_none()
                 };
-                if (0..2).all(passes) {
+                if passes(0) && (race.disorder.is_some() || passes(1)) {
                     return Err(finding);
                 }
                 self.note_unjudged(race, "it breaks a rule, but so does one of its serial orders");
@@ -114,6 +122,7 @@ impl Course {
         let wording = RaceWording {
             violation,
             labels: &race.labels,
+            disorder: race.disorder,
             statuses,
             steps: race.steps.iter().map(|step| &operations[*step]).collect(),
             table_name,
@@ -155,6 +164,18 @@ fn compare(race: &Race, run: &History, references: &References<'_>) -> Result<Fi
             .ok_or("one of its serial orders failed")
     };
     let alone = |index| observe(arrangement.alone(index));
+    if let Some(disorder) = race.disorder {
+        let usual = serial(&judge, 0, 0)?;
+        let violation =
+            |judge: &RaceJudge<'_>| judge.disorder_violation(disorder, [run, &usual], &|| alone(0));
+        if violation(&judge).is_none() {
+            return Ok(None);
+        }
+        let shifted = serial(&judge, 0, SHIFT_NS)?;
+        judge.narrow(&[Arc::clone(&usual), shifted]);
+        let statuses = [run, &usual, &usual].map(|history| judge.statuses(history));
+        return Ok(violation(&judge).map(|violation| (violation, statuses)));
+    }
     // Most races end like this, and then need no other reference.
     let rival_first = serial(&judge, 1, 0)?;
     if judge.is_like(run, &rival_first) {

@@ -304,6 +304,7 @@ impl Course {
             &self.triage.calls(),
             &self.sights.borrow(),
             stand_ins,
+            &self.webhook_sources,
             file_writes,
         )
     }

@@ -21,6 +21,10 @@ use crate::wire::{RequestFault, StoreError};
 /// A kind of core fault. Ties in rank are broken in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) enum CoreFault {
+    /// The events of a write are handled before its response, or before its record.
+    EarlyWebhook(usize),
+    /// Later events or requests overtake the webhook.
+    LateWebhook(usize),
     LongPause,
     /// A long pause at the response that precedes an effect. The effect's timeout has not started yet,
     /// so it cannot cancel the request.
@@ -65,6 +69,9 @@ pub(in crate::search) enum CoreFault {
     Overlap(usize),
     /// The race with this index, in which a rival overtakes the write.
     Race(usize),
+    /// The next event overtakes a write of this one's handler.
+    OvertakenHandler(usize),
+    SavedError,
     ReplicaLag,
     QuietPeriod,
     Outage(OutageKind),
@@ -111,6 +118,9 @@ impl CoreFault {
     /// The heading of its column in reports.
     pub(super) fn heading(self) -> &'static str {
         match self {
+            Self::EarlyWebhook(_) => "early webhook",
+            Self::LateWebhook(_) => "late webhook",
+            Self::SavedError => "saved error",
             Self::LongPause => "long pause",
             Self::PauseAfterCheck => "pause after the check",
             Self::TakeoverBeforeWrite | Self::TakeoverAfterWrite => "takeover",
@@ -142,7 +152,7 @@ impl CoreFault {
             Self::Refusal(StoreError::Shutdown | StoreError::Loading) => "store unavailable",
             Self::Refusal(StoreError::ReadOnly) => "failover",
             Self::Overlap(_) => "twice at once",
-            Self::Race(_) => "race",
+            Self::Race(_) | Self::OvertakenHandler(_) => "race",
             Self::ReplicaLag => "replica lag",
             Self::QuietPeriod => "quiet period",
             Self::Outage(kind) if kind.delivers_first() => "outage after the work",
@@ -278,7 +288,14 @@ impl Catalogue {
                 matches!(cell.kind, Forget | LongPause | LoseRequest | LoseResponse)
             });
         }
-        if is_landmark {
+        if occurrence.is_of_provider() {
+            // The provider retries every failure alike, and only a second delivery is new to its endpoint.
+            use CoreFault::{LongDelay, LoseRequest, LoseResponse};
+            let repeats = occurrence.webhook.is_some_and(holdover_standin::WebhookStyle::repeats);
+            cells.all.retain(|cell| {
+                repeats && matches!(cell.kind, LongDelay | LoseRequest | LoseResponse)
+            });
+        } else if is_landmark {
             self.at_landmark(&mut cells, moment);
         }
         cells.all

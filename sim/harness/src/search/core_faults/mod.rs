@@ -12,6 +12,7 @@ mod depth;
 mod equivalence;
 pub(super) mod listing;
 pub(super) mod pauses;
+mod providers;
 mod races;
 pub(super) mod rehearsal;
 mod relation;
@@ -30,6 +31,7 @@ use super::census::Census;
 use super::hold;
 use crate::fault::PlannedFault;
 use crate::plan::{DAY_US, Plan};
+use crate::system::webhooks::WebhookSources;
 use crate::system::{AnySystem, Depth, Environment};
 use crate::wire::{Names, site_role};
 use catalogue::{Catalogue, Cell, CoreFault, Place};
@@ -91,6 +93,7 @@ impl CoreFaults {
         let clients: Vec<_> = scenarios.iter().flat_map(|(_, one)| one.clients.clone()).collect();
         let environment = Environment::default().sparing(&clients);
         let unlimited = Catalogue { environment, ..catalogue.clone() };
+        let webhook_sources = WebhookSources::of(system);
         for (plan, census) in scenarios {
             if !census.has_passed {
                 core.first.push(plan.clone());
@@ -98,6 +101,7 @@ impl CoreFaults {
             }
             let mut counts = BTreeMap::new();
             let mut all: Vec<_> = site::occurrences(census).collect();
+            site::find_webhooks(&mut all, &webhook_sources);
             depth::assign(&mut all, census, &system.databases(&plan.work), &|| {
                 system.rules(&plan.work).unwrap_or_default()
             });
@@ -107,6 +111,7 @@ impl CoreFaults {
             if core.scenarios.is_empty() {
                 timed.extend(races::cells(&all, system, plan, &catalogue.environment));
             }
+            timed.extend(providers::cells(&all, &system.stand_ins(), &catalogue.environment));
             for (key, cell) in timed.into_iter().chain(unfinished::cells(&all, catalogue)) {
                 options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
             }

@@ -4,10 +4,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use holdover_standin::WebhookStyle;
+
 use super::relation::{EarlyWrite, Part, Relation};
 use crate::search::census::{Census, Likeness, Moment, TimedMoment};
 use crate::search::sites::{self, RankedMoment};
 use crate::system::Depth;
+use crate::system::webhooks::WebhookSources;
 use crate::wire::listed::{self, COMMITS_MAX, EVENT, POSITION_MAX};
 use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord, site_role};
 use crate::world::SYNC;
@@ -97,6 +100,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) overtaken_us: Option<u64>,
     /// Whether its host was handling a request, rather than a job.
     pub(super) is_in_handler: bool,
+    /// Its provider's style, if it is a webhook.
+    pub(super) webhook: Option<WebhookStyle>,
 }
 
 impl<'a> Occurrence<'a> {
@@ -140,6 +145,7 @@ impl<'a> Occurrence<'a> {
             series: None,
             overtaken_us: None,
             is_in_handler: false,
+            webhook: None,
         })
     }
 
@@ -163,6 +169,11 @@ impl<'a> Occurrence<'a> {
             Step::Setup | Step::Sync(_) => false,
             Step::Named(_) => self.site.is_request,
         }
+    }
+
+    /// Whether it is a stand-in's webhook.
+    pub(super) fn is_of_provider(&self) -> bool {
+        self.webhook.is_some() && !self.census.clients.contains(self.site.moment.host())
     }
 
     /// Whether it is a write whose effect waits for a later commit.
@@ -230,6 +241,19 @@ pub(in crate::search) fn occurrences(census: &Census) -> impl Iterator<Item = Oc
         }
         Some(one)
     })
+}
+
+/// Sets [`Occurrence::webhook`].
+pub(super) fn find_webhooks(all: &mut [Occurrence<'_>], sources: &WebhookSources) {
+    for request in all.iter_mut().filter(|one| one.writes() && !one.is_push()) {
+        let Some(exchange) = request.exchange.filter(|exchange| exchange.is_http1) else {
+            continue;
+        };
+        let sender = request.site.moment.host();
+        let is_client = request.census.clients.contains(sender);
+        request.webhook =
+            exchange.data.first().and_then(|data| sources.style(sender, is_client, data));
+    }
 }
 
 /// The most promising occurrence of each site, in order.

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_standin::WebhookStyle;
 use holdover_wire::expects_redelivery;
 
 use super::catalogue::{Catalogue, Cell, CoreFault, kill};
@@ -89,8 +90,8 @@ fn hold_until(
     Some(vec![hold, catalogue.restart(from, stop_us)?])
 }
 
-/// Kills the handler of a test's request between two of its writes, and delivers the request again. Any other
-/// client retries by itself.
+/// Kills the handler of a webhook or a test's keyed request between two of its writes. A proxy delivers a test's
+/// request again.
 fn kills_and_retries(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(SiteKey, Cell)> {
     let fit = |at: &Occurrence<'_>, fault| {
         catalogue.environment.fit(PlannedFault { trigger: at.site.moment.trigger(), fault })
@@ -101,7 +102,10 @@ fn kills_and_retries(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(Site
     for request in all.iter().filter(|request| is_redeliverable(request)) {
         let (client, server) = link(request);
         let retry = ProxyFault::new(client, server, ProxyFaultKind::RetryRequest);
-        let Some(retry) = fit(request, retry.into()) else { continue };
+        let retry = if request.is_of_provider() { None } else { fit(request, retry.into()) };
+        if retry.is_none() && !request.is_of_provider() {
+            continue;
+        }
         for [commit, write] in writes_after_commits(all, request).take(GAPS_MAX) {
             if tried.insert((&request.key, &write.key))
                 && let Some(kill) = fit(write, kill(server))
@@ -110,7 +114,7 @@ fn kills_and_retries(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(Site
                 let site =
                     if commit.relation.depth < write.relation.depth { commit } else { write };
                 let kind = CoreFault::KillAndRetry(next_index(&mut counts, site));
-                let faults = vec![retry.clone(), kill];
+                let faults = retry.iter().cloned().chain([kill]).collect();
                 cells.push(cell(site, site.relation.depth, kind, faults, write.site.at_us));
             }
         }
@@ -120,10 +124,14 @@ fn kills_and_retries(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(Site
 
 fn is_redeliverable(request: &Occurrence<'_>) -> bool {
     let Some(exchange) = request.exchange else { return false };
+    if request.is_of_provider() {
+        return request.webhook.is_some_and(WebhookStyle::repeats);
+    }
     exchange.is_http1
         && request.writes()
         && request.census.fallible.contains(request.site.moment.host())
-        && expects_redelivery(exchange.data.iter().map(|packet| &**packet))
+        && (request.webhook.is_some()
+            || expects_redelivery(exchange.data.iter().map(|packet| &**packet)))
 }
 
 /// Each write of a request's server that has become durable, with the one that follows it.

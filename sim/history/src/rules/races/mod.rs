@@ -6,6 +6,7 @@
 //!
 //! An order has the index of the contender that comes first in it.
 
+mod disorder;
 mod reply;
 
 use std::collections::BTreeMap;

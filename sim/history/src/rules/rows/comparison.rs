@@ -51,10 +51,31 @@ impl<'a> Comparison<'a, '_> {
         let kinds = &self.baseline.write_kinds;
         let most = self.bounds.most;
         let mut writes = kinds.last_of_each(kinds::writes_to(most, table));
-        writes.retain(|write| {
-            kinds.is_steady(write) && kinds.count(self.run, write) > kinds.count(most, write)
-        });
+        writes.retain(|write| kinds.is_steady(write) && self.repetitions(write, table) > 0);
         writes
+    }
+
+    /// How many times more the run has made a write of the reference. The write to a file shows only the columns that
+    /// have changed, so its repetition may show just a number that it adds to.
+    fn repetitions(&self, write: &RowWrite, table: &TableDifference) -> usize {
+        let kinds = &self.baseline.write_kinds;
+        let most = self.bounds.most;
+        let whole = kinds.count(self.run, write).saturating_sub(kinds.count(most, write));
+        let numbers = table.rows.iter().flat_map(|row| {
+            let is_number =
+                |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
+            row.columns
+                .iter()
+                .filter(move |column| row.values_of(column).into_iter().all(is_number))
+        });
+        let partial =
+            numbers.filter(|column| write.call.is_none() && write.assigns(column)).map(|column| {
+                let count = |run| {
+                    kinds::writes_to(run, table).filter(|other| other.assigns(column)).count()
+                };
+                count(self.run).saturating_sub(count(most))
+            });
+        partial.fold(whole, usize::max)
     }
 
     /// The last write of each kind that servers make less often than in the reference, in order.
@@ -167,9 +188,7 @@ impl<'a> Comparison<'a, '_> {
         if is_unfinished && (repeated.is_empty() || !table.rows.iter().any(|row| row.is_copy)) {
             return;
         }
-        let kinds = &baseline.write_kinds;
-        let further_writes =
-            repeated.iter().map(|write| kinds.count(run, write) - kinds.count(most, write)).sum();
+        let further_writes = repeated.iter().map(|write| self.repetitions(write, table)).sum();
         let sets_a_column = |write: &&RowWrite| {
             table.rows.iter().flat_map(|row| &row.columns).any(|column| write.assigns(column))
         };

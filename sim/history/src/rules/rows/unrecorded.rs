@@ -95,7 +95,14 @@ pub(super) fn violations<'a>(
             if is_owed && comparison.claims.is_queue(table) && !contradicts(comparison, table) {
                 return None;
             }
-            let doubt = doubt(comparison, table, is_owed);
+            // A provider shows its undelivered events, so the effect is not forgotten.
+            let is_reported = !is_owed
+                && run.refused_event(baseline).is_some_and(|event| event.host == effect.host);
+            let doubt = if is_reported {
+                Some(Doubt::Unrecorded)
+            } else {
+                doubt(comparison, table, is_owed)
+            };
             return Some(violation(RowBreach::Unrecorded(effect), table, false, doubt));
         }
         // If the request was acknowledged, `work-finishes` reports the missing effect.

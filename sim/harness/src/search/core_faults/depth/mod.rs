@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::HostKind;
 use holdover_history::cause::{self, Job, Rhythm, Step, series};
-use holdover_wire::expects_redelivery;
 
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
@@ -268,7 +267,7 @@ impl Marks<'_> {
             // A test that may fail does not retry, but a provider does.
             if let Some(parent) = steps[index].parent
                 && (!self.census.fallible.contains(&*steps[parent].host.name)
-                    || expects_redelivery(steps[parent].sent.iter().map(|data| &**data)))
+                    || steps[parent].expects_redelivery())
             {
                 self.mark(parent, Part::Effect, HOPS, 0);
             }
@@ -319,6 +318,9 @@ impl Marks<'_> {
     /// Marks a request with its job, and the requests whose retry would repeat it.
     fn request(&mut self, request: usize, part: Part, hops: usize) -> Job {
         self.mark(request, part, hops, 0);
+        if self.all[request].is_of_provider() {
+            return Job::default();
+        }
         // A test's other requests to the application are other jobs.
         let is_test = self.census.fallible.contains(&*self.steps[request].host.name);
         if is_test && self.handling(Some(request)).any(|index| self.steps[index].peer.is_some()) {
@@ -329,9 +331,11 @@ impl Marks<'_> {
             self.early_write(&job, request, request);
             self.check(&job, request);
         }
-        // A test that may fail does not retry.
-        let retries =
-            |parent: &usize| !self.census.fallible.contains(&*self.steps[*parent].host.name);
+        // A test that may fail does not retry, apart from its webhooks.
+        let retries = |parent: &usize| {
+            let parent = &self.steps[*parent];
+            !self.census.fallible.contains(&*parent.host.name) || parent.webhook.is_some()
+        };
         if let Some(parent) = self.steps[request].parent.filter(retries)
             && hops < HOPS_MAX
         {

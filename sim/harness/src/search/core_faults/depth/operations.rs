@@ -52,6 +52,7 @@ fn operation(occurrence: &Occurrence<'_>, site: usize, census: &Census) -> Opera
         is_work: occurrence.is_work(),
         writes: occurrence.writes(),
         is_idle: occurrence.is_idle(),
+        webhook: occurrence.webhook,
         at_ns: occurrence.site.at_us * 1_000,
         answered_ns: last.map(|_| occurrence.end_us() * 1_000),
         thread,

@@ -1,0 +1,171 @@
+//! Waits for the webhooks of stand-ins, and delivers those of a test that has not got them through.
+
+use std::time::Duration;
+
+use holdover_history::{History, webhook};
+
+use super::Course;
+use super::finding::Finding;
+use super::recipe::Recipe;
+use crate::fault::ProxyFaultKind;
+use crate::plan::Plan;
+use crate::stand_in::facts::Fact;
+use crate::system::AnySystem;
+use crate::wire::Call;
+use crate::world::{RecordedRequest, nanoseconds};
+
+/// The waits before the deliveries of a test's webhook. Its signature expires after five minutes.
+const REDELIVERY_WAITS: [Duration; 3] =
+    [Duration::from_secs(5), Duration::from_secs(25), Duration::from_secs(90)];
+
+/// The time that a handler has for its response.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+/// A client's request, for holdover to send.
+pub(super) fn recorded(call: &Call) -> RecordedRequest {
+    let (client, server, _) = call.connection;
+    RecordedRequest {
+        hosts: [call.client.to_string(), call.server.to_string()],
+        addresses: [client, server],
+        bytes: call.data.clone(),
+        prefers_replica: false,
+    }
+}
+
+impl Course {
+    /// Waits until each event of a stand-in has had an attempt without faults. Later retries happen while the rules
+    /// give the work its time.
+    pub(super) fn wait_for_webhooks(
+        &mut self,
+        healed_at: Duration,
+        deadline: Duration,
+    ) -> Result<(), Finding> {
+        self.sights.borrow_mut().deliveries.heal(nanoseconds(healed_at));
+        let deadline_ns = nanoseconds(deadline);
+        let sights = std::rc::Rc::clone(&self.sights);
+        if !sights.borrow().deliveries.awaits_attempt(deadline_ns) {
+            return Ok(());
+        }
+        self.part(|world| {
+            world.run_until_true(deadline, |_| {
+                !sights.borrow().deliveries.awaits_attempt(deadline_ns)
+            })
+        })
+    }
+
+    /// Whether holdover takes over the webhooks that a test has failed to deliver.
+    pub(super) fn stands_in_for_tests(&self, system: &AnySystem, plan: &Plan) -> bool {
+        !self.world.faults_fired().is_empty()
+            && (system.redelivers_webhooks(&plan.work) || self.webhook_sources.has_listed())
+            && system.environment().has_proxy_fault(ProxyFaultKind::RetryRequest)
+    }
+
+    /// Delivers a test's webhooks as its provider would, which does not give up when the test does.
+    pub(super) fn deliver_for_tests(
+        &mut self,
+        system: &AnySystem,
+        plan: &Plan,
+    ) -> Result<(), Finding> {
+        // The default rules take a webhook that was never sent for absent. The system's own cannot.
+        let has_own_check = !self.runner.rules.borrow().are_settled()
+            || system.rules(&plan.work).is_ok_and(|mut rules| !rules.final_programs().is_empty());
+        if has_own_check && self.stand_ins.is_some() && self.world.has_failed_client() {
+            for request in self.unsent_webhooks(system, plan) {
+                self.deliver(&request)?;
+            }
+        }
+        self.redeliver(system, plan)
+    }
+
+    /// Repeats a test's webhooks until they are acknowledged.
+    pub(super) fn redeliver(&mut self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
+        for wait in REDELIVERY_WAITS {
+            let requests = self.unacknowledged_webhooks(system, plan);
+            if requests.is_empty() {
+                break;
+            }
+            self.part(|world| world.wait_for(wait))?;
+            for request in &requests {
+                self.deliver(request)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn deliver(&mut self, request: &RecordedRequest) -> Result<(), Finding> {
+        self.world.send_recorded(request);
+        let deadline = self.world.now() + PATIENCE;
+        self.part(|world| world.run_until_true(deadline, |world| !world.has_unanswered_copy()))
+    }
+
+    fn unacknowledged_webhooks(&self, system: &AnySystem, plan: &Plan) -> Vec<RecordedRequest> {
+        let mut calls = self.triage.calls();
+        calls.retain(super::history::is_own_call);
+        let hosts = self.world.hosts();
+        let is_webhook = |call: &Call| {
+            hosts.iter().any(|host| host.is_client && *host.name == *call.client)
+                && self.webhook_sources.style(&call.client, true, &call.data).is_some()
+        };
+        if !calls.iter().any(is_webhook) {
+            return Vec::new();
+        }
+        let references = self.references(system, plan);
+        let open = webhook::unacknowledged(&self.history(), |call| {
+            call.delivery.served.is_some()
+                && references
+                    .observe(&references.timed(0))
+                    .history
+                    .as_ref()
+                    .is_some_and(|usual| webhook::is_refused_alike(call, usual))
+        });
+        open.into_iter().map(|index| recorded(&calls[index])).collect()
+    }
+
+    fn unsent_webhooks(&self, system: &AnySystem, plan: &Plan) -> Vec<RecordedRequest> {
+        let references = self.references(system, plan);
+        let has_webhook = |history: &std::sync::Arc<History>| {
+            history.operations.iter().any(|call| {
+                call.webhook.is_some() && call.host.kind == holdover_history::HostKind::Client
+            })
+        };
+        if !references.observe(&references.timed(0)).history.as_ref().is_some_and(has_webhook) {
+            return Vec::new();
+        }
+        let twin = references.observe(&Recipe::without_faults(plan, references.wait, None));
+        let unsent = twin.history.iter().flat_map(|twin| webhook::unsent(&self.history(), twin));
+        unsent.map(|index| recorded(&twin.calls[index])).collect()
+    }
+
+    /// Notes the events that were not handled, and what follows from that.
+    pub(super) fn webhook_facts(
+        &self,
+        system: &AnySystem,
+        plan: &Plan,
+    ) -> Vec<(String, String, Fact)> {
+        if !self.sights.borrow().deliveries.has_unacknowledged() || system.skips_verdict() {
+            return Vec::new();
+        }
+        let history = self.history();
+        let fact = |event: &holdover_history::SentEvent, fact| {
+            (event.host.to_string(), event.kind.clone(), fact)
+        };
+        if self.world.faults_fired().is_empty() {
+            let sights = self.sights.borrow();
+            let unhandled = history.unhandled_events();
+            return unhandled
+                .map(|event| {
+                    fact(
+                        event,
+                        Fact::UnhandledWebhook { outcome: sights.deliveries.outcome(event) },
+                    )
+                })
+                .collect();
+        }
+        let baseline = self.references(system, plan).baseline();
+        history
+            .lost_event(&baseline)
+            .map(|event| fact(event, Fact::LostWebhook))
+            .into_iter()
+            .collect()
+    }
+}

@@ -1,0 +1,141 @@
+//! Follows the events of stand-ins through their attempts.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use holdover_history::{EventState, SentEvent};
+use holdover_standin::Miss;
+
+/// A step in the delivery of an event. Watchers receive it as `Sight::Shown`.
+pub(crate) struct DeliveryStep {
+    pub(super) id: String,
+    pub(super) progress: Progress,
+}
+
+pub(super) enum Progress {
+    Queued {
+        kind: String,
+        is_repeatable: bool,
+    },
+    Sent(Bytes),
+    Acknowledged,
+    /// The time until the next attempt, if there is one.
+    Missed {
+        miss: Miss,
+        retry_in_ns: Option<u64>,
+    },
+}
+
+/// The time at which a stand-in changes an object by itself, if it is going to. Watchers receive it likewise.
+pub(crate) struct NextChange(pub(super) Option<u64>);
+
+struct Delivery {
+    host: Arc<str>,
+    kind: String,
+    is_repeatable: bool,
+    attempts: Vec<Bytes>,
+    is_acknowledged: bool,
+    /// The last attempt that has failed, with the time of its end.
+    missed: Option<(Miss, u64)>,
+    /// The time of the attempt that is due or under way.
+    due_ns: Option<u64>,
+}
+
+/// The events of one run.
+#[derive(Default)]
+pub(crate) struct Deliveries {
+    all: Vec<Delivery>,
+    /// The index of each event, by its stand-in and its id.
+    places: BTreeMap<(String, String), usize>,
+    changes_ns: BTreeMap<String, Option<u64>>,
+    healed_ns: Option<u64>,
+}
+
+impl Deliveries {
+    pub(crate) fn add_step(&mut self, at_ns: u64, host: &str, step: &DeliveryStep) {
+        let key = (host.to_owned(), step.id.clone());
+        if let Progress::Queued { kind, is_repeatable } = &step.progress {
+            self.places.insert(key.clone(), self.all.len());
+            self.all.push(Delivery {
+                host: host.into(),
+                kind: kind.clone(),
+                is_repeatable: *is_repeatable,
+                attempts: Vec::new(),
+                is_acknowledged: false,
+                missed: None,
+                due_ns: Some(at_ns),
+            });
+        }
+        let delivery = &mut self.all[self.places[&key]];
+        match &step.progress {
+            Progress::Queued { .. } => {}
+            Progress::Sent(bytes) => delivery.attempts.push(bytes.clone()),
+            Progress::Acknowledged => {
+                delivery.is_acknowledged = true;
+                delivery.due_ns = None;
+            }
+            Progress::Missed { miss, retry_in_ns } => {
+                delivery.missed = Some((*miss, at_ns));
+                delivery.due_ns = retry_in_ns.map(|wait_ns| at_ns + wait_ns);
+            }
+        }
+    }
+
+    pub(crate) fn add_change(&mut self, host: &str, change: &NextChange) {
+        self.changes_ns.insert(host.into(), change.0);
+    }
+
+    pub(crate) fn heal(&mut self, at_ns: u64) {
+        self.healed_ns = Some(at_ns);
+    }
+
+    /// Whether a change is due by a time, or an attempt at an event that has had none since the faults healed.
+    pub(crate) fn awaits_attempt(&self, deadline_ns: u64) -> bool {
+        let attempts_ns = self
+            .all
+            .iter()
+            .filter(|one| !self.has_missed_since_healing(one))
+            .map(|one| &one.due_ns);
+        attempts_ns.chain(self.changes_ns.values()).flatten().any(|due_ns| *due_ns < deadline_ns)
+    }
+
+    fn has_missed_since_healing(&self, delivery: &Delivery) -> bool {
+        delivery.missed.zip(self.healed_ns).is_some_and(|((_, at_ns), healed_ns)| at_ns > healed_ns)
+    }
+
+    pub(crate) fn has_unacknowledged(&self) -> bool {
+        self.all.iter().any(|delivery| !delivery.is_acknowledged)
+    }
+
+    pub(crate) fn events(&self) -> Vec<SentEvent> {
+        let event = |delivery: &Delivery| {
+            let has_had_its_chance =
+                delivery.is_repeatable && self.has_missed_since_healing(delivery);
+            let state = match delivery.missed {
+                _ if delivery.is_acknowledged => EventState::Acknowledged,
+                Some(_) if delivery.due_ns.is_none() && !has_had_its_chance => EventState::Lost,
+                Some((Miss::Status(status), _)) => EventState::Refused(status),
+                _ => EventState::Due,
+            };
+            let Delivery { host, kind, attempts, .. } = delivery;
+            SentEvent {
+                host: Arc::clone(host),
+                kind: kind.clone(),
+                attempts: attempts.clone(),
+                state,
+            }
+        };
+        self.all.iter().map(event).collect()
+    }
+
+    /// What the last attempt at an event of this kind has got, in words.
+    pub(crate) fn outcome(&self, event: &SentEvent) -> String {
+        let alike = self.all.iter().filter(|one| one.host == event.host && one.kind == event.kind);
+        match alike.filter(|one| !one.is_acknowledged).find_map(|one| one.missed) {
+            Some((Miss::Status(status), _)) => format!("the status {status}"),
+            Some((Miss::Unreachable, _)) => "no connection".into(),
+            Some((Miss::Dropped | Miss::TimedOut, _)) | None => "no response".into(),
+        }
+    }
+}

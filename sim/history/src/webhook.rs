@@ -1,0 +1,213 @@
+//! Webhooks: the events of stand-ins, and the deliveries that holdover makes in a test's place.
+//!
+//! Every attempt at one event is the same request. A provider that retries turns a failed attempt into a late one, so
+//! the event's work stays owed. One that gives up does not, and then no reference has the run's requests.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use holdover_standin::{WebhookStyle, words};
+use holdover_wire::ResponseClass;
+
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::operation::{HostKind, Operation, Reply};
+use crate::outside::OutsideWrite;
+use crate::text::{body_of, response_status};
+
+/// An event of a stand-in.
+#[derive(Clone, Debug)]
+pub struct SentEvent {
+    /// The stand-in.
+    pub host: Arc<str>,
+    /// Such as `payment.succeeded`.
+    pub kind: String,
+    /// The bytes of each attempt that had a connection.
+    pub attempts: Vec<Bytes>,
+    /// What has become of it.
+    pub state: EventState,
+}
+
+/// The progress of an event's delivery.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EventState {
+    /// No attempt has ended, or the last one got no response and a retry is due.
+    Due,
+    /// The endpoint has answered the last attempt with this error.
+    Refused(u16),
+    /// The provider has given up, and the faults may be to blame.
+    Lost,
+    /// The endpoint has accepted it.
+    Acknowledged,
+}
+
+impl History {
+    /// An event that the provider has given up on, although references handle it.
+    pub fn lost_event(&self, baseline: &Baseline) -> Option<&SentEvent> {
+        self.unusual_event(baseline, |state| state == EventState::Lost)
+    }
+
+    /// An event that the endpoint keeps refusing, although references handle it.
+    pub fn refused_event(&self, baseline: &Baseline) -> Option<&SentEvent> {
+        self.unusual_event(baseline, |state| matches!(state, EventState::Refused(_)))
+    }
+
+    /// The events that no handler has accepted. One may do so after the provider has stopped waiting.
+    pub fn unhandled_events(&self) -> impl Iterator<Item = &SentEvent> {
+        self.events.iter().filter(|event| {
+            let is_handled = |call: &Operation| {
+                is_served(call)
+                    && call.sent.first().is_some_and(|data| event.attempts.contains(data))
+            };
+            event.state != EventState::Acknowledged && !self.operations.iter().any(is_handled)
+        })
+    }
+
+    /// An endpoint may refuse the types of event that it does not know, also without faults.
+    fn unusual_event(
+        &self,
+        baseline: &Baseline,
+        has_state: impl Fn(EventState) -> bool,
+    ) -> Option<&SentEvent> {
+        self.unhandled_events().filter(|event| has_state(event.state)).find(|event| {
+            let count = |run: &History| {
+                let is_alike =
+                    |other: &&SentEvent| other.host == event.host && other.kind == event.kind;
+                run.unhandled_events().filter(is_alike).count()
+            };
+            baseline.runs.iter().all(|run| count(run) < count(self))
+        })
+    }
+}
+
+fn is_served(call: &Operation) -> bool {
+    call.delivery.served.as_ref().is_some_and(|class| !matches!(class, ResponseClass::Error(_)))
+}
+
+fn is_acknowledged(call: &Operation) -> bool {
+    call.delivery.reply.as_ref().is_some_and(|one| !matches!(one.class, ResponseClass::Error(_)))
+}
+
+/// Whether a client sends it in the place of a provider that retries.
+fn is_of_test(call: &Operation) -> bool {
+    call.host.kind == HostKind::Client && call.webhook.is_some_and(WebhookStyle::repeats)
+}
+
+/// Each attempt has a signature of its own, so only their bodies are equal.
+fn is_same_event(one: &Operation, other: &Operation) -> bool {
+    one.host.name == other.host.name
+        && one.site == other.site
+        && body_of(&one.sent) == body_of(&other.sent)
+}
+
+/// Gives the copies of a test's webhooks the outcomes that a provider would see, and returns the indices of those that
+/// count as the test's own attempts. One that the test never sent stays uncertain, because a reference cannot have it
+/// without the requests before it.
+pub(crate) fn settle_copies(operations: &mut [Operation]) -> BTreeSet<usize> {
+    let mut substitutes = BTreeSet::new();
+    for index in 0..operations.len() {
+        let copy = &operations[index];
+        if !is_of_test(copy) || copy.delivery.packet.is_some() || !is_served(copy) {
+            continue;
+        }
+        let originals: Vec<_> = operations
+            .iter()
+            .filter(|call| call.delivery.packet.is_some() && is_same_event(call, copy))
+            .collect();
+        if originals.iter().any(|call| is_acknowledged(call)) {
+            continue;
+        }
+        let served = copy.delivery.served.clone().filter(|_| !originals.is_empty());
+        let kind = response_status(&copy.returned).unwrap_or_default().to_string();
+        operations[index].delivery.reply =
+            served.map(|class| Reply { at_ns: copy.end_ns(), class, kind });
+        substitutes.insert(index);
+    }
+    substitutes
+}
+
+/// The indices of a test's webhooks that its provider would deliver again, one for each event. `is_expected` says
+/// whether the test means a webhook to be refused like this.
+pub fn unacknowledged(run: &History, is_expected: impl Fn(&Operation) -> bool) -> Vec<usize> {
+    let webhooks: Vec<_> =
+        run.operations.iter().enumerate().filter(|(_, call)| is_of_test(call)).collect();
+    let is_settled = |call: &Operation| {
+        let is_copy = call.delivery.packet.is_none();
+        // holdover cannot sign a test's webhook anew.
+        let is_invalid =
+            !is_served(call) && matches!(response_status(&call.returned), Some(400 | 401 | 403));
+        is_acknowledged(call) || is_copy && is_served(call) || is_invalid || is_expected(call)
+    };
+    let open = webhooks.iter().filter(|(index, call)| {
+        let mut attempts = webhooks.iter().filter(|(_, other)| is_same_event(call, other));
+        attempts.all(|(place, other)| place <= index && !is_settled(other))
+    });
+    open.map(|(index, _)| *index).collect()
+}
+
+/// Whether a fault-free run has a webhook with the same error at this one's site.
+pub fn is_refused_alike(call: &Operation, reference: &History) -> bool {
+    reference.operations.iter().any(|usual| {
+        is_of_test(usual)
+            && !is_served(usual)
+            && usual.site_name() == call.site_name()
+            && usual.delivery.served == call.delivery.served
+    })
+}
+
+/// The writes to stand-ins before a webhook whose objects it names.
+pub(crate) fn causes<'a>(run: &'a History, webhook: &Operation) -> Vec<&'a OutsideWrite> {
+    let named = numbers_of(webhook);
+    let is_named = |write: &OutsideWrite| {
+        let mut numbers = write.write.issued.into_iter().chain(words::numbers(&write.write.path));
+        numbers.any(|number| named.contains(&number))
+    };
+    let earlier = run.writes.iter().filter(|write| write.at_ns < webhook.at_ns);
+    earlier.filter(|write| write.write.has_landed() && is_named(write)).collect()
+}
+
+fn numbers_of(webhook: &Operation) -> BTreeSet<u32> {
+    words::numbers(&String::from_utf8_lossy(&body_of(&webhook.sent))).collect()
+}
+
+/// Whether a person acts between a write and its event, as a buyer does on a payment page. The person gets there
+/// through the application's response, so the event cannot precede that.
+pub(crate) fn awaits_person(write: &OutsideWrite) -> bool {
+    let parameters = &write.write.parameters;
+    let has_page = parameters.keys().any(|name| words::has_any(name, "success return redirect"));
+    let is_intent = write.write.path.ends_with("_intents");
+    (has_page || is_intent)
+        && parameters.get("confirm").is_none_or(|value| !value.eq_ignore_ascii_case("true"))
+}
+
+/// The indices of the webhooks in `twin` that a run's test has not sent, although the writes that cause them have
+/// landed. `twin` is the same run without its faults.
+pub fn unsent(run: &History, twin: &History) -> Vec<usize> {
+    let has_landed = |usual: &&OutsideWrite| {
+        run.writes.iter().any(|write| {
+            write.write.has_landed()
+                && write.timeless == usual.timeless
+                && write.write.issued == usual.write.issued
+        })
+    };
+    let is_unsent = |(_, webhook): &(usize, &Operation)| {
+        let causes = causes(twin, webhook);
+        let issued: BTreeSet<_> = causes.iter().filter_map(|write| write.write.issued).collect();
+        let count = |history: &History, until_ns: u64| {
+            let alike = history.operations.iter().filter(|call| {
+                is_of_test(call) && call.at_ns <= until_ns && numbers_of(call).is_superset(&issued)
+            });
+            alike.map(|call| body_of(&call.sent)).collect::<BTreeSet<_>>().len()
+        };
+        !issued.is_empty()
+            && causes.iter().all(|cause| has_landed(cause) && !awaits_person(cause))
+            && count(run, u64::MAX) < count(twin, webhook.at_ns)
+    };
+    let webhooks = twin
+        .operations
+        .iter()
+        .enumerate()
+        .filter(|(_, call)| is_of_test(call) && is_acknowledged(call));
+    webhooks.filter(is_unsent).map(|(index, _)| index).collect()
+}
