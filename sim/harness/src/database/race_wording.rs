@@ -6,7 +6,7 @@ use holdover_history::race::Disorder;
 use holdover_history::rules::races::{RaceBreach, RaceViolation};
 
 use super::row_table;
-use super::wording::{ignore_entry, settings_place};
+use super::wording::{ORDER_REMEDY, ignore_entry, settings_place};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::stand_in::question::ignore_line;
@@ -95,10 +95,7 @@ impl RaceWording<'_> {
                 "If a handler cannot do its work yet, respond with an error, or store the event and handle it later. \
                  The caller's write must not undo the handler's."
             }
-            Some(Disorder::Late) => {
-                "A provider promises no order. Ignore an event that is older than the stored state, or fetch the \
-                 current state from the provider."
-            }
+            Some(Disorder::Late) => ORDER_REMEDY,
             None => {
                 "Lock the row when you read it, or make the write conditional on what was read and check that it has \
                  changed a row."

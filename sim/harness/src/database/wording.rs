@@ -10,6 +10,9 @@ use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::stand_in::question::{ignore_line, toml_key};
 
+pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
+    your own call. Write only if the stored state is older, or lock the row and fetch the current state from the provider.";
+
 /// The reference with which a run was compared.
 #[derive(Clone, Copy)]
 pub(crate) enum Compared {
@@ -39,6 +42,9 @@ impl RowWording<'_> {
             }
             RowBreach::Interleaved => {
                 format!("{place} ends wrong, because a request and its copy interleaved")
+            }
+            RowBreach::Reordered => {
+                format!("{place} ends wrong, because a webhook arrived out of order")
             }
             RowBreach::Unexplained => format!("{place} ends as in no fault-free run"),
             RowBreach::Unfinished(_) => {
@@ -81,6 +87,7 @@ impl RowWording<'_> {
                 "Lock a row that both requests must read and that neither replaces, or let one statement do \
                  the read and the write."
             }
+            RowBreach::Reordered => ORDER_REMEDY,
             RowBreach::Unexplained => "Make the result independent of the order in which the writes land.",
             RowBreach::Unfinished(_) => stop_remedy.unwrap_or(
                 "Make these writes in one transaction, or store that the rest is due and resume it after a restart.",

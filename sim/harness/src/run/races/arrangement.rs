@@ -3,7 +3,7 @@
 //! The held write lands at about the same time in all three, so that other work sees as little change as possible.
 
 use holdover_history::History;
-use holdover_history::race::{self, Contender};
+use holdover_history::race::{self, Contender, Disorder};
 
 use super::stage::Scene;
 use crate::fault::RACE_HOLD_US;
@@ -55,7 +55,12 @@ impl Arrangement {
                 let link = [start.host.name.to_string(), start.peer_name()?.into()];
                 return Some(Entry::Job(link, start.at_ns));
             }
-            let bytes = race::bytes_beside(own, sides[1 - index].1)?;
+            // A provider knows the ids of its own objects, and a signature covers the whole body.
+            let bytes = if Disorder::of(held, call, rival).is_some() && start.webhook.is_some() {
+                scene.recorded(own.first).bytes
+            } else {
+                race::bytes_beside(own, sides[1 - index].1)?
+            };
             // A server with one worker would only queue the rival. A file is on one replica.
             let prefers_replica =
                 index == 1 && call != held.first && start.peer_name() == held.start().peer_name();

@@ -32,9 +32,10 @@ pub(super) struct Verdict<'a> {
 
 fn rule_of(breach: &RowBreach<'_>) -> DefaultRule {
     match breach {
-        RowBreach::Repeated | RowBreach::Interleaved | RowBreach::Unexplained => {
-            DefaultRule::SameData
-        }
+        RowBreach::Repeated
+        | RowBreach::Interleaved
+        | RowBreach::Reordered
+        | RowBreach::Unexplained => DefaultRule::SameData,
         RowBreach::Unfinished(_) => DefaultRule::WorkFinishes,
         RowBreach::Unrecorded(_) | RowBreach::Unfounded(_) => DefaultRule::EffectRecorded,
     }

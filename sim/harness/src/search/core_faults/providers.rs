@@ -75,7 +75,7 @@ impl<'a> Providers<'a> {
         self.all.iter().filter(move |step| {
             step.site.moment.host() == link(webhook).1
                 && (webhook.site.at_us..webhook.end_us()).contains(&step.site.at_us)
-                && (step.is_work() || step.site.is_commit || step.site.is_event())
+                && (step.is_work() || step.exchange.is_none())
         })
     }
 

@@ -9,6 +9,7 @@ use crate::operation::HostKind;
 use crate::rows::{RowWrite, TableDifference, date_of, is_bookkeeping_table, kinds};
 use crate::rules::violation::Doubt;
 use crate::text::Words;
+use crate::webhook;
 
 pub(super) struct Comparison<'a, 'b> {
     pub(super) run: &'b History,
@@ -201,6 +202,7 @@ impl<'a> Comparison<'a, '_> {
             has_new_statement: kinds::writes_to(run, table)
                 .any(|write| kinds::statement_count(most, write) == 0),
             has_copy,
+            is_reordered: webhook::is_reordered(run, most),
             is_learned: &|column, usual| {
                 let is_text = usual
                     .is_some_and(|usual| usual.parse::<f64>().is_err() && date_of(usual).is_none());
@@ -215,6 +217,7 @@ impl<'a> Comparison<'a, '_> {
             Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),
             Reading::MayBeRepeated => (RowBreach::Repeated, Some(Doubt::Rows)),
             Reading::Repeated => (RowBreach::Repeated, None),
+            Reading::Reordered => (RowBreach::Reordered, None),
             Reading::Interleaved => (RowBreach::Interleaved, None),
         };
         let table = table.clone();

@@ -43,6 +43,8 @@ pub enum RowBreach<'a> {
     Repeated,
     /// A request and its copy have interleaved.
     Interleaved,
+    /// A webhook has arrived out of order, and the result depends on that.
+    Reordered,
     /// The writes do not show why the rows differ.
     Unexplained,
     /// These writes of the reference never happened.

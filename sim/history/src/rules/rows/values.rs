@@ -23,6 +23,8 @@ pub(super) struct Evidence<'a> {
     pub(super) has_new_statement: bool,
     /// See [`Bounds::has_copy`](super::Bounds::has_copy).
     pub(super) has_copy: bool,
+    /// Whether a webhook was handled in another place than in the reference.
+    pub(super) is_reordered: bool,
     /// Whether fault-free runs show that the reference's value of a column is not random.
     pub(super) is_learned: &'a dyn Fn(&str, Option<&str>) -> bool,
     /// Whether a client saw an attempt of a request fail.
@@ -41,6 +43,7 @@ pub(super) enum Reading {
     Unexplained,
     /// It is a repetition, but may be bookkeeping.
     MayBeRepeated,
+    Reordered,
     Interleaved,
     Repeated,
 }
@@ -48,7 +51,10 @@ pub(super) enum Reading {
 pub(super) fn read(table: &TableDifference, evidence: &Evidence<'_>) -> Reading {
     let readings = table.rows.iter().map(|row| read_row(row, evidence));
     let reading = readings.max().unwrap_or(Reading::Recorded);
-    if is_bookkeeping_table(&table.name) || is_side_table(&table.name) {
+    let is_minor = is_bookkeeping_table(&table.name) || is_side_table(&table.name);
+    if is_minor && reading == Reading::Reordered {
+        Reading::Unexplained
+    } else if is_minor {
         reading.min(Reading::MayBeRepeated)
     } else {
         reading
@@ -91,6 +97,10 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
         }
         (Some(_), None) if is_repeated && !evidence.has_failed_attempt => Reading::MayBeRepeated,
         (Some(_), None) if evidence.has_failed_attempt && !is_repeated => Reading::Recorded,
+        // A late event has brought a deleted row back.
+        (Some(_), None) if evidence.is_reordered && !evidence.has_new_statement => {
+            Reading::Reordered
+        }
         (None, _) if evidence.has_new_statement && !evidence.new_names.is_empty() => {
             Reading::Recorded
         }
@@ -122,9 +132,20 @@ fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence
         Reading::Interleaved
     } else if usual.is_none() && evidence.has_new_statement {
         Reading::Recorded
+    } else if evidence.is_reordered
+        && !is_time
+        && !tracks_events(column)
+        && (evidence.is_learned)(column, usual)
+    {
+        Reading::Reordered
     } else {
         Reading::Unexplained
     }
+}
+
+/// Whether a column is named as if it described the latest event, or counted them.
+fn tracks_events(column: &str) -> bool {
+    is_counter_of_attempts(column) || words::has_any(column, "last latest event webhook")
 }
 
 /// Whether two values differ only in numbers that have grown by at most `steps_max`, as those of attempts do.

@@ -67,6 +67,7 @@ fn judge_with(
     let names = violations.iter().map(|violation| {
         let name = match violation.breach {
             RowBreach::Repeated => "repeated",
+            RowBreach::Reordered => "reordered",
             RowBreach::Interleaved => "interleaved",
             RowBreach::Unexplained => "unexplained",
             RowBreach::Unfinished(_) => "unfinished",
