@@ -205,7 +205,9 @@ impl Context<'_> {
                     .fold(server, |server, (name, value)| server.setting(name, &value))
                     .prepare()
             }
-            Service::Http | Service::Stripe => unreachable!("a stand-in has no program"),
+            Service::Http | Service::Stripe | Service::Model | Service::Smtp => {
+                unreachable!("a stand-in has no program")
+            }
             Service::Redis => {
                 let server = init.iter().fold(Redis::new(), Redis::init_file);
                 let server =

@@ -22,6 +22,7 @@ mod names;
 mod paths;
 mod preflight;
 mod preparation;
+mod providers;
 mod rules;
 mod schema;
 mod secrets;

@@ -66,9 +66,9 @@ pub(super) struct Host {
     pub(super) command: Option<Command>,
     /// The command of the next version. Sweeps upgrade and roll back each replica, with the same disk.
     pub(super) upgrade: Option<Command>,
-    /// An installed server to run instead of a command, on its standard port and without a password. "http" is a stand-in for an outside API.
+    /// An installed server to run instead of a command, on its standard port and without a password. "http", "stripe", "model" and "smtp" are stand-ins for outside services.
     pub(super) service: Option<Service>,
-    /// For `service = "http"`: a port on which it listens besides 80 and 443.
+    /// For a stand-in: a port on which it listens besides its standard ones.
     pub(super) port: Option<NonZeroU16>,
     /// For `service = "http"`: the place of the API's idempotency key. Omit it if the API has none.
     pub(super) idempotency: Option<Idempotency>,
@@ -77,6 +77,10 @@ pub(super) struct Host {
     /// For `service = "http"`: the responses to some requests. The first route that matches applies.
     #[serde(default)]
     pub(super) routes: Vec<Route>,
+    /// For `service = "model"`: what it says or calls. The first reply that fits applies. Without any, it calls each
+    /// offered tool once, and then answers.
+    #[serde(default)]
+    pub(super) replies: Vec<Reply>,
     /// For a stand-in: the endpoint to which it sends events. For a client: those of its requests that are a
     /// provider's webhooks, such as "POST /hooks/billing".
     pub(super) webhooks: Option<Webhooks>,
@@ -228,11 +232,16 @@ pub(super) enum Service {
     Redis,
     Http,
     Stripe,
+    Model,
+    Smtp,
 }
 
 impl Host {
     pub(super) fn is_stand_in(&self) -> bool {
-        matches!(self.service, Some(Service::Http | Service::Stripe))
+        matches!(
+            self.service,
+            Some(Service::Http | Service::Stripe | Service::Model | Service::Smtp)
+        )
     }
 }
 
@@ -294,6 +303,31 @@ pub(super) struct Endpoint {
     /// The types of the events to send. The default is all.
     #[serde(default)]
     pub(super) events: Names,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table with `say` or `call`")]
+pub(super) struct Reply {
+    /// A part of the user's latest message, in any case.
+    pub(super) user: Option<String>,
+    /// The tool whose result has just arrived. Without it, the reply is to the user's message.
+    pub(super) after: Option<String>,
+    /// The exact answer. A table or list is sent as JSON.
+    #[schemars(with = "Option<serde_json::Value>")]
+    pub(super) say: Option<toml::Value>,
+    /// The tools to call.
+    #[serde(default)]
+    pub(super) call: Vec<ReplyCall>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table with `tool` and `arguments`")]
+pub(super) struct ReplyCall {
+    /// The name of the tool.
+    pub(super) tool: String,
+    /// Its arguments. The required ones that are left out come from its schema.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    pub(super) arguments: Option<toml::Value>,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -1,4 +1,4 @@
-//! The hosts with `service = "http"`.
+//! The hosts whose `service` is a stand-in.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -10,22 +10,10 @@ use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy, UserMessageFormatter};
 
 use super::error::Invalid;
+use super::providers::{self, json};
 use super::schema::{self, Host, SentVersion, Service, SystemFile};
 use super::webhooks;
 use crate::near;
-
-const KEYS: [&str; 10] = [
-    "service",
-    "aliases",
-    "idempotency",
-    "openapi",
-    "port",
-    "routes",
-    "tls",
-    "webhooks",
-    "work-finishes",
-    "same-data",
-];
 
 const DESCRIPTION_BYTES_MAX: usize = 64 << 20;
 
@@ -55,19 +43,18 @@ pub(super) fn all(
                 ("routes", !host.routes.is_empty()),
             ];
             Invalid::reject_without("`service = \"http\"`", &own).map_err(locate)?;
+            let replies = [("replies", !host.replies.is_empty())];
+            Invalid::reject_without("`service = \"model\"`", &replies).map_err(locate)?;
         } else if section == "clients" {
             return Err(locate(Invalid::at(
                 "service",
                 "`service` applies to hosts, not to clients",
             )));
-        } else if let Some(key) = keys.find(|key| !KEYS.contains(&key.as_str())) {
-            let message = format!(
-                "`service = \"http\"` runs no program, so `{key}` does not apply; expected `aliases`, `idempotency`, `openapi`, `port`, `routes`, `webhooks`, `work-finishes` or `same-data`"
-            );
-            return Err(locate(Invalid::at(key, message)));
-        } else {
+        } else if let Some(service) = host.service {
+            keys.try_for_each(|key| service.check_key(key)).map_err(locate)?;
             let has_tls = host.tls || table.is_none_or(|table| !table.contains_key("tls"));
-            let plain = stand_in(name, host, &mut descriptions).map_err(locate)?;
+            let blank = providers::stand_in(file, name, host).map_err(locate)?;
+            let plain = stand_in(blank, host, &mut descriptions).map_err(locate)?;
             let endpoint = webhooks::endpoint(file, host).map_err(locate)?;
             let plain = endpoint.into_iter().fold(plain, StandIn::webhooks);
             // A file may have had a rule of its own with one of these names before they were built in.
@@ -81,13 +68,14 @@ pub(super) fn all(
             all.push(if has_tls { plain.tls(holdover_tls::Tls) } else { plain });
         }
     }
-    let is_default = |rule: &schema::Rule| {
-        let mut named = DefaultRule::ALL.into_iter().filter(|default| default.name() == rule.name);
-        named.any(|default| all.iter().any(|stand_in| stand_in.has_rule(default)))
-    };
-    if let Some(index) = file.rules.iter().position(is_default) {
-        let message = "`service = \"http\"` already has a rule of this name; choose another";
-        return Err(Invalid::at("name", message).within(index).within("rules"));
+    for (index, rule) in file.rules.iter().enumerate() {
+        let default = DefaultRule::ALL.into_iter().find(|default| default.name() == rule.name);
+        let owner = all.iter().find(|stand_in| default.is_some_and(|it| stand_in.has_rule(it)));
+        if let Some(service) = owner.and_then(|owner| file.hosts.get(owner.name())?.service) {
+            let message =
+                format!("{} already has a rule of this name; choose another", service.setting());
+            return Err(Invalid::at("name", message).within(index).within("rules"));
+        }
     }
     Ok(all)
 }
@@ -110,14 +98,10 @@ impl Descriptions<'_> {
 }
 
 fn stand_in(
-    name: &str,
+    blank: StandIn,
     host: &Host,
     descriptions: &mut Descriptions<'_>,
 ) -> Result<StandIn, Invalid> {
-    let blank = match host.service {
-        Some(Service::Stripe) => StandIn::stripe(name),
-        _ => StandIn::new(name),
-    };
     let mut stand_in = host.aliases.iter().fold(blank, |one, alias| one.alias(alias));
     if let Some(port) = host.port {
         stand_in = stand_in.port(port);
@@ -139,7 +123,7 @@ fn stand_in(
     let mut routes = Vec::<Route>::new();
     for (index, table) in host.routes.iter().enumerate() {
         let locate = |error: Invalid| error.within(index).within("routes");
-        let route = route(table).map_err(locate)?;
+        let route = route(table, host).map_err(locate)?;
         if let Some(earlier) = routes.iter().position(|earlier| earlier.hides(&route)) {
             let earlier = &host.routes[earlier].request;
             let message = format!(
@@ -163,9 +147,12 @@ fn idempotency(table: &schema::Idempotency) -> Result<Idempotency, String> {
     Ok(keep.transpose()?.into_iter().fold(keys, Idempotency::keep))
 }
 
-fn route(table: &schema::Route) -> Result<Route, Invalid> {
+fn route(table: &schema::Route, host: &Host) -> Result<Route, Invalid> {
     let at = |key| move |error| Invalid::at(key, error);
-    let mut route = Route::new(&table.request).map_err(at("request"))?;
+    let mut route = match host.service {
+        Some(Service::Smtp) => providers::mail_route(table)?,
+        _ => Route::new(&table.request).map_err(at("request"))?,
+    };
     route = table.status.into_iter().try_fold(route, Route::status).map_err(at("status"))?;
     route =
         table.response.iter().map(json).try_fold(route, Route::response).map_err(at("response"))?;
@@ -217,16 +204,6 @@ fn version(setting: &schema::Version) -> Version {
         schema::Version::Field(field)
         | schema::Version::Table { field, sends: SentVersion::Next } => Version::next(field),
         schema::Version::Table { field, sends: SentVersion::Current } => Version::current(field),
-    }
-}
-
-/// JSON has no dates, so they become strings.
-fn json(value: &toml::Value) -> Value {
-    match value {
-        toml::Value::Datetime(time) => time.to_string().into(),
-        toml::Value::Array(items) => items.iter().map(json).collect(),
-        toml::Value::Table(fields) => fields.iter().map(|(key, one)| (key, json(one))).collect(),
-        scalar => serde_json::json!(scalar),
     }
 }
 

@@ -10,13 +10,16 @@ mod error;
 mod guess;
 mod idempotency;
 mod message;
+mod model;
 mod openapi;
 mod operation;
 mod precondition;
 mod route;
 #[doc(hidden)]
 pub mod schema;
+mod shortfall;
 mod size;
+mod smtp;
 mod store;
 mod template;
 mod webhook;
@@ -30,11 +33,18 @@ pub use error::DefinitionError;
 pub use idempotency::Idempotency;
 #[doc(hidden)]
 pub use message::{BODY_BYTES_MAX, Request, Response};
+#[doc(hidden)]
+pub use model::Model;
+pub use model::ModelReply;
 pub use openapi::OpenApi;
 #[doc(hidden)]
 pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name};
 pub use precondition::{Fence, Version};
 pub use route::Route;
+#[doc(hidden)]
+pub use shortfall::Shortfall;
+#[doc(hidden)]
+pub use smtp::{Accepted, Mail, Mailbox, SmtpSession, SmtpStep};
 #[doc(hidden)]
 pub use webhook::{Miss, WebhookEvent};
 pub use webhook::{WebhookStyle, Webhooks};

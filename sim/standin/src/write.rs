@@ -151,7 +151,9 @@ impl Write {
         let fields = self.parameters.keys().take(SHOWN_FIELDS_MAX).map(|name| self.field(name));
         let more = (self.parameters.len() > SHOWN_FIELDS_MAX).then(|| "...".into());
         let start = [self.method.clone(), self.path.escape_debug().to_string()];
-        start.into_iter().chain(name).chain(fields).chain(more).collect::<Vec<_>>().join(" ")
+        // A mail has no path.
+        let start = start.into_iter().filter(|part| !part.is_empty());
+        start.chain(name).chain(fields).chain(more).collect::<Vec<_>>().join(" ")
     }
 }
 

@@ -45,7 +45,7 @@ pub use self::{
     interceptor::{Intercepted, Interceptor},
     interceptor_detector::InterceptorDetector,
     names::{Names, SHAPE_MARK},
-    protocols::{Protocol, http1, postgres, redis},
+    protocols::{Protocol, http1, postgres, redis, smtp},
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},
     retries::{Attempt, RequestReader, Retries, expects_redelivery},

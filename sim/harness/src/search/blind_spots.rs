@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_standin::Shortfall;
 use serde::{Deserialize, Serialize};
 
 use super::census::{Census, Moment};
@@ -41,6 +42,11 @@ pub(crate) enum BlindSpot {
     Unreached {
         stand_in: String,
     },
+    /// This stand-in got a request that only a real server can answer.
+    NeedsServer {
+        stand_in: String,
+        needs: Shortfall,
+    },
 }
 
 /// Two roles with connections whose requests cannot be read.
@@ -61,7 +67,8 @@ impl BlindSpot {
             | Self::Localhost { .. }
             | Self::Excluded { .. }
             | Self::Unmodelled { .. }
-            | Self::Unreached { .. } => None,
+            | Self::Unreached { .. }
+            | Self::NeedsServer { .. } => None,
         }
     }
 
@@ -74,6 +81,12 @@ impl BlindSpot {
             Self::Excluded { role, .. } => format!("excluded faults of {role}"),
             Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
             Self::Unreached { stand_in } => format!("no request to {stand_in}"),
+            Self::NeedsServer { stand_in, needs: Shortfall::Queue } => {
+                format!("queue at {stand_in}")
+            }
+            Self::NeedsServer { stand_in, needs: Shortfall::ObjectStore } => {
+                format!("object store at {stand_in}")
+            }
         }
     }
 
@@ -132,6 +145,16 @@ impl BlindSpot {
                  Check its aliases, remove any mock of it, and add a test that calls it. If that code \
                  waits for a queue, run a queue server as in examples/servers/sqs, because a stand-in \
                  delivers no messages."
+            ),
+            Self::NeedsServer { stand_in, needs: Shortfall::Queue } => format!(
+                "a program asks the stand-in {stand_in} for messages, but a stand-in delivers none, so the \
+                 code that handles them was not checked. Run a queue server under its name, as in \
+                 examples/servers/sqs."
+            ),
+            Self::NeedsServer { stand_in, needs: Shortfall::ObjectStore } => format!(
+                "a program uses the stand-in {stand_in} for S3's listings, copies, ranges, batches or uploads \
+                 in parts. A stand-in has only whole objects, so that code was not checked. Run an object \
+                 store under its name, as in examples/servers/s3."
             ),
         }
     }

@@ -3,15 +3,26 @@
 use std::num::NonZeroU16;
 use std::sync::Arc;
 
-use holdover_standin::{Api, Definition, Idempotency, OpenApi, Provider, Route, Webhooks};
+use holdover_standin::{
+    Api, Definition, Idempotency, Mailbox, Model, ModelReply, OpenApi, Provider, Route, Webhooks,
+};
 
-use super::host;
 use super::rules::DefaultRule;
-use crate::world::World;
+use super::{host, mail_host};
+use crate::random::between;
+use crate::world::{World, random};
 
 type EnableTls = Arc<dyn Fn(&mut World, &str) + Send + Sync>;
 
-/// A host that takes the place of an outside HTTP API, on port 80.
+/// What a stand-in's host runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Server {
+    Api,
+    Model,
+    Mail,
+}
+
+/// A host that takes the place of an outside HTTP API on port 80, or of a mail server.
 ///
 /// It never crashes or loses data, and no proxy duplicates a request to it. Add it with
 /// [`Closure::stand_in`](crate::system::Closure::stand_in) or
@@ -23,6 +34,8 @@ pub struct StandIn {
     pub(crate) name: String,
     aliases: Vec<String>,
     port: Option<NonZeroU16>,
+    server: Server,
+    replies: Vec<ModelReply>,
     pub(super) definition: Arc<Definition>,
     enable_tls: Option<EnableTls>,
     pub(crate) has_rules: bool,
@@ -40,6 +53,8 @@ impl StandIn {
             name: name.into(),
             aliases: Vec::new(),
             port: None,
+            server: Server::Api,
+            replies: Vec::new(),
             definition: Arc::default(),
             enable_tls: None,
             has_rules: true,
@@ -55,6 +70,38 @@ impl StandIn {
         let mut stand_in = Self::new(name).alias("api.stripe.com");
         Arc::make_mut(&mut stand_in.definition).provider = Provider::Stripe;
         stand_in.idempotency(Idempotency::header("Idempotency-Key"))
+    }
+
+    /// Creates a stand-in for a language model, with the DNS names and APIs of `OpenAI` and Anthropic. Without
+    /// [replies](Self::reply), it calls each offered tool once, and then answers.
+    pub fn model(name: &str) -> Self {
+        let stand_in = Self { server: Server::Model, ..Self::new(name) };
+        stand_in.alias("api.openai.com").alias("api.anthropic.com")
+    }
+
+    /// Creates a mail server on the ports 25, 465, 587, 1025 and 2525, which accepts any login. Each message is an
+    /// effect. Its only route is [`Route::mail`].
+    pub fn smtp(name: &str) -> Self {
+        Self { server: Server::Mail, ..Self::new(name) }
+    }
+
+    /// Adds a reply of a [model](Self::model). Other stand-ins ignore it.
+    pub fn reply(mut self, reply: ModelReply) -> Self {
+        self.replies.push(reply);
+        self
+    }
+
+    /// Its further DNS names.
+    #[doc(hidden)]
+    pub fn aliases(&self) -> &[String] {
+        &self.aliases
+    }
+
+    /// Leaves a built-in DNS name to another host.
+    #[doc(hidden)]
+    pub fn without_alias(mut self, name: &str) -> Self {
+        self.aliases.retain(|alias| alias != name);
+        self
     }
 
     /// The host's name.
@@ -75,7 +122,7 @@ impl StandIn {
         Self { port: Some(port), ..self }
     }
 
-    /// Also serves HTTPS, on port 443. `terminator` is `holdover_tls::Tls`.
+    /// Also serves HTTPS, on port 443, or TLS and `STARTTLS` for mail. `terminator` is `holdover_tls::Tls`.
     pub fn tls(self, terminator: impl crate::world::TlsTerminator + Clone + 'static) -> Self {
         let enable = move |world: &mut World, name: &str| world.tls(name, terminator.clone());
         Self { enable_tls: Some(Arc::new(enable)), ..self }
@@ -152,15 +199,27 @@ impl StandIn {
     /// Adds only the host, without its rules and fault model.
     #[doc(hidden)]
     pub fn add_to(&self, world: &mut World) {
-        let Self { name, definition, port, .. } = self.clone();
-        world.built_in_host(&self.name, move || {
-            host::serve(Api::new(&name, Arc::clone(&definition)), definition.webhooks.clone(), port)
-        });
+        let own = self.clone();
+        world.built_in_host(&self.name, move || own.clone().serve());
         for alias in &self.aliases {
             world.alias(alias, [&self.name]);
         }
         if let Some(enable) = &self.enable_tls {
             enable(world, &self.name);
         }
+    }
+
+    async fn serve(self) {
+        let Self { name, definition, port, server, replies, enable_tls, .. } = self;
+        if server == Server::Mail {
+            return mail_host::serve(Mailbox::new(definition), enable_tls.is_some(), port).await;
+        }
+        // The wording differs between references, so that the rules learn where it ends up.
+        let model = (server == Server::Model).then(|| {
+            let seed = between(&mut random("wording"), 0, u32::MAX.into());
+            Model::new(Arc::clone(&definition), replies, seed)
+        });
+        let endpoint = definition.webhooks.clone();
+        host::serve(Api::new(&name, definition), model, endpoint, port).await;
     }
 }

@@ -8,8 +8,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use holdover_engine::net::{TcpListener, TcpStream};
-use holdover_standin::{Answer, Api, BODY_BYTES_MAX, Now, Request, Response, Webhooks};
+use holdover_standin::{
+    Answer, Answered, Api, BODY_BYTES_MAX, Model, Now, Request, Response, Shortfall, Webhooks,
+    Write,
+};
 use holdover_wire::http1::{Head, Message, Piece, Reader};
+use serde_json::{Map, Value};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::courier::Courier;
@@ -25,6 +29,8 @@ const HTTP_PORT: u16 = 80;
 /// What the tasks of one stand-in share.
 struct Provider {
     api: RefCell<Api>,
+    /// It answers the requests that it knows, in front of the API.
+    model: Option<RefCell<Model>>,
     courier: Option<Courier>,
 }
 
@@ -47,23 +53,32 @@ impl Provider {
     }
 }
 
-pub(super) async fn serve(api: Api, endpoint: Option<Webhooks>, further_port: Option<NonZeroU16>) {
+pub(super) async fn serve(
+    api: Api,
+    model: Option<Model>,
+    endpoint: Option<Webhooks>,
+    further_port: Option<NonZeroU16>,
+) {
     let courier = endpoint.map(Courier::start);
-    let api = Rc::new(Provider { api: RefCell::new(api), courier });
+    let model = model.map(RefCell::new);
+    let api = Rc::new(Provider { api: RefCell::new(api), model, courier });
+    let converse = move |stream, peer| converse(stream, peer, Rc::clone(&api));
     if let Some(port) = further_port.map(NonZeroU16::get).filter(|port| *port != HTTP_PORT) {
-        drop(tokio::task::spawn_local(listen(port, Rc::clone(&api))));
+        drop(tokio::task::spawn_local(listen(port, converse.clone())));
     }
-    listen(HTTP_PORT, api).await;
+    listen(HTTP_PORT, converse).await;
 }
 
-async fn listen(port: u16, api: Rc<Provider>) {
+/// Gives each connection a task of its own.
+pub(super) async fn listen<F: Future + 'static>(
+    port: u16,
+    converse: impl Fn(TcpStream, SocketAddr) -> F,
+) {
     let address = format!("0.0.0.0:{port}");
     let listener = TcpListener::bind(&*address).await.expect("a new host has free ports");
     loop {
         match listener.accept().await {
-            Ok((stream, peer)) => {
-                drop(tokio::task::spawn_local(converse(stream, peer, Rc::clone(&api))));
-            }
+            Ok((stream, peer)) => drop(tokio::task::spawn_local(converse(stream, peer))),
             Err(_) => sleep(EVENT_GAP).await,
         }
     }
@@ -80,7 +95,7 @@ async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<Provider>) -> io:
             || head.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
         let request =
             Request { method: head.method, target: head.target, headers: head.headers, body };
-        let (response, mut delay) = handle(&mut api.api.borrow_mut(), &request, peer);
+        let (response, mut delay) = handle(&api, &request, peer);
         api.follow_up();
         for part in response.parts(&request.method, closes) {
             if !delay.is_zero() {
@@ -128,14 +143,32 @@ pub(super) fn now() -> Now {
     Now { since_start, unix_s }
 }
 
-fn handle(api: &mut Api, request: &Request, peer: SocketAddr) -> (Response, Duration) {
-    match api.handle(request, peer, now()) {
+fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> (Response, Duration) {
+    let api = &mut *provider.api.borrow_mut();
+    let answer = match &provider.model {
+        Some(model) => model.borrow_mut().handle(api, request, peer, now()),
+        None => api.handle(request, peer, now()),
+    };
+    match answer {
         Ok(Answer { response, delay, answered, write, event }) => {
-            world::show(&answered);
-            let event = event.map(|(name, fields)| Evidence::named(&name, fields));
-            world::emit_evidence(write.map(Evidence::new).into_iter().chain(event).collect());
+            let has_own_response = answered.route.is_some() && answered.guess.is_none();
+            if !has_own_response && let Some(shortfall) = Shortfall::of(request) {
+                world::show(&shortfall);
+            }
+            report(&answered, write, event);
             (response, delay)
         }
         Err(response) => (response, Duration::ZERO),
     }
+}
+
+/// Passes a request to the watchers and the rules.
+pub(super) fn report(
+    answered: &Answered,
+    write: Option<Write>,
+    event: Option<(String, Map<String, Value>)>,
+) {
+    world::show(answered);
+    let event = event.map(|(name, fields)| Evidence::named(&name, fields));
+    world::emit_evidence(write.map(Evidence::new).into_iter().chain(event).collect());
 }

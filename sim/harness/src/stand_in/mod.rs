@@ -2,7 +2,8 @@
 //!
 //! A [`StandIn`] is a host that behaves like a REST store. It brings the rules `effect-once`,
 //! `one-intent-per-key` and `no-stale-overwrite`, which compare its writes with those of fault-free runs.
-//! [`StandIn::work_finishes`] and [`StandIn::same_data`] add two more.
+//! [`StandIn::work_finishes`] and [`StandIn::same_data`] add two more. [`StandIn::model`] and [`StandIn::smtp`]
+//! take the place of a language model and a mail server.
 //!
 //! ```
 //! use std::time::Duration;
@@ -34,6 +35,7 @@ mod courier;
 mod definition;
 pub(crate) mod facts;
 mod host;
+mod mail_host;
 mod offer;
 pub(crate) mod question;
 pub(crate) mod rules;
@@ -45,7 +47,8 @@ pub use definition::StandIn;
 #[doc(hidden)]
 pub use holdover_standin::{Answered, Fate, Role, Write};
 pub use holdover_standin::{
-    DefinitionError, Fence, Idempotency, OpenApi, Route, Version, WebhookStyle, Webhooks,
+    DefinitionError, Fence, Idempotency, ModelReply, OpenApi, Route, Version, WebhookStyle,
+    Webhooks,
 };
 #[doc(hidden)]
 pub use offer::Offer;

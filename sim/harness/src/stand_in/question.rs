@@ -106,6 +106,9 @@ impl Question {
         interface: Interface,
     ) -> String {
         let request = self.route.as_deref().unwrap_or(operation);
+        if !interface.is_file() && request == holdover_wire::smtp::MESSAGE_LABEL {
+            return format!("Route::mail(){method}");
+        }
         if !interface.is_file() {
             return format!("Route::new({request:?})?{method}");
         }

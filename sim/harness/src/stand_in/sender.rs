@@ -13,7 +13,11 @@ pub(crate) fn call_index(write: &Write, host: &str, at_ns: u64, calls: &[Call]) 
             && call.connection.0.ip().to_canonical() == peer.ip()
             && call.arrived_ns.is_some_and(|arrived_ns| arrived_ns <= at_ns)
             && call.response.as_ref().is_none_or(|response| response.at_ns >= at_ns)
-            && call.data.starts_with(method.as_bytes())
+            && if write.is_mail() {
+                call.request.writes
+            } else {
+                call.data.starts_with(method.as_bytes())
+            }
     });
     let likeliest =
         arrived.max_by_key(|(_, call)| (call.connection.0.port() == peer.port(), call.arrived_ns));

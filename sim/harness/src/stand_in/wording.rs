@@ -35,6 +35,9 @@ impl Wording<'_> {
     /// The problem, and the two requests.
     pub(crate) fn evidence(violation: &Violation<'_>) -> String {
         let [first, second] = violation.pair.map(|OutsideWrite { write, sending, .. }| {
+            if write.is_mail() {
+                return format!("{} (from {})", write.request(), sending.client);
+            }
             let key = write.key.as_ref().or(write.ignored_key.as_ref().map(|(_, key)| key));
             let key = key.map_or("no key".into(), |key| format!("key `{}`", key.escape_debug()));
             format!("{} (from {}, {key})", write.request(), sending.client)
@@ -46,6 +49,7 @@ impl Wording<'_> {
     fn offer(&self, Violation { breach, pair, .. }: &Violation<'_>) -> Option<String> {
         let writes = pair.map(|one| &one.write);
         let offer = match breach {
+            _ if writes[1].is_mail() => None,
             Breach::Repeated { .. } => Offer::against_repetition(writes),
             Breach::Stale { .. } | Breach::Value { .. } => Offer::against_overwrite(writes),
             Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } | Breach::SharedKey => None,
@@ -56,6 +60,7 @@ impl Wording<'_> {
     fn remedy(&self, Violation { breach, pair, .. }: &Violation<'_>) -> String {
         let last = pair[1];
         match breach {
+            Breach::Repeated { .. } if last.write.is_mail() => self.against_second_mail(last),
             Breach::Repeated { .. } if last.write.basis == Basis::Declared => self.against_repetition(*pair),
             Breach::Repeated { .. } => format!("{} {}", self.against_repetition(*pair), self.other_classes(last)),
             Breach::RepeatedItem { .. } => {
@@ -81,6 +86,23 @@ impl Wording<'_> {
                 self.exemption()
             ),
         }
+    }
+
+    fn against_second_mail(&self, mail: &OutsideWrite) -> String {
+        let setting = if self.interface.is_file() {
+            format!(
+                "add [[hosts.{}.routes]] with `request = \"{}\"` and `repeatable = true`",
+                toml_key(&mail.host),
+                mail.write.operation
+            )
+        } else {
+            "use `Route::mail().repeatable()`".into()
+        };
+        format!(
+            "SMTP has no idempotency key, and a message without a reply may have been accepted. Store that it is \
+             being sent before you send it, retry only if the server refused it or the error came before `DATA`, \
+             and otherwise record it as unconfirmed. If a second copy is acceptable, {setting}."
+        )
     }
 
     fn against_repetition(&self, [first, second]: [&OutsideWrite; 2]) -> String {

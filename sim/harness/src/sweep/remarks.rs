@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use holdover_standin::Shortfall;
 use serde::{Deserialize, Serialize};
 
 use crate::stand_in::{Answered, StandIn};
@@ -29,12 +30,16 @@ pub(super) struct Remarks {
     changed_files: BTreeSet<String>,
     /// Whether each stand-in answered a request.
     stand_ins: BTreeMap<String, bool>,
+    /// The stand-ins that got a request which needs a real server.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) shortfalls: BTreeSet<(String, Shortfall)>,
 }
 
 impl Remarks {
     pub(super) fn add(&mut self, other: Self) {
         self.exit_loops.extend(other.exit_loops);
         self.unknown_names.extend(other.unknown_names);
+        self.shortfalls.extend(other.shortfalls);
         self.changed_files.extend(other.changed_files);
         for (host, is_used) in other.assertion_streams {
             *self.assertion_streams.entry(host).or_default() |= is_used;
@@ -105,11 +110,14 @@ impl RemarkWatch {
         for stand_in in stand_ins {
             note(stand_in.name(), false);
         }
+        let seen = Arc::clone(&self.0);
         world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
-            if let Sight::Shown { host, what, .. } = *sight
-                && what.is::<Answered>()
-            {
+            let Sight::Shown { host, what, .. } = *sight else { return };
+            if what.is::<Answered>() {
                 note(host, true);
+            } else if let Some(shortfall) = what.downcast_ref::<Shortfall>() {
+                let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
+                seen.remarks.shortfalls.insert((host.into(), *shortfall));
             }
         });
     }

@@ -171,7 +171,11 @@ impl Results {
     /// The blind spots that only the whole sweep shows.
     pub(crate) fn late_blind_spots(&self) -> Vec<BlindSpot> {
         let stand_ins = self.unreached_stand_ins().into_iter();
-        stand_ins.map(|name| BlindSpot::Unreached { stand_in: name.into() }).collect()
+        let unreached = stand_ins.map(|name| BlindSpot::Unreached { stand_in: name.into() });
+        let shortfalls = self.counts.situations.remarks.shortfalls.iter().cloned();
+        let shortfalls =
+            shortfalls.map(|(stand_in, needs)| BlindSpot::NeedsServer { stand_in, needs });
+        shortfalls.chain(unreached).collect()
     }
 
     /// Whether the only checks are assertions that may have stayed in a buffer.
@@ -255,7 +259,7 @@ impl Results {
 
     /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
     pub(crate) fn has_gap(&self) -> bool {
-        self.untried() > 0 || !self.unreached_stand_ins().is_empty() || !self.questions().is_empty()
+        self.untried() > 0 || !self.late_blind_spots().is_empty() || !self.questions().is_empty()
     }
 
     /// Whether only a guess keeps a rule from being broken.

@@ -4,5 +4,5 @@ pub(crate) mod example;
 mod keywords;
 pub mod pattern;
 
-pub(crate) use keywords::resolve;
 pub use keywords::{Grid, Shape, count, formatted, merged};
+pub(crate) use keywords::{pay_for_expansion, resolve};

@@ -8,6 +8,7 @@ mod mongodb;
 mod mysql;
 pub mod postgres;
 pub mod redis;
+pub mod smtp;
 
 use crate::codec::{Codec, Detection};
 use crate::fault::RequestFault;
@@ -40,6 +41,7 @@ impl Protocol {
     /// first must precede those that wait for the client.
     pub const ALL: &[&Self] = &[
         &mysql::PROTOCOL,
+        &smtp::PROTOCOL,
         &mongodb::PROTOCOL,
         &amqp::PROTOCOL,
         &http2::PROTOCOL,

@@ -93,3 +93,29 @@ fn a_long_mongodb_command_has_a_label_but_a_compressed_one_has_none() {
     ]);
     assert_eq!(turns[1..], ["insert jobs => 1 document [write]", "undecoded"]);
 }
+
+#[test]
+fn an_smtp_login_has_no_label_and_a_pipeline_has_that_of_its_message() {
+    let turns = describe(&[
+        (Server, b"220-a\r\n220 b\r\n"),
+        (Client, b"ehlo secret\r\n"),
+        (Server, b"250 a\r\n"),
+        (Client, b"AUTH LOGIN\r\n"),
+        (Server, b"334 a\r\n"),
+        (Client, b"DATAsecret\r\n"),
+        (Server, b"235 a\r\n"),
+        (Client, b"MAIL FROM:<secret>\r\nRCPT TO:<secret>\r\nDATA\r\n"),
+        (Server, b"250 a\r\n250 a\r\n354 a\r\n"),
+        (Client, b"secret\r\n.\r\nSTARTTLS\r\n"),
+        (Server, b"451 a\r\n220 a\r\n"),
+        (Client, b"\x16\x03\x01"),
+    ]);
+    let expected = [
+        "AUTH => 235 [setup]",
+        "MAIL FROM; RCPT TO; DATA => 250, 250, 354 [setup]",
+        "MESSAGE => 451 [write] [failed]",
+        "undecoded",
+    ];
+    assert_eq!(turns[2..], expected);
+    assert!(transcript(&[(Server, b"220 FTP\r\n"), (Client, b"USER a\r\n")]).protocol.is_none());
+}

@@ -1,6 +1,7 @@
 """Usage: drivers.py DRIVER PORT. Every value contains `secret`, which must not reach a label."""
 
 import os
+import smtplib
 import socket
 import sys
 import tempfile
@@ -195,6 +196,13 @@ def run_psycopg():
         db.execute("SELECT owner FROM jobs WHERE id < %s", [9], prepare=True)
         with suppress(psycopg.IntegrityError), db.cursor().copy("COPY jobs FROM STDIN") as copy:
             copy.write_row((1, "secret"))
+
+
+def run_smtplib():
+    with smtplib.SMTP(HOST, PORT, "secret.example") as server:
+        for text in ["secret", ".\nQUIT\n" + "secret\n" * 500]:
+            server.sendmail("secret@a.example", ["secret@b.example", "secret@c.example"], f"Subject: secret\n\n{text}")
+        server.rcpt("secret@b.example")
 
 
 globals()[f"run_{sys.argv[1]}"]()

@@ -78,6 +78,7 @@ SERVERS = {
     "node-http1": Server("http1", ["httpx1"], ["node drivers.js serve {port} http"]),
     "node-lines": Server("jsonrpc", ["lines"], ["node drivers.js serveLines {port}"]),
     "redis": Server("redis", ["redis"], ["redis-server --bind 127.0.0.1 --port {port} --dir {data}"]),
+    "aiosmtpd": Server("smtp", ["smtplib"], ["aiosmtpd -n -l 127.0.0.1:{port} -c aiosmtpd.handlers.Sink"]),
     # PostgreSQL refuses to run as root.
     "postgres": Server(
         "postgresql",

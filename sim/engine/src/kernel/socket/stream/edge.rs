@@ -1,7 +1,7 @@
 //! The client's end of a connection to a host that [accepts TLS](crate::kernel::socket::tls).
 //!
 //! The client's first write decides whether the connection is encrypted. TLS libraries send their hello
-//! in one piece, so no plaintext is ever held back.
+//! in one piece, so no plaintext is ever held back. After a mail server's greeting, a later write may start TLS too.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -26,6 +26,8 @@ pub(super) struct Edge {
     /// The bytes that the latest write has passed to the network.
     pub(super) last_write_bytes: usize,
     is_used: bool,
+    /// Whether the server has spoken first, with the code of SMTP's greeting.
+    is_mail: bool,
 }
 
 enum Mode {
@@ -50,7 +52,15 @@ impl fmt::Debug for Edge {
 impl Edge {
     pub(super) fn new(server: TlsServer, dialled_port: u16) -> Self {
         let mode = Mode::Undecided;
-        Self { server, dialled_port, mode, unread_bytes: 0, last_write_bytes: 0, is_used: false }
+        Self {
+            server,
+            dialled_port,
+            mode,
+            unread_bytes: 0,
+            last_write_bytes: 0,
+            is_used: false,
+            is_mail: false,
+        }
     }
 
     /// The port on which the server listens.
@@ -74,6 +84,13 @@ impl Edge {
     ) -> Option<Written> {
         let mut written =
             Written { accepted_bytes: length, plaintext: Vec::new(), outcomes: Vec::new() };
+        // The server has answered `STARTTLS` itself. No command or text starts like a hello.
+        if self.is_mail
+            && matches!(self.mode, Mode::Plain)
+            && is_client_hello(&gather(buffers, SSL_REQUEST.len()))
+        {
+            self.mode = Mode::Undecided;
+        }
         if matches!(self.mode, Mode::Undecided) && length > 0 {
             let start = gather(buffers, SSL_REQUEST.len() + 1);
             if *start == SSL_REQUEST || *start == GSS_REQUEST {
@@ -102,6 +119,8 @@ impl Edge {
 
     /// Converts data from the network into what the process reads.
     pub(super) fn deliver(&mut self, bytes: Bytes, is_last: bool) -> Bytes {
+        let is_greeting = matches!(self.mode, Mode::Undecided) && self.unread_bytes == 0;
+        self.is_mail |= is_greeting && bytes.starts_with(b"2");
         self.unread_bytes += bytes.len();
         let Mode::Encrypted(session) = &mut self.mode else { return bytes };
         session.encrypt(&bytes, is_last);

@@ -1,0 +1,90 @@
+//! `service = "smtp"`.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::lost_work::assert_run;
+use super::system_files::{output, system};
+use super::{folder, is_refused};
+
+const MAIL: &str = "[hosts.mail]\nservice = 'smtp'\naliases = 'smtp.mail.example'\n";
+
+const LOST_REPLY: &str = "lose a response mail -> shop before the response to MESSAGE";
+const LOST_MESSAGE: &str = "lose a request shop -> mail before MESSAGE";
+
+fn shop(mode: &str, port: u16, tables: &str) -> TempDir {
+    let folder = folder();
+    let file = format!(
+        "name = 'shop'
+         [hosts.shop]
+         command = ['python3', '-S', 'shop.py', 'serve']
+         env = {{ MODE = '{mode}', PORT = {port} }}
+         ready = {{ port = 80 }}
+         [clients.tests]
+         command = ['python3', '-S', 'shop.py', 'order']
+         after = 'shop'
+         may-fail = true
+         {MAIL}{tables}"
+    );
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("shop.py"), include_str!("mail/shop.py")).unwrap();
+    folder
+}
+
+#[test]
+fn a_retry_after_a_lost_reply_sends_a_second_mail_also_behind_starttls() {
+    let parts = [
+        "FAILS shop: effect-once",
+        "2. MESSAGE from=shop@a.example subject=Receipt text=Thanks to=ann@b.example (from shop)",
+        "SMTP has no idempotency key",
+    ];
+    assert_run(shop("retries", 587, "").path(), LOST_REPLY, 1, &parts);
+    assert_run(shop("returns", 25, "").path(), LOST_REPLY, 0, &["rule effect-once: holds"]);
+}
+
+#[test]
+fn a_swallowed_error_loses_a_mail() {
+    let parts = ["FAILS shop: work-finishes", "did not: shop sends `MESSAGE` to mail"];
+    assert_run(shop("swallows", 25, "").path(), LOST_MESSAGE, 1, &parts);
+    assert_run(shop("returns", 25, "").path(), LOST_MESSAGE, 0, &["rule work-finishes: holds"]);
+}
+
+#[test]
+fn a_route_accepts_a_second_copy() {
+    let route = "routes = [{ request = 'MESSAGE', repeatable = true }]";
+    assert_run(shop("retries", 25, route).path(), LOST_REPLY, 0, &["rule work-finishes: holds"]);
+}
+
+#[test]
+fn implicit_tls_works_and_no_login_is_shown() {
+    let folder = shop("returns", 465, "routes = [{ request = 'MESSAGE', event = 'mailed' }]");
+    let report = output(folder.path(), "run", 0);
+    assert!(report.contains("mailed from=shop@a.example"), "{report}");
+    assert!(!report.contains("hunter2") && !report.contains("AHNob3AAaHVudGVyMg"), "{report}");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_core_faults_find_a_second_mail() {
+    let sweep = "sweep -j1 --depth effects --fail-fast --no-shrink --seeds 10";
+    let report = output(shop("retries", 587, "work-finishes = false").path(), sweep, 1);
+    assert!(report.contains("FAILED effect-once"), "{report}");
+}
+
+#[test]
+fn the_keys_of_http_are_refused_at_their_line() {
+    for (keys, problem) in [
+        ("idempotency = { header = 'Key' }", "`service = \"smtp\"` is no HTTP API"),
+        (
+            "routes = [{ request = 'POST /send' }]",
+            "the only request of `service = \"smtp\"` is \"MESSAGE\"",
+        ),
+        ("routes = [{ request = 'MESSAGE', status = 500 }]", "`status` needs an HTTP API"),
+    ] {
+        let folder = system(&format!("{MAIL}{keys}"), "paid");
+        is_refused(folder.path(), &["run"], &["holdover.toml:7: ", problem]);
+    }
+}
