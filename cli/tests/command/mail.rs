@@ -62,7 +62,7 @@ fn a_route_accepts_a_second_copy() {
 fn implicit_tls_works_and_no_login_is_shown() {
     let folder = shop("returns", 465, "routes = [{ request = 'MESSAGE', event = 'mailed' }]");
     let report = output(folder.path(), "run", 0);
-    assert!(report.contains("mailed from=shop@a.example"), "{report}");
+    assert!(report.contains("mailed from=\"shop@a.example\""), "{report}");
     assert!(!report.contains("hunter2") && !report.contains("AHNob3AAaHVudGVyMg"), "{report}");
 }
 

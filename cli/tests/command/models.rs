@@ -25,6 +25,7 @@ fn agent(function: &str, version: &str, tables: &str) -> TempDir {
          [hosts.pay]
          service = 'http'
          idempotency = {{ header = 'Key' }}
+         same-data = true
          {MODEL}{tables}"
     );
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
@@ -51,9 +52,8 @@ fn a_key_from_reworded_text_repeats_a_tool_and_a_stable_key_does_not() {
 #[test]
 fn half_an_answer_is_other_data_but_another_wording_is_not() {
     let fault = "limit a stream model -> agent to 3 events at POST /v1/chat/completions";
-    let exact = "[[hosts.pay.routes]]\nrequest = 'PUT /notes/{note}'";
-    assert_run(agent("stream", "buggy", exact).path(), fault, 0, &["QUESTION"]);
-    assert_run(agent("stream", "fixed", exact).path(), fault, 0, &["rule same-data: holds"]);
+    assert_run(agent("stream", "buggy", "").path(), fault, 1, &["FAILS agent: same-data"]);
+    assert_run(agent("stream", "fixed", "").path(), fault, 0, &["rule same-data: holds"]);
 }
 
 #[test]
@@ -87,11 +87,7 @@ fn a_built_in_name_has_one_host() {
 
 #[test]
 fn a_consumer_of_a_stand_in_is_a_blind_spot() {
-    let folder = agent("receive", "", "");
-    let receive = "post('model', '/charges', {}); post('pay', '/?Action=ReceiveMessage', {})";
-    let script =
-        include_str!("models/agent.py").replace("retried(globals()[sys.argv[1]])", receive);
-    fs::write(folder.path().join("agent.py"), script).unwrap();
-    let report = output(folder.path(), "sweep --seeds 1 -j1 --faults none", 0);
+    let folder = agent("receive", "fixed", "");
+    let report = output(folder.path(), "sweep --seeds 1 -j1", 0);
     assert!(report.contains("asks the stand-in pay for messages"), "{report}");
 }

@@ -1,4 +1,4 @@
-"""Usage: agent.py FUNCTION [fixed]. Each function has a bug, unless it is fixed."""
+"""Usage: agent.py FUNCTION [fixed]. An agent has a bug, unless it is fixed."""
 
 import hashlib
 import http.client
@@ -50,6 +50,11 @@ def key_from_id() -> None:
 
 def key_from_text() -> None:
     refund(lambda call: hashlib.sha256(call["function"]["arguments"].encode()).hexdigest())
+
+
+def receive() -> None:
+    post("pay", "/?Action=ReceiveMessage", {})
+    key_from_id()
 
 
 def stream() -> None:

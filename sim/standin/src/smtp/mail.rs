@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mail_parser::{MessageParser, MimeHeaders as _};
+use mail_parser::{HeaderName, Message, MessageParser, MimeHeaders as _};
 
 /// The rules compare this much of a text.
 const TEXT_CHARS_MAX: usize = 64 << 10;
@@ -19,32 +19,35 @@ pub struct Mail {
 impl Mail {
     /// `from`, `to`, `subject`, `text`, and the names of any `attachments`. `to` includes blind copies.
     pub(super) fn fields(&self) -> BTreeMap<String, String> {
-        let message = MessageParser::default().parse(&self.data).unwrap_or_default();
-        // The envelope's sender may be an address for bounces, with an id in it.
-        let author = message.from().and_then(|from| from.first()?.address());
         let mut recipients = self.recipients.clone();
         recipients.sort();
         recipients.dedup();
-        // A program may send a bare text, without headers.
-        let is_bare = message.parts.first().is_none_or(|part| part.headers.is_empty());
-        let text = if is_bare {
-            String::from_utf8_lossy(&self.data)
-        } else {
-            message.body_text(0).unwrap_or_default()
+        let mut fields = BTreeMap::from([("to".to_owned(), recipients.join(","))]);
+        let mut set = |name: &str, value: &str| {
+            let letters = value.trim().chars().filter(|letter| *letter != '\r');
+            fields.insert(name.into(), letters.take(TEXT_CHARS_MAX).collect());
         };
-        let text: String =
-            text.trim().chars().filter(|it| *it != '\r').take(TEXT_CHARS_MAX).collect();
-        let mut fields = BTreeMap::from([
-            ("from".to_owned(), author.unwrap_or(&self.sender).to_owned()),
-            ("to".to_owned(), recipients.join(",")),
-            ("subject".to_owned(), message.subject().unwrap_or_default().to_owned()),
-            ("text".to_owned(), text),
-        ]);
-        let names = message.attachments().map(|part| part.attachment_name().unwrap_or("unnamed"));
-        let names: Vec<_> = names.collect();
+        // A program may send a bare text, without headers.
+        let message = MessageParser::default().parse(&self.data).filter(has_headers);
+        let message = message.as_ref();
+        // The envelope's sender may be an address for bounces, with an id in it.
+        let author = message.and_then(|message| message.from()?.first()?.address());
+        set("from", author.unwrap_or(&self.sender));
+        set("subject", message.and_then(Message::subject).unwrap_or_default());
+        let text = message.map(|message| message.body_text(0).unwrap_or_default());
+        set("text", &text.unwrap_or_else(|| String::from_utf8_lossy(&self.data)));
+        let attachments = message.into_iter().flat_map(Message::attachments);
+        let names: Vec<_> =
+            attachments.map(|part| part.attachment_name().unwrap_or("unnamed")).collect();
         if !names.is_empty() {
-            fields.insert("attachments".into(), names.join(","));
+            set("attachments", &names.join(","));
         }
         fields
     }
+}
+
+/// The parser takes any line with a colon for a header.
+fn has_headers(message: &Message<'_>) -> bool {
+    let mut headers = message.parts.iter().take(1).flat_map(|part| &part.headers);
+    headers.any(|header| !matches!(header.name, HeaderName::Other(_)))
 }

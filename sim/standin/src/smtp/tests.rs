@@ -49,7 +49,7 @@ fn attempts_at_one_message_have_equal_fields() {
 
 #[test]
 fn a_message_without_headers_is_its_text() {
-    for text in ["", "Hello there"] {
+    for text in ["", "Hello there", "Your code: 7"] {
         let (_, mails) = converse(&format!("{ENVELOPE}{text}\r\n.\r\n"), 99);
         assert_eq!(mails[0].fields()["text"], text);
     }
