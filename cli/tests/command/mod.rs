@@ -58,6 +58,7 @@ mod stand_in_rules;
 mod stand_ins;
 mod start_times;
 mod store_errors;
+mod stripe;
 mod system_files;
 mod timing;
 mod tls;

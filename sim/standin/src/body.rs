@@ -93,6 +93,12 @@ impl<'a> Input<'a> {
         (!is_temporary).then(|| owner.into())
     }
 
+    /// Whether the request is signed for S3.
+    pub(crate) fn is_for_s3(&self) -> bool {
+        let scope = self.request.header("Authorization").or(self.text("X-Amz-Credential"));
+        scope.is_some_and(|scope| scope.contains("/s3/aws4_request"))
+    }
+
     /// The segment that is this many places before the last one, without an extension for its format.
     pub(crate) fn segment_from_end(&self, places: usize) -> &str {
         self.segments.iter().nth_back(places).map_or("", |one| one.trim_end_matches(".json"))
@@ -116,7 +122,9 @@ fn decoded(request: &Request) -> Result<Vec<u8>, Response> {
     let result = match &*encoding {
         "gzip" => flate2::read::MultiGzDecoder::new(body).take(limit).read_to_end(&mut plain),
         "deflate" => flate2::read::ZlibDecoder::new(body).take(limit).read_to_end(&mut plain),
-        "aws-chunked" => return Ok(without_aws_chunks(body).unwrap_or_else(|| body.into())),
+        _ if encoding.contains("aws-chunked") => {
+            return Ok(without_aws_chunks(body).unwrap_or_else(|| body.into()));
+        }
         _ => return Ok(body.into()),
     };
     match result {

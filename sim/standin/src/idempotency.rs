@@ -7,7 +7,7 @@ use crate::body::{Format, Input};
 use crate::error::DefinitionError;
 use crate::message::{Response, is_header_name};
 use crate::words;
-use crate::write::{Fate, Write};
+use crate::write::{Fate, Role, Write};
 
 /// The time that a write takes. Its key is in use meanwhile.
 pub(crate) const WRITE_TIME: Duration = Duration::from_millis(5);
@@ -120,6 +120,13 @@ impl Keys {
             response.set_header("Idempotent-Replayed", "true");
             (Fate::Replayed, response)
         })
+    }
+
+    /// The role of the latest request with a write's key and operation.
+    pub(crate) fn role(&self, input: &Input<'_>, write: &Write) -> Option<Role> {
+        let entries = self.0.get(&(input.tenant(), write.key.clone()?))?;
+        let entry = entries.iter().rfind(|entry| entry.first.operation == write.operation)?;
+        Some(entry.first.role)
     }
 
     pub(crate) fn save(

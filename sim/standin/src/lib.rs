@@ -10,9 +10,11 @@ mod error;
 mod guess;
 mod idempotency;
 mod message;
+mod now;
 mod openapi;
 mod operation;
 mod precondition;
+mod provider;
 mod route;
 #[doc(hidden)]
 pub mod schema;

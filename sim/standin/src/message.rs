@@ -57,6 +57,12 @@ impl Response {
         Self::of(status, &json!({ "error": error, "code": code, "message": message, "ok": false }))
     }
 
+    /// An error of the API itself, after it has carried out a write. A retry with the same key gets it again.
+    pub(crate) fn saved_failure() -> Self {
+        let error = json!({ "type": "api_error", "message": "An unknown error occurred." });
+        Self::of(500, &json!({ "error": error }))
+    }
+
     pub(crate) fn set_header(&mut self, name: &str, value: &str) {
         self.headers.retain(|(own, _)| !own.eq_ignore_ascii_case(name));
         // A value may come from the request's body.
@@ -91,6 +97,7 @@ fn reason(status: u16) -> &'static str {
     match status {
         200 => "OK",
         201 => "Created",
+        303 => "See Other",
         304 => "Not Modified",
         400 => "Bad Request",
         404 => "Not Found",

@@ -18,6 +18,10 @@ pub(crate) struct Object {
     pub(crate) updates: Value,
     /// The type and the bytes of a `PUT`, until another write changes them.
     pub(crate) upload: Option<(String, Vec<u8>)>,
+    /// The `Content-Encoding` of those bytes, if they are stored as they were sent.
+    pub(crate) encoding: Option<String>,
+    /// The path of that `PUT`, as it was spelled.
+    pub(crate) segments: Vec<String>,
     pub(crate) is_deleted: bool,
 }
 
@@ -49,6 +53,12 @@ impl Store {
 
     pub(crate) fn next_number(&self) -> u32 {
         self.last_number + 1
+    }
+
+    /// A number for an object that a provider keeps.
+    pub(crate) fn issue(&mut self) -> u32 {
+        self.last_number += 1;
+        self.last_number
     }
 
     /// The path of the object whose id this is.
@@ -136,14 +146,19 @@ pub(crate) fn etag(version: u64) -> String {
 
 /// Whether `If-Match` and `If-None-Match` allow a request. An absent object has no version.
 pub(crate) fn meets_conditions(request: &Request, version: Option<u64>) -> bool {
-    let matches = |tags: &str| {
-        let mut tags = tags.split(',').map(|tag| tag.trim().trim_start_matches("W/"));
-        version.is_some_and(|own| {
-            tags.any(|tag| tag == "*" || tag.trim_matches('"').parse() == Ok(own))
-        })
-    };
-    request.header("If-Match").is_none_or(matches)
-        && !request.header("If-None-Match").is_some_and(matches)
+    let is_excluded = |tags: &str| has_tag(&tags.replace("W/", ""), version);
+    meets_if_match(request, version) && !request.header("If-None-Match").is_some_and(is_excluded)
+}
+
+/// Unlike `If-None-Match`, it is never met by a weak tag.
+pub(crate) fn meets_if_match(request: &Request, version: Option<u64>) -> bool {
+    request.header("If-Match").is_none_or(|tags| has_tag(tags, version))
+}
+
+fn has_tag(tags: &str, version: Option<u64>) -> bool {
+    let mut tags = tags.split(',').map(str::trim);
+    version
+        .is_some_and(|own| tags.any(|tag| tag == "*" || tag.trim_matches('"').parse() == Ok(own)))
 }
 
 /// Sets the fields of `patch`, and merges nested objects.

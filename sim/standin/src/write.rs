@@ -54,6 +54,8 @@ pub struct Answered {
     pub guess: Option<String>,
     /// The request, if only a guess says that it has no effect. No event reports it then.
     pub unwatched: Option<Box<Write>>,
+    /// Whether the stand-in has a provider that does not know the request, so that the generic store has answered.
+    pub is_fallback: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -52,7 +52,11 @@ impl StandIn {
 
     /// Creates a stand-in for Stripe, with its DNS names, idempotency keys, objects and events.
     pub fn stripe(name: &str) -> Self {
-        let mut stand_in = Self::new(name).alias("api.stripe.com");
+        // The others have the pages on which a test plays the customer.
+        let names = ["api", "checkout", "billing", "invoice", "hooks"]
+            .map(|name| format!("{name}.stripe.com"));
+        let mut stand_in =
+            names.iter().fold(Self::new(name), |stand_in, name| stand_in.alias(name));
         Arc::make_mut(&mut stand_in.definition).provider = Provider::Stripe;
         stand_in.idempotency(Idempotency::header("Idempotency-Key"))
     }

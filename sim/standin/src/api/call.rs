@@ -82,6 +82,12 @@ impl<'a> Call<'a> {
                 let is_object = words::is_id(object) || words::is_plural(input.segment_from_end(2));
                 (is_object && object.matches('/').count() > 1).then(|| object.into())
             }
+            // The tags and the permissions of a key are not its content, and `x-id` names only the operation.
+            (Style::Rest, _) if input.is_for_s3() => {
+                let mut parts = ["tagging", "acl", "uploadId"].into_iter();
+                let part = parts.find(|name| input.query.get(name).is_some());
+                Some(part.map_or_else(|| own_path.clone(), |part| format!("{own_path}?{part}")))
+            }
             // `DELETE /members?id=7` does not delete the collection.
             (Style::Rest, _) => {
                 let mut query = input.query.clone();
@@ -263,7 +269,11 @@ impl<'a> Call<'a> {
         let mut response = match upload {
             Some((content_type, bytes)) if operation.action == Action::Read => {
                 is_guess = false;
-                Response::new(status, content_type, bytes.clone())
+                let mut response = Response::new(status, content_type, bytes.clone());
+                if let Some(encoding) = object.and_then(|object| object.encoding.as_ref()) {
+                    response.set_header("Content-Encoding", encoding);
+                }
+                response
             }
             // An S3 client takes any body that is not XML for an error.
             _ if content.is_none()
@@ -289,7 +299,7 @@ impl<'a> Call<'a> {
         self.route.and_then(|route| route.pattern.matches(&self.input.segments)).unwrap_or_default()
     }
 
-    fn variables(&self, object: Option<&Object>, items: &[Value]) -> Value {
+    pub(super) fn variables(&self, object: Option<&Object>, items: &[Value]) -> Value {
         if self.route.is_none() {
             return Value::Null;
         }

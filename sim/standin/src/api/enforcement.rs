@@ -55,7 +55,7 @@ impl Api {
     }
 
     /// Whether a route or the description gives an object that was never written a version of its own.
-    fn may_have_shown(&self, call: &Call<'_>) -> bool {
+    pub(super) fn may_have_shown(&self, call: &Call<'_>) -> bool {
         self.definition.description.is_some()
             || self.definition.routes.iter().any(|route| route.shows(&call.input.segments))
     }

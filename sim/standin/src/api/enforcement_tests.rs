@@ -17,7 +17,7 @@ impl Client {
         let definition = Definition {
             routes: routes.into_iter().collect(),
             idempotency: Some(Idempotency::field("key")),
-            description: None,
+            ..Definition::default()
         };
         Self { api: Api::new("api", Arc::new(definition)), seconds: 0 }
     }

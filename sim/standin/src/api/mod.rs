@@ -6,11 +6,15 @@ mod enforcement;
 mod enforcement_tests;
 #[cfg(test)]
 mod limit_tests;
+mod provided;
+mod s3;
+#[cfg(test)]
+mod standard_tests;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,9 +23,11 @@ use serde_json::{Map, Value, json};
 use crate::body::{Format, Input};
 use crate::idempotency::{Idempotency, Keys, WRITE_TIME};
 use crate::message::{Request, Response};
+pub use crate::now::Now;
 use crate::openapi::OpenApi;
 use crate::operation::{self, Action, Style};
 use crate::precondition::Unmet;
+use crate::provider::{self, Service};
 use crate::route::Route;
 use crate::store::{self, Object, Store};
 use crate::webhook::{WebhookEvent, Webhooks};
@@ -60,13 +66,6 @@ impl Definition {
     }
 }
 
-#[derive(Clone, Copy)]
-#[doc(hidden)]
-pub struct Now {
-    pub since_start: Duration,
-    pub unix_s: i64,
-}
-
 #[doc(hidden)]
 pub struct Answer {
     pub response: Response,
@@ -88,11 +87,19 @@ pub struct Api {
     requests: u32,
     /// The events that have not been taken yet.
     events: Vec<WebhookEvent>,
+    service: Option<Service>,
+    /// The clients whose next write gets a 500.
+    failing: BTreeSet<IpAddr>,
 }
 
 impl Api {
     pub fn new(name: &str, definition: Arc<Definition>) -> Self {
         Self {
+            service: match definition.provider {
+                Provider::Generic => None,
+                Provider::Stripe => Some(provider::stripe()),
+            },
+            failing: BTreeSet::new(),
             definition,
             store: Store::new(name),
             keys: Keys::default(),
@@ -112,11 +119,35 @@ impl Api {
 
     /// The time since the start at which an object changes without a request, as when a buyer pays.
     pub fn next_change(&self) -> Option<Duration> {
-        None
+        self.service.as_ref()?.next_change()
     }
 
     /// Makes the changes that are due.
-    pub fn advance(&mut self, _now: Now) {}
+    pub fn advance(&mut self, now: Now) {
+        self.advance_with(now, &|_| true);
+    }
+
+    /// Makes the changes that are due, but a buyer pays only once the id of the session `has_reached_client`.
+    pub fn advance_with(&mut self, now: Now, has_reached_client: &dyn Fn(&str) -> bool) {
+        if let Some(service) = &mut self.service {
+            let routes = &self.definition.routes;
+            self.events.extend(service.advance(&mut self.store, routes, now, has_reached_client));
+        }
+    }
+
+    /// Answers the client's next write that is carried out with a 500, and saves that under the write's key.
+    pub fn fail_next_write(&mut self, client: IpAddr) {
+        self.failing.insert(client);
+    }
+
+    fn fail_if_due(&mut self, write: &Write, response: &mut Response) {
+        if write.has_landed() && self.failing.remove(&write.peer.ip()) {
+            *response = Response::saved_failure();
+            if self.definition.provider == Provider::Stripe {
+                response.set_header("Stripe-Should-Retry", "false");
+            }
+        }
+    }
 
     /// Carries out a request at once.
     ///
@@ -134,6 +165,9 @@ impl Api {
         let call = Call::new(input, routes, description.as_ref(), &self.store, now.unix_s);
         self.requests += 1;
         let mut write = call.write(self.requests, peer, idempotency.as_ref());
+        if let Some(endpoint) = self.endpoint_for(&call) {
+            return Ok(self.provide(endpoint, &call, write, now));
+        }
         let settled = self.settle(&call, &mut write, now);
         let (mut delay, mut event) = (Duration::ZERO, None);
         let reply = if let Some((fate, response)) = settled {
@@ -145,7 +179,9 @@ impl Api {
                 call.reply(None, &[])
             } else if call.operation.action.writes() {
                 delay = WRITE_TIME;
-                self.change(&call, &mut write)
+                let mut reply = self.change(&call, &mut write);
+                self.fail_if_due(&write, &mut reply.response);
+                reply
             } else if matches!(call.operation.action, Action::Completion | Action::Token)
                 && call.route.is_some_and(Route::shows_id)
             {
@@ -158,12 +194,14 @@ impl Api {
             reply
         };
         self.advance_fence(&write);
-        let Reply { response, guess, .. } = reply;
+        let Reply { mut response, guess, .. } = reply;
+        s3::translate(&call, &mut response);
         let (operation, role, status) = (write.operation.clone(), write.role, response.status);
         let is_unwatched = !write.is_watched() && write.basis == Basis::Guessed;
         let unwatched = is_unwatched.then(|| Box::new(write.clone()));
-        let answered =
-            Answered { operation, role, status, route: call.route_index, guess, unwatched };
+        let route = call.route_index;
+        let is_fallback = self.service.is_some() && route.is_none();
+        let answered = Answered { operation, role, status, route, guess, unwatched, is_fallback };
         let write = write.is_watched().then_some(write);
         Ok(Answer { response, delay, answered, write, event })
     }
@@ -195,6 +233,7 @@ impl Api {
         let path = call.path.as_ref().filter(|_| call.operation.action.writes())?;
         let version = match self.store.get(path) {
             Some(object) => (!object.is_deleted).then_some(object.version),
+            None if request.header("If-Match") == Some("*") && !self.may_have_shown(call) => None,
             // A route may have shown the object, with this version.
             None => request.header("If-Match").map(|_| 0),
         };
@@ -208,6 +247,7 @@ impl Api {
         stored.is_some_and(|object| object.is_deleted)
             && action.writes()
             && action != Action::Replace
+            && !(action == Action::Delete && call.input.is_for_s3())
             && call.operation.style == Style::Rest
             && call.route.is_none_or(|route| route.status.is_none())
     }
@@ -217,6 +257,7 @@ impl Api {
         let stored = call.path.as_ref().and_then(|path| self.store.get(path));
         let stored = stored.filter(|_| action != Action::Create);
         let is_new = stored.is_none_or(|object| object.is_deleted);
+        let former_upload = stored.filter(|_| input.is_for_s3()).and_then(|it| it.upload.clone());
         let mut object = stored.cloned().unwrap_or_else(|| call.blank(self.store.next_number()));
         if action == Action::Replace {
             object = Object { version: object.version, ..call.blank(object.number) };
@@ -232,6 +273,9 @@ impl Api {
         object
             .upload
             .take_if(|_| input.format == Format::Form || input.format == Format::Json && has_id);
+        if action == Action::Replace && input.is_for_s3() {
+            s3::keep_upload(call, &mut object, former_upload);
+        }
         store::merge(&mut object.fields, &call.arguments);
         if action != Action::Create {
             store::merge(&mut object.updates, &call.arguments);
@@ -278,6 +322,9 @@ impl Api {
             let items = self.store.select(&self.store.path(parent), true, input);
             return call.reply(None, &items);
         }
+        if let Some(reply) = s3::read(&self.store, call) {
+            return reply;
+        }
         let path = self.store.path(&input.segments);
         let [last, parent] = [0, 1].map(|places| input.segment_from_end(places));
         let is_collection =
@@ -285,8 +332,12 @@ impl Api {
         match self.store.get(&path) {
             Some(object) if object.is_deleted => Reply::certain(not_found()),
             Some(object) if !store::meets_conditions(input.request, Some(object.version)) => {
-                let status = if input.request.header("If-Match").is_some() { 412 } else { 304 };
-                Reply::certain(Response::of(status, &json!({})))
+                if !store::meets_if_match(input.request, Some(object.version)) {
+                    return Reply::certain(Response::of(412, &json!({})));
+                }
+                let mut response = Response::of(304, &json!({}));
+                response.set_header("ETag", &store::etag(object.version));
+                Reply::certain(response)
             }
             Some(object) => call.reply(Some(object), &[]),
             None if parent == "search" => call.reply(None, &self.store.select("", true, input)),

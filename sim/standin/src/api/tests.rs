@@ -5,7 +5,7 @@ use std::io::Write as _;
 use super::*;
 
 pub(super) struct Client {
-    api: Api,
+    pub(super) api: Api,
     now: Duration,
 }
 

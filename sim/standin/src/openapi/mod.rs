@@ -1,5 +1,7 @@
 //! Routes and responses from an `OpenAPI` description.
 
+mod paths;
+
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::sync::{Arc, OnceLock};
 use std::{fmt, ptr};
@@ -25,13 +27,15 @@ const SERVERS_MAX: usize = 1_000;
 
 /// A description of an API in `OpenAPI` 3 or Swagger 2. Clones share it.
 #[derive(Clone)]
-pub struct OpenApi(Arc<(Value, Vec<Entry>)>);
+pub struct OpenApi(Arc<(Value, Vec<Entry>, Vec<Pattern>)>);
 
 struct Entry {
     method: String,
     /// The key in `paths`.
     path: String,
     pattern: Pattern,
+    /// Whether its last variable may have slashes.
+    is_open: bool,
     /// Made for the first request, and shared by all runs.
     example: OnceLock<Option<Value>>,
 }
@@ -40,6 +44,8 @@ struct Entry {
 pub(crate) struct Described<'a> {
     pub(crate) label: String,
     pub(crate) status: u16,
+    /// The path of the request.
+    path: String,
     root: &'a Value,
     response: &'a Value,
     example: &'a OnceLock<Option<Value>>,
@@ -102,6 +108,9 @@ impl OpenApi {
                 method: method.to_uppercase(),
                 path: path.clone(),
                 pattern: pattern.clone(),
+                is_open: paths::ends_openly(path, [item, &item[*method]], |it| {
+                    follow(&root, it).ok()
+                }),
                 example: OnceLock::new(),
             }));
             if entries.len() > OPERATIONS_MAX {
@@ -114,7 +123,8 @@ impl OpenApi {
         if entries.is_empty() {
             return Err(invalid("paths", "expected at least one operation"));
         }
-        Ok(Self(Arc::new((root, entries))))
+        let bases = paths::bases(&root, SERVERS_MAX);
+        Ok(Self(Arc::new((root, entries, bases))))
     }
 
     /// The DNS names of the API's servers.
@@ -130,10 +140,9 @@ impl OpenApi {
     }
 
     pub(crate) fn find(&self, input: &Input<'_>, name: Option<&str>) -> Option<Described<'_>> {
-        let (root, entries) = &*self.0;
-        let bases = self.urls().chain(root["basePath"].as_str()).chain([""]);
+        let (root, entries, bases) = &*self.0;
         let mut tried_lengths = BTreeSet::new();
-        let (base, entry) = bases.map(Pattern::new).find_map(|base| {
+        let (base, entry) = bases.iter().find_map(|base| {
             let (start, rest) = input.segments.split_at_checked(base.segments())?;
             if !base.is_match(start) || !tried_lengths.insert(start.len()) {
                 return None;
@@ -142,9 +151,10 @@ impl OpenApi {
                 // Descriptions of AWS tell operations apart as in `/#Action=SendMessage`.
                 let own_name =
                     entry.path.split_once('#').and_then(|(_, it)| words::tokens(it).last());
+                let length = if entry.is_open { entry.pattern.segments() } else { rest.len() };
                 entry.method == input.request.method
                     && own_name.zip(name).is_none_or(|(own, name)| own == name)
-                    && entry.pattern.is_match(rest)
+                    && rest.get(..length).is_some_and(|start| entry.pattern.is_match(start))
             });
             Some((base, matching.max_by_key(|entry| (entry.pattern.specificity(), &entry.path))?))
         })?;
@@ -153,6 +163,7 @@ impl OpenApi {
         Some(Described {
             label: format!("{}{}", base.label()?.trim_end_matches('/'), entry.pattern.label()?),
             status: status.parse().ok().filter(|code| (200..300).contains(code)).unwrap_or(200),
+            path: input.request.target.split('?').next().unwrap_or_default().into(),
             root,
             response: follow(root, response).ok()?,
             example: &entry.example,
@@ -173,6 +184,8 @@ impl Described<'_> {
         end_pagination(&mut body);
         if let Some(object) = object.filter(|_| body.is_object()) {
             let (example_id, mut fields) = (body["id"].clone(), object.fields.clone());
+            let number = (action == Action::Create).then_some(object.number);
+            paths::relocate(&mut body, &self.label, &self.path, number);
             if action == Action::Create {
                 identify(&mut body, object.number, 0);
                 if fields["id"] == object.number.to_string().as_str() && !example_id.is_null() {
@@ -203,8 +216,14 @@ impl Described<'_> {
         let content = &self.response["content"];
         let media = json(content).map_or(self.response, |name| &content[name]);
         let named = media["examples"].as_object().and_then(|examples| {
-            let (name, first) =
-                examples.iter().min_by_key(|(name, _)| (*name != "default", *name))?;
+            // A path that ends in a variable usually names one object.
+            let is_odd = |example| {
+                self.label.ends_with('}')
+                    && follow(self.root, example).is_ok_and(|example| example["value"].is_array())
+            };
+            let (name, first) = examples
+                .iter()
+                .min_by_key(|(name, example)| (*name != "default", is_odd(example), *name))?;
             // Swagger 2 names its examples by their media types.
             if name.contains('/') {
                 Some(first)

@@ -1,0 +1,67 @@
+//! `service = "stripe"` in system files. Each bug has a correct twin.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+
+use super::{folder, holdover, text};
+
+const FILE: &str = "name = 'shop'\n[hosts.stripe]\nservice = 'stripe'\n\
+    [clients.app]\ncommand = ['python3', 'app.py']\nafter = 'stripe'\n";
+
+const PRELUDE: &str = r#"import http.client, json
+def post(path, form, key=None):
+    connection = http.client.HTTPConnection("api.stripe.com", timeout=2)
+    headers = {"Content-Type": "application/x-www-form-urlencoded"} | ({"Idempotency-Key": key} if key else {})
+    connection.request("POST", "/v1/" + path, form, headers)
+    return json.load(connection.getresponse())
+def retry(attempt):
+    while True:
+        try:
+            return attempt()
+        except OSError:
+            pass
+def prepare():
+    return post("payment_intents", "amount=500&currency=usd")["id"]
+def confirm(intent):
+    return post(f"payment_intents/{intent}/confirm", "payment_method=pm_card_visa")
+"#;
+
+/// Runs a script, and loses the response to its first such request.
+fn report(script: &str, request: &str) -> String {
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), FILE).unwrap();
+    fs::write(folder.path().join("app.py"), [PRELUDE, script].concat()).unwrap();
+    let fault = format!("lose a response stripe -> app before the response to {request}");
+    let output = holdover(folder.path(), &["run", "--fault", &fault]);
+    text(&output.stderr) + &text(&output.stdout)
+}
+
+#[track_caller]
+fn assert_holds(report: &str) {
+    assert!(report.contains("rule effect-once: holds") && !report.contains("QUESTION"), "{report}");
+}
+
+#[test]
+fn a_second_intent_is_a_duplicate_only_if_it_is_paid() {
+    const CONFIRM: &str = "POST /v1/payment_intents/{id}/confirm";
+    let buggy = "retry(lambda: confirm(prepare()))";
+    let failure = report(buggy, CONFIRM);
+    assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
+    assert_holds(&report(buggy, "POST /v1/payment_intents"));
+    assert_holds(&report("intent = retry(prepare)\nretry(lambda: confirm(intent))", CONFIRM));
+}
+
+#[test]
+fn a_whole_refund_makes_up_for_a_duplicate() {
+    let script = |refund: &str| {
+        format!(
+            "intents = []\nretry(lambda: intents.append(prepare()) or confirm(intents[-1]))\n\
+             for intent in intents[:-1]: post('refunds', f'payment_intent={{intent}}{refund}')"
+        )
+    };
+    let request = "POST /v1/payment_intents/{id}/confirm";
+    assert_holds(&report(&script(""), request));
+    let failure = report(&script("&amount=100"), request);
+    assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
+}
