@@ -195,7 +195,7 @@ impl Api {
         };
         self.advance_fence(&write);
         let Reply { mut response, guess, .. } = reply;
-        s3::translate(&call, &mut response);
+        s3::translate(&self.store, &call, &mut response);
         let (operation, role, status) = (write.operation.clone(), write.role, response.status);
         let is_unwatched = !write.is_watched() && write.basis == Basis::Guessed;
         let unwatched = is_unwatched.then(|| Box::new(write.clone()));
@@ -231,9 +231,10 @@ impl Api {
     fn unmet_tag(&self, call: &Call<'_>) -> Option<Unmet> {
         let request = call.input.request;
         let path = call.path.as_ref().filter(|_| call.operation.action.writes())?;
+        let needs_object = request.header("If-Match") == Some("*") || call.input.is_for_s3();
         let version = match self.store.get(path) {
             Some(object) => (!object.is_deleted).then_some(object.version),
-            None if request.header("If-Match") == Some("*") && !self.may_have_shown(call) => None,
+            None if needs_object && !self.may_have_shown(call) => None,
             // A route may have shown the object, with this version.
             None => request.header("If-Match").map(|_| 0),
         };

@@ -26,9 +26,12 @@ impl Api {
                 || route.status >= Some(400)
                 || route.has_precondition()
         });
-        let endpoint = self.service.as_ref()?.endpoint(&call.input)?;
+        let service = self.service.as_ref()?;
+        let endpoint = service.endpoint(&call.input)?;
         let own_path = self.store.path(&call.input.segments);
-        let is_stored = endpoint.request.ends_with("{id}") && self.store.get(&own_path).is_some();
+        let is_stored = endpoint.request.ends_with("{id}")
+            && self.store.get(&own_path).is_some()
+            && !service.has_object(call.input.segment_from_end(0));
         (!is_answered && !is_stored).then_some(endpoint)
     }
 
@@ -127,6 +130,10 @@ fn describe(write: &mut Write, endpoint: &Endpoint, call: &Call<'_>) {
     write.role = call.route.and_then(|route| route.role).unwrap_or(role);
     write.basis = Basis::Declared;
     write.reverses = false;
+    // Only changes of state need the name of their action, to tell which came last.
+    if endpoint.class == Class::Pay && call.input.field("action").is_none() {
+        write.parameters.remove("action");
+    }
     write.change = match endpoint.class {
         Class::Create | Class::Pay => Change::Adds,
         Class::Delete => Change::Deletes,

@@ -53,11 +53,13 @@ pub(super) fn keep_upload(call: &Call<'_>, object: &mut Object, former: Option<(
 }
 
 /// Turns the store's own response into S3's.
-pub(super) fn translate(call: &Call<'_>, response: &mut Response) {
+pub(super) fn translate(store: &Store, call: &Call<'_>, response: &mut Response) {
     if !call.input.is_for_s3() || call.presumes_object() {
         return;
     }
+    let stored = store.get(&store.path(&call.input.segments));
     match response.status {
+        412 if stored.is_none_or(|object| object.is_deleted) => *response = error(404),
         404 | 412 => *response = error(response.status),
         200 if call.input.request.method == "DELETE" => response.status = 204,
         _ => {}

@@ -45,6 +45,7 @@ fn s3_lists_keys_and_names_its_errors() {
     assert_eq!(send("GET /b/daily/a.json", "").1, "one");
     assert!(send("PUT /b/c|If-None-Match: *", "x").1.contains("<Code>PreconditionFailed<"));
     assert!(send("GET /b/daily/totals", "").1.contains("<Code>NoSuchKey<"));
+    assert_eq!(send("PUT /b/new|If-Match: \"0\"", "x").0, 404);
     assert_eq!(send("HEAD /b", "").0, 200);
     let listing = send("GET /b?list-type=2&prefix=daily/", "").1;
     assert!(

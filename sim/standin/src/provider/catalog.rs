@@ -38,6 +38,8 @@ pub(super) struct Types {
     pub(super) object: String,
     pub(super) list: String,
     pub(super) lower_case: String,
+    /// Those that no response repeats.
+    pub(super) dropped: String,
     /// The objects that have all these fields, even if a request gives only some.
     pub(super) records: BTreeMap<String, String>,
 }

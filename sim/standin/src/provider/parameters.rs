@@ -64,6 +64,9 @@ fn object(types: &Types, name: &str, value: &Value, depth: usize) -> Refusable {
         fields.insert(key.into(), Value::Null);
     }
     for (key, child) in words::children(value) {
+        if name != "metadata" && is_among(&key, &types.dropped) {
+            continue;
+        }
         let field =
             if name == "metadata" { string(&key, child)? } else { any(types, &key, child, depth)? };
         fields.insert(key, field);

@@ -57,6 +57,10 @@ impl Service {
         self.catalog.endpoint(&input.request.method, &input.segments)
     }
 
+    pub(crate) fn has_object(&self, id: &str) -> bool {
+        self.ledger.account_of(id).is_some()
+    }
+
     /// Carries out a request with this idempotency key.
     pub(crate) fn handle(
         &mut self,

@@ -113,6 +113,8 @@ fn a_route_replaces_only_what_it_sets() {
         2_900
     );
     assert_eq!(shop.error("POST /v1/refunds", "").0, 429);
+    shop.send(&format!("POST /v1/customers/{}/archive", text(&id)), "");
+    assert_eq!(shop.call(&format!("GET /v1/customers/{}", text(&id)), "")["object"], "customer");
     let unknown = shop.send("POST /v1/coupons", "percent_off=5").answered;
     assert!(unknown.is_fallback && unknown.role == Role::Effect && !answer.answered.is_fallback);
 }
