@@ -27,7 +27,9 @@ pub(super) fn apply(
     }
     let mut preparation = Preparation::new();
     for (_, name, host) in file.host_tables().filter(|(_, name, _)| members.contains(name)) {
-        if let Some(stand_in) = stand_ins.iter().find(|one| one.name() == name).cloned() {
+        if let Some(stand_in) =
+            stand_ins.iter().find(|one| one.name() == name).cloned().map(StandIn::without_webhooks)
+        {
             let identity = stand_in_identity(
                 source,
                 name,

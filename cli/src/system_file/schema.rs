@@ -255,6 +255,9 @@ pub(super) struct Idempotency {
     /// The time after which a key is forgotten. The default is "24h".
     #[schemars(with = "Option<String>")]
     pub(super) keep: Option<Scalar>,
+    /// Whether the API saves a 500 of its own under the key, as Stripe does, so that no retry succeeds.
+    #[serde(default, rename = "saves-errors")]
+    pub(super) saves_errors: bool,
 }
 
 #[derive(JsonSchema)]

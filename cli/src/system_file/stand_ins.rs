@@ -144,7 +144,7 @@ fn idempotency(table: &schema::Idempotency) -> Result<Idempotency, String> {
     };
     keys.check().map_err(|error| error.to_string())?;
     let keep = table.keep.as_ref().map(|time| crate::duration::parse(&time.to_string()));
-    Ok(keep.transpose()?.into_iter().fold(keys, Idempotency::keep))
+    Ok(keep.transpose()?.into_iter().fold(keys, Idempotency::keep).saves_errors(table.saves_errors))
 }
 
 fn route(table: &schema::Route, host: &Host) -> Result<Route, Invalid> {

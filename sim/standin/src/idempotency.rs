@@ -7,7 +7,7 @@ use crate::body::{Format, Input};
 use crate::error::DefinitionError;
 use crate::message::{Response, is_header_name};
 use crate::words;
-use crate::write::{Fate, Write};
+use crate::write::{Fate, Role, Write};
 
 /// The time that a write takes. Its key is in use meanwhile.
 pub(crate) const WRITE_TIME: Duration = Duration::from_millis(5);
@@ -20,23 +20,36 @@ pub struct Idempotency {
     name: String,
     is_header: bool,
     keep: Duration,
+    saves_errors: bool,
 }
 
 impl Idempotency {
     /// The key is in this header, such as `Idempotency-Key`.
     pub fn header(name: &str) -> Self {
-        Self { name: name.into(), is_header: true, keep: KEEP }
+        Self { name: name.into(), is_header: true, keep: KEEP, saves_errors: false }
     }
 
     /// The key is in this field of the body or query. It may be a dotted path.
     pub fn field(name: &str) -> Self {
-        Self { name: name.into(), is_header: false, keep: KEEP }
+        Self { name: name.into(), is_header: false, keep: KEEP, saves_errors: false }
     }
 
     /// Sets the time after its first use at which a key is forgotten. The default is 24 hours.
     #[must_use]
     pub fn keep(self, keep: Duration) -> Self {
         Self { keep, ..self }
+    }
+
+    /// Says whether the API saves a 500 of its own under the key, as Stripe does, so that no retry succeeds. A sweep
+    /// then tries that fault. The default is `false`.
+    #[must_use]
+    pub fn saves_errors(self, saves_errors: bool) -> Self {
+        Self { saves_errors, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn has_saved_errors(&self) -> bool {
+        self.saves_errors
     }
 
     /// Fails if no request could have the key.
@@ -120,6 +133,13 @@ impl Keys {
             response.set_header("Idempotent-Replayed", "true");
             (Fate::Replayed, response)
         })
+    }
+
+    /// The role of the latest request with a write's key and operation.
+    pub(crate) fn role(&self, input: &Input<'_>, write: &Write) -> Option<Role> {
+        let entries = self.0.get(&(input.tenant(), write.key.clone()?))?;
+        let entry = entries.iter().rfind(|entry| entry.first.operation == write.operation)?;
+        Some(entry.first.role)
     }
 
     pub(crate) fn save(

@@ -11,9 +11,11 @@ mod guess;
 mod idempotency;
 mod message;
 mod model;
+mod now;
 mod openapi;
 mod operation;
 mod precondition;
+mod provider;
 mod route;
 #[doc(hidden)]
 pub mod schema;

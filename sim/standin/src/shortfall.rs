@@ -7,8 +7,8 @@ use crate::message::Request;
 use crate::operation::Operation;
 
 /// The parameters with which S3 lists objects, uploads one in parts or deletes several.
-const STORE_PARAMETERS: [&str; 7] =
-    ["list-type", "prefix", "delimiter", "versions", "uploads", "uploadId", "delete"];
+const STORE_PARAMETERS: [&str; 6] =
+    ["prefix", "delimiter", "versions", "uploads", "uploadId", "delete"];
 
 /// The kind of server that a request needs. Watchers receive it as `Sight::Shown`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -17,7 +17,7 @@ const STORE_PARAMETERS: [&str; 7] =
 pub enum Shortfall {
     /// It asks for messages, which a stand-in never delivers.
     Queue,
-    /// It does more than put, get or delete one whole object.
+    /// It does more than put, get, list or delete whole objects.
     ObjectStore,
 }
 
@@ -40,7 +40,9 @@ impl Shortfall {
         let needs_store = STORE_PARAMETERS.iter().any(|name| input.query.get(name).is_some())
             || has_header("X-Amz-Copy-Source")
             || has_header("Range");
-        (is_s3 && needs_store).then_some(Self::ObjectStore)
+        // The store answers the second version of a listing.
+        let is_listing = input.query.get("list-type").is_some();
+        (is_s3 && needs_store && !is_listing).then_some(Self::ObjectStore)
     }
 }
 
@@ -72,7 +74,8 @@ mod tests {
     #[test]
     fn a_whole_object_needs_no_store() {
         let signed = ("Authorization", "AWS4-HMAC-SHA256 Credential=a/20260101/eu/s3/aws4_request");
-        assert_eq!(of("GET /bucket?list-type=2", signed), Some(Shortfall::ObjectStore));
+        assert_eq!(of("GET /bucket?prefix=a", signed), Some(Shortfall::ObjectStore));
+        assert_eq!(of("GET /bucket?list-type=2&prefix=a", signed), None);
         assert_eq!(of("POST /bucket/a?uploads", signed), Some(Shortfall::ObjectStore));
         assert_eq!(of("PUT /bucket/a", signed), None);
         assert_eq!(of("GET /users?prefix=a", ("Authorization", "Bearer a")), None);

@@ -143,6 +143,9 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
              not checked for lost work or data",
             operation.escape_debug()
         ),
+        Fact::Fallback => format!(
+            "note: {host} does not know `{operation}`, so the generic stand-in has guessed its response, and sent no event. To give the real API's, {route}"
+        ),
         Fact::Route => format!("warning: no request matched the route `{operation}` of {host}"),
         Fact::Uncounted => format!(
             "warning: effect-once did not check {request}, because fault-free runs repeat it a varying \

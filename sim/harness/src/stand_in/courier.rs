@@ -13,8 +13,8 @@ use holdover_wire::http1::{Message, Method, Piece, Reader};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::sync::mpsc;
 
+use super::clock::now;
 use super::deliveries::{DeliveryStep, Progress};
-use super::host::now;
 use crate::time::{sleep, timeout};
 use crate::world;
 

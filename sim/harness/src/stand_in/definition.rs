@@ -1,6 +1,9 @@
 //! The settings of a stand-in.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::num::NonZeroU16;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use holdover_standin::{
@@ -9,6 +12,7 @@ use holdover_standin::{
 };
 
 use super::rules::DefaultRule;
+use super::surroundings::Surroundings;
 use super::{host, mail_host};
 use crate::random::between;
 use crate::world::{World, random};
@@ -68,9 +72,13 @@ impl StandIn {
 
     /// Creates a stand-in for Stripe, with its DNS names, idempotency keys, objects and events.
     pub fn stripe(name: &str) -> Self {
-        let mut stand_in = Self::new(name).alias("api.stripe.com");
+        // The others have the pages on which a test plays the customer.
+        let names = ["api", "checkout", "billing", "invoice", "hooks"]
+            .map(|name| format!("{name}.stripe.com"));
+        let mut stand_in =
+            names.iter().fold(Self::new(name), |stand_in, name| stand_in.alias(name));
         Arc::make_mut(&mut stand_in.definition).provider = Provider::Stripe;
-        stand_in.idempotency(Idempotency::header("Idempotency-Key"))
+        stand_in.idempotency(Idempotency::header("Idempotency-Key").saves_errors(true))
     }
 
     /// Creates a stand-in for a language model, with the DNS names and APIs of `OpenAI` and Anthropic. Without
@@ -178,7 +186,7 @@ impl StandIn {
 
     /// Whether a 500 of its own stays under an idempotency key.
     pub(crate) fn saves_errors(&self) -> bool {
-        self.definition.provider == Provider::Stripe
+        self.definition.idempotency.as_ref().is_some_and(Idempotency::has_saved_errors)
     }
 
     /// Whether a default rule judges its writes.
@@ -193,6 +201,13 @@ impl StandIn {
                 DefaultRule::SameData => self.checks_data,
                 DefaultRule::EffectRecorded => false,
             }
+    }
+
+    /// Sends no events, for a world that lacks their endpoint.
+    #[doc(hidden)]
+    pub fn without_webhooks(mut self) -> Self {
+        Arc::make_mut(&mut self.definition).webhooks = None;
+        self
     }
 
     /// Leaves its writes to the system's own rules.
@@ -210,8 +225,24 @@ impl StandIn {
     /// Adds only the host, without its rules and fault model.
     #[doc(hidden)]
     pub fn add_to(&self, world: &mut World) {
+        self.add_beside(&[], world);
+    }
+
+    /// Likewise, in a system with `all` these stand-ins.
+    pub(crate) fn add_beside(&self, all: &[Self], world: &mut World) {
+        let mut audience = BTreeSet::new();
+        if self.definition.provider == Provider::Stripe {
+            // A buyer gets the address of a payment page in a response, or in a message that an API delivers.
+            audience.extend(
+                world.hosts().into_iter().filter(|host| host.is_client).map(|host| host.name),
+            );
+            audience.extend(
+                all.iter().map(|other| other.name.clone()).filter(|name| *name != self.name),
+            );
+        }
+        let surroundings = Surroundings::watch(world, &self.name, audience);
         let own = self.clone();
-        world.built_in_host(&self.name, move || own.clone().serve());
+        world.built_in_host(&self.name, move || own.clone().serve(Rc::clone(&surroundings)));
         for alias in &self.aliases {
             world.alias(alias, [&self.name]);
         }
@@ -220,7 +251,7 @@ impl StandIn {
         }
     }
 
-    async fn serve(self) {
+    async fn serve(self, surroundings: Rc<RefCell<Surroundings>>) {
         let Self { name, definition, port, server, replies, enable_tls, .. } = self;
         if server == Server::Mail {
             return mail_host::serve(Mailbox::new(definition), enable_tls.is_some(), port).await;
@@ -231,6 +262,6 @@ impl StandIn {
             Model::new(Arc::clone(&definition), replies, seed)
         });
         let endpoint = definition.webhooks.clone();
-        host::serve(Api::new(&name, definition), model, endpoint, port).await;
+        host::serve(Api::new(&name, definition), model, endpoint, port, surroundings).await;
     }
 }

@@ -83,6 +83,8 @@ pub(crate) enum Fact {
     UnhandledWebhook {
         outcome: String,
     },
+    /// The stand-in of a provider does not know the route, so the generic store has answered.
+    Fallback,
     /// A provider has given up on this type of event.
     LostWebhook,
     /// The workload writes this table, and its rows are compared. The facts from here on are about databases.
@@ -171,9 +173,12 @@ impl FactWatch {
     }
 
     fn add_request(&mut self, at_ns: u64, stand_in: &StandIn, answered: &Answered) {
-        let Answered { operation, role, status, route, guess, .. } = answered.clone();
+        let Answered { operation, role, status, route, guess, is_fallback, .. } = answered.clone();
         let host = &stand_in.name;
         self.add(host, &operation, Fact::Received(role));
+        if is_fallback && route.is_none() {
+            self.add(host, &operation, Fact::Fallback);
+        }
         if route.is_some_and(|index| stand_in.definition.declares_harmless(index)) {
             self.add(host, &operation, Fact::DeclaredHarmless);
         }

@@ -9,17 +9,18 @@ use std::time::Duration;
 
 use holdover_engine::net::{TcpListener, TcpStream};
 use holdover_standin::{
-    Answer, Answered, Api, BODY_BYTES_MAX, Model, Now, Request, Response, Shortfall, Webhooks,
-    Write,
+    Answer, Answered, Api, BODY_BYTES_MAX, Model, Request, Response, Shortfall, Webhooks, Write,
 };
 use holdover_wire::http1::{Head, Message, Piece, Reader};
 use serde_json::{Map, Value};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
+use super::clock::now;
 use super::courier::Courier;
 use super::deliveries::NextChange;
+use super::surroundings::Surroundings;
 use crate::evidence::Evidence;
-use crate::time::{sleep, unix_now};
+use crate::time::sleep;
 use crate::world;
 
 /// The time between two events of a stream, in which a fault can end it.
@@ -33,6 +34,7 @@ struct Provider {
     /// It answers the requests that it knows, in front of the API.
     model: Option<RefCell<Model>>,
     courier: Option<Courier>,
+    surroundings: Rc<RefCell<Surroundings>>,
 }
 
 impl Provider {
@@ -49,7 +51,9 @@ impl Provider {
         drop(tokio::task::spawn_local(async move {
             sleep(due.saturating_sub(now().since_start)).await;
             if provider.api.borrow().next_change().is_some_and(|next| next <= due) {
-                provider.api.borrow_mut().advance(now());
+                let has_reached_buyer =
+                    |session: &str| provider.surroundings.borrow().has_reached_buyer(session);
+                provider.api.borrow_mut().advance(now(), &has_reached_buyer);
                 provider.follow_up();
             }
         }));
@@ -61,10 +65,11 @@ pub(super) async fn serve(
     model: Option<Model>,
     endpoint: Option<Webhooks>,
     further_port: Option<NonZeroU16>,
+    surroundings: Rc<RefCell<Surroundings>>,
 ) {
     let courier = endpoint.map(Courier::start);
     let model = model.map(RefCell::new);
-    let api = Rc::new(Provider { api: RefCell::new(api), model, courier });
+    let api = Rc::new(Provider { api: RefCell::new(api), model, courier, surroundings });
     let converse = move |stream, peer| converse(stream, peer, Rc::clone(&api));
     if let Some(port) = further_port.map(NonZeroU16::get).filter(|port| *port != HTTP_PORT) {
         drop(tokio::task::spawn_local(listen(port, converse.clone())));
@@ -140,14 +145,14 @@ async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Result<(Head, Vec
     }
 }
 
-pub(super) fn now() -> Now {
-    let since_start = world::since_start().unwrap_or_default();
-    let unix_s = (unix_now().unix_ns / 1_000_000_000).try_into().unwrap_or_default();
-    Now { since_start, unix_s }
-}
-
 fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> (Response, Duration) {
     let api = &mut *provider.api.borrow_mut();
+    let failing_callers = std::mem::take(&mut provider.surroundings.borrow_mut().failing_callers);
+    for address in
+        failing_callers.iter().filter_map(|caller| world::syscall::lookup(caller)).flatten()
+    {
+        api.fail_next_write(address);
+    }
     let answer = match &provider.model {
         Some(model) => model.borrow_mut().handle(api, request, peer, now()),
         None => api.handle(request, peer, now()),

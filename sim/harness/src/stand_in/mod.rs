@@ -31,6 +31,7 @@
 //! assert_eq!(shop.sweep().first_failure().unwrap().finding.class(), "effect-once");
 //! ```
 
+mod clock;
 pub(crate) mod courier;
 mod definition;
 pub(crate) mod deliveries;
@@ -42,6 +43,7 @@ pub(crate) mod question;
 pub(crate) mod rules;
 pub(crate) mod sender;
 pub(crate) mod stop_wording;
+mod surroundings;
 pub(crate) mod wording;
 
 pub use definition::StandIn;

@@ -97,6 +97,7 @@ impl Mailbox {
             // An application may store the id, which must look generated to the rules.
             reply: format!("250 2.0.0 OK: queued as Q{:09X}\r\n", self.messages),
             answered: Answered {
+                is_fallback: false,
                 operation,
                 role,
                 status: 250,
