@@ -12,7 +12,8 @@ use holdover_engine::net::TcpStream;
 use holdover_standin::{Accepted, Mailbox, SmtpSession, SmtpStep};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
-use super::host::{listen, now, report};
+use super::clock::now;
+use super::host::{listen, report};
 use crate::time::sleep;
 
 /// Its clients start with a handshake, so it does not offer `STARTTLS`.
