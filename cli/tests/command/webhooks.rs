@@ -104,6 +104,8 @@ fn late_and_repeated_webhooks_and_killed_handlers_are_among_the_first_faults() {
     assert_found(&provided("late", ", style = 'github'"), &["FAILED same-data", "| started"]);
     assert_found(&provided("twice", ", style = 'slack'"), &["FAILED same-data", "credits"]);
     assert_found(&provided("killed", ", style = 'shopify'"), &["FAILED work-finishes"]);
+    assert_found(&provided("hasty", ", style = 'github'"), &["FAILED work-finishes", "kill web"]);
+    assert_found(&provided("split", ""), &["FAILED work-finishes", "kill web"]);
 }
 
 #[test]
@@ -132,9 +134,16 @@ fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
 }
 
 #[test]
-fn a_wrong_path_is_reported() {
+fn an_endpoint_that_accepts_nothing_is_reported() {
     let system = billing("", "", &format!("API webhooks.url = 'http://web/hooks'{ROUTES}"));
     assert_output(&system, &["run"], 0, &["the webhook `started` of api got the status 404"]);
+    let unsubscribed = provided("", ", events = ['begun']");
+    assert_output(
+        &unsubscribed,
+        &["sweep", "--seeds", "2"],
+        0,
+        &["no webhook of api was accepted"],
+    );
 }
 
 #[test]

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_standin::{WebhookStyle, words};
+use holdover_standin::{Miss, WebhookStyle, words};
 use holdover_wire::ResponseClass;
 
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::{HostKind, Operation, Reply, SiteName};
 use crate::outside::OutsideWrite;
-use crate::text::{body_of, response_status};
+use crate::text::{Words, body_of, response_status};
 
 /// An event of a stand-in.
 #[derive(Clone, Debug)]
@@ -25,6 +25,8 @@ pub struct SentEvent {
     pub kind: String,
     /// The bytes of each attempt that had a connection.
     pub attempts: Vec<Bytes>,
+    /// The way in which its last failed attempt ended.
+    pub miss: Option<Miss>,
     /// What has become of it.
     pub state: EventState,
 }
@@ -34,8 +36,8 @@ pub struct SentEvent {
 pub enum EventState {
     /// No attempt has ended, or the last one got no response and a retry is due.
     Due,
-    /// The endpoint has answered the last attempt with this error.
-    Refused(u16),
+    /// The endpoint has answered the last attempt with an error.
+    Refused,
     /// The provider has given up, and the faults may be to blame.
     Lost,
     /// The endpoint has accepted it.
@@ -50,7 +52,13 @@ impl History {
 
     /// An event that the endpoint keeps refusing, although references handle it.
     pub fn refused_event(&self, baseline: &Baseline) -> Option<&SentEvent> {
-        self.unusual_event(baseline, |state| matches!(state, EventState::Refused(_)))
+        self.unusual_event(baseline, |state| state == EventState::Refused)
+    }
+
+    /// Whether a handler has accepted any event of a stand-in.
+    pub fn has_handled_event(&self, host: &str) -> bool {
+        let is_own = |event: &&SentEvent| *event.host == *host;
+        self.unhandled_events().filter(is_own).count() < self.events.iter().filter(is_own).count()
     }
 
     /// The events that no handler has accepted. One may do so after the provider has stopped waiting.
@@ -170,28 +178,35 @@ pub(crate) fn settle_copies(operations: &mut [Operation]) -> BTreeSet<usize> {
 pub fn unacknowledged(run: &History, is_expected: impl Fn(&Operation) -> bool) -> Vec<usize> {
     let webhooks: Vec<_> =
         run.operations.iter().enumerate().filter(|(_, call)| is_of_test(call)).collect();
-    let is_settled = |call: &Operation| {
-        let is_copy = call.delivery.packet.is_none();
-        // holdover cannot sign a test's webhook anew.
-        let is_invalid =
-            !is_served(call) && matches!(response_status(&call.returned), Some(400 | 401 | 403));
-        is_acknowledged(call) || is_copy && is_served(call) || is_invalid || is_expected(call)
+    let is_open = |(index, call): &&(usize, &Operation)| {
+        // A test may send one body with a wrong signature too, before or after the right one.
+        let settles = |(place, other): &(usize, &Operation)| {
+            let is_accepted =
+                is_acknowledged(other) || other.delivery.packet.is_none() && is_served(other);
+            if other.sent == call.sent {
+                place > index || is_accepted && (place == index || other.delivery.packet.is_none())
+            } else {
+                place > index && is_accepted && is_same_event(call, other)
+            }
+        };
+        !webhooks.iter().any(settles) && !is_expected(call)
     };
-    let open = webhooks.iter().filter(|(index, call)| {
-        let mut attempts = webhooks.iter().filter(|(_, other)| is_same_event(call, other));
-        attempts.all(|(place, other)| place <= index && !is_settled(other))
-    });
-    open.map(|(index, _)| *index).collect()
+    webhooks.iter().filter(is_open).map(|(index, _)| *index).collect()
 }
 
-/// Whether a fault-free run has a webhook with the same error at this one's site.
+/// Whether the most similar webhook of a fault-free run gets the same error.
 pub fn is_refused_alike(call: &Operation, reference: &History) -> bool {
-    reference.operations.iter().any(|usual| {
-        is_of_test(usual)
-            && !is_served(usual)
-            && usual.site_name() == call.site_name()
-            && usual.delivery.served == call.delivery.served
-    })
+    let tokens = |call: &Operation| -> Words {
+        words::tokens(&String::from_utf8_lossy(&call.sent.concat())).map(Into::into).collect()
+    };
+    let own = tokens(call);
+    let alike = reference
+        .operations
+        .iter()
+        .filter(|usual| is_of_test(usual) && usual.site_name() == call.site_name());
+    let nearest = alike
+        .min_by_key(|usual| (own.symmetric_difference(&tokens(usual)).count(), is_served(usual)));
+    nearest.is_some_and(|usual| !is_served(usual) && usual.delivery.served == call.delivery.served)
 }
 
 /// The writes to stand-ins before a webhook whose objects it names.

@@ -6,7 +6,7 @@ import os
 import sqlite3
 import sys
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 BUG = os.environ.get("BUG")
@@ -43,6 +43,9 @@ def hook(db, event):
         return {}
     db.execute("BEGIN IMMEDIATE")
     is_new = db.execute("INSERT OR IGNORE INTO handled VALUES (?)", [event["type"]]).rowcount
+    if BUG == "split":
+        db.execute("COMMIT")
+        db.execute("BEGIN IMMEDIATE")
     newest = 9 if BUG == "late" else event["step"]
     if is_new:
         update = "UPDATE members SET plan = ?, state = ?, step = ? WHERE step < ?"
@@ -58,12 +61,21 @@ def hook(db, event):
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if self.headers["X-Forged"]:
+            return self.respond(400, {})
+        if BUG == "hasty" and self.path == "/billing":
+            self.respond(200, {})
+            time.sleep(0.1)
         route = {"/subscribe": subscribe, "/cancel": cancel, "/billing": hook}.get(self.path)
         try:
             with closing(sqlite3.connect("billing.db", isolation_level=None)) as db:
                 status, answer = (200, route(db, body)) if route else (404, {})
         except (OSError, http.client.HTTPException, sqlite3.Error):
             status, answer = 500, {}
+        if BUG != "hasty" or self.path != "/billing":
+            self.respond(status, answer)
+
+    def respond(self, status, answer):
         data = json.dumps(answer).encode()
         self.wfile.write(f"HTTP/1.1 {status} -\r\nConnection: close\r\nContent-Length: {len(data)}\r\n\r\n".encode() + data)
 
@@ -74,7 +86,10 @@ def test(header=None):
     def await_event(kind, step):
         time.sleep(2)
         if header:
-            send("web", "POST", "/billing", {"type": kind, "step": step, "name": "ann", **plan}, {header: "dummy"})
+            event = {"type": kind, "step": step, "name": "ann", **plan}
+            with suppress(OSError):
+                send("web", "POST", "/billing", event, {header: "forged", "X-Forged": "1"})
+            send("web", "POST", "/billing", event, {header: "dummy"})
 
     plan = send("web", "POST", "/subscribe", {"name": "ann"})
     await_event("started", 1)

@@ -115,6 +115,10 @@ impl Database {
         self
     }
 
+    pub(crate) fn has_waiting_states(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
     pub(crate) fn has_rule(&self, rule: DefaultRule) -> bool {
         !self.disabled.contains(&rule)
     }

@@ -138,6 +138,9 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
              endpoint's URL and secret, or leave the event out of its subscriptions",
             operation.escape_debug()
         ),
+        Fact::NoHandledWebhook => format!(
+            "warning: no webhook of {host} was accepted, so its handler was not tested. The workload must cause an event that the endpoint subscribes to"
+        ),
         Fact::LostWebhook => format!(
             "note: after some faults, {host} gave up on the webhook `{}`, as the real provider does. Those runs were \
              not checked for lost work or data",

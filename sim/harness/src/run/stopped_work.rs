@@ -152,6 +152,10 @@ impl Course {
             return Progress::Settled;
         };
         self.count_as_judged(RULE);
+        if matches!(progress, Progress::Stopped(_)) && self.awaits_operator(system, plan) {
+            stand_ins.has_open_work.set(false);
+            return Progress::Settled;
+        }
         progress
     }
 }

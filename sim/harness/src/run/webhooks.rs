@@ -1,15 +1,18 @@
 //! Waits for the webhooks of stand-ins, and delivers those of a test that has not got them through.
 
+use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
-use holdover_history::{History, webhook};
+use holdover_history::{History, HostKind, SentEvent, webhook};
+use holdover_standin::Miss;
 
 use super::Course;
 use super::finding::Finding;
 use super::recipe::Recipe;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
-use crate::stand_in::facts::Fact;
+use crate::stand_in::facts::{Fact, Facts};
 use crate::system::AnySystem;
 use crate::wire::Call;
 use crate::world::{RecordedRequest, nanoseconds};
@@ -42,7 +45,7 @@ impl Course {
     ) -> Result<(), Finding> {
         self.sights.borrow_mut().deliveries.heal(nanoseconds(healed_at));
         let deadline_ns = nanoseconds(deadline);
-        let sights = std::rc::Rc::clone(&self.sights);
+        let sights = Rc::clone(&self.sights);
         if !sights.borrow().deliveries.awaits_attempt(deadline_ns) {
             return Ok(());
         }
@@ -123,10 +126,11 @@ impl Course {
 
     fn unsent_webhooks(&self, system: &AnySystem, plan: &Plan) -> Vec<RecordedRequest> {
         let references = self.references(system, plan);
-        let has_webhook = |history: &std::sync::Arc<History>| {
-            history.operations.iter().any(|call| {
-                call.webhook.is_some() && call.host.kind == holdover_history::HostKind::Client
-            })
+        let has_webhook = |history: &Arc<History>| {
+            history
+                .operations
+                .iter()
+                .any(|call| call.webhook.is_some() && call.host.kind == HostKind::Client)
         };
         if !references.observe(&references.timed(0)).history.as_ref().is_some_and(has_webhook) {
             return Vec::new();
@@ -136,36 +140,34 @@ impl Course {
         unsent.map(|index| recorded(&twin.calls[index])).collect()
     }
 
-    /// Notes the events that were not handled, and what follows from that.
-    pub(super) fn webhook_facts(
-        &self,
-        system: &AnySystem,
-        plan: &Plan,
-    ) -> Vec<(String, String, Fact)> {
-        if !self.sights.borrow().deliveries.has_unacknowledged() || system.skips_verdict() {
-            return Vec::new();
-        }
-        let history = self.history();
-        let fact = |event: &holdover_history::SentEvent, fact| {
-            (event.host.to_string(), event.kind.clone(), fact)
-        };
-        if self.world.faults_fired().is_empty() {
-            let sights = self.sights.borrow();
-            let unhandled = history.unhandled_events();
-            return unhandled
-                .map(|event| {
-                    fact(
-                        event,
-                        Fact::UnhandledWebhook { outcome: sights.deliveries.outcome(event) },
-                    )
-                })
-                .collect();
+    /// Notes the events that are not handled without faults, and one that the faults have lost.
+    pub(super) fn webhook_facts(&self, system: &AnySystem, plan: &Plan) -> Facts {
+        let stand_ins = self.stand_ins.iter().flat_map(|stand_ins| &stand_ins.all);
+        let senders: Vec<_> = stand_ins.filter(|one| one.webhook_style().is_some()).collect();
+        if senders.is_empty() || system.skips_verdict() {
+            return Facts::new();
         }
         let baseline = self.references(system, plan).baseline();
-        history
-            .lost_event(&baseline)
-            .map(|event| fact(event, Fact::LostWebhook))
-            .into_iter()
-            .collect()
+        let history = self.history();
+        let usual = match baseline.runs.first() {
+            Some(usual) => usual,
+            None if self.world.faults_fired().is_empty() => &history,
+            None => return Facts::new(),
+        };
+        let fact = |event: &SentEvent, fact| (event.host.to_string(), event.kind.clone(), fact);
+        let mut facts = Facts::new();
+        for event in usual.unhandled_events() {
+            let outcome = match event.miss {
+                Some(Miss::Status(status)) => format!("the status {status}"),
+                Some(Miss::Unreachable) => "no connection".into(),
+                Some(Miss::Dropped | Miss::TimedOut) | None => "no response".into(),
+            };
+            facts.insert(fact(event, Fact::UnhandledWebhook { outcome }));
+        }
+        for sender in senders.iter().filter(|sender| !usual.has_handled_event(&sender.name)) {
+            facts.insert((sender.name.clone(), String::new(), Fact::NoHandledWebhook));
+        }
+        facts.extend(history.lost_event(&baseline).map(|event| fact(event, Fact::LostWebhook)));
+        facts
     }
 }

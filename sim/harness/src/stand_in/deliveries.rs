@@ -104,10 +104,6 @@ impl Deliveries {
         delivery.missed.zip(self.healed_ns).is_some_and(|((_, at_ns), healed_ns)| at_ns > healed_ns)
     }
 
-    pub(crate) fn has_unacknowledged(&self) -> bool {
-        self.all.iter().any(|delivery| !delivery.is_acknowledged)
-    }
-
     pub(crate) fn events(&self) -> Vec<SentEvent> {
         let event = |delivery: &Delivery| {
             let has_had_its_chance =
@@ -115,7 +111,7 @@ impl Deliveries {
             let state = match delivery.missed {
                 _ if delivery.is_acknowledged => EventState::Acknowledged,
                 Some(_) if delivery.due_ns.is_none() && !has_had_its_chance => EventState::Lost,
-                Some((Miss::Status(status), _)) => EventState::Refused(status),
+                Some((Miss::Status(_), _)) => EventState::Refused,
                 _ => EventState::Due,
             };
             let Delivery { host, kind, attempts, .. } = delivery;
@@ -123,19 +119,10 @@ impl Deliveries {
                 host: Arc::clone(host),
                 kind: kind.clone(),
                 attempts: attempts.clone(),
+                miss: delivery.missed.map(|(miss, _)| miss),
                 state,
             }
         };
         self.all.iter().map(event).collect()
-    }
-
-    /// What the last attempt at an event of this kind has got, in words.
-    pub(crate) fn outcome(&self, event: &SentEvent) -> String {
-        let alike = self.all.iter().filter(|one| one.host == event.host && one.kind == event.kind);
-        match alike.filter(|one| !one.is_acknowledged).find_map(|one| one.missed) {
-            Some((Miss::Status(status), _)) => format!("the status {status}"),
-            Some((Miss::Unreachable, _)) => "no connection".into(),
-            Some((Miss::Dropped | Miss::TimedOut, _)) | None => "no response".into(),
-        }
     }
 }

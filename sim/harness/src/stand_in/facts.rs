@@ -85,6 +85,8 @@ pub(crate) enum Fact {
     },
     /// The stand-in of a provider does not know the route, so the generic store has answered.
     Fallback,
+    /// Without faults, the endpoint accepts no event at all.
+    NoHandledWebhook,
     /// A provider has given up on this type of event.
     LostWebhook,
     /// The workload writes this table, and its rows are compared. The facts from here on are about databases.

@@ -259,7 +259,10 @@ impl Results {
 
     /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
     pub(crate) fn has_gap(&self) -> bool {
-        self.untried() > 0 || !self.late_blind_spots().is_empty() || !self.questions().is_empty()
+        self.untried() > 0
+            || !self.late_blind_spots().is_empty()
+            || !self.questions().is_empty()
+            || self.stand_in_facts().any(|(.., fact)| *fact == Fact::NoHandledWebhook)
     }
 
     /// Whether only a guess keeps a rule from being broken.

@@ -18,6 +18,12 @@ pub enum Disorder {
 impl Disorder {
     /// The disorder of the race that holds the call with this index, if it has one.
     pub fn of(held: &Contender<'_>, call: usize, rival: &Contender<'_>) -> Option<Self> {
+        // A test also sends webhooks that must be refused.
+        let is_accepted =
+            |one: &Contender<'_>| one.is_job || one.history.outcomes[one.first].is_applied;
+        if !is_accepted(held) || !is_accepted(rival) {
+            return None;
+        }
         if rival.is_job || rival.start().at_ns <= held.start().at_ns {
             return None;
         }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use holdover_history::race::{self, Contender, Footprint, Window};
+use holdover_history::race::{self, Contender, Disorder, Footprint, Window};
 use holdover_history::{HostKind, Operation};
 use holdover_wire::Request;
 
@@ -160,7 +160,8 @@ fn best(pairs: &[[&Entrant<'_>; 2]]) -> Vec<Candidate> {
     let mut chosen = Vec::new();
     for (held, rival, window) in &all {
         let write = &held.scene.history.operations[window.held];
-        let key = [held.contender().start(), write, rival.contender().start()].map(site_name);
+        let names = [held.contender().start(), write, rival.contender().start()].map(site_name);
+        let key = (names, Disorder::of(held.contender(), window.held, rival.contender()).is_some());
         if chosen.len() < RACES_MAX
             && !sites.contains(&key)
             && let Some(candidate) = candidate(held, rival, window)

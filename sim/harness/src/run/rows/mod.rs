@@ -20,6 +20,7 @@ use super::recipe::Recipe;
 use super::references::References;
 use super::stoppage::{Deadline, Progress, StoppedWork};
 use super::timetable::Timetable;
+use crate::database::Database;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
 use crate::stand_in::DefaultRule;
@@ -74,6 +75,18 @@ impl Course {
         }
         history.set_tables(tables?);
         Some(Arc::new(history))
+    }
+
+    /// Whether a row says that its work waits for a person, who then decides about its effects.
+    pub(super) fn awaits_operator(&mut self, system: &AnySystem, plan: &Plan) -> bool {
+        let has_states = system.databases(&plan.work).iter().any(Database::has_waiting_states);
+        if !has_states || !self.compares_rows(system) {
+            return false;
+        }
+        let references = self.references(system, plan);
+        let usual = references.observe(&references.timed(0)).history.clone();
+        let both = self.history_with_rows(&references).zip(usual);
+        both.is_some_and(|(run, usual)| rows::has_waiting_row(&run, &usual, &references.baseline()))
     }
 
     /// Whether the rows may be compared. Data that expires by design differs after a quiet period.

@@ -23,6 +23,7 @@ use crate::wire::{RequestFault, StoreError};
 pub(in crate::search) enum CoreFault {
     /// The events of a write are handled before its response, or before its record.
     EarlyWebhook(usize),
+    RepeatedWebhook(usize),
     /// Later events or requests overtake the webhook.
     LateWebhook(usize),
     LongPause,
@@ -64,6 +65,8 @@ pub(in crate::search) enum CoreFault {
     HeldJob(usize),
     /// The sender is killed while it handles the request with this index, which is then delivered again.
     KillAndRetry(usize),
+    /// A webhook's recipient is killed at a commit to its file, or after its acknowledgement.
+    KilledHandler(usize),
     Refusal(StoreError),
     /// A copy of the request overtakes its handler's write with this index.
     Overlap(usize),
@@ -134,6 +137,7 @@ impl CoreFault {
             Self::StorePause(..) => "pause of a store",
             Self::ShortDelay | Self::DelayWithinTimeout => "short delay",
             Self::Duplicate => "second delivery",
+            Self::RepeatedWebhook(_) => "repeated webhook",
             Self::KillBefore => "kill before",
             Self::LongDelay => "long delay",
             Self::ErrorBefore(_) => "error before the work",
@@ -145,6 +149,7 @@ impl CoreFault {
             Self::PowerLoss => "power loss",
             Self::HeldWrite => "write held back",
             Self::HeldJob(_) => "job held back",
+            Self::KilledHandler(_) => "handler killed",
             Self::KillAndRetry(_) => "kill and second delivery",
             Self::Refusal(StoreError::Deadlock) => "deadlock",
             Self::Refusal(StoreError::LockTimeout) => "lock timeout",
@@ -289,12 +294,10 @@ impl Catalogue {
             });
         }
         if occurrence.is_of_provider() {
-            // The provider retries every failure alike, and only a second delivery is new to its endpoint.
-            use CoreFault::{LongDelay, LoseRequest, LoseResponse};
+            // The provider retries every failure alike.
+            use CoreFault::{LongDelay, LoseRequest};
             let repeats = occurrence.webhook.is_some_and(holdover_standin::WebhookStyle::repeats);
-            cells.all.retain(|cell| {
-                repeats && matches!(cell.kind, LongDelay | LoseRequest | LoseResponse)
-            });
+            cells.all.retain(|cell| repeats && matches!(cell.kind, LongDelay | LoseRequest));
         } else if is_landmark {
             self.at_landmark(&mut cells, moment);
         }

@@ -10,6 +10,7 @@
 pub(super) mod catalogue;
 mod depth;
 mod equivalence;
+mod handler;
 pub(super) mod listing;
 pub(super) mod pauses;
 mod providers;

@@ -1,4 +1,4 @@
-//! The core faults that only a provider has: its webhooks come early, late or side by side, and it saves an error.
+//! The core faults that only a provider has: its webhooks come early, late or twice, and it saves an error.
 //!
 //! Each changes the timing of ordinary packets. For example, the response to `POST /v1/payments` is delayed until the
 //! payment's webhook has been handled. A delay beyond the provider's timeout would only cause a retry, so an outage
@@ -9,13 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use holdover_standin::words;
 
 use super::catalogue::{Cell, CoreFault};
+use super::handler;
 use super::site::{Occurrence, SiteKey};
 use super::timing::link;
 use crate::fault::{Fault, Outage, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::search::census::TimedMoment;
 use crate::stand_in::StandIn;
 use crate::stand_in::courier::{DELAY_US, TURN_US};
-use crate::system::Environment;
+use crate::system::{Depth, Environment};
 
 /// It covers a handler that takes another path than without faults.
 const MARGIN_US: u64 = 300_000;
@@ -39,11 +40,16 @@ pub(super) fn cells(
         let sent = all.iter().filter(|one| one.webhook.is_some() && link(one).0 == stand_in.name);
         let mut webhooks: Vec<_> = sent.collect();
         // A handler ignores most types of event. One that keeps its state in memory shows no step for any.
-        if webhooks.iter().any(|webhook| providers.handler(webhook).next().is_some()) {
-            webhooks.retain(|webhook| providers.handler(webhook).next().is_some());
+        let is_handled = |webhook: &&Occurrence<'_>| {
+            webhook.relation.depth == Depth::Effects
+                || handler::steps(all, webhook).next().is_some()
+        };
+        if webhooks.iter().any(is_handled) {
+            webhooks.retain(is_handled);
         }
         providers.early(&webhooks);
         for (index, webhook) in webhooks.iter().enumerate() {
+            providers.repeated(webhook);
             providers.late(webhook, &webhooks[index + 1..]);
         }
         if stand_in.saves_errors() {
@@ -65,18 +71,6 @@ impl<'a> Providers<'a> {
         self.all
             .iter()
             .filter(|one| one.exchange.is_some() && !one.is_push() && one.is_work() && one.writes())
-    }
-
-    /// The steps with which a webhook is handled.
-    fn handler(
-        &self,
-        webhook: &'a Occurrence<'a>,
-    ) -> impl Iterator<Item = &'a Occurrence<'a>> + use<'a> {
-        self.all.iter().filter(move |step| {
-            step.site.moment.host() == link(webhook).1
-                && (webhook.site.at_us..webhook.end_us()).contains(&step.site.at_us)
-                && (step.is_work() || step.exchange.is_none())
-        })
     }
 
     fn add(
@@ -148,6 +142,15 @@ impl<'a> Providers<'a> {
         recent.max_by_key(|write| !numbers(write).is_disjoint(&named))
     }
 
+    /// Loses a webhook's acknowledgement, so that its provider sends it again.
+    fn repeated(&mut self, webhook: &'a Occurrence<'a>) {
+        let (provider, handler) = link(webhook);
+        if let Some(response) = webhook.response() {
+            let fault = Fault::LoseResponse { from: provider.into(), to: handler.into() };
+            self.add(webhook, CoreFault::RepeatedWebhook, 0, response, fault);
+        }
+    }
+
     /// Lets the next event overtake a webhook or its handler's write, and then everything else.
     fn late(&mut self, webhook: &'a Occurrence<'a>, later: &[&Occurrence<'_>]) {
         let start = webhook.site.timed();
@@ -163,7 +166,7 @@ impl<'a> Providers<'a> {
                 step.writes()
                     && step.exchange.is_some_and(|one| one.follows_read && !one.follows_write)
             };
-            if let Some(write) = self.handler(webhook).find(is_unguarded) {
+            if let Some(write) = handler::steps(self.all, webhook).find(is_unguarded) {
                 let fault = late(link(write).into(), write.site.at_us, next.end_us() + TURN_US);
                 self.add(webhook, CoreFault::OvertakenHandler, 2, &write.site.timed(), fault);
             }

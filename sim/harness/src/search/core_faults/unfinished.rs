@@ -7,6 +7,7 @@ use holdover_standin::WebhookStyle;
 use holdover_wire::expects_redelivery;
 
 use super::catalogue::{Catalogue, Cell, CoreFault, kill};
+use super::handler;
 use super::site::{Occurrence, SiteKey};
 use super::timing::link;
 use crate::fault::{Fault, Outage, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind};
@@ -28,6 +29,7 @@ const GAPS_MAX: usize = 3;
 pub(super) fn cells(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(SiteKey, Cell)> {
     let mut cells = held_jobs(all, catalogue);
     cells.extend(kills_and_retries(all, catalogue));
+    cells.extend(killed_handlers(all, catalogue));
     cells
 }
 
@@ -116,6 +118,35 @@ fn kills_and_retries(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(Site
                 let kind = CoreFault::KillAndRetry(next_index(&mut counts, site));
                 let faults = retry.iter().cloned().chain([kill]).collect();
                 cells.push(cell(site, site.relation.depth, kind, faults, write.site.at_us));
+            }
+        }
+    }
+    cells
+}
+
+/// Kills a webhook's recipient after its acknowledgement, and between the commits to its file. Depending on the journal,
+/// a commit is complete at its first sync or only after its last.
+fn killed_handlers(all: &[Occurrence<'_>], catalogue: &Catalogue) -> Vec<(SiteKey, Cell)> {
+    let mut sites = BTreeSet::new();
+    let mut cells = Vec::new();
+    for webhook in all.iter().filter(|one| {
+        one.webhook.is_some() && one.relation.depth == Depth::Effects && sites.insert(&one.key)
+    }) {
+        let mut syncs: Vec<_> =
+            handler::steps(all, webhook).filter(|step| handler::is_sync(step)).collect();
+        if !webhook.webhook.is_some_and(WebhookStyle::repeats) {
+            syncs.clear();
+        }
+        let last = syncs.pop();
+        let steps = [handler::sequel(all, webhook), last, syncs.first().copied()];
+        for (index, step) in steps.into_iter().flatten().enumerate() {
+            let planned =
+                PlannedFault { trigger: step.site.moment.trigger(), fault: kill(link(webhook).1) };
+            if let Some(planned) = catalogue.environment.fit(planned) {
+                let kind = CoreFault::KilledHandler(index);
+                let (key, cell) =
+                    cell(webhook, Depth::Effects, kind, vec![planned], step.site.at_us);
+                cells.push((key, Cell { rank: index.min(RANK), ..cell }));
             }
         }
     }

@@ -121,6 +121,12 @@ pub fn differing_tables(
     Some(differences.iter().map(TableDifference::id).collect())
 }
 
+/// Whether a row that differs from the reference waits for a person.
+pub fn has_waiting_row(run: &History, reference: &History, baseline: &Baseline) -> bool {
+    difference::between(run, reference, &baseline.layout)
+        .is_some_and(|tables| tables.iter().any(values::waits))
+}
+
 /// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the
 /// same process, and has a word that no fault-free run writes, such as `failed`.
 pub(super) fn recorded_in_file<'a>(

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use holdover_history::HostKind;
 use holdover_history::cause::{self, Job, Rhythm, Step, series};
 
+use super::handler;
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
 use crate::database::{Database, Engine};
@@ -45,6 +46,9 @@ pub(super) fn assign(
 ) {
     let operations = operations::of(all, census);
     let steps = cause::steps(&operations, census.injectable_until_us.saturating_mul(1_000));
+    for (one, step) in all.iter_mut().zip(&steps) {
+        one.is_in_handler = step.parent.is_some();
+    }
     let mut marks = Marks {
         steps: &steps,
         all,
@@ -58,13 +62,13 @@ pub(super) fn assign(
     marks.effects(rules);
     marks.progress_events();
     marks.rows(databases);
+    marks.webhooks();
     let series = series::starts(&steps);
     let Marks { relations, mut early_writes, mut checks, interim_packets, .. } = marks;
     for (index, (one, relation)) in all.iter_mut().zip(relations).enumerate() {
         (one.relation, one.early_write) = (relation, early_writes.remove(&index));
         one.checked = checks.remove(&index);
         one.series = series[index];
-        one.is_in_handler = steps[index].parent.is_some();
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
     concurrent::assign(all, &steps);
@@ -270,6 +274,21 @@ impl Marks<'_> {
                     || steps[parent].expects_redelivery())
             {
                 self.mark(parent, Part::Effect, HOPS, 0);
+            }
+        }
+    }
+
+    /// Marks the webhooks whose handlers do something, even if that only writes to a file.
+    fn webhooks(&mut self) {
+        const HOPS: usize = 1;
+        let all = self.all;
+        for index in self.sample(|index| all[index].webhook.is_some()) {
+            if handler::steps(all, &all[index])
+                .chain(handler::sequel(all, &all[index]))
+                .next()
+                .is_some()
+            {
+                self.mark(index, Part::Effect, HOPS, 0);
             }
         }
     }
