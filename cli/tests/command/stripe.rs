@@ -65,3 +65,58 @@ fn a_whole_refund_makes_up_for_a_duplicate() {
     let failure = report(&script("&amount=100"), request);
     assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
 }
+
+#[test]
+fn a_saved_error_makes_an_endless_retry_charge_again() {
+    let run = |attempts: u32| {
+        let script = format!(
+            "import time\nfor _ in range({attempts}):\n  \
+             if 'id' in post('charges', 'amount=500&currency=usd&source=tok_visa', 'order-7'): break\n  \
+             time.sleep(4 * 3600)"
+        );
+        let folder = folder();
+        fs::write(folder.path().join("holdover.toml"), format!("settle-timeout = '24h'\n{FILE}"))
+            .unwrap();
+        fs::write(folder.path().join("app.py"), [PRELUDE, &script].concat()).unwrap();
+        let fault = "save an error for a request app -> stripe at POST /v1/charges";
+        text(&holdover(folder.path(), &["run", "--fault", fault]).stdout)
+    };
+    let failure = run(9);
+    assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
+    assert_holds(&run(2));
+}
+
+#[test]
+fn the_buyer_pays_only_a_session_whose_url_has_arrived() {
+    const SHOP: &str = r#"
+import sys, urllib.request
+from http.server import BaseHTTPRequestHandler, HTTPServer
+class Shop(BaseHTTPRequestHandler):
+    def do_POST(self):
+        event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        form = "mode=payment&success_url=http://web/&line_items[0][price]=price_a&line_items[0][quantity]=1"
+        print("handled", self.path, flush=True)
+        answer = b"" if event else post("checkout/sessions", form)[sys.argv[1]].encode()
+        self.wfile.write(b"HTTP/1.1 200 -\r\nContent-Length: %d\r\n\r\n%s" % (len(answer), answer))
+if sys.argv[1:]:
+    HTTPServer(("0.0.0.0", 80), Shop).serve_forever()
+retry(lambda: urllib.request.urlopen("http://web/checkout", b"{}").read())
+"#;
+    let run = |field: &str, arguments: &[&str]| {
+        let file = format!(
+            "name = 'shop'
+            hosts.stripe = {{ service = 'stripe', webhooks = {{ url = 'http://web/paid', events = ['checkout.session.completed'] }} }}
+            hosts.web = {{ command = ['python3', 'app.py', '{field}'], ready.port = 80 }}
+            clients.user = {{ command = ['python3', 'app.py'], after = 'web' }}"
+        );
+        let folder = folder();
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        fs::write(folder.path().join("app.py"), [PRELUDE, SHOP].concat()).unwrap();
+        text(&holdover(folder.path(), arguments).stdout)
+    };
+    let retried = run("url", &["run", "--fault", "lose a response web -> user at POST /checkout"]);
+    let counts = ["handled /checkout", "handled /paid"].map(|line| retried.matches(line).count());
+    assert_eq!(counts, [2, 1], "{retried}");
+    let hidden = run("mode", &["run"]);
+    assert!(hidden.contains("was never paid") && !hidden.contains("handled /paid"), "{hidden}");
+}

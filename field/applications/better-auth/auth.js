@@ -19,8 +19,6 @@ export const options = {
       subscription: {
         enabled: true,
         plans: [{ name: "pro", priceId: "price_pro" }],
-        // The default also has `address: "auto"`, which the stand-in refuses.
-        getCheckoutSessionParams: () => ({ params: { customer_update: { name: "auto" } } }),
       },
     }),
   ],

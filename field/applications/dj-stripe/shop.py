@@ -7,16 +7,6 @@ from django.http import JsonResponse
 from django.urls import include, path
 from djstripe.models import Customer, Subscription
 
-
-class OneAccount(stripe.RequestsClient):
-    """dj-stripe names its own account in each read, which the stand-in takes for another one."""
-
-    def request(self, method, url, headers, post_data=None):
-        headers = {name: value for name, value in headers.items() if name != "Stripe-Account"}
-        return super().request(method, url, headers, post_data)
-
-
-stripe.default_http_client = OneAccount()
 stripe.enable_telemetry = False
 
 

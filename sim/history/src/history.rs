@@ -25,6 +25,8 @@ pub struct Observed {
     pub writes: Vec<OutsideWrite>,
     /// The events that stand-ins have sent or are going to.
     pub events: Vec<SentEvent>,
+    /// The stand-ins whose buyer has not paid, because no person has received the URL.
+    pub waiting_buyers: Vec<Arc<str>>,
     /// The writes to SQLite files.
     pub file_writes: Vec<RowWrite>,
     /// The servers with names such as `worker-1`, which may occur in values.
@@ -60,6 +62,8 @@ pub struct History {
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Vec<Table>>,
     pub(crate) events: Vec<SentEvent>,
+    /// See [`Observed::waiting_buyers`].
+    pub waiting_buyers: Vec<Arc<str>>,
     pub(crate) replicas: Vec<String>,
     /// The requests that only a guess makes repeatable, as if each were an effect.
     pub(crate) guessed: Vec<OutsideWrite>,
@@ -82,6 +86,7 @@ impl History {
             mut operations,
             mut writes,
             events,
+            waiting_buyers,
             file_writes,
             replicas,
             syncs_ns,
@@ -117,6 +122,7 @@ impl History {
             row_writes,
             tables: None,
             events,
+            waiting_buyers,
             replicas,
             requests,
             reads,

@@ -44,7 +44,7 @@ impl RowWording<'_> {
                 format!("{place} ends wrong, because a request and its copy interleaved")
             }
             RowBreach::Reordered => {
-                format!("{place} ends wrong, because a webhook arrived out of order")
+                format!("{place} ends wrong, because a webhook was handled out of order")
             }
             RowBreach::Unexplained => format!("{place} ends as in no fault-free run"),
             RowBreach::Unfinished(_) => {

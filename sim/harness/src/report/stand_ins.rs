@@ -141,6 +141,9 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         Fact::NoHandledWebhook => format!(
             "warning: no webhook of {host} was accepted, so its handler was not tested. The workload must cause an event that the endpoint subscribes to"
         ),
+        Fact::WaitingBuyer => format!(
+            "warning: a Checkout Session of {host} was never paid, because its URL reached no client and no other stand-in. Let your test receive or open the URL"
+        ),
         Fact::LostWebhook => format!(
             "note: after some faults, {host} gave up on the webhook `{}`, as the real provider does. Those runs were \
              not checked for lost work or data",

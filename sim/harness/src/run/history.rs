@@ -47,11 +47,8 @@ impl Sights {
             Sight::Shown { at_ns, host, what } => {
                 if let Some(Answered { unwatched: Some(write), .. }) = what.downcast_ref() {
                     self.unwatched.push((host.into(), at_ns, Write::clone(write)));
-                } else if let Some(step) = what.downcast_ref() {
-                    self.deliveries.add_step(at_ns, host, step);
-                } else if let Some(change) = what.downcast_ref() {
-                    self.deliveries.add_change(host, change);
                 }
+                self.deliveries.add(at_ns, host, what);
             }
             Sight::Syncs { at_ns, host } => {
                 self.syncs_ns.entry(host.into()).or_default().push(at_ns);
@@ -110,6 +107,7 @@ pub(super) fn of(
         operations,
         writes,
         events: sights.deliveries.events(),
+        waiting_buyers: sights.deliveries.waiting_buyers(),
         file_writes,
         replicas,
         syncs_ns: sights.syncs_ns.clone(),

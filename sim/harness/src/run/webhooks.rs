@@ -164,6 +164,12 @@ impl Course {
             };
             facts.insert(fact(event, Fact::UnhandledWebhook { outcome }));
         }
+        facts.extend(
+            usual
+                .waiting_buyers
+                .iter()
+                .map(|host| (host.to_string(), String::new(), Fact::WaitingBuyer)),
+        );
         for sender in senders.iter().filter(|sender| !usual.has_handled_event(&sender.name)) {
             facts.insert((sender.name.clone(), String::new(), Fact::NoHandledWebhook));
         }

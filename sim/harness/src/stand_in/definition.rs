@@ -1,7 +1,6 @@
 //! The settings of a stand-in.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::num::NonZeroU16;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -225,22 +224,8 @@ impl StandIn {
     /// Adds only the host, without its rules and fault model.
     #[doc(hidden)]
     pub fn add_to(&self, world: &mut World) {
-        self.add_beside(&[], world);
-    }
-
-    /// Likewise, in a system with `all` these stand-ins.
-    pub(crate) fn add_beside(&self, all: &[Self], world: &mut World) {
-        let mut audience = BTreeSet::new();
-        if self.definition.provider == Provider::Stripe {
-            // A buyer gets the address of a payment page in a response, or in a message that an API delivers.
-            audience.extend(
-                world.hosts().into_iter().filter(|host| host.is_client).map(|host| host.name),
-            );
-            audience.extend(
-                all.iter().map(|other| other.name.clone()).filter(|name| *name != self.name),
-            );
-        }
-        let surroundings = Surroundings::watch(world, &self.name, audience);
+        let has_buyer = self.definition.provider == Provider::Stripe;
+        let surroundings = Surroundings::watch(world, &self.name, has_buyer);
         let own = self.clone();
         world.built_in_host(&self.name, move || own.clone().serve(Rc::clone(&surroundings)));
         for alias in &self.aliases {

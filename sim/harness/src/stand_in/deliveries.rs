@@ -1,5 +1,6 @@
 //! Follows the events of stand-ins through their attempts.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -30,6 +31,12 @@ pub(super) enum Progress {
 /// The time at which a stand-in changes an object by itself, if it is going to. Watchers receive it likewise.
 pub(crate) struct NextChange(pub(super) Option<u64>);
 
+/// The buyer of a session has looked for its URL. Watchers receive it likewise.
+pub(crate) struct Buyer {
+    pub(super) session: String,
+    pub(super) has_url: bool,
+}
+
 struct Delivery {
     host: Arc<str>,
     kind: String,
@@ -49,11 +56,33 @@ pub(crate) struct Deliveries {
     /// The index of each event, by its stand-in and its id.
     places: BTreeMap<(String, String), usize>,
     changes_ns: BTreeMap<String, Option<u64>>,
+    /// The stand-in of each session whose buyer lacks its URL.
+    waiting_buyers: BTreeMap<String, Arc<str>>,
     healed_ns: Option<u64>,
 }
 
 impl Deliveries {
-    pub(crate) fn add_step(&mut self, at_ns: u64, host: &str, step: &DeliveryStep) {
+    /// Takes note of what a stand-in has shown.
+    pub(crate) fn add(&mut self, at_ns: u64, host: &str, shown: &dyn Any) {
+        if let Some(step) = shown.downcast_ref::<DeliveryStep>() {
+            self.add_step(at_ns, host, step);
+        } else if let Some(NextChange(due_ns)) = shown.downcast_ref::<NextChange>() {
+            self.changes_ns.insert(host.into(), *due_ns);
+        } else if let Some(Buyer { session, has_url }) = shown.downcast_ref::<Buyer>() {
+            if *has_url {
+                self.waiting_buyers.remove(session);
+            } else {
+                self.waiting_buyers.insert(session.clone(), host.into());
+            }
+        }
+    }
+
+    /// The stand-ins with a buyer who lacks a session's URL.
+    pub(crate) fn waiting_buyers(&self) -> Vec<Arc<str>> {
+        self.waiting_buyers.values().cloned().collect()
+    }
+
+    fn add_step(&mut self, at_ns: u64, host: &str, step: &DeliveryStep) {
         let key = (host.to_owned(), step.id.clone());
         if let Progress::Queued { kind, is_repeatable } = &step.progress {
             self.places.insert(key.clone(), self.all.len());
@@ -80,10 +109,6 @@ impl Deliveries {
                 delivery.due_ns = retry_in_ns.map(|wait_ns| at_ns + wait_ns);
             }
         }
-    }
-
-    pub(crate) fn add_change(&mut self, host: &str, change: &NextChange) {
-        self.changes_ns.insert(host.into(), change.0);
     }
 
     pub(crate) fn heal(&mut self, at_ns: u64) {

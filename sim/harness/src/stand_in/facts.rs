@@ -87,6 +87,8 @@ pub(crate) enum Fact {
     Fallback,
     /// Without faults, the endpoint accepts no event at all.
     NoHandledWebhook,
+    /// Without faults, the URL of a payment page reaches no person.
+    WaitingBuyer,
     /// A provider has given up on this type of event.
     LostWebhook,
     /// The workload writes this table, and its rows are compared. The facts from here on are about databases.

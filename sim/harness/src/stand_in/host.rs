@@ -17,7 +17,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::clock::now;
 use super::courier::Courier;
-use super::deliveries::NextChange;
+use super::deliveries::{Buyer, NextChange};
 use super::surroundings::Surroundings;
 use crate::evidence::Evidence;
 use crate::time::sleep;
@@ -51,8 +51,11 @@ impl Provider {
         drop(tokio::task::spawn_local(async move {
             sleep(due.saturating_sub(now().since_start)).await;
             if provider.api.borrow().next_change().is_some_and(|next| next <= due) {
-                let has_reached_buyer =
-                    |session: &str| provider.surroundings.borrow().has_reached_buyer(session);
+                let has_reached_buyer = |session: &str| {
+                    let has_url = provider.surroundings.borrow().has_reached_buyer(session);
+                    world::show(&Buyer { session: session.into(), has_url });
+                    has_url
+                };
                 provider.api.borrow_mut().advance(now(), &has_reached_buyer);
                 provider.follow_up();
             }

@@ -262,7 +262,9 @@ impl Results {
         self.untried() > 0
             || !self.late_blind_spots().is_empty()
             || !self.questions().is_empty()
-            || self.stand_in_facts().any(|(.., fact)| *fact == Fact::NoHandledWebhook)
+            || self
+                .stand_in_facts()
+                .any(|(.., fact)| matches!(fact, Fact::NoHandledWebhook | Fact::WaitingBuyer))
     }
 
     /// Whether only a guess keeps a rule from being broken.

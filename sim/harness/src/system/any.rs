@@ -111,9 +111,8 @@ impl<S: System> Erased for S {
         let work = misfit::read(work)?;
         System::admit(self, &work)?;
         System::build(self, world, &work);
-        let stand_ins = System::stand_ins(self);
-        for stand_in in &stand_ins {
-            stand_in.add_beside(&stand_ins, world);
+        for stand_in in System::stand_ins(self) {
+            stand_in.add_to(world);
         }
         Ok(all_rules(self, &work))
     }

@@ -116,14 +116,23 @@ pub fn is_bookkeeping_table(name: &str) -> bool {
     field_name::split(name).last().is_some_and(|word| words::is_among(word, BOOKKEEPING_TABLES))
 }
 
-/// Whether a table's name suggests that it only annotates another, as `bill_version` and `wp_postmeta` do. A `journal`
+/// Whether a table's name suggests that it only annotates others, as `bill_version`, `wp_postmeta` and `webhook_events` do. A `journal`
 /// by itself may be a ledger.
 pub(crate) fn is_side_table(name: &str) -> bool {
     let bare = name.rsplit('.').next().unwrap_or_default();
+    if is_webhook_log(name) {
+        return true;
+    }
     match &field_name::split(bare)[..] {
         [_, .., last] => words::is_among(last, SIDE_TABLES) || last.ends_with("meta"),
         _ => false,
     }
+}
+
+/// Whether a table's name suggests a row for each delivery of a webhook. Some libraries join the words of a name.
+pub(crate) fn is_webhook_log(name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.contains("webhook") && ["event", "deliver", "call"].iter().any(|word| name.contains(word))
 }
 
 #[cfg(test)]
@@ -146,6 +155,7 @@ mod tests {
             ["bill_version", "keyword__journal", "wp_postmeta"].map(is_side_table) == [true; 3]
         );
         assert!(["journal", "books.journal", "journal_entries"].map(is_side_table) == [false; 3]);
+        assert!(is_side_table("djstripe_webhookeventtrigger") && !is_side_table("webhooks"));
     }
 
     #[test]

@@ -16,6 +16,8 @@ pub(super) struct Catalog {
     pub(super) version: String,
     /// The headers that select an account, whose objects no other account sees.
     pub(super) account_headers: String,
+    /// The id of the account that needs no such header.
+    pub(crate) own_account: String,
     /// The time until a search sees a change.
     pub(super) search_lag_s: u64,
     pub(super) types: Types,

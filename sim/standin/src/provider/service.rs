@@ -90,7 +90,8 @@ impl Service {
             Class::Page => ledger.account_of(&target),
             _ => headers.find_map(|name| input.request.header(name)),
         };
-        let account = account.unwrap_or_default().to_owned();
+        let account =
+            account.filter(|id| *id != catalog.own_account).unwrap_or_default().to_owned();
         let is_call = !matches!(endpoint.class, Class::Read | Class::Page);
         let request_id = is_call.then(|| work::id_of("req", store.transient().number));
         let request = json!({ "id": request_id, "idempotency_key": key });

@@ -13,7 +13,7 @@ fn converse(text: &str, piece_bytes: usize) -> (String, Vec<Mail>) {
         while !piece.is_empty() {
             match session.read(&mut piece) {
                 Some(SmtpStep::Reply(text) | SmtpStep::Close(text)) => {
-                    codes.push(text[..3].to_owned())
+                    codes.push(text[..3].to_owned());
                 }
                 Some(SmtpStep::Accept(mail)) => mails.push(mail),
                 None => {}

@@ -24,6 +24,8 @@ pub(in crate::search) enum CoreFault {
     /// The events of a write are handled before its response, or before its record.
     EarlyWebhook(usize),
     RepeatedWebhook(usize),
+    /// Later events overtake the state that this one's handler has fetched.
+    StaleFetch(usize),
     /// Later events or requests overtake the webhook.
     LateWebhook(usize),
     LongPause,
@@ -123,6 +125,7 @@ impl CoreFault {
         match self {
             Self::EarlyWebhook(_) => "early webhook",
             Self::LateWebhook(_) => "late webhook",
+            Self::StaleFetch(_) => "stale fetch",
             Self::SavedError => "saved error",
             Self::LongPause => "long pause",
             Self::PauseAfterCheck => "pause after the check",

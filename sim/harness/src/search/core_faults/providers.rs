@@ -171,6 +171,18 @@ impl<'a> Providers<'a> {
                 self.add(webhook, CoreFault::OvertakenHandler, 2, &write.site.timed(), fault);
             }
         }
+        // A handler that fetches the current state may store it after a later handler has stored a newer one.
+        let is_fetch = |step: &&Occurrence<'_>| {
+            step.exchange.is_some() && !step.writes() && link(step).1 == link(webhook).0
+        };
+        if let Some(last) = later.last()
+            && let Some(fetch) = handler::steps(self.all, webhook).filter(is_fetch).last()
+            && let Some(response) = fetch.response()
+        {
+            let (handler, provider) = link(fetch);
+            let fault = late([provider, handler], response.at_us, last.end_us() + TURN_US);
+            self.add(webhook, CoreFault::StaleFetch, 0, response, fault);
+        }
         let last_request =
             self.writes().rfind(|write| write.census.clients.contains(link(write).0));
         let last_us =

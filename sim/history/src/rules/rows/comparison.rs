@@ -6,6 +6,7 @@ use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
+use crate::rows::table::is_webhook_log;
 use crate::rows::{RowWrite, TableDifference, date_of, is_bookkeeping_table, kinds};
 use crate::rules::violation::Doubt;
 use crate::text::Words;
@@ -119,6 +120,7 @@ impl<'a> Comparison<'a, '_> {
             let write = lacking.iter().copied().find(|write| is_own(write))?;
             // A row that was not cleaned up is often harmless.
             let is_minor = is_bookkeeping_table(&table.name)
+                || is_webhook_log(&table.name)
                 || table.rows.iter().all(|row| row.usual.is_none());
             Some((is_minor, write, table))
         });

@@ -98,7 +98,7 @@ pub(super) fn violations<'a>(
             // A provider shows its undelivered events, so the effect is not forgotten.
             let is_reported = !is_owed
                 && run.refused_event(baseline).is_some_and(|event| event.host == effect.host);
-            let doubt = if is_reported {
+            let doubt = if is_reported || is_recorded_by_webhook(run, effect, table) {
                 Some(Doubt::Unrecorded)
             } else {
                 doubt(comparison, table, is_owed)
@@ -114,6 +114,23 @@ pub(super) fn violations<'a>(
         let table = against_least.iter().find(is_of_record)?;
         Some(violation(RowBreach::Unfounded(effect), table, true, None))
     })
+}
+
+/// Whether the rows only lack some values, and a handler of the provider's webhook has written to their table.
+fn is_recorded_by_webhook(run: &History, effect: &OutsideWrite, table: &TableDifference) -> bool {
+    let lacks_only_values = table.rows.iter().all(|row| {
+        row.own.is_some() && row.columns.iter().all(|column| row.values_of(column)[0].is_none())
+    });
+    let mut webhooks = run
+        .operations
+        .iter()
+        .filter(|call| call.webhook.is_some() && call.host.name == effect.host);
+    lacks_only_values
+        && webhooks.any(|webhook| {
+            let mut writes =
+                run.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
+            writes.any(|write| (webhook.at_ns..=webhook.end_ns()).contains(&write.at_ns))
+        })
 }
 
 /// Whether a row has a word that no fault-free run writes, such as `failed`.

@@ -58,6 +58,6 @@ pub(super) fn visit_portal(work: &mut Work<'_>, _: &Value) -> Refusable {
 }
 
 pub(super) fn own_account(work: &mut Work<'_>, _: &Value) -> Refusable {
-    let id = if work.account.is_empty() { "acct_platform" } else { &work.account };
+    let id = if work.account.is_empty() { &*work.catalog.own_account } else { &*work.account };
     work.find("account", &id.into())
 }

@@ -155,3 +155,18 @@ fn no_value_of_any_parameter_causes_a_panic() {
         shop.wait(86_400);
     }
 }
+
+#[test]
+fn the_platforms_own_id_selects_no_other_account() {
+    let mut shop = Shop::new();
+    let intent = shop.id("POST /v1/payment_intents", "amount=500&currency=usd");
+    let own = shop.id("GET /v1/account", "");
+    let head = format!("GET /v1/payment_intents/{intent}|Stripe-Account: {own}");
+    assert_eq!(shop.call(&head, "")["amount"], 500);
+}
+
+#[test]
+fn a_session_may_update_its_customers_address() {
+    let form = "mode=setup&currency=usd&success_url=http://web/&customer=cus_7&customer_update[address]=auto";
+    assert_eq!(Shop::new().call("POST /v1/checkout/sessions", form)["status"], "open");
+}
