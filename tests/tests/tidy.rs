@@ -128,7 +128,10 @@ const BANS: &[Ban] = &[
             ),
             ("sim/engine/src/world/orphans.rs", "reports threads that outlive a run"),
             ("sim/engine/src/evidence.rs", "a field that caches its own event's data"),
-            ("sim/standin/src/openapi.rs", "a field that caches an example of its own description"),
+            (
+                "sim/standin/src/openapi/mod.rs",
+                "a field that caches an example of its own description",
+            ),
             ("mcp/src/trial/mod.rs", "caches the server's tool list"),
         ],
     },
@@ -136,7 +139,10 @@ const BANS: &[Ban] = &[
         word: "LazyLock",
         reason: "process-wide state outlives a run",
         directories: SIMULATED,
-        exceptions: &[("sim/src/compat/accept.rs", "a constant table that no run changes")],
+        exceptions: &[
+            ("sim/src/compat/accept.rs", "a constant table that no run changes"),
+            ("sim/standin/src/provider/stripe/mod.rs", "a constant catalog that no run changes"),
+        ],
     },
     Ban {
         word: "todo!",

@@ -79,7 +79,7 @@ fn an_offset_passes_the_held_job_of_a_later_task() {
 #[test]
 fn a_second_delivery_skips_the_write_that_a_kill_prevented() {
     let systems = [0, 1].map(|fixed| webhook("Stripe-Signature", fixed));
-    check(systems, "retry an unanswered request provider -> web", "retry-request", RETRIED);
+    check(systems, "kill web", "retry-request", RETRIED);
 }
 
 #[test]

@@ -262,6 +262,7 @@ impl Alignment {
             && matcher.has_each_poll()
             && !has_unreadable_failure(run)
             && run.lost_event(baseline).is_none()
+            && !has_lost_buyer(run, reference)
             && !lacks_own_writes(run, reference);
         for closeness in [Closeness::Values, Closeness::Names, Closeness::Site] {
             attempts.retain(|attempt| !matcher.fail(attempt, closeness));
@@ -327,6 +328,12 @@ fn own_attempts<'a>(run: &'a History, workload: &Workload) -> Vec<&'a ClientRequ
 fn has_unreadable_failure(run: &History) -> bool {
     run.has_failed_client
         && run.requests.iter().any(|request| run.operations[request.call].request.is_none())
+}
+
+/// Whether a buyer has not paid although every request was answered, because its client had stopped waiting. No
+/// reference has those requests without the payment.
+fn has_lost_buyer(run: &History, reference: &History) -> bool {
+    run.waiting_buyers.len() > reference.waiting_buyers.len() && !run.has_failed_attempt()
 }
 
 /// Whether the clients have written less to stand-ins than without faults, and servers may act on such writes. A

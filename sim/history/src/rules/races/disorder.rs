@@ -56,7 +56,7 @@ impl RaceJudge<'_> {
         Some(RaceViolation { breach, order: 0, table: table.cloned(), doubt })
     }
 
-    /// Whether a request was refused that nobody sends again.
+    /// Whether a request was refused that its sender does not repeat.
     fn has_final_refusal(&self, run: &History, usual: &History) -> bool {
         let [own, usual] = [run, usual].map(|history| self.replies(history));
         (0..2).any(|index| {

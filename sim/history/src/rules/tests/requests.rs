@@ -97,3 +97,14 @@ fn a_run_without_a_client_write_that_a_server_reacts_to_has_no_reference() {
     };
     assert!(is_covered(Works) && !is_covered(LosesRequest));
 }
+
+#[test]
+fn a_buyer_without_a_url_has_a_reference_only_if_the_request_failed() {
+    let baseline = baseline(&[], |script| order(script, 1, Works, PAID));
+    let is_covered = |link| {
+        let mut run = history(&[], |script| order(script, 1, link, PAID));
+        run.waiting_buyers.push("stripe".into());
+        Alignment::of(&run, &baseline.runs[0], &baseline).is_covered(Bound::Most)
+    };
+    assert!(is_covered(LosesResponse) && !is_covered(Works));
+}

@@ -103,7 +103,7 @@ pub(super) fn start(
         work.change(&subscription, &json!({ "pending_setup_intent": setup["id"] }));
     }
     let subscription = announce(work, &subscription, first_event);
-    // An incomplete subscription lapses unless somebody pays it, and that payment is the effect.
+    // An incomplete subscription lapses unless it is paid, and that payment is the effect.
     work.progress.is_effect = subscription["status"] != "incomplete";
     Ok(subscription)
 }
