@@ -57,7 +57,7 @@ impl Surroundings {
             let clients: Vec<_> =
                 world.hosts().into_iter().filter(|one| one.is_client).map(|one| one.name).collect();
             world.tap_arrivals(move |arrival| {
-                own.borrow_mut().add_arrival(arrival, &host, &clients)
+                own.borrow_mut().add_arrival(arrival, &host, &clients);
             });
         }
         surroundings
