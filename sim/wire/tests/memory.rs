@@ -81,6 +81,15 @@ fn converse(protocol: &str, total: u32, send: &mut dyn FnMut(Side, &[u8])) {
             let hello = mongodb(0, &bson_text("hello", b""));
             one_message(&[hello, long].concat(), &mongodb(2, &bson_text("find", b"last")));
         }
+        "SMTP" => {
+            send(Server, b"220 mail\r\n");
+            for (command, reply) in [("EHLO app\r\n", "250 ok\r\n"), ("DATA\r\n", "354 go\r\n")] {
+                send(Client, command.as_bytes());
+                send(Server, reply.as_bytes());
+            }
+            blocks.for_each(|_| send(Client, &block));
+            send(Client, b"\r\n.\r\nQUIT\r\n");
+        }
         other => panic!("{other} needs a long stream here"),
     }
 }
@@ -100,7 +109,8 @@ fn a_gigabyte_needs_little_memory_and_leaves_each_codec_in_step() {
             }
         });
         assert_eq!(connection.protocol(), Some(*protocol));
-        assert!(last.ends_with("last"), "{}: {last}", protocol.name);
+        // The labels of SMTP have no names.
+        assert!(last.ends_with("last") || last == "quit", "{}: {last}", protocol.name);
         let growth_bytes = peak_bytes().saturating_sub(start_bytes);
         println!("{}: {growth_bytes} bytes", protocol.name);
         assert!(growth_bytes < GROWTH_BYTES_MAX.into());
