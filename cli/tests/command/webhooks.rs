@@ -105,6 +105,7 @@ fn late_and_repeated_webhooks_and_killed_handlers_are_among_the_first_faults() {
     assert_found(&provided("twice", ", style = 'slack'"), &["FAILED same-data", "credits"]);
     assert_found(&provided("killed", ", style = 'shopify'"), &["FAILED work-finishes"]);
     assert_found(&provided("hasty", ", style = 'github'"), &["FAILED work-finishes", "kill web"]);
+    assert_found(&provided("fetch", ""), &["FAILED same-data", "| started"]);
     assert_found(&provided("split", ""), &["FAILED work-finishes", "kill web"]);
 }
 
@@ -131,6 +132,16 @@ fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
     let killed = ["run", "--fault", "kill web, restart after 1s before POST /v1/mails"];
     assert_output(&system, &killed, 0, &["api gave up on the webhook `started`"]);
     assert_output(&provided("killed", ", style = 'stripe'"), &killed, 1, &["work-finishes"]);
+}
+
+#[test]
+fn a_row_that_waits_for_a_person_excuses_its_missing_effect() {
+    let systems = [provided("once", ""), provided("once", "")];
+    let path = systems[1].path().join("holdover.toml");
+    let declared = "ready.port = 80\nneeds-operator = { 'mails.state' = ['unconfirmed'] }";
+    fs::write(&path, fs::read_to_string(&path).unwrap().replace("ready.port = 80", declared))
+        .unwrap();
+    assert_twins(systems, "kill web, restart after 1s before POST /v1/mails", &["work-finishes"]);
 }
 
 #[test]

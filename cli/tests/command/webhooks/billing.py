@@ -12,6 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 BUG = os.environ.get("BUG")
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS members (name TEXT PRIMARY KEY, plan TEXT, state TEXT, step INTEGER, credits INTEGER);
+CREATE TABLE IF NOT EXISTS mails (name TEXT PRIMARY KEY, state TEXT);
 CREATE TABLE IF NOT EXISTS handled (type TEXT PRIMARY KEY);
 """
 
@@ -37,7 +38,27 @@ def cancel(_db, body):
     return send("api", "DELETE", f"/v1/plans/{body['plan']}")
 
 
+def fetch(db, event):
+    try:
+        state = send("api", "GET", f"/v1/plans/{event['plan']}") and "started"
+    except OSError:
+        state = "ended"
+    db.execute("UPDATE members SET state = ?", [state])
+    return {}
+
+
+def mail_at_most_once(db, event):
+    if db.execute("INSERT OR IGNORE INTO mails VALUES (?, 'unconfirmed')", [event["name"]]).rowcount:
+        send("mail", "POST", "/v1/mails", {"name": event["name"]})
+        db.execute("UPDATE mails SET state = 'sent'")
+    return {}
+
+
 def hook(db, event):
+    if BUG == "fetch":
+        return fetch(db, event)
+    if BUG == "once":
+        return mail_at_most_once(db, event)
     column = "plan" if BUG == "early" else "name"
     if not db.execute(f"SELECT 1 FROM members WHERE {column} = ?", [event[column]]).fetchone():
         return {}
