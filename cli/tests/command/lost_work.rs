@@ -37,13 +37,25 @@ fn shop(mode: &str, workload: &str, tables: &str) -> TempDir {
 /// Checks the exit code and the report of a run with one fault.
 #[track_caller]
 pub(super) fn assert_run(folder: &Path, fault: &str, code: i32, parts: &[&str]) {
-    let output = holdover(folder, &["run", "--fault", fault]);
+    assert_output(folder, &["run", "--fault", fault], code, parts);
+}
+
+/// Returns the output on one line.
+#[track_caller]
+pub(super) fn assert_output(
+    folder: &Path,
+    arguments: &[&str],
+    code: i32,
+    parts: &[&str],
+) -> String {
+    let output = holdover(folder, arguments);
     let report = text(&output.stderr) + &text(&output.stdout);
     assert_eq!(output.status.code(), Some(code), "{report}");
     let joined = report.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in parts {
         assert!(joined.contains(part), "no {part:?} in {report}");
     }
+    joined
 }
 
 #[test]

@@ -6,7 +6,8 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use super::{folder, holdover, text};
+use super::folder;
+use super::lost_work::assert_output;
 
 const ROUTES: &str = "
     [[hosts.api.routes]]
@@ -63,21 +64,9 @@ fn played(bug: &str, header: &str, rest: &str) -> TempDir {
 }
 
 #[track_caller]
-fn assert_output(system: &TempDir, arguments: &[&str], code: i32, parts: &[&str]) -> String {
-    let output = holdover(system.path(), arguments);
-    let report = text(&output.stderr) + &text(&output.stdout);
-    assert_eq!(output.status.code(), Some(code), "{report}");
-    let joined = report.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in parts {
-        assert!(joined.contains(part), "no {part:?} in {report}");
-    }
-    joined
-}
-
-#[track_caller]
 fn assert_found(system: &TempDir, parts: &[&str]) {
     assert_output(
-        system,
+        system.path(),
         &["sweep", "--seeds", "20", "-j1", "--no-shrink", "--fail-fast"],
         1,
         parts,
@@ -87,8 +76,8 @@ fn assert_found(system: &TempDir, parts: &[&str]) {
 /// The fault breaks the first system, and not its twin.
 #[track_caller]
 fn assert_twins([bug, twin]: [TempDir; 2], fault: &str, parts: &[&str]) {
-    assert_output(&bug, &["run", "--fault", fault], 1, parts);
-    let report = assert_output(&twin, &["run", "--fault", fault], 0, &["HOLDS"]);
+    assert_output(bug.path(), &["run", "--fault", fault], 1, parts);
+    let report = assert_output(twin.path(), &["run", "--fault", fault], 0, &["HOLDS"]);
     assert!(!report.contains("QUESTION"), "{report}");
 }
 
@@ -114,7 +103,7 @@ fn late_and_repeated_webhooks_and_killed_handlers_are_among_the_first_faults() {
 fn a_correct_handler_passes_every_core_fault() {
     let systems = [provided("", ""), played("", "Stripe-Signature", "API")];
     for system in systems {
-        assert_output(&system, &["sweep", "--depth", "effects"], 0, &["no failure"]);
+        assert_output(system.path(), &["sweep", "--depth", "effects"], 0, &["no failure"]);
     }
 }
 
@@ -128,10 +117,10 @@ fn a_lost_response_makes_the_provider_repeat_its_event() {
 fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
     let system = provided("twice", ", style = 'github', secret = 'dummy'");
     let repeated = ["run", "--fault", "duplicate a request api -> web at POST /billing"];
-    assert_output(&system, &repeated, 2, &["api delivers each webhook once"]);
+    assert_output(system.path(), &repeated, 2, &["api delivers each webhook once"]);
     let killed = ["run", "--fault", "kill web, restart after 1s before POST /v1/mails"];
-    assert_output(&system, &killed, 0, &["api gave up on the webhook `started`"]);
-    assert_output(&provided("killed", ", style = 'stripe'"), &killed, 1, &["work-finishes"]);
+    assert_output(system.path(), &killed, 0, &["api gave up on the webhook `started`"]);
+    assert_output(provided("killed", ", style = 'stripe'").path(), &killed, 1, &["work-finishes"]);
 }
 
 #[test]
@@ -147,10 +136,10 @@ fn a_row_that_waits_for_a_person_excuses_its_missing_effect() {
 #[test]
 fn an_endpoint_that_accepts_nothing_is_reported() {
     let system = billing("", "", &format!("API webhooks.url = 'http://web/hooks'{ROUTES}"));
-    assert_output(&system, &["run"], 0, &["the webhook `started` of api got the status 404"]);
+    assert_output(system.path(), &["run"], 0, &["the webhook `started` of api got the status 404"]);
     let unsubscribed = provided("", ", events = ['begun']");
     assert_output(
-        &unsubscribed,
+        unsubscribed.path(),
         &["sweep", "--seeds", "2"],
         0,
         &["no webhook of api was accepted"],
@@ -166,14 +155,19 @@ fn a_tests_failed_webhook_is_delivered_again_if_it_is_signed_or_listed() {
         let systems = ["killed", ""].map(|bug| played(bug, header, rest));
         assert_twins(systems, fault, &["work-finishes"]);
     }
-    assert_output(&played("killed", "X-Trace", "API"), &["run", "--fault", fault], 0, &[]);
+    assert_output(played("killed", "X-Trace", "API").path(), &["run", "--fault", fault], 0, &[]);
 }
 
 #[test]
 fn a_webhook_is_sent_for_a_test_that_has_given_up() {
     let fault = ["run", "--fault", "lose a response web -> test at POST /subscribe"];
-    assert_output(&played("", "Stripe-Signature", &format!("API{MAILED}")), &fault, 0, &["HOLDS"]);
-    assert_output(&played("", "X-Trace", &format!("API{MAILED}")), &fault, 1, &["welcome"]);
+    assert_output(
+        played("", "Stripe-Signature", &format!("API{MAILED}")).path(),
+        &fault,
+        0,
+        &["HOLDS"],
+    );
+    assert_output(played("", "X-Trace", &format!("API{MAILED}")).path(), &fault, 1, &["welcome"]);
 }
 
 #[test]
@@ -181,10 +175,10 @@ fn a_tests_webhooks_change_places() {
     let rest = "API [faults]\nonly = ['race']";
     let sweep = ["sweep", "--depth", "workload", "-j1", "--no-shrink"];
     let late = ["FAILED same-data", "arrived after the later `POST /billing"];
-    assert_output(&played("late", "Stripe-Signature", rest), &sweep, 1, &late);
+    assert_output(played("late", "Stripe-Signature", rest).path(), &sweep, 1, &late);
     let early = ["FAILED same-data", "arrived before `POST /subscribe` (A) had the response"];
-    assert_output(&played("early", "Stripe-Signature", rest), &sweep, 1, &early);
-    assert_output(&played("", "Stripe-Signature", rest), &sweep, 0, &["HOLDS"]);
+    assert_output(played("early", "Stripe-Signature", rest).path(), &sweep, 1, &early);
+    assert_output(played("", "Stripe-Signature", rest).path(), &sweep, 0, &["HOLDS"]);
 }
 
 #[test]
@@ -210,6 +204,6 @@ fn a_bad_setting_is_an_error_with_its_place() {
         ("webhooks = ['GET /billing']".into(), "after POST, PUT or PATCH"),
         ("webhooks.url = 'http://web/'".into(), "a list on the client"),
     ] {
-        assert_output(&billing("", "", &rest), &["run"], 2, &[message, "holdover.toml:"]);
+        assert_output(billing("", "", &rest).path(), &["run"], 2, &[message, "holdover.toml:"]);
     }
 }

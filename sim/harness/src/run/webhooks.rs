@@ -1,10 +1,11 @@
 //! Waits for the webhooks of stand-ins, and delivers those of a test that has not got them through.
 
+use std::cell::LazyCell;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use holdover_history::{History, HostKind, SentEvent, webhook};
+use holdover_history::{EventState, History, HostKind, SentEvent, webhook};
 use holdover_standin::Miss;
 
 use super::Course;
@@ -46,9 +47,6 @@ impl Course {
         self.sights.borrow_mut().deliveries.heal(nanoseconds(healed_at));
         let deadline_ns = nanoseconds(deadline);
         let sights = Rc::clone(&self.sights);
-        if !sights.borrow().deliveries.awaits_attempt(deadline_ns) {
-            return Ok(());
-        }
         self.part(|world| {
             world.run_until_true(deadline, |_| {
                 !sights.borrow().deliveries.awaits_attempt(deadline_ns)
@@ -148,8 +146,9 @@ impl Course {
             return Facts::new();
         }
         let baseline = self.references(system, plan).baseline();
-        let history = self.history();
-        let usual = match baseline.runs.first() {
+        // Building a history decodes all traffic, and most runs need none here.
+        let history = LazyCell::new(|| self.history());
+        let usual: &History = match baseline.runs.first() {
             Some(usual) => usual,
             None if self.world.faults_fired().is_empty() => &history,
             None => return Facts::new(),
@@ -173,7 +172,10 @@ impl Course {
         for sender in senders.iter().filter(|sender| !usual.has_handled_event(&sender.name)) {
             facts.insert((sender.name.clone(), String::new(), Fact::NoHandledWebhook));
         }
-        facts.extend(history.lost_event(&baseline).map(|event| fact(event, Fact::LostWebhook)));
+        let events = self.sights.borrow().deliveries.events();
+        if events.iter().any(|event| event.state == EventState::Lost) {
+            facts.extend(history.lost_event(&baseline).map(|event| fact(event, Fact::LostWebhook)));
+        }
         facts
     }
 }
