@@ -170,6 +170,13 @@ impl Script {
         self.observed.operations.last_mut().unwrap().delivery.store = Some(Store::Other);
     }
 
+    /// A script of Redis, whose keys are not known.
+    pub(crate) fn redis_script(&mut self, from: &str, command: &str) {
+        self.redis(from, command, 1);
+        let request = self.observed.operations.last_mut().unwrap().request.as_mut().unwrap();
+        Arc::make_mut(request).target.clear();
+    }
+
     /// Sets the response to the latest call.
     pub(crate) fn returns(&mut self, data: &'static str) {
         self.observed.operations.last_mut().unwrap().returned = vec![data.into()];

@@ -14,6 +14,8 @@ pub struct Job {
     pub after: Vec<usize>,
     /// The request with which a worker received the job.
     pub claim: Option<usize>,
+    /// The step that the others surround.
+    middle: usize,
 }
 
 impl Job {
@@ -60,7 +62,7 @@ impl Job {
         };
         let before = walk(&mut earlier.iter().copied().take_while(|index| Some(*index) > claim));
         let after = walk(&mut (middle + 1..steps.len()).filter(is_nearby).take(EXAMINED_MAX));
-        Self { before, after, claim }
+        Self { before, after, claim, middle }
     }
 
     /// The last write that names the claimed job, or the claim's table or key, or else goes to its host.
@@ -75,6 +77,10 @@ impl Job {
     }
 
     /// The write of another role that put the claimed job into its queue.
+    ///
+    /// A claim may be only a signal, after which the worker fetches the job. A script has no known target, so the
+    /// ids in the job's other steps are then the only link. They outweigh a shared key prefix, which a producer's
+    /// start-up has too.
     pub fn enqueue(&self, steps: &[Step<'_>]) -> Option<usize> {
         let claim = &steps[self.claim?];
         let earlier = steps.iter().enumerate().take_while(|(_, step)| step.at_ns < claim.end_ns());
@@ -82,13 +88,24 @@ impl Job {
         let wakes = |step: &Step<'_>| {
             claim.at_ns + BURST_NS < step.at_ns && claim.end_ns() <= step.at_ns + BURST_NS
         };
+        let members = || self.before.iter().chain(&self.after).chain([&self.middle]);
+        let names_job = |step: &Step<'_>| {
+            let is_script = step.request.as_ref().is_some_and(|request| request.target.is_empty());
+            (is_script || step.shares_target(claim))
+                && members().any(|member| step.shares_value(&steps[*member]))
+        };
         let writes = earlier.filter(|(_, step)| {
             step.peer_name() == claim.peer_name()
                 && step.sender_role() != claim.sender_role()
                 && step.is_write()
-                && (step.shares_value(claim) || step.shares_target(claim) || wakes(step))
+                && (step.shares_value(claim)
+                    || step.shares_target(claim)
+                    || wakes(step)
+                    || names_job(step))
         });
         let likeness = |step: &Step<'_>| step.values.intersection(&claim.values).count();
-        writes.max_by_key(|(_, step)| likeness(step)).map(|(index, _)| index)
+        writes
+            .max_by_key(|(_, step)| (likeness(step), wakes(step) || names_job(step)))
+            .map(|(index, _)| index)
     }
 }

@@ -384,8 +384,10 @@ impl Progress<'_> {
             None if attempt.is_none() && self.is_skipped_by_handler(missing_step) => {
                 (missing_step, Remedy::RefusedWebhook)
             }
-            None if acknowledged
-                .is_some_and(|request| self.has_failed_within(missing_step, request)) =>
+            None if acknowledged.is_some_and(|request| {
+                self.is_part_of(missing_step, trail.request)
+                    && self.has_failed_within(missing_step, request)
+            }) =>
             {
                 (missing_step, Remedy::ReturnError)
             }
@@ -435,12 +437,18 @@ impl Progress<'_> {
         last.filter(|_| self.steps[step].rhythm != Rhythm::Claim)
     }
 
+    /// Whether a step belongs to the handler of this request, rather than to a webhook or a job that follows it.
+    fn is_part_of(&self, step: usize, request: Option<usize>) -> bool {
+        let mut parents =
+            std::iter::successors(self.steps[step].parent, |parent| self.steps[*parent].parent);
+        parents.any(|parent| Some(parent) == request)
+    }
+
     /// Whether the run attempted a step in vain while it handled a request that then succeeded.
     fn has_failed_within(&self, step: usize, request: usize) -> bool {
         let site = self.steps[step].site_name();
         let request = &self.history.operations[request];
         let is_handler = request.peer.as_ref().is_some_and(|peer| peer.role == site.role);
-        let is_late = self.steps[step].parent.is_none();
         let attempts = || {
             self.history
                 .operations
@@ -462,7 +470,7 @@ impl Progress<'_> {
         let was_interrupted = request.peer.as_ref().is_some_and(|handler| {
             self.history.has_stopped(&handler.name, [request.at_ns, request.end_ns()])
         });
-        is_handler && !is_late && (has_failed || !(has_earlier_attempt || was_interrupted))
+        is_handler && (has_failed || !(has_earlier_attempt || was_interrupted))
     }
 
     /// The acknowledged requests that follow a background write in the reference. Another creation at the

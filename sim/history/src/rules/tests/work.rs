@@ -87,6 +87,37 @@ fn a_job_that_nobody_claims_is_reported_at_its_claim() {
 }
 
 #[test]
+fn a_job_that_a_script_never_enqueued_needs_an_outbox() {
+    let signalled = |is_enqueued: bool| {
+        move |script: &mut Script| {
+            script.redis("web", "HSET queue | version", 1);
+            script.request(r#"POST /jobs {"id":"job-71"}"#, Works, |script| {
+                script.sql("web", "UPDATE orders | job-71", 1);
+                if is_enqueued {
+                    script.redis_script("web", "EVALSHA add | job-71");
+                } else {
+                    script.kill("web");
+                }
+                ""
+            });
+            script.wait(1);
+            if is_enqueued {
+                script.redis("worker", "BZPOPMIN queue |", 1);
+                script.call("worker", REPORT, Works);
+            }
+            for _ in 0..6 {
+                script.wait(30);
+                script.redis("worker", "BZPOPMIN queue |", 0);
+            }
+        }
+    };
+    assert_eq!(
+        judge(signalled(true), signalled(false)),
+        silent(Remedy::Outbox, Some("UPDATE orders"), "EVALSHA add")
+    );
+}
+
+#[test]
 fn a_failed_job_must_not_be_marked_as_done() {
     let done = job(|script| attempt(script, LosesRequest, "done"));
     assert_eq!(done, silent(Remedy::RaisedError, Some("UPDATE jobs"), "POST /reports"));
