@@ -20,7 +20,7 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install --yes postgresql redis-server
       # Ubuntu restricts the user namespaces that contain each host.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: pip install -r requirements.txt vendor/holdover-*.whl
+      - run: pip install -r requirements.txt vendor/holdover-*_"$(uname -m)".whl
       - run: holdover sweep holdover.toml --seeds 10000 --shard ${{ matrix.shard }}/${{ strategy.job-total }} --store results
       - uses: actions/upload-artifact@v4
         if: always()
@@ -35,7 +35,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
-      - run: pipx install vendor/holdover-*.whl
+      - run: pipx install vendor/holdover-*_"$(uname -m)".whl
       - uses: actions/download-artifact@v4
         with: { pattern: shard-*, path: results, merge-multiple: true }
       - run: holdover merge results --html report.html --junit report.xml

@@ -28,7 +28,7 @@ const SETTINGS: [(&str, &[&str], &str); 4] = [
     (
         "kernel/apparmor_restrict_unprivileged_userns",
         &["1"],
-        "AppArmor restricts user namespaces, as on Ubuntu 24.04 and GitHub's runners. Run `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`.",
+        "AppArmor restricts user namespaces, as on Ubuntu 24.04 and later, and on GitHub's runners. Run `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`.",
     ),
     (
         "kernel/unprivileged_userns_clone",
@@ -55,6 +55,9 @@ const CAP_SET_IDS: u64 = 1 << 6 | 1 << 7;
 const IN_CONTAINER: &str = "A container must allow user namespaces and mounts. Docker: `--security-opt seccomp=unconfined \
     --security-opt apparmor=unconfined --security-opt systempaths=unconfined`. Kubernetes and GitLab runners: a privileged \
     container. gVisor is not supported.";
+
+const ON_HOST: &str =
+    " Run it on the host, not in this container, whose options do not lift the restriction.";
 
 const REAL_COUNTER: &str = "This kernel cannot trap the processor's counter; on aarch64, that needs Linux 6.12. Ordinary \
     clocks are still simulated. Code that reads the counter itself sees real time, so its timeouts may never expire and \
@@ -111,11 +114,16 @@ fn emulating_platform() -> Option<&'static str> {
     }
 }
 
+/// The remedies for the kernel's settings that are in the way, given the `value_of` each.
+fn setting_remedies(value_of: impl Fn(&str) -> String, is_container: bool) -> Vec<String> {
+    let place = if is_container { ON_HOST } else { "" };
+    let blocking =
+        SETTINGS.iter().filter(|(name, values, _)| values.contains(&value_of(name).trim()));
+    blocking.map(|(.., remedy)| [remedy, place].concat()).collect()
+}
+
 fn remedies() -> Vec<String> {
-    let blocking = SETTINGS
-        .iter()
-        .filter(|(name, values, _)| values.contains(&read(&format!("sys/{name}")).trim()));
-    let mut remedies: Vec<_> = blocking.map(|(.., remedy)| *remedy).collect();
+    let mut remedies = Vec::new();
     let version: Vec<u32> =
         read("sys/kernel/osrelease").split('.').map_while(|part| part.parse().ok()).collect();
     if ARCH == "aarch64" && version[..] < [5, 13][..] {
@@ -135,7 +143,11 @@ fn remedies() -> Vec<String> {
     if geteuid().is_root() && capabilities.is_some_and(|bits| bits & CAP_SETFCAP == 0) {
         remedies.push("Root needs `CAP_SETFCAP` to create a user namespace. Run as another user, or add it. Docker: `--cap-add SETFCAP`.");
     }
-    let mut remedies: Vec<_> = remedies.into_iter().map(String::from).collect();
+    let is_container =
+        ["/.dockerenv", "/run/.containerenv"].iter().any(|marker| Path::new(marker).exists());
+    let settings = setting_remedies(|name| read(&format!("sys/{name}")), is_container);
+    let mut remedies: Vec<_> =
+        settings.into_iter().chain(remedies.into_iter().map(String::from)).collect();
     let maps_others = capabilities.is_some_and(|bits| bits & CAP_SET_IDS == CAP_SET_IDS);
     remedies.extend(closed_ancestor().filter(|_| !maps_others).map(|path| {
         format!(
@@ -143,8 +155,6 @@ fn remedies() -> Vec<String> {
             path.display()
         )
     }));
-    let is_container =
-        ["/.dockerenv", "/run/.containerenv"].iter().any(|marker| Path::new(marker).exists());
     if is_container || remedies.is_empty() {
         remedies.push(IN_CONTAINER.into());
     }
@@ -159,4 +169,20 @@ fn closed_ancestor() -> Option<PathBuf> {
     };
     let directory = std::env::current_dir().ok()?;
     directory.ancestors().find(|path| fs::metadata(path).is_ok_and(is_closed)).map(PathBuf::from)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_setting_of_the_kernel_is_changed_on_a_containers_host() {
+        let ubuntu =
+            |name: &str| if name.contains("apparmor") { "1\n".into() } else { String::new() };
+        assert_eq!(setting_remedies(ubuntu, false), [SETTINGS[0].2]);
+        let [remedy] = &setting_remedies(ubuntu, true)[..] else {
+            panic!("one setting is in the way")
+        };
+        assert!(remedy.contains("userns=0`. Run it on the host"), "{remedy}");
+    }
 }
