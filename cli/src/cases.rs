@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use holdover::plan::atomic;
+use holdover::report::actions::JobReport;
 use holdover::report::case::Case;
 use holdover::report::{annotation, junit};
 
@@ -46,19 +47,27 @@ impl CaseFiles {
     }
 
     /// Writes the requested files. Under GitHub Actions, also prints an annotation for each
-    /// failure.
+    /// failure, and adds to the job summary.
     ///
     /// # Errors
     ///
     /// Returns an error if a file cannot be written.
     pub fn write(&self, cases: impl FnOnce() -> Vec<Case>) -> Result<(), Problem> {
+        self.write_with(cases, JobReport::of_cases)
+    }
+
+    /// Like [`write`](Self::write), for a command that knows more than its cases say.
+    pub(crate) fn write_with(
+        &self,
+        cases: impl FnOnce() -> Vec<Case>,
+        job_report: impl FnOnce(&[Case]) -> JobReport,
+    ) -> Result<(), Problem> {
         if !self.are_wanted() {
             return Ok(());
         }
         let cases = cases();
         if annotation::are_wanted() {
-            // GitHub also reads annotations from standard error, and standard output may be JSON.
-            output::verbatim(&annotation::lines(&cases));
+            publish(&job_report(&cases));
         }
         let write = |flag: &str, file: &Option<PathBuf>, text: &dyn Fn() -> String| {
             let Some(file) = file else { return Ok(()) };
@@ -69,5 +78,13 @@ impl CaseFiles {
             write("--junit", &self.junit, &|| junit::xml(&cases)),
             write("--jsonl", &self.jsonl, &|| Case::json_lines(&cases)),
         ])
+    }
+}
+
+/// Prints the annotations of a report, and adds it to the job summary.
+pub(crate) fn publish(report: &JobReport) {
+    output::workflow_commands(&report.annotations());
+    if let Err(error) = report.append_summary() {
+        output::error(&format!("warning: no job summary: GITHUB_STEP_SUMMARY: {error}"));
     }
 }

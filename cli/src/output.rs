@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use holdover::events::text::{printable, printable_json};
-use holdover::report::Page;
+use holdover::report::{Page, annotation};
 
 use crate::Problem;
 
@@ -75,9 +75,16 @@ pub fn all_written(writes: impl IntoIterator<Item = Result<(), Problem>>) -> Res
     if errors.is_empty() { Ok(()) } else { Err(errors.join("; ").into()) }
 }
 
-/// Prints to standard error without escaping. Unlike `eprint!`, it does not panic on a full disk.
+/// Prints to standard error, without escaping unless a runner reads it. Unlike `eprint!`, it does not panic on a
+/// full disk.
 pub(crate) fn verbatim(text: &str) {
+    let text = if annotation::are_wanted() { &printable(text) } else { text };
     let _ = io::stderr().write_all(text.as_bytes());
+}
+
+/// Prints commands for GitHub's runner. It also reads standard error, and standard output may be JSON.
+pub(crate) fn workflow_commands(commands: &str) {
+    let _ = io::stderr().write_all(commands.as_bytes());
 }
 
 /// Prints a progress or status message to standard error.
@@ -113,7 +120,10 @@ fn escaped(text: &str) -> String {
             None => escaped.extend([r"\u{1b}", &printable(part)]),
         }
     }
-    escaped
+    // A colour may divide a command, whose parts would join when it is stripped.
+    let plain = anstream::adapter::strip_str(&escaped).to_string();
+    let safe = printable(&plain);
+    if safe == plain { escaped } else { safe }
 }
 
 /// Returns the layout for reports. Its width is `COLUMNS`, or else that of the terminal.
@@ -132,6 +142,11 @@ mod tests {
     fn only_colours_survive_in_text() {
         let text = "\u{1b}[1;31mred\u{1b}[0m \u{1b}[2J\u{7}\n  ::error::x";
         assert_eq!(escaped(text), "\u{1b}[1;31mred\u{1b}[0m \\u{1b}[2J\\u{7}\n  \\::error::x");
+    }
+
+    #[test]
+    fn a_colour_hides_no_workflow_command() {
+        assert_eq!(escaped(":\u{1b}[0m:error::a #\u{1b}[1m#[error]b"), "\\::error::a ##\\[error]b");
     }
 
     #[test]

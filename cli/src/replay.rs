@@ -5,7 +5,9 @@ use std::sync::atomic::Ordering;
 
 use holdover::plan::{SavedPlan, directory};
 use holdover::random::Seed;
-use holdover::report::{case, json, receipts, terminal};
+use holdover::report::actions::JobReport;
+use holdover::report::case::{self, Case};
+use holdover::report::{json, receipts, terminal};
 use holdover::sweep::{Corpus, Replayed, Shown, Sweep, replay};
 
 use crate::cases::CaseFiles;
@@ -138,7 +140,8 @@ pub fn run(
         crate::note("plans updated: 1");
     }
     let holds = |one: &Replayed| !one.has_failed() && !one.shown.is_stale();
-    let cases = arguments.cases.write(|| case::of_corpus(&replayed, holds));
+    let job_report = |cases: &[Case]| JobReport::of_run(&of_run, &replayed[0].shown, &cases[0]);
+    let cases = arguments.cases.write_with(|| case::of_corpus(&replayed, holds), job_report);
     crate::output::all_written([
         pictures,
         receipts,

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
+use holdover::report::actions::JobReport;
 use holdover::report::case::{self, Case};
 use holdover::report::html;
 use holdover::sweep::Results;
@@ -56,7 +57,9 @@ impl Reports {
             say(&text);
         }
         let page = self.html.as_ref().zip(page).map(|(file, page)| picture::write(file, &page));
-        let cases = cases.map(|cases| self.cases.write(|| cases));
+        let cases = cases.map(|cases| {
+            self.cases.write_with(|| cases, |cases| JobReport::of_results(results, cases))
+        });
         output::all_written(page.into_iter().chain(cases))?;
         Ok(if results.holds() { Verdict::Holds } else { Verdict::Found })
     }

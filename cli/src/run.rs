@@ -9,11 +9,13 @@ use std::{fs, panic, thread};
 use holdover::events::text::one_line;
 use holdover::plan::{SavedPlan, directory};
 use holdover::random::Seed;
-use holdover::report::{once, stream};
+use holdover::report::actions::JobReport;
+use holdover::report::case::{Came, Case};
+use holdover::report::{annotation, once, stream};
 use holdover::sweep::Once;
 use holdover::system::AnySystem;
 
-use crate::{Problem, Verdict, interrupt, note, output, reports, say};
+use crate::{Problem, Verdict, cases, interrupt, note, output, reports, say};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -51,6 +53,7 @@ enum Message {
     Header(String),
     Line(String),
     Report(String),
+    Job(JobReport),
 }
 
 /// Runs `run`.
@@ -88,6 +91,7 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
                 }
             }
             Ok(Message::Report(report)) => say(&format!("\n{}", report.trim_end())),
+            Ok(Message::Job(report)) => cases::publish(&report),
             Err(_) if has_ended => break,
             Err(_) => thread::sleep(POLL_INTERVAL),
         }
@@ -118,6 +122,12 @@ fn execute(
         _ => String::new(),
     };
     let _ = sender.send(Message::Report(once::verdict(system, &result, &again, page)));
+    if let Some(finding) = result.shown.run.finding.as_ref().filter(|_| annotation::are_wanted()) {
+        let file = file.as_ref().ok().cloned().flatten();
+        let came = Came::Failed { why: finding.explanation(), text: String::new(), file };
+        let case = Case::new(&format!("{}.rules", system.name()), finding.class(), "", came);
+        let _ = sender.send(Message::Job(JobReport::of_run(system, &result.shown, &case)));
+    }
     file?;
     Ok(if result.holds() { Verdict::Holds } else { Verdict::Found })
 }

@@ -34,7 +34,7 @@ mod webhooks;
 
 use std::path::Path;
 
-use holdover::events::text::shell_word;
+use holdover::events::text::{printable, shell_word};
 use holdover::run::watchdog::HANG_AFTER;
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Boots};
@@ -74,6 +74,7 @@ fn load_sweep(path: &Path) -> Result<Sweep, Problem> {
         return Err(format!("{failure}\nfor the full report: holdover sweep {file}").into());
     }
     // The test harness captures only what the standard macros print.
-    preflight::warnings(&baseline, &system).for_each(|warning| eprintln!("{warning}"));
+    preflight::warnings(&baseline, &system)
+        .for_each(|warning| eprintln!("{}", printable(&warning)));
     preflight::sweep_after(&baseline, system, erase)
 }

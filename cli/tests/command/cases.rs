@@ -115,6 +115,7 @@ fn failures_become_annotations_in_github_actions() {
         .args(ONE_TAKEOVER)
         .current_dir(folder.path())
         .env("GITHUB_ACTIONS", "true")
+        .env_remove("GITHUB_STEP_SUMMARY")
         .output()
         .unwrap();
     let errors = text(&output.stderr);

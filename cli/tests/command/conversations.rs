@@ -68,8 +68,9 @@ const PAUSE: &str = "freeze a for 20s before APPEND";
 fn a_stale_write_shows_the_read_the_rival_and_the_line_of_code() {
     let report = Report::of(with_redis("", WRITERS).path(), &[PAUSE]);
     report.has_in_order(&[
-        "a was paused for 20 s, before `APPEND`; it was at lock.py:13 in call, `redis.flush()`.",
-        "Before that, a had sent `INCR` (1) and `GET` (a value).",
+        "FAILED fenced: ",
+        "1. a sent `INCR` (1) and `GET` (a value).",
+        "2. a was paused for 20 s, before `APPEND`; it was at lock.py:13 in call, `redis.flush()`.",
         "b sent `SET` (OK), `INCR` (a number) and `APPEND` (a number).",
         "redis answered a's `APPEND` with a number (sent 20 s earlier).",
         "timeline",
@@ -91,11 +92,11 @@ fn the_faults_nearest_the_evidence_come_first() {
     faults.push(PAUSE.into());
     let faults: Vec<_> = faults.iter().map(String::as_str).collect();
     Report::of(with_redis("", WRITERS).path(), &faults).has_in_order(&[
+        "a was paused for 20 s",
+        "The other faults (6) are further from the evidence.",
         " s fault: freeze a for 20 s before `APPEND`",
         "at 800 ms: freeze b",
         "and 3 more faults, further from the evidence",
-        "a was paused for 20 s",
-        "The other faults (6) are further from the evidence.",
     ]);
 }
 
@@ -130,8 +131,9 @@ fn polls_are_folded_until_their_response_changes() {
 fn an_open_rule_is_the_finding_and_a_plan_with_the_old_one_still_reproduces() {
     let folder = with_redis("settle-timeout = '30s'", &[POLLER, ANSWERED].concat());
     Report::of(folder.path(), &[]).has_in_order(&[
-        "verdict answered `asked` for job=report was never followed by `answered`; in addition, poller had \
+        "FAILED answered: `asked` for job=report was never followed by `answered`; in addition, poller had \
          not finished 30 s after all faults healed",
+        "verdict answered",
     ]);
     holdover(folder.path(), &["run", "--save", "saved.toml"]);
     let saved = fs::read_to_string(folder.path().join("saved.toml")).unwrap();
@@ -149,8 +151,11 @@ fn an_open_rule_is_the_finding_and_a_plan_with_the_old_one_still_reproduces() {
 fn an_open_rule_does_not_hide_a_failing_server() {
     let failing = "[hosts.mailer]\ncommand = ['/bin/sh', '-c', 'mkdir lock && exec sleep 1000']\n";
     let folder = with_redis("settle-timeout = '10s'", &[failing, POLLER, ANSWERED].concat());
-    Report::of(folder.path(), &["kill mailer, restart after 1s at 1s"])
-        .has_in_order(&["verdict answered", "; mailer keeps failing"]);
+    Report::of(folder.path(), &["kill mailer, restart after 1s at 1s"]).has_in_order(&[
+        "FAILED answered",
+        "; mailer keeps failing",
+        "verdict answered",
+    ]);
 }
 
 #[test]

@@ -81,7 +81,7 @@ fn the_first_plan_loses_the_write_after_the_effect() {
 fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
     let folder = shop("early", "'late', 'kill'", false);
     let failure = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
-    let plan = failure.split("what happened").next().unwrap();
+    let plan = failure.split_once("plan network:").unwrap().1.split("digest").next().unwrap();
     assert!(plan.contains("at `POST /mark`") && plan.contains("kill worker"), "{failure}");
     output(shop("early", "'late', 'kill'", true).path(), "sweep --seeds 3", 0);
 }

@@ -62,10 +62,11 @@ pub(super) fn assert_output(
 fn a_swallowed_error_loses_work() {
     let parts = [
         "FAILS shop: work-finishes",
-        "1. The request: tests sends `POST /orders` to shop, which acknowledged it with `200`",
-        "2. The first step that did not: shop sends `POST /charges` to pay",
-        "pay receives POST /charges order=bob. Return the error",
-        "shop takes step 2 at shop.py:17",
+        "1. tests sent `POST /orders` to shop, which acknowledged it with `200`",
+        "3. the next step, shop's `POST /charges` to pay, never succeeded",
+        "pay receives POST /charges order=bob. what happened",
+        "how to fix it - Return the error",
+        "at shop.py:17",
     ];
     assert_run(shop("swallows", "order", "").path(), REJECTED, 1, &parts);
 }

@@ -38,7 +38,7 @@ fn shop(mode: &str, port: u16, tables: &str) -> TempDir {
 fn a_retry_after_a_lost_reply_sends_a_second_mail_also_behind_starttls() {
     let parts = [
         "FAILS shop: effect-once",
-        "2. MESSAGE from=shop@a.example subject=Receipt text=Thanks to=ann@b.example (from shop)",
+        "both: MESSAGE from=shop@a.example subject=Receipt text=Thanks to=ann@b.example (from shop)",
         "SMTP has no idempotency key",
     ];
     assert_run(shop("retries", 587, "").path(), LOST_REPLY, 1, &parts);
@@ -47,7 +47,7 @@ fn a_retry_after_a_lost_reply_sends_a_second_mail_also_behind_starttls() {
 
 #[test]
 fn a_swallowed_error_loses_a_mail() {
-    let parts = ["FAILS shop: work-finishes", "did not: shop sends `MESSAGE` to mail"];
+    let parts = ["FAILS shop: work-finishes", "the next step, shop's `MESSAGE` to mail, never"];
     assert_run(shop("swallows", 25, "").path(), LOST_MESSAGE, 1, &parts);
     assert_run(shop("returns", 25, "").path(), LOST_MESSAGE, 0, &["rule work-finishes: holds"]);
 }

@@ -5,6 +5,7 @@
 mod ablation;
 mod acceptance;
 mod acknowledgements;
+mod actions;
 mod audits;
 mod blind_spots;
 mod cases;
@@ -68,6 +69,7 @@ mod unknown_names;
 mod usage;
 mod verdicts;
 mod webhooks;
+mod wording;
 
 use std::path::Path;
 use std::process::{Command, Output};

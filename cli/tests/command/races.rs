@@ -90,8 +90,9 @@ fn a_request_that_saves_a_whole_row_loses_a_deposit() {
     if is_installed(Postgres::new().locate()) {
         let parts = [
             "`members` on db ends as in neither of their orders",
-            "1. A's read: web sends `SELECT members` to db",
-            "web takes step 2 at club.py:",
+            "A read with web's `SELECT members` to db",
+            "to db; the code is at club.py:",
+            "A's write, web's `UPDATE members` to db, waited while B ran",
             "ignore = [\"members.points\"]",
         ];
         assert_run(club("saves-all", "deposit rename").path(), LOST_DEPOSIT, 1, &parts);

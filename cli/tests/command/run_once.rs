@@ -97,7 +97,7 @@ fn a_failure_is_reported_and_saved_and_its_fault_line_can_be_pasted() {
     assert!(plan.contains("site: response to anna: PUT /seat"), "{plan}");
     has(&output(path, "replay plans/lost.toml", 1), &["same digest, same verdict"]);
 
-    let line = &report[report.rfind("fault: ").unwrap()..report.find(" what happened").unwrap()];
+    let line = &report[report.rfind("fault: ").unwrap()..report.find(" This breaks").unwrap()];
     assert!(line.ends_with("`PUT /seat` (packet 4 store -> anna)"), "{line}");
     run(path, &[line], &["--save", "plans/lost.toml"], 1);
     has(&run(path, &[], &["--save", "plans/lost.toml"], 2), &["a different file exists"]);

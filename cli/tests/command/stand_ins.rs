@@ -56,8 +56,8 @@ fn a_duplicate_is_reported_with_its_lines_and_replayed() {
     let folder = shop(CHARGE, "");
     let parts = [
         "FAILS shop: effect-once",
-        "2. POST /charges order=7 (from app, no key)",
-        "app sent request 2 at app.py:6",
+        "both: POST /charges order=7 (from app, no key)",
+        "took effect on pay; the code is at app.py:6",
         "reconcile before retrying",
     ];
     assert_has(&lose_response(folder.path()), &parts);

@@ -83,7 +83,8 @@ fn assert_twins([bug, twin]: [TempDir; 2], fault: &str, parts: &[&str]) {
 
 #[test]
 fn an_early_webhook_is_among_the_first_faults() {
-    let parts = ["FAILED work-finishes", "api sends `POST /billing", "never repeats a webhook"];
+    let parts =
+        ["FAILED work-finishes", "as far as api's `POST /billing", "never repeats a webhook"];
     assert_found(&provided("early", ""), &parts);
 }
 

@@ -30,7 +30,7 @@ pub(crate) fn also_unsafe(survey: &Survey, listing: &Listing, tool: &str) -> Str
     };
     match list(repeating.map(|usage| &usage.call.tool).filter(is_other)) {
         none if none.is_empty() => none,
-        others => format!("A second identical call also repeats the effect of {others}. "),
+        others => format!("A second identical call also repeats the effect of {others}."),
     }
 }
 

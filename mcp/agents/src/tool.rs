@@ -98,13 +98,9 @@ impl Tool {
         key.or_else(|| self.is_idempotent().then(|| "declares `idempotentHint`".into()))
     }
 
-    /// The verdict on a tool that repeats its effect and makes no such promise.
-    pub(crate) fn unsafe_to_retry(name: &str) -> String {
-        format!(
-            "{name} is unsafe to retry. Let it take an idempotency key, and store the key in the same \
-             transaction as the effect"
-        )
-    }
+    /// The remedy for a tool that repeats its effect and makes no such promise.
+    pub(crate) const RETRY_REMEDY: &str =
+        "Let it take an idempotency key, and store the key in the same transaction as the effect";
 
     /// In MCP 2025-11-25, the client has to ask for a task.
     pub(crate) fn requires_task(&self) -> bool {

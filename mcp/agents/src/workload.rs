@@ -544,7 +544,7 @@ impl Workload {
         for tool in self.listing.tools.iter().filter(|_| is_surveyed && is_listed) {
             let remark = match tool.retry_promise() {
                 Some(promise) => format!(", although the tool {promise}"),
-                None => format!("; {}", Tool::unsafe_to_retry(tool.name())),
+                None => format!("; {} is unsafe to retry. {}", tool.name(), Tool::RETRY_REMEDY),
             };
             rule.remarks.insert(tool.name().into(), remark);
         }

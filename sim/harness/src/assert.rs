@@ -14,6 +14,7 @@ use holdover_events::text::{file_stem, one_line, printable, shell_word};
 use sha2::{Digest, Sha256};
 
 use crate::plan::{PlanError, SavedPlan, atomic, directory};
+use crate::report::actions::JobReport;
 use crate::report::case::{self, Case};
 use crate::report::{Page, annotation, explanation, html, junit, terminal};
 use crate::search::Shard;
@@ -116,7 +117,10 @@ impl Sweep {
             let file = Some(&*failed.file);
             let shown = terminal::replay(&sweep.system, &failed.shown, file, Page::default());
             let page = sweep.write_timeline(&failed.shown);
-            sweep.record(|| case::of_corpus(&replayed, |one| !one.has_failed()));
+            sweep.record(
+                || case::of_corpus(&replayed, |one| !one.has_failed()),
+                JobReport::of_cases,
+            );
             panic!("FAILED on a saved plan\n{shown}{page}{}", replay_command(&failed.file));
         }
         if !replayed.is_empty() {
@@ -161,7 +165,7 @@ impl Sweep {
                 results.classes.push(class);
             }
         }
-        sweep.record(|| case::of_results(&results));
+        sweep.record(|| case::of_results(&results), |cases| JobReport::of_results(&results, cases));
         if is_verbose() {
             sweep.system.describe_boots().iter().for_each(|line| println!("{line}"));
         }
@@ -315,14 +319,23 @@ impl Sweep {
     }
 
     /// Writes JUnit XML and GitHub annotations if requested.
-    fn record(&self, cases: impl FnOnce() -> Vec<Case>) {
+    fn record(
+        &self,
+        cases: impl FnOnce() -> Vec<Case>,
+        job_report: impl FnOnce(&[Case]) -> JobReport,
+    ) {
         let directory = std::env::var_os(JUNIT).map(PathBuf::from);
         if directory.is_none() && !annotation::are_wanted() {
             return; // Explaining a failure costs extra runs.
         }
         let cases = cases();
         if annotation::are_wanted() {
-            print!("{}", annotation::lines(&cases));
+            let report = job_report(&cases);
+            print!("{}", report.annotations());
+            // A suite may have hundreds of sweeps that pass.
+            if let Some(Err(error)) = report.has_failure().then(|| report.append_summary()) {
+                println!("no job summary: {error}");
+            }
         }
         let Some(directory) = directory else { return };
         let name =

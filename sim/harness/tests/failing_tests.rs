@@ -131,7 +131,8 @@ fn a_report_states_its_finding_once_and_parameters_on_request() {
 
 #[test]
 fn user_text_stays_text_in_output_and_file_names() {
-    let variables = "GITHUB_ACTIONS=true HOLDOVER_HTML=html HOLDOVER_JUNIT=junit";
+    let variables =
+        "GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY= HOLDOVER_HTML=html HOLDOVER_JUNIT=junit";
     for fixture in ["awkward_names", "awkward_panic"] {
         let directory = tempfile::tempdir().unwrap();
         // The second run fails on the plan that the first saved.
@@ -154,7 +155,11 @@ fn user_text_stays_text_in_output_and_file_names() {
 fn each_sweep_writes_junit_and_only_a_failure_is_annotated() {
     let directory = tempfile::tempdir().unwrap();
     let fixture = "fails_in_its_second_sweep";
-    let output = run(directory.path(), "GITHUB_ACTIONS=true HOLDOVER_JUNIT=.", fixture);
+    let variables =
+        "GITHUB_ACTIONS=true GITHUB_WORKSPACE=. GITHUB_STEP_SUMMARY=summary HOLDOVER_JUNIT=.";
+    let output = run(directory.path(), variables, fixture);
+    let summary = fs::read_to_string(directory.path().join("summary")).unwrap();
+    assert!(summary.contains("FAILS shop") && !summary.contains("bank"), "{summary}");
     assert_eq!(output.matches("::error ").count(), 1, "{output}");
     assert!(output.contains("::error title=shop.rules client-succeeds,file="), "{output}");
 

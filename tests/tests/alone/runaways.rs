@@ -308,7 +308,7 @@ fn a_hung_sweep_fails_its_process_with_a_report() {
         .unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success());
-    for part in ["FAILED hang in seed 2", "extra", "did not return or yield", "plan"] {
+    for part in ["FAILED hang: ", "found in seed 2", "extra", "did not return or yield", "plan"] {
         assert!(error.contains(part), "no {part:?} in {error}");
     }
 }

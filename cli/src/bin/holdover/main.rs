@@ -88,7 +88,12 @@ enum Command {
 fn own_up_to_panics() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
-        print(info);
+        // The message may quote a program.
+        if holdover::report::annotation::are_wanted() {
+            holdover_cli::output::error(&info.to_string());
+        } else {
+            print(info);
+        }
         holdover_cli::output::error(
             "holdover: this is a bug in holdover, not in the system under test; please report it",
         );

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use holdover::fault::FaultKind;
-use holdover::rule::{Absence, Broken, Demand, Judge};
+use holdover::rule::{Absence, Broken, Demand, Judge, with_remedies};
 use holdover::world::{Record, World};
 use serde_json::Value;
 
@@ -130,11 +130,9 @@ impl StateCheck {
         if let Some(promise) = self.tool_of(entry).and_then(Tool::retry_promise) {
             return (DONE_ONCE, format!("{repeat}, although the tool {promise}. {evidence}"));
         }
-        let (verdict, others) = (
-            Tool::unsafe_to_retry(&call.tool),
-            advice::also_unsafe(&self.survey, &self.listing, &call.tool),
-        );
-        (SAFE_TO_RETRY, format!("{repeat}: {verdict}. {others}{evidence}"))
+        let problem = format!("{repeat}: {} is unsafe to retry. {evidence}", call.tool);
+        let others = advice::also_unsafe(&self.survey, &self.listing, &call.tool);
+        (SAFE_TO_RETRY, with_remedies(&problem, &[&format!("{}.", Tool::RETRY_REMEDY), &others]))
     }
 
     /// Names an acknowledged call whose unique string is missing, if there is one.

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use holdover::rule::{Absence, Broken, Demand, Judge};
+use holdover::rule::{Absence, Broken, Demand, Judge, with_remedies};
 use holdover::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover::time::sleep;
 use holdover::world::{Record, World};
@@ -131,13 +131,11 @@ impl OutsideCheck {
         let api = &later.host;
         let key = later.write.key.as_deref().unwrap_or_default();
         let [first, later] = [first, later].map(|one| one.write.request());
-        Err(broken(
-            ONE_INTENT_PER_KEY,
-            format!(
-                "{api} received the idempotency key {key:?} for two calls: {first}, and then {later}. Derive the key \
-             from an argument that identifies the call; request ids and times repeat"
-            ),
-        ))
+        let problem = format!(
+            "{api} received the idempotency key {key:?} for two calls: {first}, and then {later}"
+        );
+        let remedy = "Derive the key from an argument that identifies the call; request ids and times repeat.";
+        Err(broken(ONE_INTENT_PER_KEY, with_remedies(&problem, &[remedy])))
     }
 
     fn repeated(&self, entry: &Entry, violation: &Violation<'_>) -> Broken {
@@ -156,28 +154,30 @@ impl OutsideCheck {
         let [first, OutsideWrite { host, write, .. }] = violation.pair;
         let request = write.request();
         let offer = offered(Offer::against_repetition([&first.write, write]), violation.pair[1]);
-        let evidence = match &violation.breach {
+        let (evidence, remedy) = match &violation.breach {
             Breach::Repeated { count, usual }
                 if CallId::all_of(first) == CallId::all_of(violation.pair[1]) =>
             {
-                format!("{request} {count} times instead of {usual}. {}", remedy(write))
+                (format!("{request} {count} times instead of {usual}"), remedy(write))
             }
-            Breach::RepeatedItem { list } => format!(
-                "{} and then {request}, which have the same item of `{list}`. Send an unconfirmed batch again \
-                 unchanged, with the same idempotency key",
-                first.write.request()
+            Breach::RepeatedItem { list } => (
+                format!(
+                    "{} and then {request}, which have the same item of `{list}`",
+                    first.write.request()
+                ),
+                "Send an unconfirmed batch again unchanged, with the same idempotency key".into(),
             ),
-            _ => format!("{} and then {request}. {}", first.write.request(), remedy(write)),
+            _ => (format!("{} and then {request}", first.write.request()), remedy(write)),
         };
-        broken(
-            rule,
-            format!(
-                "{id} requested {call}, which took effect more than once{verdict}. {host} carried out {evidence}. \
-                 {others}If the real API refuses such a repeat, or it is harmless, give the stand-in a route for `{}` \
-                 with `effect = false`.{offer}",
-                write.operation
-            ),
-        )
+        let problem = format!(
+            "{id} requested {call}, which took effect more than once{verdict}. {host} carried out {evidence}"
+        );
+        let exemption = format!(
+            "If the real API refuses such a repeat, or it is harmless, give the stand-in a route for `{}` with \
+             `effect = false`.",
+            write.operation
+        );
+        broken(rule, with_remedies(&problem, &[&format!("{remedy}."), &others, &exemption, &offer]))
     }
 }
 
@@ -198,20 +198,22 @@ fn remedy(repeated: &Write) -> String {
     }
 }
 
-/// The sentence of an offer, after a space.
+/// The sentence of an offer, or nothing.
 fn offered(offer: Option<Offer>, OutsideWrite { host, write, .. }: &OutsideWrite) -> String {
-    offer.map(|offer| format!(" {}", offer.sentence(host, write, true))).unwrap_or_default()
+    offer.map(|offer| offer.sentence(host, write, true)).unwrap_or_default()
 }
 
 fn lost(entry: &Entry, missing: &OutsideWrite) -> Broken {
     let Exchange { id, call, .. } = &entry.exchange;
-    let explanation = format!(
-        "{id} received a success response for {call}, but {} did not carry out {}. Report success only after the \
-         API has confirmed the write",
+    let problem = format!(
+        "{id} received a success response for {call}, but {} did not carry out {}",
         missing.host,
         missing.write.request()
     );
-    broken(DONE_ONCE, explanation)
+    broken(
+        DONE_ONCE,
+        with_remedies(&problem, &["Report success only after the API has confirmed the write."]),
+    )
 }
 
 fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>, is_deferred: bool) -> Broken {
@@ -226,12 +228,12 @@ fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>, is_deferred: bool) -> Br
     };
     let [last, other] = updates.map(|(_, update)| update);
     let offer = offered(Offer::against_overwrite([&other.write, &last.write]), last);
-    let explanation = format!(
+    let problem = format!(
         "the call {older} had ended before {newer} began, but its write to {} landed last: {late} replaced \
-         {replaced}. {remedy}.{offer}",
+         {replaced}",
         last.host
     );
-    broken(NO_STALE_OVERWRITE, explanation)
+    broken(NO_STALE_OVERWRITE, with_remedies(&problem, &[&format!("{remedy}."), &offer]))
 }
 
 /// Many adapters pass the API's error on as an ordinary result, so a success must resemble the fault-free one.

@@ -14,6 +14,7 @@
 //! let shop = shop.database(orders);
 //! ```
 
+mod contrast;
 mod definition;
 mod mysql;
 mod postgres;

@@ -9,7 +9,9 @@ use super::row_table;
 use super::wording::{ORDER_REMEDY, ignore_entry, settings_place};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
+use crate::rule::account::numbered;
 use crate::stand_in::question::ignore_line;
+use crate::stand_in::stop_wording::describe;
 
 /// The held contender and its rival.
 const NAMES: [&str; 2] = ["A", "B"];
@@ -70,18 +72,18 @@ impl RaceWording<'_> {
             Some(Disorder::Early) => {
                 let steps = self.numbered_steps();
                 return format!(
-                    "the webhook {rival} (B) arrived before {held} (A) had the response to the call that causes it, and {problem}{rows}{steps}\nThe reference runs A first."
+                    "the webhook {rival} (B) arrived before {held} (A) had the response to the call that causes it, and {problem}{rows}{steps}\n  The reference runs A first."
                 );
             }
             Some(Disorder::Late) => {
                 return format!(
-                    "the webhook {held} (A) arrived after the later {rival} (B), and {problem}{rows}\nThe reference runs A first."
+                    "the webhook {held} (A) arrived after the later {rival} (B), and {problem}{rows}\n  The reference runs A first."
                 );
             }
             None => {}
         }
         format!(
-            "{contenders} raced, and {problem}{rows}{}\nThe references run the two in both orders. The nearest has {} \
+            "{contenders} raced, and {problem}{rows}{}\n  The references run the two in both orders. The nearest has {} \
              first.{}",
             self.numbered_steps(),
             NAMES[*order],
@@ -102,7 +104,7 @@ impl RaceWording<'_> {
             }
         };
         format!(
-            "{remedy} If this result is intended, add `{}` to {}.",
+            "{remedy}\nIf this result is intended, add `{}` to {}.",
             ignore_line(&self.entry(), self.interface),
             settings_place(self.host, self.interface)
         )
@@ -114,19 +116,12 @@ impl RaceWording<'_> {
     }
 
     fn numbered_steps(&self) -> String {
-        let sends = |step: &Operation| {
-            let peer = step.peer.as_ref().map_or("", |peer| &peer.role);
-            format!("{} sends `{}` to {peer}", step.host.role, one_line(step.label()))
-        };
-        match self.steps[..] {
-            [read, write] => format!(
-                "\n  1. A's read: {}\n  2. A's write, which waited while B ran: {}",
-                sends(read),
-                sends(write)
-            ),
-            [write] => format!("\n  1. A's write, which waited while B ran: {}", sends(write)),
-            _ => "\n  B started while A was writing to the file.".into(),
-        }
+        let waited = |write| format!("A's write, {}, waited while B ran", describe(write));
+        numbered(match self.steps[..] {
+            [read, write] => vec![format!("A read with {}", describe(read)), waited(write)],
+            [write] => vec![waited(write)],
+            _ => vec!["B started while A was writing to the file".into()],
+        })
     }
 
     /// The statuses that differ between the runs.

@@ -4,6 +4,7 @@ use holdover_events::text::one_line;
 use holdover_history::rows::{Column, RowDifference, TableDifference, date_of};
 use holdover_wire::field_name;
 
+use super::contrast::Contrast;
 use crate::evidence::Secrets;
 
 /// The bounds of the table. The columns that differ come first.
@@ -21,20 +22,15 @@ const TOKEN_CHARS_SHOWN: usize = 4;
 pub(super) fn rows(table: &TableDifference, secrets: &Secrets) -> String {
     let shown = &table.rows[..table.rows.len().min(ROWS_SHOWN_MAX)];
     let columns = shown_columns(shown, |name| {
-        let values = shown.iter().flat_map(|row| row.values_of(name));
-        values
-            .map(|value| shown_value(name, value, secrets))
-            .chain([cut(name)])
-            .map(|cell| cell.chars().count())
-            .max()
-            .unwrap_or(0)
+        let values = shown.iter().flat_map(|row| cells(name, row.values_of(name), secrets));
+        values.chain([cut(name)]).map(|cell| cell.chars().count()).max().unwrap_or(0)
     });
     let mut lines = vec![("", columns.iter().map(|name| cut(name)).collect::<Vec<_>>())];
     for row in shown {
         let values = |side: usize| {
             columns
                 .iter()
-                .map(|name| shown_value(name, row.values_of(name)[side], secrets))
+                .map(|name| cells(name, row.values_of(name), secrets)[side].clone())
                 .collect()
         };
         match (&row.own, &row.usual) {
@@ -59,6 +55,30 @@ pub(super) fn rows(table: &TableDifference, secrets: &Secrets) -> String {
         text.extend([format!("\n    and {more} more")]);
     }
     text
+}
+
+/// The run's value and the reference's. If they would be cut, the part in which they differ.
+fn cells(column: &str, values: [Option<&str>; 2], secrets: &Secrets) -> [String; 2] {
+    let whole = values.map(|value| shown_value(column, value, secrets));
+    let [Some(own), Some(usual)] = values else { return whole };
+    let is_cut = whole.iter().any(|cell| cell.ends_with("..."));
+    if !is_cut || has_credential(column, own) || has_credential(column, usual) {
+        return whole;
+    }
+    let contrast = Contrast::of([&secrets.mask(own), &secrets.mask(usual)], may_be_token);
+    let Some(Contrast { field, parts }) = contrast else { return whole };
+    parts.map(|part| {
+        let name = field.as_deref().unwrap_or(column);
+        let part = part.map(|part| shown_value(name, Some(&part), secrets));
+        // A key may be an id, too.
+        let field = field.as_deref().map(|field| shown_value("", Some(field), secrets));
+        match (field, part) {
+            (Some(field), Some(part)) => format!("{field}: {part}"),
+            (Some(field), None) => format!("no {field}"),
+            (None, Some(part)) => format!("...{part}"),
+            (None, None) => "...(ends here)".into(),
+        }
+    })
 }
 
 /// A secret is masked before it is cut, or its start would show.
@@ -114,4 +134,43 @@ fn shown_columns(rows: &[RowDifference], width_chars: impl Fn(&str) -> usize) ->
     }
     columns.sort_by_key(|(place, _)| *place);
     columns.into_iter().map(|(_, column)| column.name.as_str()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(own: &str, usual: &str) -> [String; 2] {
+        cells("data", [Some(own), Some(usual)], &Secrets::default())
+    }
+
+    #[test]
+    fn long_values_show_the_part_that_differs() {
+        let order =
+            |id: &str, rest: &str| format!(r#"{{"id": "{id}", "order": {{"lines": [1]{rest}}}}}"#);
+        let paid = order("5f0c2a9e41d7b3c8aa", r#", "state": "paid""#);
+        let open = order("77e1d0b2c4f6a8390b", r#", "state": "open""#);
+        assert_eq!(shown(&open, &paid), ["order.state: open", "order.state: paid"]);
+        assert_eq!(
+            shown(&order("5f0c2a9e41d7b3c8aa", ""), &paid),
+            ["no order.state", "order.state: paid"]
+        );
+        let note = |end: &str| format!("Thank you for your order of {end}");
+        assert_eq!(shown(&note("2 books"), &note("1 book")), ["...2 books", "...1 book"]);
+        assert_eq!(shown("open", "paid"), ["open", "paid"]);
+    }
+
+    #[test]
+    fn the_part_that_differs_reveals_no_credential() {
+        let document = |name: &str, value: &str| {
+            format!(r#"{{"kind": "a long document", "{name}": "{value}"}}"#)
+        };
+        assert_eq!(
+            shown(&document("password", "one"), &document("password", "two")),
+            ["<masked>"; 2]
+        );
+        let [own, usual] =
+            ["5f0c2a9e41d7b3c8aa", "77e1d0b2c4f6a8390b"].map(|id| document("link", id));
+        assert_eq!(shown(&own, &usual), ["link: 5f0c...", "link: 77e1..."]);
+    }
 }

@@ -8,6 +8,7 @@ use holdover_wire::field_name;
 use super::row_table::{self, VALUE_CHARS_MAX};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
+use crate::rule::account::numbered;
 use crate::stand_in::question::{ignore_line, toml_key};
 
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
@@ -73,7 +74,7 @@ impl RowWording<'_> {
         };
         let steps = steps.or(write.map(writer)).unwrap_or_default();
         let rows = row_table::rows(table, self.secrets);
-        format!("{problem}:{rows}{steps}\nThe reference is a fault-free run that {reference}.")
+        format!("{problem}:{rows}{steps}\n  The reference is a fault-free run that {reference}.")
     }
 
     /// The remedy, unless it depends on the step at which work has stopped, and the line that accepts the rows.
@@ -104,7 +105,7 @@ impl RowWording<'_> {
             None => format!("`{ignore}`"),
         };
         let place = settings_place(self.host, self.interface);
-        format!("{remedy} If these rows are intended, add {lines} to {place}.")
+        format!("{remedy}\nIf these rows are intended, add {lines} to {place}.")
     }
 
     /// The narrowest entry of `ignore` that accepts the rows.
@@ -159,8 +160,9 @@ pub(super) fn settings_place(host: &str, interface: Interface) -> String {
 fn writer(write: &RowWrite) -> String {
     let RowWrite { writer, label, store, .. } = write;
     let label = one_line(label);
-    match write.call {
-        Some(_) => format!("\n  1. The write: {} sends `{label}` to {store}", writer.role),
-        None => format!("\n  The write: {} commits `{label}` to its own file", writer.role),
-    }
+    let write = match write.call {
+        Some(_) => format!("{}'s `{label}` to {store}", writer.role),
+        None => format!("{}'s `{label}` in its own file", writer.role),
+    };
+    numbered([format!("the write behind these rows is {write}")])
 }

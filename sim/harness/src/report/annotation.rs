@@ -11,6 +11,8 @@
 //! );
 //! ```
 
+use std::path::PathBuf;
+
 use holdover_events::text::one_line;
 
 use super::case::{Came, Case};
@@ -22,15 +24,43 @@ pub fn are_wanted() -> bool {
 
 /// Returns an `::error` command for each failed case.
 pub fn lines(cases: &[Case]) -> String {
-    let line = |case: &Case| {
-        let Came::Failed { why, text, file } = &case.came else { return None };
-        let title = property(&format!("{} {}", case.group, case.name));
-        let file = file.as_ref().map(|file| property(&file.display().to_string()));
-        let file = file.map_or_else(String::new, |file| format!(",file={file}"));
-        let what = if text.is_empty() { why.clone() } else { format!("{why}\n\n{text}") };
-        Some(format!("::error title={title}{file}::{}\n", data(&what)))
+    let at_plan = |case: &Case| {
+        let Came::Failed { file, .. } = &case.came else { return None };
+        line(case, file.clone().map(|file| Place { file, line: None }).as_ref())
     };
-    cases.iter().filter_map(line).collect()
+    cases.iter().filter_map(at_plan).collect()
+}
+
+/// The file and the line of an annotation.
+pub(super) struct Place {
+    pub(super) file: PathBuf,
+    pub(super) line: Option<u32>,
+}
+
+/// The `::error` command of a case, if it has failed.
+pub(super) fn line(case: &Case, place: Option<&Place>) -> Option<String> {
+    let mut properties = vec![format!("title={}", property(&title(case)))];
+    if let Some(Place { file, line }) = place {
+        properties.push(format!("file={}", property(&file.display().to_string())));
+        properties.extend(line.map(|line| format!("line={line}")));
+    }
+    Some(format!("::error {}::{}\n", properties.join(","), data(&message(case)?)))
+}
+
+pub(super) fn title(case: &Case) -> String {
+    format!("{} {}", case.group, case.name)
+}
+
+/// The report of a case, if it has failed. That of a plan starts with the reason.
+pub(super) fn message(case: &Case) -> Option<String> {
+    let Came::Failed { why, text, file } = &case.came else { return None };
+    Some(if text.is_empty() {
+        why.clone()
+    } else if file.is_some() || why.is_empty() {
+        text.clone()
+    } else {
+        format!("{why}\n\n{text}")
+    })
 }
 
 /// Escapes the message of a command.

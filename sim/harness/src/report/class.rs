@@ -20,6 +20,10 @@ impl ClassRecord {
             file: (file != Path::new("")).then(|| file.to_string_lossy().into_owned().into()),
             story: with_details
                 .then(|| terminal::failure_details(&sweep.system, &example.shown, Page::default())),
+            is_explained: with_details,
+            source: with_details
+                .then(|| explanation::source(&sweep.system, &example.shown))
+                .flatten(),
             trace: trace
                 .map(|trace| trace.map(|trace| trace.to_json()).map_err(|error| error.to_string())),
             ..Self::of(&sweep.system, example)

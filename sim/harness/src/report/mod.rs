@@ -12,12 +12,15 @@
 //! ```
 
 pub mod accept;
+#[doc(hidden)]
+pub mod actions;
 pub mod annotation;
 pub mod case;
 pub mod checklist;
 mod class;
 mod clients;
 mod core_faults;
+mod course;
 mod databases;
 #[doc(hidden)]
 pub mod count {

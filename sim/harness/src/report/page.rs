@@ -50,6 +50,16 @@ impl Page {
         fitted.collect()
     }
 
+    /// Like [`lines`](Self::lines), for the item of a list. Its further lines are aligned after the `marker`.
+    pub(super) fn item(&self, marker: &str, text: &str) -> String {
+        let indent = " ".repeat(marker.len());
+        let markers = std::iter::once(marker).chain(std::iter::repeat(&*indent));
+        markers
+            .zip(text.split('\n'))
+            .map(|(marker, line)| self.hanging(marker, &indent, line))
+            .collect()
+    }
+
     fn hanging(&self, first: &str, indent: &str, text: &str) -> String {
         let options = Options::new(self.columns.max(20))
             .initial_indent(first)

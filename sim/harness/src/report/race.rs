@@ -1,7 +1,7 @@
 //! Sentences on the requests around a fault: those before it, those of its rivals, the late ones, and
 //! those that the evidence reports.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::trace::conversation::{Conversation, Episode, effect_ns};
 use crate::wire::{Boundary, Call};
@@ -13,17 +13,26 @@ const CODE_CHARS_MAX: usize = 48;
 /// The most statements of one transaction in a sentence.
 const STATEMENTS_MAX: usize = 2;
 
-/// The host's last calls before a fault, as a sentence.
-pub(super) fn background(conversation: &Conversation, episode: &Episode) -> Option<String> {
-    let (host, first) = (episode.host.as_ref()?, episode.earlier.first()?);
-    let is_shared = episode.call.is_some_and(|call| conversation.transaction(call).contains(first));
-    let place = if is_shared { "In the same transaction" } else { "Before that" };
-    Some(format!("{place}, {host} had sent {}", listed(conversation, &episode.earlier)))
+pub(super) struct Clause {
+    /// `None` for a call that never took effect.
+    pub(super) at_ns: Option<u64>,
+    pub(super) text: String,
 }
 
-/// Clauses on the calls after the nearest fault and on the causes of the evidence, each with its time. A
-/// call that never took effect has none, and its clause is a sentence.
-pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)> {
+/// The host's last calls before a fault, after the time of the last one.
+pub(super) fn background(conversation: &Conversation, episode: &Episode) -> Option<(u64, String)> {
+    let host = episode.host.as_ref()?;
+    let last = episode.earlier.last()?;
+    let is_shared = episode
+        .call
+        .is_some_and(|call| conversation.transaction(call).contains(&episode.earlier[0]));
+    let place = if is_shared { " in a transaction" } else { "" };
+    let text = format!("{host} sent {}{place}", listed(conversation, &episode.earlier));
+    Some((effect_ns(&conversation.calls[*last]), text))
+}
+
+/// Clauses on the calls after the nearest fault, and on the causes of the evidence.
+pub(super) fn clauses(conversation: &Conversation) -> Vec<Clause> {
     let calls = &conversation.calls;
     let sent = |verb: &str, indices: &[usize], remark: &str| {
         let (first, end) = (&calls[indices[0]], ending(conversation, indices));
@@ -35,7 +44,7 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
             }
             None => format!("a proxy repeated {client}'s {requests}"),
         };
-        (Some(effect_ns(first)), clause)
+        Clause { at_ns: Some(effect_ns(first)), text: clause }
     };
     let (mut clauses, mut described) = (Vec::new(), Vec::new());
     if let Some(episode) = conversation.episodes.first() {
@@ -52,15 +61,14 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
                 connection.map_or("", |_| " on another connection"),
             ));
         }
-        clauses.extend(episode.call.and_then(|index| interrupted(conversation, index)));
         if let Some(first) = episode.later.first() {
-            let is_retry =
-                episode.call.is_some_and(|call| calls[call].request == calls[*first].request);
-            clauses.push(sent(
-                if is_retry { "retried" } else { "continued with" },
-                &episode.later,
-                "",
-            ));
+            let verb = match episode.call {
+                Some(call) if conversation.is_same_request(call, *first) => "retried",
+                // It may belong to another job.
+                Some(call) if calls[call].request == calls[*first].request => "sent another",
+                _ => "continued with",
+            };
+            clauses.push(sent(verb, &episode.later, ""));
         }
         described.extend(episode.calls());
     }
@@ -91,24 +99,91 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<(Option<u64>, String)>
     clauses
 }
 
-/// The fate of the call that a fault has interrupted.
-fn interrupted(conversation: &Conversation, index: usize) -> Option<(Option<u64>, String)> {
+/// The fate of the call that a fault has interrupted, unless the fault's description implies it.
+pub(super) fn interrupted(conversation: &Conversation, episode: &Episode) -> Option<Clause> {
+    let index = episode.call?;
     let call = Some(&conversation.calls[index]).filter(|call| call.expects_response)?;
-    let (request, server) = (format!("{}'s {}", call.client, quoted(call)), &call.server);
-    let (outcome, remarks) = (conversation.outcome(index), conversation.remarks(index));
-    let remarks =
-        if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join(", ")) };
-    Some(match (&call.response, call.arrived_ns) {
+    let request = format!("{}'s {}", call.client, quoted(call));
+    let server = &call.server;
+    let outcome = conversation.outcome(index);
+    let remarks = remarks(conversation, index);
+    let is_pending = call.received.is_none() && call.end.is_none() && episode.later.is_empty();
+    if episode.is_at_call
+        && remarks.is_empty()
+        && !is_pending
+        && !conversation.has_outlived_client(call)
+    {
+        return None;
+    }
+    let (at_ns, text) = match (&call.response, call.arrived_ns) {
         (Some(_), _) => {
             (Some(effect_ns(call)), format!("{server} answered {request} with {outcome}{remarks}"))
         }
         (None, Some(arrived_ns)) => {
             (Some(arrived_ns), format!("{request} reached {server} ({outcome}){remarks}"))
         }
-        (None, None) => {
-            (None, format!("By the end of the run, {request} had not reached {server}"))
+        (None, None) if is_pending => {
+            (None, format!("by the end of the run, {request} had not reached {server}"))
         }
+        (None, None) => (Some(call.sent_ns), format!("{request} did not reach {server}")),
+    };
+    Some(Clause { at_ns, text })
+}
+
+/// The repeated requests that were being handled when the `told` calls were sent.
+pub(super) fn repeated_requests(
+    conversation: &Conversation,
+    told: &BTreeSet<usize>,
+) -> Vec<Clause> {
+    let calls = &conversation.calls;
+    let handled = |sent: &Call| {
+        calls.iter().enumerate().rposition(|(index, call)| {
+            call.server == sent.client
+                && call.request.writes
+                && call.arrived_ns.is_some_and(|arrived_ns| arrived_ns <= sent.sent_ns)
+                && call.response.as_ref().is_some_and(|response| response.at_ns >= sent.sent_ns)
+                && (0..index).any(|earlier| conversation.is_same_request(earlier, index))
+        })
+    };
+    let requests: BTreeSet<_> = told.iter().filter_map(|index| handled(&calls[*index])).collect();
+    let clause = |index: &usize| {
+        let call = &calls[*index];
+        let text = match call.packets {
+            Some(_) => format!("{} sent {} to {} again", call.client, quoted(call), call.server),
+            None => format!("a proxy repeated {}'s {}", call.client, quoted(call)),
+        };
+        Clause { at_ns: call.arrived_ns, text }
+    };
+    requests.difference(told).map(clause).collect()
+}
+
+/// The time and a clause for each of some calls with one label, in the order of their effects.
+pub(super) fn occurrences(
+    conversation: &Conversation,
+    indices: &[usize],
+) -> impl Iterator<Item = (u64, String)> {
+    let mut indices = indices.to_vec();
+    indices.sort_by_key(|index| effect_ns(&conversation.calls[*index]));
+    indices.into_iter().enumerate().map(move |(place, index)| {
+        let call = &conversation.calls[index];
+        let text = format!(
+            "{} answered {}'s {}{} with {}{}{}",
+            call.server,
+            call.client,
+            if place == 0 { "" } else { "second " },
+            quoted(call),
+            call.response.as_ref().map_or("nothing", |response| &response.kind),
+            remarks(conversation, index),
+            ending(conversation, &[index])
+        );
+        (effect_ns(call), text)
     })
+}
+
+/// The delays of a call in parentheses, after a space, or nothing.
+pub(super) fn remarks(conversation: &Conversation, index: usize) -> String {
+    let remarks = conversation.remarks(index);
+    if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join(", ")) }
 }
 
 fn listed(conversation: &Conversation, indices: &[usize]) -> String {

@@ -16,7 +16,8 @@ use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, timeline};
-use crate::run::Offender;
+use crate::rule::account::Account;
+use crate::run::{Finding, Offender};
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
 use crate::sweep::records::{ClassRecord, Shrinking};
@@ -30,8 +31,9 @@ use crate::trace::conversation::{EPISODES_MAX, nearest_faults};
 /// The lines of a failure's report that has requests or output.
 const REPORT_LINES_MAX: usize = 60;
 
-/// The lines around a story, apart from the finding: headings, the digest and the replay instructions.
-const FRAME_LINES: usize = 12;
+/// The lines around the sections of a report: the timeline's heading, the digest, the site, the statistics and
+/// the replay instructions.
+const FRAME_LINES: usize = 10;
 
 /// The lines that a timeline gets, however long the rest of its report is.
 const TIMELINE_LINES_MIN: usize = 14;
@@ -108,14 +110,15 @@ impl Results {
     pub fn class_report(&self, class: &ClassRecord, again: &str, page: Page) -> String {
         let remark = site_line(self.offender(class.run))
             + &shrinking(class, self.failures_like(&class.class.finding, class.run));
-        failure_report(
-            &class.expected,
-            class.origin,
-            &remark,
-            class.story.as_deref().unwrap_or_default(),
-            again,
-            page,
-        )
+        let story = class.story.as_deref().unwrap_or_default();
+        // A failure that was not run again has only what its rule says.
+        let details = if class.is_explained {
+            story.into()
+        } else {
+            let Account { steps, remedies, .. } = Account::of(&class.expected.explanation);
+            steps_section(&steps, &[], page) + &remedy_section(&remedies, page) + story
+        };
+        failure_report(&class.expected, class.origin, &remark, &details, again, page)
     }
 
     /// Reports the first nondeterministic run, if any.
@@ -155,7 +158,7 @@ fn shrinking(record: &ClassRecord, failures: usize) -> String {
     )
 }
 
-/// Reports a failure: its finding, plan, explanation and timeline, then the replay instructions in
+/// Reports a failure: its consequence, steps, remedy, timeline and plan, then the replay instructions in
 /// `again`.
 pub fn failure(
     system: &AnySystem,
@@ -174,6 +177,16 @@ pub fn failure(
     )
 }
 
+/// Reports what a run has found now, which may differ from what its plan has saved.
+pub(super) fn finding_report(
+    system: &AnySystem,
+    shown: &Shown,
+    finding: &Finding,
+    page: Page,
+) -> String {
+    consequence(finding.class(), &finding.explanation(), page) + &run_details(system, shown, page)
+}
+
 fn failure_report(
     expected: &Expected,
     origin: Origin,
@@ -182,11 +195,36 @@ fn failure_report(
     again: &str,
     page: Page,
 ) -> String {
-    let head = format!("{} in {origin}: {}", expected.finding, expected.explanation);
+    let head = consequence(&expected.finding, &expected.explanation, page);
+    let remark = page.lines(&format!("found in {origin}\n{remark}"));
+    format!("{head}{details}{remark}{}\n", printable(again))
+}
+
+/// The first section of a failure's report: what is wrong, and the evidence.
+fn consequence(rule: &str, explanation: &str, page: Page) -> String {
+    let Account { consequence, evidence, .. } = Account::of(explanation);
     let failed = page.ink(Ink::Finding, "FAILED");
     // Colour after wrapping, because wrapping escapes control characters.
-    let head = page.paragraph("", &format!("FAILED {head}")).replacen("FAILED", &failed, 1);
-    format!("{head}{}\n{details}{}\n", page.lines(remark), printable(again))
+    let head =
+        page.paragraph("", &format!("FAILED {rule}: {consequence}")).replacen("FAILED", &failed, 1);
+    format!("{head}{}\n", page.lines(&evidence.join("\n")))
+}
+
+fn steps_section(steps: &[impl AsRef<str>], notes: &[String], page: Page) -> String {
+    let steps =
+        (1..).zip(steps).map(|(number, step)| page.item(&format!("  {number}. "), step.as_ref()));
+    section("what happened", steps.chain(notes.iter().map(|note| page.paragraph("  ", note))))
+}
+
+fn remedy_section(remedies: &[&str], page: Page) -> String {
+    let marker = if remedies.len() > 1 { "  - " } else { "  " };
+    section("how to fix it", remedies.iter().map(|remedy| page.item(marker, remedy)))
+}
+
+/// A heading, its lines and a blank line, or nothing if there are no lines.
+fn section(heading: &str, lines: impl IntoIterator<Item = String>) -> String {
+    let lines: String = lines.into_iter().collect();
+    if lines.is_empty() { lines } else { format!("{heading}\n{lines}\n") }
 }
 
 /// The part of a failure's report that needs the system.
@@ -199,25 +237,27 @@ pub(super) fn failure_details(system: &AnySystem, shown: &Shown, page: Page) -> 
     text
 }
 
-/// The plan, explanation and timeline of a run.
+/// The steps, remedies, timeline and plan of a run.
 fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
-    let Analysis { evidence, transcript, sentences } = &*Analysis::of(system, shown);
-    let mut text =
-        format!("plan\n{}\n", page.lines(&plan_by_relevance(system, shown, transcript, evidence)));
-    if !sentences.is_empty() {
-        let sentences = page.paragraph("  ", &sentences.join(" "));
-        let _ = writeln!(text, "what happened\n{sentences}");
-    }
-    if !transcript.stuck.is_empty() {
-        let _ = writeln!(text, "stuck\n{}", page.lines(&indented(&transcript.stuck.join("\n"))));
-    }
-    let finding =
-        shown.run.finding.as_ref().map(|finding| page.paragraph("", &finding.explanation()));
+    let Analysis { evidence, transcript, steps, notes, statement, advice } =
+        &*Analysis::of(system, shown);
+    let finding = shown.run.finding.as_ref();
+    let explanation = finding.map(Finding::explanation).unwrap_or_default();
+    let mut remedies = Account::of(&explanation).remedies;
+    remedies.extend(advice.iter().map(String::as_str));
+    let stuck = transcript.stuck.iter().map(|line| page.lines(&indented(line)));
+    let story = steps_section(steps, notes, page)
+        + &section("stuck", stuck)
+        + &remedy_section(&remedies, page);
+    let mut plan =
+        section("plan", [page.lines(&plan_by_relevance(system, shown, transcript, evidence))]);
+    plan.extend(statement.iter().map(|statement| page.paragraph("", statement)));
+    let head = consequence(finding.map_or("", Finding::class), &explanation, page);
     let other_lines =
-        text.lines().count() + finding.unwrap_or_default().lines().count() + FRAME_LINES;
+        [&head, &story, &plan].map(|text| text.lines().count()).iter().sum::<usize>() + FRAME_LINES;
     let lines_max = REPORT_LINES_MAX.saturating_sub(other_lines).max(TIMELINE_LINES_MIN);
     let timeline = timeline::in_report(&shown.run, evidence, transcript, page, lines_max);
-    format!("{text}timeline\n{timeline}\n")
+    format!("{story}timeline\n{timeline}\n{plan}")
 }
 
 /// Describes a plan. If it has more faults than an explanation covers, only the nearest to the evidence are
@@ -273,7 +313,10 @@ pub fn summary(outcome: &Outcome) -> String {
 /// Reports a replay. If the plan came from a `file`, compares the result with the saved one.
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
     let Shown { saved, run, divergence } = shown;
-    let mut text = run_details(system, shown, page);
+    let mut text = match &run.finding {
+        Some(finding) => finding_report(system, shown, finding, page),
+        None => run_details(system, shown, page),
+    };
     text += &page.lines(&notes(&system_caveats(system)));
     let is_unchecked = shown.is_stale() || divergence.is_some();
     let held = if is_unchecked {
@@ -285,9 +328,6 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     };
     let verdict = run.finding.as_ref().map_or(held, |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));
-    if let Some(finding) = &run.finding {
-        text.push_str(&page.paragraph("", &finding.explanation()));
-    }
     if let Some(divergence) = divergence {
         text.push_str(&page.paragraph("", &divergence_of(system, divergence)));
     }

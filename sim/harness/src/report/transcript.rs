@@ -3,14 +3,15 @@
 
 use super::stuck::Standstill;
 use crate::plan::Plan;
-use crate::run::{Finding, Run, watchdog};
+use crate::rule::account::StepPlace;
+use crate::run::{Finding, Run, WorkStep, watchdog};
 use crate::stand_in::sender::call_of;
 use crate::sweep::Shown;
 use crate::system::AnySystem;
 use crate::trace::conversation::{Conversation, Recorder};
-use crate::wire::Labels;
+use crate::wire::{Labels, role_of};
 use crate::world::guest::{FaultLocation, SourceLine};
-use crate::world::{FiredFault, World};
+use crate::world::{FiredFault, Record, World};
 
 #[derive(Default)]
 pub(super) struct Transcript {
@@ -24,10 +25,27 @@ pub(super) struct Transcript {
     /// The labelled position of each planned fault.
     positions: Vec<Option<String>>,
     locations: Vec<FaultLocation>,
-    /// For each event of the evidence that is a stand-in's write, its sender and the line that sent it.
-    pub(super) senders: Vec<Option<(String, SourceLine)>>,
-    /// For work that has stopped, the host and the line of each numbered step of the explanation.
-    pub(super) steps: Vec<(usize, String, SourceLine)>,
+    /// The requests behind those events of the evidence that are writes to stand-ins.
+    evidence_calls: Vec<EvidenceCall>,
+    /// Whether a rule for work or rows has explained the failure. It may list steps that are no requests.
+    pub(super) has_listed_steps: bool,
+    /// The requests among those steps.
+    pub(super) steps: Vec<ListedStep>,
+}
+
+pub(super) struct EvidenceCall {
+    /// The sequence number of its event.
+    sequence: u64,
+    /// Its index in the conversation.
+    pub(super) call: usize,
+    pub(super) line: Option<SourceLine>,
+}
+
+pub(super) struct ListedStep {
+    pub(super) place: StepPlace,
+    /// Its calls in the conversation.
+    pub(super) calls: Vec<usize>,
+    pub(super) line: Option<SourceLine>,
 }
 
 impl Transcript {
@@ -56,14 +74,14 @@ impl Transcript {
                     let conversation =
                         Conversation::new(recording, &own_plan, run, &evidence, &labels);
                     let locations = world.fault_locations();
-                    let sender = |index: &usize| {
-                        let call = call_of(run.records.get(*index)?, &conversation.calls)?;
-                        Some((
-                            call.client.to_string(),
-                            world.request_line(call.connection.0, call.sent_ns)?,
-                        ))
+                    let evidence_call = |index: &usize| {
+                        let record = run.records.get(*index)?;
+                        let call = call_of(record, &conversation.calls)?;
+                        let sent = &conversation.calls[call];
+                        let line = world.request_line(sent.connection.0, sent.sent_ns);
+                        Some(EvidenceCall { sequence: record.sequence, call, line })
                     };
-                    let senders = evidence.iter().map(sender).collect();
+                    let evidence_calls = evidence.iter().filter_map(evidence_call).collect();
                     let stuck = open_rules.map(|open_rules| {
                         Standstill::inspect(world, &conversation).describe(run, &open_rules)
                     });
@@ -75,15 +93,43 @@ impl Transcript {
                         conversation: has_content.then_some(conversation),
                         stuck: stuck.unwrap_or_default(),
                         locations,
-                        senders,
+                        evidence_calls,
+                        has_listed_steps: false,
                         steps: Vec::new(),
                     }
                 }
             });
-        let (activity, transcript) =
+        let (activity, mut transcript) =
             observed.ok().filter(|(again, _)| again.digest == run.digest)?.1?;
-        let steps = activity.stopped_work.map(|stopped| stopped.source_lines(system));
-        Some(Self { steps: steps.unwrap_or_default(), ..transcript })
+        if let Some((stopped, conversation)) =
+            activity.stopped_work.zip(transcript.conversation.as_mut())
+        {
+            transcript.has_listed_steps = true;
+            for (step, line) in stopped.steps.iter().zip(stopped.source_lines(system)) {
+                let calls = calls_of(step, conversation);
+                for call in &calls {
+                    conversation.require(*call);
+                }
+                transcript.steps.push(ListedStep { place: step.place, calls, line });
+            }
+        }
+        Some(transcript)
+    }
+
+    pub(super) fn evidence_call(&self, record: &Record) -> Option<&EvidenceCall> {
+        self.evidence_calls.iter().find(|sent| sent.sequence == record.sequence)
+    }
+
+    /// The line that is likeliest to need a change: that of the offending write, or else that of the nearest fault.
+    pub(super) fn offending_line(&self) -> Option<&SourceLine> {
+        let writes = self.evidence_calls.iter().rev().map(|sent| sent.line.as_ref());
+        // A client's request is not at fault.
+        let steps =
+            self.steps.iter().rev().filter(|step| !matches!(step.place, StepPlace::Request { .. }));
+        let episodes = self.conversation.iter().flat_map(|conversation| &conversation.episodes);
+        let faults = episodes.map(|episode| Some(self.location(episode.fault)?.1));
+        let lines = writes.chain(steps.map(|step| step.line.as_ref())).chain(faults);
+        lines.flatten().find(|line| line.line.is_some())
     }
 
     /// See [`Labels::position`].
@@ -95,5 +141,33 @@ impl Transcript {
     pub(super) fn location(&self, fired_index: usize) -> Option<(&str, &SourceLine)> {
         let location = self.locations.iter().find(|one| one.fired_index == fired_index)?;
         Some((&location.host, &location.line))
+    }
+}
+
+/// The calls that stand for a step. Of several jobs, the one next to the nearest fault is taken.
+fn calls_of(step: &WorkStep, conversation: &Conversation) -> Vec<usize> {
+    let calls = &conversation.calls;
+    let alike = (0..calls.len()).filter(|index| {
+        let call = &calls[*index];
+        let host = if call.is_push { &call.server } else { &call.client };
+        step.request.as_ref() == Some(&call.request)
+            && role_of(host) == role_of(&step.role)
+            && call.arrived_ns.is_some()
+    });
+    let fault_ns =
+        conversation.episodes.first().map_or(u64::MAX, |episode| *episode.period_ns.start());
+    let (before, after): (Vec<_>, Vec<_>) =
+        alike.partition(|index| calls[*index].sent_ns <= fault_ns);
+    let around = before.last().into_iter().chain(after.first()).copied();
+    match step.place {
+        StepPlace::Request { sent_ns: Some(sent_ns) } => Vec::from_iter(
+            before
+                .into_iter()
+                .chain(after)
+                .min_by_key(|index| calls[*index].sent_ns.abs_diff(sent_ns)),
+        ),
+        StepPlace::Request { sent_ns: None } | StepPlace::Earlier => around.take(1).collect(),
+        StepPlace::Occurrences => around.filter(|index| calls[*index].response.is_some()).collect(),
+        StepPlace::Last => Vec::new(),
     }
 }

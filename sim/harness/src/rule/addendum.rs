@@ -1,7 +1,7 @@
 //! What a run adds to a rule's explanation of a violation.
 //!
 //! [`Broken`](super::Broken) cannot gain a field, so the explanation is the stored form. Only this
-//! module reads or writes it.
+//! module writes an addendum, or finds one.
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Addendum {

@@ -22,6 +22,7 @@
 //! assert_eq!(rule.name(), "charged-once");
 //! ```
 
+pub(crate) mod account;
 mod addendum;
 pub(crate) mod clues;
 mod evidence;
@@ -40,6 +41,8 @@ use std::pin::Pin;
 use holdover_events::invariant::Subject;
 use serde::de::DeserializeOwned;
 
+#[doc(hidden)]
+pub use account::with_remedies;
 #[cfg(feature = "model")]
 pub(crate) use evidence::minimize;
 pub use fields::fields_of;

@@ -76,6 +76,7 @@ use rows::RowCheck;
 use rows::reading::Databases;
 use stand_ins::StandIns;
 use stoppage::StoppedWork;
+pub(crate) use stoppage::WorkStep;
 use triage::Triage;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.

@@ -65,8 +65,13 @@ impl StandIns {
             if broken.rule == DefaultRule::EffectOnce.name() {
                 repeated_ns = records[first].at_ns..records[second].at_ns;
             }
-        } else if finding.is_some() && world.faults_fired().is_empty() {
-            facts.blame_latest_guess();
+        } else if let Some(finding) = finding
+            && world.faults_fired().is_empty()
+        {
+            // No program has failed if a rule rejects what it did.
+            if finding.host().is_some() || finding.is_saved_as(super::EVERYTHING_SETTLES) {
+                facts.blame_latest_guess(finding.host(), world);
+            }
         } else if finding.is_none() && !world.faults_fired().is_empty() {
             facts.excuse_effects();
         }

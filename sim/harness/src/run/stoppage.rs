@@ -1,11 +1,15 @@
 //! What a run keeps of work that has stopped or of rows that are wrong, for its report.
 
+use std::sync::Arc;
+
 use holdover_history::History;
 
 use super::offender::Offender;
 use super::recipe::Recipe;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::rule::Broken;
+use crate::rule::account::StepPlace;
+use crate::wire::Request;
 
 /// A violation of `work-finishes`, or of another rule for rows.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -14,22 +18,37 @@ pub(crate) struct StoppedWork {
     pub(super) site: Offender,
     /// The reference, which has all the steps that the explanation lists.
     pub(super) recipe: Recipe,
+    pub(crate) steps: Vec<WorkStep>,
     /// A harmless fault at each of those steps.
-    pub(super) steps: Vec<PlannedFault>,
+    pub(super) probes: Vec<PlannedFault>,
     pub(super) last_step_us: u64,
     pub(super) is_of_rows: bool,
 }
 
+/// A step that an explanation lists, in terms that are the same in every run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct WorkStep {
+    pub(crate) place: StepPlace,
+    /// The role that takes it.
+    pub(crate) role: Arc<str>,
+    pub(crate) request: Option<Arc<Request>>,
+}
+
 impl StoppedWork {
-    /// `steps` are indices of operations in the `reference`, which `recipe` makes.
+    /// `listed` has indices of operations in the `reference`, which `recipe` makes.
     pub(super) fn new(
         broken: Broken,
         site: Offender,
         recipe: &Recipe,
         reference: &History,
-        steps: &[usize],
+        listed: &[(usize, StepPlace)],
     ) -> Self {
-        let steps = || steps.iter().map(|index| &reference.operations[*index]);
+        let steps = || listed.iter().map(|(index, _)| &reference.operations[*index]);
+        let work_steps = steps().zip(listed).map(|(step, (_, place))| WorkStep {
+            place: *place,
+            role: Arc::clone(&step.host.role),
+            request: step.request.clone(),
+        });
         let probes = steps().map(|step| {
             let from = step.host.name.to_string();
             let to = step.peer_name().unwrap_or_default().to_owned();
@@ -44,7 +63,8 @@ impl StoppedWork {
             broken,
             site,
             recipe: recipe.clone(),
-            steps: probes.collect(),
+            steps: work_steps.collect(),
+            probes: probes.collect(),
             last_step_us: steps().map(|step| step.at_ns / 1_000).max().unwrap_or(0),
             is_of_rows: false,
         }

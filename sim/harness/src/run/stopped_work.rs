@@ -31,19 +31,17 @@ use crate::world::guest::SourceLine;
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
 
 impl StoppedWork {
-    /// The host and the source line of each step of the explanation, by its number. Finding them takes a run.
-    pub(crate) fn source_lines(&self, system: &AnySystem) -> Vec<(usize, String, SourceLine)> {
-        if self.steps.is_empty() {
+    /// The source line of each step of the explanation. Finding them takes a run.
+    pub(crate) fn source_lines(&self, system: &AnySystem) -> Vec<Option<SourceLine>> {
+        if self.probes.is_empty() {
             return Vec::new();
         }
-        let located = references::locate(system, &self.recipe, &self.steps, self.last_step_us);
-        let mut lines: Vec<_> = located
-            .into_iter()
-            .map(|(index, location)| (index + 1, location.host, location.line))
-            .collect();
-        lines.sort_by_key(|(number, ..)| *number);
-        lines.dedup_by_key(|(number, ..)| *number);
-        lines
+        let located = references::locate(system, &self.recipe, &self.probes, self.last_step_us);
+        let line = |step| {
+            let (_, location) = located.iter().find(|(index, _)| *index == step)?;
+            Some(location.line.clone())
+        };
+        (0..self.probes.len()).map(line).collect()
     }
 }
 
@@ -291,7 +289,7 @@ impl Check<'_> {
         let explanation = wording.explanation(write, self.references.system.interface());
         let broken =
             Broken { rule: RULE.name().into(), host: None, explanation, subject: Box::default() };
-        let steps: Vec<_> = wording.steps().collect();
+        let steps = wording.steps();
         Some(StoppedWork::new(broken, site, &reference.recipe, &reference.history, &steps))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::rc::Rc;
 
 use holdover_history::rules::once::Gap;
@@ -10,8 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::definition::StandIn;
 use super::question::Question;
+use super::sender::Served;
 use crate::world::guest::OutputLine;
-use crate::world::{Sight, SightKind, Watches, World};
+use crate::world::{ProcessExit, Sight, SightKind, Watches, World};
 
 /// A program that cannot use a response says so within this time.
 const REACTION_NS: u64 = 1_000_000_000;
@@ -140,6 +142,10 @@ struct Guess {
     role: Role,
     status: u16,
     body: String,
+    /// The host that received it.
+    caller: Option<String>,
+    /// Whether a fault has followed it, which would explain an error just as well.
+    precedes_fault: bool,
     is_blamed: bool,
 }
 
@@ -149,6 +155,11 @@ pub(crate) struct FactWatch {
     facts: Facts,
     /// The latest guess for each stand-in and operation, or the first that a program could not use.
     guesses: BTreeMap<(String, String), Guess>,
+    hosts: BTreeMap<IpAddr, String>,
+    /// The sender of the request that a stand-in is answering.
+    caller: Option<String>,
+    /// The hosts that have exited with an error.
+    failed_hosts: BTreeSet<String>,
 }
 
 impl FactWatch {
@@ -157,16 +168,27 @@ impl FactWatch {
         for StandIn { name, definition, .. } in stand_ins {
             definition.requests().for_each(|route| watch.add(name, route, Fact::Route));
         }
+        watch
+            .hosts
+            .extend(world.hosts().into_iter().map(|host| (world.lookup(&host.name), host.name)));
         let watch = Rc::new(RefCell::new(watch));
         let (own, stand_ins) = (Rc::clone(&watch), stand_ins.to_vec());
-        world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
+        world.watch_only(Watches::of(&[SightKind::Shown, SightKind::Struck]), move |sight| {
+            let own = &mut *own.borrow_mut();
+            if let Sight::Struck { .. } = sight {
+                own.guesses.values_mut().for_each(|guess| guess.precedes_fault = true);
+            }
             let Sight::Shown { at_ns, host, what } = *sight else { return };
             if let Some(line) = what.downcast_ref::<OutputLine>() {
-                own.borrow_mut().add_line(at_ns, &line.text);
+                own.add_line(at_ns, host, &line.text);
+            } else if let Some(Served { caller, .. }) = what.downcast_ref() {
+                own.caller = own.hosts.get(caller).cloned();
+            } else if let Some(ProcessExit(status)) = what.downcast_ref() {
+                own.failed_hosts.extend((*status != 0).then(|| host.to_owned()));
             } else if let Some(answered) = what.downcast_ref()
                 && let Some(stand_in) = stand_ins.iter().find(|one| one.name == host)
             {
-                own.borrow_mut().add_request(at_ns, stand_in, answered);
+                own.add_request(at_ns, stand_in, answered);
             }
         });
         watch
@@ -190,24 +212,50 @@ impl FactWatch {
             self.add(host, route, Fact::MatchedRoute);
         }
         let key = (host.clone(), operation);
+        let caller = self.caller.take();
         if let Some(body) =
             guess.filter(|_| self.guesses.get(&key).is_none_or(|one| !one.is_blamed))
         {
-            self.guesses.insert(key, Guess { at_ns, role, status, body, is_blamed: false });
+            self.guesses.insert(
+                key,
+                Guess {
+                    at_ns,
+                    role,
+                    status,
+                    body,
+                    caller,
+                    precedes_fault: false,
+                    is_blamed: false,
+                },
+            );
         }
     }
 
-    fn add_line(&mut self, at_ns: u64, text: &str) {
-        let latest = self.guesses.values_mut().max_by_key(|guess| guess.at_ns);
-        if let Some(guess) = latest.filter(|guess| at_ns <= guess.at_ns + REACTION_NS) {
+    fn add_line(&mut self, at_ns: u64, host: &str, text: &str) {
+        let received =
+            self.guesses.values_mut().filter(|guess| guess.caller.as_deref() == Some(host));
+        if let Some(guess) = received.max_by_key(|guess| guess.at_ns)
+            && at_ns <= guess.at_ns + REACTION_NS
+            && !guess.precedes_fault
+        {
             guess.is_blamed |= SHAPE_ERRORS.iter().any(|error| text.contains(error));
         }
     }
 
-    /// Blames the latest guess for a failure, unless a program has complained of another.
-    pub(crate) fn blame_latest_guess(&mut self) {
-        if let Some(guess) = self.guesses.values_mut().max_by_key(|one| (one.is_blamed, one.at_ns))
-        {
+    /// Blames the latest guess that a failed program has received, unless a program has complained of another.
+    ///
+    /// A client may fail for a server's guess. So may a run that never settles, for which `host` is `None`. But
+    /// a server that has exited with an error is the likelier cause.
+    pub(crate) fn blame_latest_guess(&mut self, host: Option<&str>, world: &World) {
+        let hosts = world.hosts();
+        let is_server = |name: &&str| hosts.iter().any(|one| one.name == *name && !one.is_client);
+        let failed = self.failed_hosts.iter().map(String::as_str).chain(host);
+        let servers: Vec<_> = failed.filter(is_server).collect();
+        let suspects = self.guesses.values_mut().filter(|guess| {
+            let is_own = |caller| servers.contains(&caller) || Some(caller) == host;
+            servers.is_empty() || guess.caller.as_deref().is_some_and(is_own)
+        });
+        if let Some(guess) = suspects.max_by_key(|one| (one.is_blamed, one.at_ns)) {
             guess.is_blamed = true;
         }
     }

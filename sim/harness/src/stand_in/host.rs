@@ -18,6 +18,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use super::clock::now;
 use super::courier::Courier;
 use super::deliveries::{Buyer, NextChange};
+use super::sender::Served;
 use super::surroundings::Surroundings;
 use crate::evidence::Evidence;
 use crate::time::sleep;
@@ -160,6 +161,8 @@ fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> (Response
         Some(model) => model.borrow_mut().handle(api, request, peer, now()),
         None => api.handle(request, peer, now()),
     };
+    let (Ok(Answer { response, .. }) | Err(response)) = &answer;
+    world::show(&Served { caller: peer.ip().to_canonical(), refusal: refusal(response) });
     match answer {
         Ok(Answer { response, delay, answered, write, event }) => {
             let has_own_response = answered.route.is_some() && answered.guess.is_none();
@@ -171,6 +174,15 @@ fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> (Response
         }
         Err(response) => (response, Duration::ZERO),
     }
+}
+
+/// The message of an error in the form of Stripe, the model APIs and the stand-in itself.
+fn refusal(response: &Response) -> Option<String> {
+    if response.status < 400 {
+        return None;
+    }
+    let body: Value = serde_json::from_slice(&response.body).ok()?;
+    Some(body["error"]["message"].as_str()?.into())
 }
 
 /// Passes a request to the watchers and the rules.

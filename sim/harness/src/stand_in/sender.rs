@@ -1,9 +1,18 @@
 //! Finds the call behind a request that a stand-in has reported.
 
+use std::net::IpAddr;
+
 use holdover_standin::Write;
 
 use crate::wire::Call;
 use crate::world::Record;
+
+/// A stand-in's response to an HTTP request. Watchers receive it as `Sight::Shown`, before `Answered`.
+pub(crate) struct Served {
+    pub(crate) caller: IpAddr,
+    /// The message of an error. It may quote the request.
+    pub(crate) refusal: Option<String>,
+}
 
 /// The index of the call that a stand-in was handling. A proxy may have forwarded it from another port.
 pub(crate) fn call_index(write: &Write, host: &str, at_ns: u64, calls: &[Call]) -> Option<usize> {
@@ -24,7 +33,7 @@ pub(crate) fn call_index(write: &Write, host: &str, at_ns: u64, calls: &[Call]) 
     likeliest.map(|(index, _)| index)
 }
 
-/// The call behind a stand-in's event.
-pub(crate) fn call_of<'a>(record: &Record, calls: &'a [Call]) -> Option<&'a Call> {
-    Some(&calls[call_index(record.event.get()?, &record.host, record.at_ns, calls)?])
+/// The index of the call behind a stand-in's event.
+pub(crate) fn call_of(record: &Record, calls: &[Call]) -> Option<usize> {
+    call_index(record.event.get()?, &record.host, record.at_ns, calls)
 }

@@ -1,9 +1,12 @@
 //! The explanation of work that has stopped, with the remedy that fits.
 
+use holdover_events::text::one_line;
 use holdover_history::rules::finishes::{Remedy, Stop};
 use holdover_history::{History, Kind, Operation, OutsideWrite};
 
 use crate::interface::Interface;
+use crate::rule::account::{StepPlace, numbered};
+use crate::rule::with_remedies;
 
 pub(crate) struct StopWording<'a> {
     pub(crate) stop: &'a Stop,
@@ -12,16 +15,20 @@ pub(crate) struct StopWording<'a> {
 }
 
 impl StopWording<'_> {
-    /// The indices, in the reference, of the steps that are listed.
-    pub(crate) fn steps(&self) -> impl Iterator<Item = usize> {
-        [self.stop.request, self.stop.last_step, Some(self.stop.missing_step)].into_iter().flatten()
+    /// The steps that are listed, each with its index in the reference.
+    pub(crate) fn steps(&self) -> Vec<(usize, StepPlace)> {
+        let Stop { request, acknowledged, last_step, missing_step, .. } = *self.stop;
+        let sent_ns = acknowledged.map(|index| self.history.operations[index].at_ns);
+        let request = request.map(|index| (index, StepPlace::Request { sent_ns }));
+        let last_step = last_step.map(|index| (index, StepPlace::Earlier));
+        [request, last_step, Some((missing_step, StepPlace::Last))].into_iter().flatten().collect()
     }
 
     /// The problem of a missing write to a stand-in, and the numbered steps.
     pub(crate) fn evidence(&self, missing: &OutsideWrite) -> String {
         let OutsideWrite { write, host, .. } = missing;
         format!(
-            "`{}` never took effect on {host}, and nothing reported a failure:{}\nWithout faults, {host} receives {}.",
+            "`{}` never took effect on {host}, and nothing reported a failure:{}\n  Without faults, {host} receives {}.",
             write.operation,
             self.numbered_steps(),
             write.request()
@@ -30,38 +37,34 @@ impl StopWording<'_> {
 
     /// Each step starts with a line break.
     pub(crate) fn numbered_steps(&self) -> String {
-        let Stop { request, last_step, missing_step, .. } = self.stop;
-        let step = |index: &usize| describe(&self.reference.operations[*index]);
+        let Stop { request, last_step, missing_step, .. } = *self.stop;
+        let step = |index: usize| describe(&self.reference.operations[index]);
         let lines = [
             request.map(|request| self.request(request)),
-            last_step.as_ref().map(|index| format!("The last step that happened: {}", step(index))),
-            Some(format!("The first step that did not: {}{}", step(missing_step), self.attempt())),
+            last_step.map(|index| format!("the work got as far as {}", step(index))),
+            Some(format!("the next step, {}, {}", step(missing_step), self.attempt())),
         ];
-        let mut text = String::new();
-        for (number, line) in (1..).zip(lines.into_iter().flatten()) {
-            text.extend([format!("\n  {number}. "), line]);
-        }
-        text
+        numbered(lines.into_iter().flatten())
     }
 
     /// What became of the last attempt at the missing step.
     fn attempt(&self) -> String {
-        let Some(attempt) = self.stop.attempt else { return String::new() };
+        let Some(attempt) = self.stop.attempt else { return "never happened".into() };
         match &self.history.operations[attempt].delivery.reply {
-            Some(reply) => format!("; its last attempt got `{}`", reply.kind),
-            None => "; its last attempt got no response".into(),
+            Some(reply) => format!("never succeeded: its last attempt got `{}`", reply.kind),
+            None => "never succeeded: its last attempt got no response".into(),
         }
     }
 
     fn request(&self, usual: usize) -> String {
         let own = self.stop.acknowledged.map(|index| &self.history.operations[index]);
         let request = own.unwrap_or(&self.reference.operations[usual]);
-        let sent = describe(request);
+        let sent = format!("{} sent `{}` to {}", request.host.role, request.label(), peer(request));
         match own.and_then(|request| request.delivery.reply.as_ref()) {
             Some(reply) => {
-                format!("The request: {sent}, which acknowledged it with `{}`", reply.kind)
+                format!("{sent}, which acknowledged it with `{}`", reply.kind)
             }
-            None => format!("The request: {sent}"),
+            None => sent,
         }
     }
 
@@ -107,17 +110,20 @@ impl StopWording<'_> {
         } else {
             "use `StandIn::work_finishes(false)` or a `KnownFailure`".into()
         };
-        format!(
-            "{} {} If this write may be lost, {exemption}.",
-            self.evidence(missing),
-            self.remedy()
-        )
+        let exemption = format!("If this write may be lost, {exemption}.");
+        with_remedies(&self.evidence(missing), &[self.remedy(), &exemption])
     }
 }
 
-fn describe(step: &Operation) -> String {
-    let peer = step.peer.as_ref().map_or("", |peer| &peer.role);
-    let direction = if step.kind == Kind::Push { "receives" } else { "sends" };
-    let preposition = if step.kind == Kind::Push { "from" } else { "to" };
-    format!("{} {direction} `{}` {preposition} {peer}", step.host.role, step.label())
+fn peer(step: &Operation) -> &str {
+    step.peer.as_ref().map_or("", |peer| &peer.role)
+}
+
+/// A step as a noun, such as ``web's `UPDATE jobs` to db``.
+pub(crate) fn describe(step: &Operation) -> String {
+    let [sender, recipient] = match step.kind {
+        Kind::Push => [peer(step), &step.host.role],
+        Kind::Call | Kind::Event | Kind::Other => [&step.host.role, peer(step)],
+    };
+    format!("{sender}'s `{}` to {recipient}", one_line(step.label()))
 }

@@ -9,7 +9,7 @@ use super::offer::Offer;
 use super::question::toml_key;
 use super::rules::{self, DefaultRule};
 use crate::interface::{Interface, Setting};
-use crate::rule::Broken;
+use crate::rule::{Broken, with_remedies};
 use crate::world::Record;
 
 const RECONCILE: &str = "reconcile before retrying: ask the API whether the first request has landed, \
@@ -25,24 +25,32 @@ pub(crate) struct Wording<'a> {
 
 impl Wording<'_> {
     pub(crate) fn broken(&self, violation: &Violation<'_>, records: &[Record]) -> Broken {
-        let remedies: Vec<_> =
-            self.offer(violation).into_iter().chain([self.remedy(violation)]).collect();
-        let explanation = format!("{}\n{}", Self::evidence(violation), remedies.join(" "));
+        let offer = self.offer(violation).unwrap_or_default();
+        let explanation =
+            with_remedies(&Self::evidence(violation), &[&self.remedy(violation), &offer]);
         let writes = violation.pair.iter().filter_map(|write| write.record);
         rules::broken(DefaultRule::of(&violation.breach), explanation, writes, records)
     }
 
     /// The problem, and the two requests.
     pub(crate) fn evidence(violation: &Violation<'_>) -> String {
-        let [first, second] = violation.pair.map(|OutsideWrite { write, sending, .. }| {
+        let [first, second] = violation.pair.map(|one| one.write.request());
+        let [one, other] = violation.pair.map(|OutsideWrite { write, sending, .. }| {
             if write.is_mail() {
-                return format!("{} (from {})", write.request(), sending.client);
+                return format!("from {}", sending.client);
             }
             let key = write.key.as_ref().or(write.ignored_key.as_ref().map(|(_, key)| key));
             let key = key.map_or("no key".into(), |key| format!("key `{}`", key.escape_debug()));
-            format!("{} (from {}, {key})", write.request(), sending.client)
+            format!("from {}, {key}", sending.client)
         });
-        format!("{}:\n  1. {first}\n  2. {second}", problem(violation))
+        let requests = if first != second {
+            format!("first: {first} ({one})\n  second: {second} ({other})")
+        } else if one == other {
+            format!("both: {first} ({one})")
+        } else {
+            format!("both: {first}\n  first: {one}\n  second: {other}")
+        };
+        format!("{}:\n  {requests}", problem(violation))
     }
 
     /// The program may be right, and rely on a condition that the stand-in does not know.
@@ -62,7 +70,7 @@ impl Wording<'_> {
         match breach {
             Breach::Repeated { .. } if last.write.is_mail() => self.against_second_mail(last),
             Breach::Repeated { .. } if last.write.basis == Basis::Declared => self.against_repetition(*pair),
-            Breach::Repeated { .. } => format!("{} {}", self.against_repetition(*pair), self.other_classes(last)),
+            Breach::Repeated { .. } => format!("{}\n{}", self.against_repetition(*pair), self.other_classes(last)),
             Breach::RepeatedItem { .. } => {
                 "Send an unconfirmed batch again unchanged, with the same key, before adding to it.".into()
             }
@@ -81,7 +89,7 @@ impl Wording<'_> {
             }
             Breach::Value { .. } => format!(
                 "If the value is computed from the object's, a repeated job applies its change twice. Store the \
-                 value before the first attempt, or note in the object which changes it has. If the value may \
+                 value before the first attempt, or note in the object which changes it has.\nIf the value may \
                  differ, {}.",
                 self.exemption()
             ),
@@ -101,7 +109,7 @@ impl Wording<'_> {
         format!(
             "SMTP has no idempotency key, and a message without a reply may have been accepted. Store that it is \
              being sent before you send it, retry only if the server refused it or the error came before `DATA`, \
-             and otherwise record it as unconfirmed. If a second copy is acceptable, {setting}."
+             and otherwise record it as unconfirmed.\nIf a second copy is acceptable, {setting}."
         )
     }
 
@@ -173,7 +181,7 @@ impl Wording<'_> {
         } else if older.write.is_conditional {
             remedy.into()
         } else {
-            format!("{remedy} If either order is right, {}.", self.exemption())
+            format!("{remedy}\nIf either order is right, {}.", self.exemption())
         }
     }
 

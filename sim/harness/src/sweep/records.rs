@@ -124,8 +124,26 @@ pub struct ClassRecord {
     pub file: Option<PathBuf>,
     /// The plan, explanation and timeline as text. Like `trace`, it costs runs and is made on demand.
     pub(crate) story: Option<String>,
+    /// Whether the story has the steps and the remedies.
+    #[serde(default)]
+    pub(crate) is_explained: bool,
+    /// The line that is likeliest to need a change. It is found with the story.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<SourceRecord>,
     /// The contents of a trace file, or the reason why there is none.
     pub(crate) trace: Option<Result<String, String>>,
+}
+
+/// A line of a program.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SourceRecord {
+    /// The path as the program sees it, which may be relative to its working directory.
+    pub(crate) file: PathBuf,
+    pub(crate) line: u32,
+    /// The trimmed text of the line, if it is known.
+    pub(crate) text: Option<String>,
+    /// The directory of the system file, which is the usual working directory.
+    pub(crate) directory: PathBuf,
 }
 
 /// Orders the plans of one class.
@@ -166,6 +184,8 @@ impl ClassRecord {
             plan: saved.to_toml(),
             file: file.map(|file| file.to_string_lossy().into_owned().into()),
             story: Some(printable(&format!("plan\n{}\n\n", lines.join("\n")))),
+            is_explained: false,
+            source: None,
             trace: None,
         }
     }
@@ -189,6 +209,8 @@ impl ClassRecord {
             plan: saved.to_toml(),
             file: None,
             story: None,
+            is_explained: false,
+            source: None,
             trace: None,
         }
     }

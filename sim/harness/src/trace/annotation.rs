@@ -94,6 +94,7 @@ fn remark(conversation: &Conversation, index: usize, shown: &BTreeSet<usize>) ->
     let parts = [
         call.title.clone(),
         (!is_plain).then_some(outcome),
+        conversation.refusal(index),
         conversation.hidden_repeats(index, shown),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")

@@ -2,12 +2,14 @@
 //!
 //! It runs on the tracer's thread, whose descriptor table has both.
 
+mod commands;
 mod terminal;
 
 use std::io::{self, IsTerminal as _};
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::time::Duration;
 
+use holdover_events::text::printable;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -17,6 +19,7 @@ use nix::unistd;
 use crate::machine::stand_in::interests;
 use crate::sandbox::Stream;
 use crate::tracee::uninterrupted;
+use commands::CommandGuard;
 use terminal::Terminal;
 
 /// The capacity of a pipe.
@@ -41,6 +44,13 @@ pub(crate) struct Relay {
 struct Output {
     source: OwnedFd,
     target: Box<dyn AsFd>,
+    guard: Option<CommandGuard>,
+}
+
+impl Output {
+    fn new(source: OwnedFd, target: Box<dyn AsFd>) -> Self {
+        Self { guard: CommandGuard::for_target(target.as_fd()), source, target }
+    }
 }
 
 fn identity(status: &FileStat) -> (u64, u64) {
@@ -70,8 +80,8 @@ impl Relay {
         }
         let [input, output, errors] = ends;
         let mut outputs = Vec::new();
-        outputs.extend(output.map(|source| Output { source, target: Box::new(io::stdout()) }));
-        outputs.extend(errors.map(|source| Output { source, target: Box::new(io::stderr()) }));
+        outputs.extend(output.map(|source| Output::new(source, Box::new(io::stdout()))));
+        outputs.extend(errors.map(|source| Output::new(source, Box::new(io::stderr()))));
         let (awaited, mut terminal) = (fstat(&stdin)?, None);
         if let Some(master) = input.as_ref().filter(|_| streams[0] == Stream::Terminal) {
             let target: Box<dyn AsFd> = match streams {
@@ -79,7 +89,7 @@ impl Relay {
                 [.., Stream::Terminal] => Box::new(io::stderr()),
                 _ => Box::new(io::stdin()),
             };
-            outputs.push(Output { source: master.try_clone()?, target });
+            outputs.push(Output::new(master.try_clone()?, target));
             terminal = Some(Terminal::new(stdin));
         }
         Ok(Self { input, pending: Vec::new(), has_new_line: false, awaited, outputs, terminal })
@@ -125,13 +135,16 @@ impl Relay {
     /// Copies all output so far. Returns whether there was any.
     pub(crate) fn drain(&mut self) -> io::Result<bool> {
         let (mut buffer, mut has_changed, mut index) = (vec![0; CHUNK_BYTES], false, 0);
-        while let Some(Output { source, target }) = self.outputs.get(index) {
-            let copied = match unistd::read(source, &mut buffer) {
+        while let Some(Output { source, target, guard }) = self.outputs.get_mut(index) {
+            let copied = match unistd::read(&*source, &mut buffer) {
                 Err(Errno::EAGAIN) => {
                     index += 1;
                     continue;
                 }
-                Ok(length @ 1..) => write_all(target.as_fd(), &buffer[..length]),
+                Ok(length @ 1..) => match guard {
+                    Some(guard) => write_all(target.as_fd(), &guard.escape(&buffer[..length])),
+                    None => write_all(target.as_fd(), &buffer[..length]),
+                },
                 _ => Err(Errno::EPIPE),
             };
             has_changed = true;
@@ -149,7 +162,10 @@ impl Relay {
     pub(crate) fn note(&self, text: &str) {
         let is_raw = self.terminal.as_ref().is_some_and(Terminal::is_raw);
         let end = if is_raw && io::stderr().is_terminal() { "\r\n" } else { "\n" };
-        let _ = write_all(io::stderr().as_fd(), format!("holdover: {text}{end}").as_bytes());
+        let _ = write_all(
+            io::stderr().as_fd(),
+            format!("holdover: {}{end}", printable(text)).as_bytes(),
+        );
     }
 
     /// Returns whether the user's input has ended.

@@ -11,28 +11,33 @@ let zoom = 5;
 let current;
 let matches = [];
 
+// Creates an element with a sentence, whose backticks enclose code.
+function sentence(name, attributes, text) {
+  const told = element(name, attributes);
+  text.split("`").forEach((part, nth) => {
+    pictures[0].say(nth % 2 ? told.appendChild(element("code")) : told, part);
+  });
+  return told;
+}
+
+function explain(summary, { found, system }) {
+  const { consequence, evidence, steps, remedies, notes } = data.finding;
+  const verdict = element("strong", {}, found ? `${found.rule} is broken` : "All rules held");
+  summary.append(element("p", { class: "of" }, verdict, ` in ${system}`), sentence("h1", {}, consequence));
+  if (evidence) summary.append(element("pre", {}, evidence));
+  if (steps.length > 0) summary.append(element("ol", {}, ...steps.map((step) => sentence("li", {}, step))));
+  if (remedies.length > 0) summary.append(element("p", {}, element("strong", {}, "How to fix it")));
+  summary.append(...remedies.map((remedy) => sentence("p", {}, remedy)));
+  if (notes.length > 0) summary.append(sentence("p", { class: "of" }, notes.join(" ")));
+  summary.append(...data.caveats.map((text) => element("p", { class: "note" }, `note: ${text}`)));
+}
+
 function summarise() {
   const { trace, omitted } = data.runs[0];
   const summary = byId("summary");
-  const { found } = trace;
-  summary.className = found ? "broken" : "holds";
-  const verdict = element("strong", {}, found ? `${found.rule} is broken` : "All rules held");
-  summary.append(element("p", { class: "of" }, verdict, ` in ${trace.system}`));
-  const heading = element("h1");
-  // Further lines quote a program's output or a failed assertion.
-  const [headline, ...quoted] = (found ? found.explanation : "This run passed.").split("\n");
-  pictures[0].say(heading, headline);
-  summary.append(heading);
-  if (quoted.length > 0) summary.append(element("pre", {}, quoted.join("\n")));
-  // Skip a sentence that repeats the heading.
-  const story = trace.explanation.filter((sentence) => !found || sentence !== `${found.explanation}.`);
-  const told = element("p");
-  story.join(" ").split("`").forEach((text, nth) => {
-    pictures[0].say(nth % 2 ? told.appendChild(element("code")) : told, text);
-  });
-  summary.append(told);
-  // A sweep's page already shows the caveats above its embedded timelines.
-  if (!frameElement) summary.append(...data.caveats.map((text) => element("p", { class: "note" }, `note: ${text}`)));
+  summary.className = trace.found ? "broken" : "holds";
+  // A sweep's page already has the finding and the caveats.
+  if (!frameElement?.classList.contains("explained")) explain(summary, trace);
   if (omitted > 0) {
     summary.append(element("p", { class: "note" }, `note: ${omitted} repeated messages are omitted; the JSON trace has them`));
   }

@@ -15,6 +15,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod finding;
 mod sites;
 mod sweep;
 
@@ -31,6 +32,7 @@ use crate::plan::Plan;
 use crate::sweep::process_caveats;
 use crate::trace::annotation::RELEVANT;
 use crate::trace::{Message, Place, Trace};
+use finding::Finding;
 pub use sweep::{of_results, sweep};
 
 const PAGE: &str = include_str!("page.html");
@@ -44,6 +46,7 @@ const ALIKE_MAX: usize = 25;
 /// The JSON embedded in a page.
 #[derive(Serialize)]
 struct Data<'a> {
+    finding: Finding<'a>,
     runs: &'a [Run<'a>],
     caveats: Vec<String>,
 }
@@ -126,7 +129,8 @@ fn page(about: &Trace, runs: &[Run<'_>]) -> String {
     // Counterexamples and audited logs have no plan, and were not simulated.
     let may_have_rust_hosts = about.plan.as_ref().is_some_and(|plan| !is_of_system_file(plan));
     let caveats = if may_have_rust_hosts { process_caveats() } else { Vec::new() };
-    let data = serde_json::to_string(&Data { runs, caveats }).expect("a trace is plain data");
+    let data = serde_json::to_string(&Data { finding: Finding::of(about), runs, caveats })
+        .expect("a trace is plain data");
     // JSON reads this escape as `<`, but it cannot close the script element.
     let mut data = data.replace('<', "\\u003c");
     // A browser would obey a bidirectional control, so the string gets the text of its escape.

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
+use super::finding::Finding;
 use super::{sites, timeline};
 use crate::count::counted;
 use crate::fault::FaultName;
@@ -61,9 +62,11 @@ pub fn of_results(results: &Results) -> String {
          <style>\n{STYLE}</style>\n</head>\n<body>\n\
          <header class=\"{class}\">\n<h1>{system}: {verdict}</h1>\n"
     );
-    summary(&mut page, results);
+    problems(&mut page, results);
     page.push_str("</header>\n");
     found(&mut page, results);
+    questions(&mut page, results);
+    statistics(&mut page, results);
     if results.definition.sites.is_empty() {
         moments(&mut page, results);
     } else {
@@ -74,7 +77,37 @@ pub fn of_results(results: &Results) -> String {
     page + "</body>\n</html>\n"
 }
 
-fn summary(page: &mut String, results: &Results) {
+/// The reasons, other than failures, for which the sweep has not passed.
+fn problems(page: &mut String, results: &Results) {
+    if let Some(reason) = results.shortfall() {
+        let _ = writeln!(page, "<p><strong>Reason:</strong> {}.</p>", escaped(&reason));
+    }
+    // Without a failure, the panic is the reason above.
+    let panic = results.panic().filter(|_| !results.found_nothing());
+    for problem in results.shard_problems.iter().map(String::as_str).chain(panic) {
+        let _ = writeln!(page, "<p><strong>Incomplete:</strong> {}</p>", escaped(problem));
+    }
+    if let Some((_, divergence)) = results.divergences.first() {
+        let _ = writeln!(
+            page,
+            "<p><strong>Runs are nondeterministic:</strong> {}</p>",
+            escaped(&divergence.explanation)
+        );
+    }
+}
+
+fn questions(page: &mut String, results: &Results) {
+    let questions = crate::report::questions::all(results);
+    if !questions.is_empty() {
+        page.push_str("<h2>Questions</h2>\n");
+    }
+    for question in questions {
+        let _ = writeln!(page, "<pre>{}</pre>", escaped(&question.text()));
+    }
+}
+
+fn statistics(page: &mut String, results: &Results) {
+    page.push_str("<h2>What was checked</h2>\n");
     let Results { definition: sweep, counts, wall, failures, .. } = results;
     let (runs, events, injected) = (counts.runs, counts.events, counts.runs_with_faults);
     let _ = writeln!(
@@ -86,9 +119,8 @@ fn summary(page: &mut String, results: &Results) {
         failures.len(),
         counted(events, "event"),
     );
-    if let Some(reason) = results.shortfall() {
-        let _ = writeln!(page, "<p><strong>Reason:</strong> {}.</p>", escaped(&reason));
-    } else if let Some(rate) = results.meaningful_failure_rate() {
+    if let Some(rate) = results.meaningful_failure_rate().filter(|_| results.shortfall().is_none())
+    {
         let _ = writeln!(
             page,
             "<p>The failure rate of random seeds under this fault profile is below {:.2}% (95% \
@@ -107,23 +139,8 @@ fn summary(page: &mut String, results: &Results) {
     for line in counts.chain(stand_ins).chain(known(results)) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }
-    for question in crate::report::questions::all(results) {
-        let _ = writeln!(page, "<pre>{}</pre>", escaped(&question.text()));
-    }
     if let Some(reach) = results.reach() {
         let _ = writeln!(page, "<p>{}.</p>", escaped(&reach.summary()));
-    }
-    // Without a failure, the panic is the reason above.
-    let panic = results.panic().filter(|_| !results.found_nothing());
-    for problem in results.shard_problems.iter().map(String::as_str).chain(panic) {
-        let _ = writeln!(page, "<p><strong>Incomplete:</strong> {}</p>", escaped(problem));
-    }
-    if let Some((_, divergence)) = results.divergences.first() {
-        let _ = writeln!(
-            page,
-            "<p><strong>Runs are nondeterministic:</strong> {}</p>",
-            escaped(&divergence.explanation)
-        );
     }
     listed(page, "Rules checked without a failure", results.held_rules().into_iter());
     for warning in results.warnings() {
@@ -150,7 +167,7 @@ fn found(page: &mut String, results: &Results) {
     }
     page.push_str("<h2>Failures</h2>\n");
     for (index, example) in results.classes.iter().enumerate() {
-        let ClassRecord { run, origin, class, count, trace, .. } = example;
+        let ClassRecord { run, origin, class, count, trace, expected, .. } = example;
         // The class of an unshrunk failure says nothing about its faults.
         let is_classified = example.shrinking.is_some() || example.size.faults == 0;
         let cause = if is_classified { format!(" {}", class.cause()) } else { String::new() };
@@ -170,13 +187,15 @@ fn found(page: &mut String, results: &Results) {
             .and_then(|json| Trace::from_json("timeline", &json).map_err(|error| error.to_string()))
         {
             Ok(trace) => {
+                page.push_str(&Finding::new(&expected.explanation, &trace.explanation).markup());
                 let _ = writeln!(
                     page,
-                    "<iframe title=\"Timeline\" loading=\"lazy\" srcdoc=\"{}\"></iframe>",
+                    "<iframe class=\"explained\" title=\"Timeline\" loading=\"lazy\" srcdoc=\"{}\"></iframe>",
                     escaped(&timeline(&trace))
                 );
             }
             Err(error) => {
+                page.push_str(&Finding::new(&expected.explanation, &[]).markup());
                 let _ = writeln!(page, "<p>{}</p>", escaped(&error));
             }
         }
@@ -323,6 +342,10 @@ mod tests {
         let outcome = shop.sweep().runs(50).run();
         let page = html::sweep(&outcome, &outcome.examples(None, &mut |_| ()));
         assert!(page.contains("<h1>shop: client-succeeds is broken</h1>"));
-        assert!(page.contains("<iframe"), "there is a timeline of it");
+        let parts = ["no money", "<iframe", " per second", "Assumptions: "];
+        assert!(
+            parts.map(|part| page.find(part).expect(part)).is_sorted(),
+            "the finding comes first"
+        );
     }
 }

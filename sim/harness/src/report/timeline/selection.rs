@@ -174,6 +174,7 @@ fn describe(
         calls.iter().map(part).collect::<Vec<_>>().join("; ")
     );
     let mut remarks: Vec<_> = calls.iter().flat_map(|index| conversation.remarks(*index)).collect();
+    remarks.extend(conversation.refusal(main));
     remarks.extend(conversation.hidden_repeats(main, shown));
     if !remarks.is_empty() {
         let _ = write!(text, " ({})", remarks.join(", "));

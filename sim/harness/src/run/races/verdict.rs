@@ -11,7 +11,8 @@ use holdover_history::rules::races::{RaceJudge, RaceViolation};
 use super::{Lack, Race};
 use crate::database::race_wording::RaceWording;
 use crate::plan::Plan;
-use crate::rule::Broken;
+use crate::rule::account::StepPlace;
+use crate::rule::{Broken, with_remedies};
 use crate::run::Course;
 use crate::run::finding::Finding;
 use crate::run::offender::Offender;
@@ -143,10 +144,15 @@ impl Course {
             self.rows.facts.insert((database.host.clone(), wording.entry(), fact));
             return None;
         }
-        let explanation = format!("{} {}", wording.evidence(), wording.advice());
+        let explanation = with_remedies(&wording.evidence(), &[&wording.advice()]);
         let broken =
             Broken { rule: RULE.name().into(), host: None, explanation, subject: Box::default() };
-        Some(StoppedWork::new(broken, site, &race.scene.recipe, &race.scene.history, &race.steps))
+        // The write is the last of the steps.
+        let place = |step: &usize| {
+            if race.steps.last() == Some(step) { StepPlace::Last } else { StepPlace::Earlier }
+        };
+        let steps: Vec<_> = race.steps.iter().map(|step| (*step, place(step))).collect();
+        Some(StoppedWork::new(broken, site, &race.scene.recipe, &race.scene.history, &steps))
     }
 }
 

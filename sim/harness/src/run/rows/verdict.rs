@@ -11,7 +11,8 @@ use holdover_history::{Baseline, History};
 use super::bounds::{CopyOutcome, RowReferences};
 use super::reading::Databases;
 use crate::database::wording::{Compared, RowWording};
-use crate::rule::Broken;
+use crate::rule::account::StepPlace;
+use crate::rule::{Broken, with_remedies};
 use crate::run::Course;
 use crate::run::offender::Offender;
 use crate::run::references::{Matched, References};
@@ -154,11 +155,14 @@ impl Verdict<'_> {
             facts.insert((database.host.clone(), wording.entry(), Fact::Question(question.into())));
             return None;
         }
-        let explanation =
-            format!("{evidence} {}", wording.advice(stop.as_ref().map(StopWording::remedy)));
+        let advice = wording.advice(stop.as_ref().map(StopWording::remedy));
+        let explanation = with_remedies(&evidence, &[&advice]);
+        // Under another rule, the write may be missing, and its occurrences belong to other rows.
+        let place =
+            if rule == DefaultRule::SameData { StepPlace::Occurrences } else { StepPlace::Last };
         let steps = match &stop {
-            Some(stop) => stop.steps().collect(),
-            None => Vec::from_iter(write.and_then(|write: &RowWrite| write.call)),
+            Some(stop) => stop.steps(),
+            None => Vec::from_iter(write.and_then(|write: &RowWrite| Some((write.call?, place)))),
         };
         let broken =
             Broken { rule: rule.name().into(), host: None, explanation, subject: Box::default() };

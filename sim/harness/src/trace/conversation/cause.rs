@@ -1,9 +1,13 @@
 //! Causes: the request whose outcome an event of the evidence reports.
 
+use super::routine::Habit;
 use super::{Conversation, effect_ns};
 use crate::rule::clues::Clues;
 use crate::run::behind::Behind;
 use crate::world::Record;
+
+/// An event that follows a heartbeat later than this does not report it.
+const REACTION_NS_MAX: u64 = 500_000_000;
 
 impl Conversation {
     /// The causes of some events, in the order of the events.
@@ -16,6 +20,10 @@ impl Conversation {
         // Two events that follow each other closely are the ends of two transactions.
         for record in evidence.rev() {
             let Some(last) = self.last_call(record, &causes) else { continue };
+            let is_heartbeat = self.routine.habit(last) == Some(Habit::Heartbeat);
+            if is_heartbeat && effect_ns(&self.calls[last]) + REACTION_NS_MAX < record.at_ns {
+                continue;
+            }
             causes.push(last);
             causes.extend(self.observed_write(last, clues).filter(|write| !causes.contains(write)));
         }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use super::routine::Habit;
 use super::series::has_effect;
 use super::{Conversation, effect_ns};
 use crate::rule::clues::Clues;
@@ -34,6 +35,8 @@ pub(crate) struct Episode {
     pub(crate) host: Option<Arc<str>>,
     /// The call that the fault interrupted.
     pub(crate) call: Option<usize>,
+    /// Whether that call has triggered the fault, whose description then names it.
+    pub(crate) is_at_call: bool,
     /// The host's last calls before the fault.
     pub(crate) earlier: Vec<usize>,
     /// The calls of other hosts or connections that concern the same data meanwhile.
@@ -90,10 +93,11 @@ impl Conversation {
         let hosts = fired.fault.hosts();
         let is_involved =
             |call: &Call| hosts.contains(&&*call.client) || hosts.contains(&&*call.server);
-        let call = packet
+        let trigger = packet
             .and_then(|packet| self.calls.iter().position(|call| contains(call, packet)))
-            .filter(|index| is_involved(&self.calls[*index]))
-            .or_else(|| self.most_affected(&period_ns, is_involved, clues));
+            .filter(|index| is_involved(&self.calls[*index]));
+        let is_at_call = trigger.is_some();
+        let call = trigger.or_else(|| self.most_affected(&period_ns, is_involved, clues));
         let first_client = || {
             let is_client = |host: &&str| self.calls.iter().any(|call| *call.client == **host);
             hosts.iter().copied().find(is_client).map(Arc::from)
@@ -101,11 +105,16 @@ impl Conversation {
         let host = call.map(|index| Arc::clone(&self.calls[index].client)).or_else(first_client);
         let Some(name) = &host else {
             let (earlier, rivals, later) = Default::default();
-            return Episode { fault, period_ns, host, call, earlier, rivals, later };
+            return Episode { fault, period_ns, host, call, is_at_call, earlier, rivals, later };
         };
+        // If the interrupted call is periodic too, the host's loop is its work.
+        let is_heartbeat = |index: usize| self.routine.habit(index) == Some(Habit::Heartbeat);
+        let skips_heartbeats = call.is_some_and(|call| !is_heartbeat(call));
         let own = (0..self.calls.len()).filter(|index| {
             let Call { client, request, .. } = &self.calls[*index];
-            client == name && request.is_work() && Some(*index) != call
+            let is_aside =
+                skips_heartbeats && is_heartbeat(*index) && self.transaction(*index).len() == 1;
+            client == name && request.is_work() && Some(*index) != call && !is_aside
         });
         let is_earlier = |index: &usize| {
             self.calls[*index].sent_ns <= fired.at_ns && call.is_none_or(|call| *index < call)
@@ -120,8 +129,16 @@ impl Conversation {
         let last_ns =
             interrupted.map(|index| effect_ns(&self.calls[*index])).fold(end_ns, u64::max);
         period_ns = fired.at_ns..=last_ns;
-        let mut episode =
-            Episode { fault, period_ns, host, call, earlier, rivals: Vec::new(), later };
+        let mut episode = Episode {
+            fault,
+            period_ns,
+            host,
+            call,
+            is_at_call,
+            earlier,
+            rivals: Vec::new(),
+            later,
+        };
         episode.rivals = self.rivals(&episode, clues);
         episode
     }
@@ -176,7 +193,8 @@ impl Conversation {
     ) -> Vec<usize> {
         let call = call.map(|index| (index, &self.calls[index]));
         if let Some((index, call)) = call {
-            let retry = after.iter().find(|index| self.calls[**index].request == call.request);
+            let alike = after.iter().filter(|other| self.calls[**other].request == call.request);
+            let retry = alike.min_by_key(|other| !self.is_same_request(index, **other));
             let responses = call.response.as_ref().zip(call.received.as_ref());
             let is_delivered = responses.is_some_and(|(sent, received)| sent.kind == received.kind);
             if !is_delivered && let Some(retry) = retry {

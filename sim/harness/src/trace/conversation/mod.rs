@@ -9,19 +9,24 @@ mod noise;
 mod outcome;
 mod recording;
 mod relevance;
+mod routine;
 mod series;
 
 use std::collections::BTreeSet;
 
+use memchr::memmem;
+
 use crate::plan::Plan;
 use crate::rule::clues;
 use crate::run::Run;
-use crate::wire::{Call, Labels};
+use crate::wire::{Call, Labels, http1};
 use crate::world::nanoseconds;
 pub(crate) use episode::{EPISODES_MAX, Episode, nearest_faults};
 pub(crate) use outcome::{duration, repetition};
+use recording::Refusal;
 pub(crate) use recording::{Outage, Recorder, Recording};
 pub(crate) use relevance::{Entry, POLLS_MIN, Ranked};
+use routine::Routine;
 use series::Series;
 
 use super::output::PrintedLine;
@@ -43,6 +48,8 @@ pub(crate) struct Conversation {
     /// The entries that are worth showing, the most relevant first.
     pub(crate) ranked: Vec<Ranked>,
     series: Series,
+    routine: Routine,
+    refusals: Vec<Refusal>,
     /// The longest time for which a packet travels without a fault.
     latency_ns_max: u64,
     end_ns: u64,
@@ -57,9 +64,11 @@ impl Conversation {
         evidence: &[usize],
         labels: &Labels,
     ) -> Self {
-        let Recording { calls, output, outages, fault_ends_ns, servers, .. } = recording;
+        let Recording { calls, output, outages, fault_ends_ns, servers, refusals, .. } = recording;
         let mut conversation = Self {
             series: Series::of(&calls),
+            routine: Routine::of(&calls, run),
+            refusals,
             calls,
             output,
             outages,
@@ -82,6 +91,20 @@ impl Conversation {
         conversation.causes = conversation.causes_of(records, &clues);
         conversation.ranked = conversation.rank(run, evidence, &nearest, &clues, &servers);
         conversation
+    }
+
+    /// Makes every report show a call.
+    pub(crate) fn require(&mut self, index: usize) {
+        let entry = Entry::Call(index);
+        self.ranked.retain(|ranked| ranked.entry != entry);
+        self.ranked.insert(0, Ranked { entry, is_essential: true, count: None });
+    }
+
+    /// Whether two calls have the same ends, request and values. The headers of a retry may differ.
+    pub(crate) fn is_same_request(&self, one: usize, other: usize) -> bool {
+        let [one, other] = [one, other].map(|index| &self.calls[index]);
+        (&one.client, &one.server, &one.request) == (&other.client, &other.server, &other.request)
+            && values(one) == values(other)
     }
 
     /// The calls of the transaction that a call belongs to. Outside a transaction, only that call.
@@ -126,6 +149,17 @@ impl Conversation {
     /// The first call of the series that a call belongs to.
     pub(crate) fn first_of_series(&self, index: usize) -> usize {
         self.series.first(index)
+    }
+}
+
+/// The bytes of a request, without the headers of HTTP/1.
+fn values(call: &Call) -> [&[u8]; 2] {
+    let ends = memmem::find(&call.data, b"\r\n").zip(memmem::find(&call.data, b"\r\n\r\n"));
+    match ends {
+        Some((line_end, head_end)) if call.protocol == Some(&http1::PROTOCOL) => {
+            [&call.data[..line_end], &call.data[head_end..]]
+        }
+        _ => [&call.data, &[]],
     }
 }
 

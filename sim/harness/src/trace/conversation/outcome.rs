@@ -83,6 +83,18 @@ impl Conversation {
         remarks.into_iter().flatten().collect()
     }
 
+    /// The reason that a stand-in gave for an error, in quotes.
+    pub(crate) fn refusal(&self, index: usize) -> Option<String> {
+        let call = &self.calls[index];
+        let response =
+            call.response.as_ref().filter(|sent| matches!(sent.class, ResponseClass::Error(_)))?;
+        let handling_ns = call.arrived_ns?..=response.at_ns;
+        let mut own = self.refusals.iter().filter(|refusal| {
+            *refusal.host == *call.server && handling_ns.contains(&refusal.at_ns)
+        });
+        own.next_back().map(|refusal| format!("\"{}\"", refusal.reason))
+    }
+
     /// The number of calls in a series and the time of the last one, if this call starts a series.
     pub(crate) fn count(&self, index: usize) -> Option<(usize, u64)> {
         let repeats = self.repeats(index);
@@ -171,7 +183,7 @@ impl Conversation {
     }
 
     /// Whether the client's process ended while it was waiting for the response.
-    fn has_outlived_client(&self, call: &Call) -> bool {
+    pub(crate) fn has_outlived_client(&self, call: &Call) -> bool {
         let Some(last) = call.received.as_ref().or(call.response.as_ref()) else { return false };
         let in_flight_ns = if call.received.is_some() { 0 } else { self.latency_ns_max };
         let waiting_ns = call.sent_ns..last.at_ns.saturating_add(in_flight_ns);

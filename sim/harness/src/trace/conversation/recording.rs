@@ -4,10 +4,22 @@ use std::sync::{Arc, Mutex};
 
 use crate::fault::Fault;
 use crate::run::Run;
+use crate::stand_in::sender::Served;
 use crate::trace::effect::Effect;
+use crate::trace::excerpt::shortened;
 use crate::trace::output::{Output, PrintedLine};
 use crate::wire::{Call, Capture, Labels};
 use crate::world::{FiredFault, ProcessExit, Sight, World, nanoseconds};
+
+/// The most characters of a stand-in's reason for an error.
+const REASON_CHARS_MAX: usize = 160;
+
+/// An error with which a stand-in has answered.
+pub(super) struct Refusal {
+    pub(super) host: String,
+    pub(super) at_ns: u64,
+    pub(super) reason: String,
+}
 
 /// A period in which a host has no process.
 #[derive(Clone)]
@@ -27,6 +39,7 @@ pub(crate) struct Recording {
     pub(crate) fault_ends_ns: Vec<u64>,
     /// The hosts that accept connections.
     pub(super) servers: Vec<String>,
+    pub(super) refusals: Vec<Refusal>,
     has_programs: bool,
 }
 
@@ -53,6 +66,9 @@ struct Seen {
     /// The host and status of an exit whose outage is about to begin.
     exit: Option<(String, i32)>,
     listeners: Vec<String>,
+    /// Their secrets are masked when the run ends, so a run that hangs has none to show.
+    unmasked_refusals: Vec<Refusal>,
+    refusals: Vec<Refusal>,
     programs: Vec<String>,
 }
 
@@ -69,12 +85,25 @@ impl Recorder {
         let mut seen = self.seen.lock().expect("the lock is never poisoned");
         (seen.listeners, seen.programs) =
             (listeners.map(|host| host.name).collect(), world.programs());
+        let secrets = world.secrets();
+        seen.refusals = std::mem::take(&mut seen.unmasked_refusals);
+        for Refusal { reason, .. } in &mut seen.refusals {
+            *reason = shortened(&secrets.mask_displayed(reason), REASON_CHARS_MAX);
+        }
     }
 
     /// Takes the observations so far.
     pub(crate) fn take_recording(&self, run: &Run, labels: &Labels) -> Recording {
-        let Seen { output, outages, injected, mut ended, listeners: mut servers, programs, .. } =
-            std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
+        let Seen {
+            output,
+            outages,
+            injected,
+            mut ended,
+            listeners: mut servers,
+            programs,
+            refusals,
+            ..
+        } = std::mem::take(&mut *self.seen.lock().expect("the lock is never poisoned"));
         let mut calls = self.capture.calls(labels);
         // Rust code describes its own protocols better, with events and message kinds.
         let is_program = |host: &str| programs.iter().any(|program| program == host);
@@ -106,6 +135,7 @@ impl Recorder {
             output: output.into_lines(),
             outages,
             servers,
+            refusals,
             has_programs: !programs.is_empty(),
         }
     }
@@ -130,9 +160,15 @@ impl Seen {
                     outage.up_ns.get_or_insert(at_ns);
                 }
             }
-            Sight::Shown { host, what, .. } => {
+            Sight::Shown { at_ns, host, what } => {
                 if let Some(ProcessExit(status)) = what.downcast_ref() {
                     self.exit = Some((host.into(), *status));
+                } else if let Some(Served { refusal: Some(reason), .. }) = what.downcast_ref() {
+                    self.unmasked_refusals.push(Refusal {
+                        host: host.into(),
+                        at_ns,
+                        reason: reason.clone(),
+                    });
                 }
             }
             Sight::Struck { at_ns, fault } => self.injected.push((at_ns, fault.clone())),

@@ -10,10 +10,13 @@ use std::ops::RangeInclusive;
 
 use super::episode::distance_ns;
 use super::noise::{Purpose, Speaker};
+use super::routine::Habit;
 use super::series::{has_effect, has_same_outcome};
 use super::{Conversation, effect_ns};
 use crate::rule::clues::{Clues, essential};
 use crate::run::{Finding, Run, is_inspector};
+use crate::stand_in::DefaultRule;
+use crate::stand_in::sender::call_of;
 
 /// The score of an entry that every report shows.
 const ESSENTIAL: i32 = 100;
@@ -63,6 +66,8 @@ struct Ranking<'a> {
     clues: &'a Clues,
     /// The periods of the nearest faults, and the instants of the evidence.
     anchors_ns: Vec<RangeInclusive<u64>>,
+    /// The time of the first evidence or nearby fault, or 0 if there is neither.
+    start_ns: u64,
     entries: BTreeMap<Entry, Score>,
 }
 
@@ -116,11 +121,18 @@ impl Conversation {
         anchors_ns.extend(
             essential(evidence).map(|index| run.records[index].at_ns).map(|at_ns| at_ns..=at_ns),
         );
+        let start_ns = anchors_ns.iter().map(|anchor_ns| *anchor_ns.start()).min().unwrap_or(0);
         if evidence.is_empty() {
             anchors_ns.push(self.end_ns..=self.end_ns);
         }
-        let mut ranking =
-            Ranking { conversation: self, run, clues, anchors_ns, entries: BTreeMap::new() };
+        let mut ranking = Ranking {
+            conversation: self,
+            run,
+            clues,
+            anchors_ns,
+            start_ns,
+            entries: BTreeMap::new(),
+        };
         ranking.add_faults(faults);
         ranking.add_events(evidence);
         ranking.add_calls(evidence);
@@ -179,6 +191,10 @@ impl Ranking<'_> {
         for (index, record) in self.run.records.iter().enumerate() {
             let text = record.event.to_string();
             let is_evidence = evidence.binary_search(&index).is_ok();
+            let write = call_of(record, &self.conversation.calls);
+            if !is_evidence && write.is_some_and(|call| self.is_routine(call)) {
+                continue;
+            }
             let known = record.event.known();
             let points = if essential.contains(&index) {
                 ESSENTIAL
@@ -218,6 +234,19 @@ impl Ranking<'_> {
         }
     }
 
+    /// Whether a call is left out, because it would have occurred anyway.
+    fn is_routine(&self, index: usize) -> bool {
+        let call = &self.conversation.calls[index];
+        // A poll may be the evidence of another rule, or show what a stuck host waits for.
+        let rule =
+            self.run.finding.as_ref().and_then(|finding| DefaultRule::named(finding.class()));
+        match self.conversation.routine.habit(index) {
+            Some(Habit::Heartbeat) if rule.is_some() => true,
+            Some(_) => call.sent_ns < self.start_ns && !self.clues.occur_in(&call.data),
+            None => false,
+        }
+    }
+
     fn add_calls(&mut self, evidence: &[usize]) {
         let conversation = self.conversation;
         let (calls, episodes) = (&conversation.calls, &conversation.episodes);
@@ -232,7 +261,7 @@ impl Ranking<'_> {
             // The requests of a rule's command matter only if that command has failed.
             let points = if is_inspector(&call.client) && !evidence.is_empty() { -4 } else { 0 };
             if conversation.first_of_series(index) == index
-                && (call.request.is_work() || is_notable)
+                && ((call.request.is_work() && !self.is_routine(index)) || is_notable)
                 && !conversation.is_routine_wait(index)
             {
                 self.add_call(index, points + conversation.weight(index, self.clues, &targets));
