@@ -266,7 +266,7 @@ fn the_slurm_recipe_repeats_single_shards() {
     let submit = |[id, first, last]: [u32; 3], count: &str, flags: &str, code| {
         let array = [("ID", id), ("MIN", first), ("MAX", last), ("COUNT", last - first + 1)];
         let output = Command::new("/bin/bash")
-            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/slurm/sweep.sbatch"))
+            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/deploy/slurm/sweep.sbatch"))
             .args(format!("--seeds 0..4 --store store {flags}").split_whitespace())
             .env_clear()
             .env("PATH", directory)

@@ -1,5 +1,5 @@
 # Build from the root of the holdover repository:
-#   docker build --file deploy/kubernetes/Dockerfile --tag REGISTRY/holdover-sweep:TAG .
+#   docker build --file examples/deploy/kubernetes/Dockerfile --tag REGISTRY/holdover-sweep:TAG .
 FROM rust:1-bookworm AS build
 COPY . /src
 WORKDIR /src

@@ -107,7 +107,7 @@ def node_version() -> int:
 
 
 class Subject:
-    """The bug or the fix of one case, installed under field/target."""
+    """The bug or the fix of one case, installed under tests/field/target."""
 
     def __init__(self, case: Case, fixed: bool, holdover: str, jobs: int) -> None:
         variant = case.variants[fixed]
