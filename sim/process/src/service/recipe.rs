@@ -64,7 +64,9 @@ impl Recipe {
             .map_err(|error| ServiceError::unreadable(&self.server)(error).to_string())?;
         let arguments = self.program.arguments.iter().map(|argument| argument.as_encoded_bytes());
         let scripts = self.scripts.iter().map(|(_, content)| &content[..]);
-        let version = env!("CARGO_PKG_VERSION").as_bytes();
+        // Saved plans have recorded keys with this version. The current one would make each release
+        // report that their data has changed. The cache has a key of its own.
+        let version = "0.1.0".as_bytes();
         let (arguments, scripts) =
             (fingerprint::of_parts(arguments), fingerprint::of_parts(scripts));
         // Plans without a start time have recorded the key, so the default time must not change it.
