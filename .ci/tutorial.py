@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Follows docs/tutorial.md in a copy of its application, and compares each command's output with the page.
+"""Follows docs/start/tutorial.md in a copy of its application, and compares each command's output with the page.
 
+It then adds the first example of docs/application/rules.md, which is written for the same application.
 `holdover` and the application's requirements must be on PATH, as they are in `.ci/examples shop`.
 """
 
@@ -54,7 +55,6 @@ def patch(file: Path, diff: str) -> None:
 
 
 def follow(page: str, directory: Path) -> None:
-    system = directory / "holdover.toml"
     for block in BLOCK.finditer(page):
         language, text = block.groups()
         if language == "console":
@@ -64,12 +64,18 @@ def follow(page: str, directory: Path) -> None:
         elif language == "diff":
             # The sentence before a diff ends with the name of its file.
             patch(directory / page[: block.start()].split("`")[-2], text)
-        elif language == "toml" and text != system.read_text():
-            system.write_text(f"{system.read_text()}\n{text}")
+
+
+def add_first_rule(page: str, directory: Path) -> None:
+    tables = next(text for language, text in BLOCK.findall(page) if language == "toml")
+    system = directory / "holdover.toml"
+    system.write_text(f"{system.read_text()}\n{tables}")
+    run(directory, "holdover run", "rule every-order-is-charged: holds")
 
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as temporary:
         generated = shutil.ignore_patterns(".venv", "dist", "node_modules", "seeds")
         shop = shutil.copytree(ROOT / "examples/programs/shop", Path(temporary, "shop"), ignore=generated)
-        follow((ROOT / "docs/tutorial.md").read_text(), shop)
+        follow((ROOT / "docs/start/tutorial.md").read_text(), shop)
+        add_first_rule((ROOT / "docs/application/rules.md").read_text(), shop)

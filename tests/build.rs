@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-const GUIDE: &str = "../docs/your-own-system.md";
+const GUIDE: &str = "../docs/other-uses/rust-tutorial.md";
 
 fn main() {
     println!("cargo::rerun-if-changed={GUIDE}");

@@ -20,7 +20,7 @@ pub struct Pictures {
     /// Write the run in Chrome trace format, for <https://ui.perfetto.dev>.
     #[arg(long, value_name = "FILE")]
     perfetto: Option<PathBuf>,
-    /// Write the run as a JSON trace (see docs/trace.md).
+    /// Write the run as a JSON trace (see docs/reference/formats.md).
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use holdover_model::design::explain::explain_all;
 use holdover_model::design::sections;
@@ -10,21 +10,43 @@ use holdover_model::event::line::Field;
 use holdover_model::invariant::InvariantId;
 use holdover_tests::assert_rendered;
 
-/// `HOLDOVER_RENDER=1` regenerates the pages.
+use crate::tidy::{files_ending_in, root};
+
+const DESIGN_SETTINGS: &str = "\
+# Design settings
+
+This page lists the [settings](#settings) of a [design file](../other-uses/designs.md), the
+[invariants](#built-in-invariants) that it must keep, and the [situations](#situations) that a sweep of it counts.
+
+It is generated from `model/src/design`, `model/events/src/invariant` and `reference/src/situation`:
+`HOLDOVER_RENDER=1 cargo test -p holdover-tests --test world pages`.
+";
+
+const SETTINGS: &str = "\
+# Settings
+
+The first value of each setting is its safe default.
+`holdover design --explain SETTING` prints one entry.
+";
+
+const INVARIANTS: &str = "\
+# Built-in invariants
+
+These rules check [receipts](formats.md#receipts). A system with its own events defines its own rules.
+A rule that receives none of its events is not checked, and sweeps and audits report that.
+";
+
+/// `HOLDOVER_RENDER=1` regenerates the page.
 #[test]
-fn the_settings_and_the_rules_are_up_to_date() {
-    assert_rendered("docs/settings.md", |_| settings());
-    assert_rendered("docs/invariants.md", |_| invariants());
+fn the_design_settings_are_up_to_date() {
+    let parts = [settings(), invariants(), holdover_reference::situation::to_markdown()];
+    let sections = parts.map(|part| format!("\n{part}").replace("\n#", "\n##")).concat();
+    let page = format!("{DESIGN_SETTINGS}{sections}");
+    assert_rendered("docs/reference/design-settings.md", |_| page);
 }
 
-const RENDERED: &str = "`HOLDOVER_RENDER=1 cargo test -p holdover-tests --test world pages`";
-
 fn settings() -> String {
-    let mut page = format!(
-        "# Settings\n\nThe reference for [design files](design.md). The first value of each setting is its safe \
-         default.\n`holdover design --explain SETTING` prints one entry.\n\nThis page is generated from \
-         `model/src/design`: {RENDERED}.\n"
-    );
+    let mut page = String::from(SETTINGS);
     let all: Vec<_> = explain_all().collect();
     for section in sections() {
         let meaning = section.meaning.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -44,11 +66,7 @@ fn settings() -> String {
 }
 
 fn invariants() -> String {
-    let mut page = format!(
-        "# Built-in rules\n\nThese invariants check the [built-in events](receipts.md). A system with its own events \
-         defines its own rules.\nA rule that receives none of its events is not checked, and sweeps and audits \
-         report that.\n\nThis page is generated from `model/events/src/invariant`: {RENDERED}.\n"
-    );
+    let mut page = String::from(INVARIANTS);
     for invariant in InvariantId::ALL {
         let kinds = invariant.speaks_of().iter().map(|kind| kind.as_str());
         let kinds: Vec<_> = kinds.map(|kind| format!("`{kind}`")).collect();
@@ -66,7 +84,7 @@ fn invariants() -> String {
 #[test]
 fn the_receipt_tables_are_up_to_date() {
     const BEGIN: &str = "<!-- receipts -->\n";
-    assert_rendered("docs/receipts.md", |page| {
+    assert_rendered("docs/reference/formats.md", |page| {
         let (before, rest) = page.split_once(BEGIN).expect("the page has a start marker");
         let (_, after) = rest.split_once("<!-- end -->").expect("the page has an end marker");
         format!("{before}{BEGIN}{}<!-- end -->{after}", receipts())
@@ -97,19 +115,6 @@ fn receipts() -> String {
     tables
 }
 
-/// The Markdown pages whose links are checked.
-fn pages() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut pages = Vec::new();
-    for directory in [".", "docs", "docs/field", "examples"].map(|directory| root.join(directory)) {
-        let entries = fs::read_dir(&directory).expect("the directory exists");
-        let files = entries.map(|entry| entry.expect("the directory is readable").path());
-        pages.extend(files.filter(|file| file.extension().is_some_and(|end| end == "md")));
-    }
-    pages.sort();
-    pages
-}
-
 /// The text of a page without its listings.
 fn prose(text: &str) -> String {
     text.split("```").step_by(2).collect()
@@ -125,30 +130,72 @@ fn anchor(heading: &str) -> String {
     heading.trim_start_matches('#').trim().chars().filter_map(kept).collect()
 }
 
+fn has_anchor(page: &Path, fragment: &str) -> bool {
+    let text = prose(&fs::read_to_string(page).unwrap_or_default());
+    text.lines().any(|line| line.starts_with('#') && anchor(line) == fragment)
+}
+
 #[test]
 fn every_link_resolves() {
     let mut links = 0;
-    for page in pages() {
-        let text = prose(&fs::read_to_string(&page).expect("the page is UTF-8"));
+    let mut broken = Vec::new();
+    for (name, text) in files_ending_in(".md", "") {
+        let page = root().join(&name);
+        let text = prose(&text);
         for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-            links += 1;
             if link.starts_with("https://") {
                 continue;
             }
+            links += 1;
             let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
             let target = if file.is_empty() {
                 page.clone()
             } else {
                 page.parent().expect("a page has a parent directory").join(file)
             };
-            assert!(target.exists(), "{}: there is no {link}", page.display());
-            if !fragment.is_empty() {
-                let text = fs::read_to_string(&target).expect("the page is UTF-8");
-                let has =
-                    text.lines().any(|line| line.starts_with('#') && anchor(line) == fragment);
-                assert!(has, "{}: there is no {link}", page.display());
+            let resolves =
+                if fragment.is_empty() { target.exists() } else { has_anchor(&target, fragment) };
+            if !resolves {
+                broken.push(format!("{name}: there is no {link}"));
             }
         }
     }
-    assert!(links > 50, "only {links} links were found");
+    assert!(broken.is_empty(), "\n{}", broken.join("\n"));
+    assert!(links > 500, "only {links} links were found");
+}
+
+/// The paths of the manual's pages that a text names.
+fn named_pages(text: &str) -> Vec<&str> {
+    let ends_path = |c: char| !c.is_ascii_alphanumeric() && !"/-_.".contains(c);
+    text.match_indices("docs/")
+        .filter_map(|(start, _)| text[start..].split(ends_path).next())
+        .map(|path| path.trim_end_matches('.'))
+        .filter(|path| Path::new(path).extension().is_some_and(|end| end == "md"))
+        .collect()
+}
+
+#[test]
+fn every_page_that_a_file_names_exists() {
+    let mut files = Vec::new();
+    for suffix in [".md", ".py", ".rs", ".toml", ".yaml", ".yml"] {
+        files.extend(files_ending_in(suffix, ""));
+    }
+    for entry in fs::read_dir(root().join(".ci")).expect("the directory exists") {
+        let script = entry.expect("the directory is readable").path();
+        if let Ok(text) = fs::read_to_string(&script) {
+            files.push((script.display().to_string(), text));
+        }
+    }
+    let mut count = 0;
+    for (name, text) in &files {
+        // These quote the manuals of other projects.
+        if name.starts_with("tests/field/") && name.ends_with("/holdover.toml") {
+            continue;
+        }
+        for page in named_pages(text) {
+            count += 1;
+            assert!(root().join(page).exists(), "{name}: there is no {page}");
+        }
+    }
+    assert!(count > 50, "only {count} paths were found");
 }

@@ -207,7 +207,7 @@ const EXCEPTIONS_THREADS: &[(&str, &str)] = &[
     ),
 ];
 
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
@@ -217,7 +217,7 @@ fn sources(directory: &str) -> Vec<(String, String)> {
 }
 
 /// Skips hidden directories, build output and installed packages.
-fn files_ending_in(suffix: &str, directory: &str) -> Vec<(String, String)> {
+pub(crate) fn files_ending_in(suffix: &str, directory: &str) -> Vec<(String, String)> {
     let (mut files, mut pending) = (Vec::new(), vec![root().join(directory)]);
     while let Some(directory) = pending.pop() {
         for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
@@ -342,7 +342,7 @@ fn every_select_is_biased() {
 
 #[test]
 fn every_file_has_a_module_comment() {
-    // That file is a copy of the example in docs/rust.md.
+    // That file is a copy of the example in docs/other-uses/rust.md.
     for (file, text) in sources("").iter().filter(|(file, _)| file != "tests/user/tests/leases.rs")
     {
         assert!(text.starts_with("//! "), "{file} does not begin with its purpose");

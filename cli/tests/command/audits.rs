@@ -78,7 +78,7 @@ fn the_documented_example_matches_the_output() {
     fs::create_dir(folder.path().join("seeds")).unwrap();
     let plan = Path::new(SAVED);
     fs::copy(plan, folder.path().join("seeds").join(plan.file_name().unwrap())).unwrap();
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/audit.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/other-uses/audit.md");
     let page = fs::read_to_string(page).unwrap();
     let tried = page.split("## Example").nth(1).unwrap().split("\n## ").next().unwrap();
     let mut last = String::new();

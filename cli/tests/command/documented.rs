@@ -1,4 +1,4 @@
-//! Every command in the README and the guide is valid.
+//! Every command in the README and the manual is valid.
 //!
 //! Quick commands run in full; the others run with `--help`, which checks their flags.
 //! `HOLDOVER_DOCS=1` also runs every command in a code block, which takes about 15 minutes.
@@ -14,10 +14,12 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const BEGINNINGS: [&str; 2] = ["cargo run --release -- ", "holdover "];
 
 fn pages() -> Vec<PathBuf> {
-    let docs = fs::read_dir(Path::new(ROOT).join("docs")).unwrap();
-    let pages = docs.map(|entry| entry.unwrap().path());
-    let mut pages: Vec<_> =
-        pages.filter(|page| page.extension().is_some_and(|end| end == "md")).collect();
+    let mut pages = Vec::new();
+    for part in ["start", "application", "other-uses", "reference", "evidence"] {
+        let entries = fs::read_dir(Path::new(ROOT).join("docs").join(part)).unwrap();
+        pages.extend(entries.map(|entry| entry.unwrap().path()));
+    }
+    pages.retain(|page| page.extension().is_some_and(|end| end == "md"));
     pages.extend(["README.md", "CONTRIBUTING.md"].map(|page| Path::new(ROOT).join(page)));
     pages.sort();
     pages
@@ -45,7 +47,7 @@ fn commands(page: &str) -> Vec<(String, bool)> {
 #[test]
 fn every_command_in_the_pages_works() {
     let folder = folder();
-    let guide = fs::read_to_string(Path::new(ROOT).join("docs/design.md")).unwrap();
+    let guide = fs::read_to_string(Path::new(ROOT).join("docs/other-uses/designs.md")).unwrap();
     let ours = guide.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
     fs::write(folder.path().join("ours.toml"), ours).unwrap();
     // A copy, because some commands write there.
@@ -94,7 +96,7 @@ fn listings<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
 /// `.ci/tutorial.py` runs the tutorial's commands, and checks their output.
 #[test]
 fn the_readme_and_the_tutorial_quote_the_shop() {
-    let (readme, tutorial) = (read("README.md"), read("docs/tutorial.md"));
+    let (readme, tutorial) = (read("README.md"), read("docs/start/tutorial.md"));
     let shop = |file| read(&format!("examples/programs/shop/{file}"));
     for page in [&readme, &tutorial] {
         assert_eq!(listings(page, "toml")[0], shop("holdover.toml"));

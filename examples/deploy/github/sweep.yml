@@ -1,4 +1,4 @@
-# Copy to .github/workflows. It expects holdover.toml, requirements.txt and the wheel (docs/install.md) in vendor/.
+# Copy to .github/workflows. It expects holdover.toml, requirements.txt and the wheel (docs/start/install.md) in vendor/.
 name: Sweep
 on:
   schedule: [{ cron: "0 2 * * *" }]

@@ -1,4 +1,4 @@
-# One shard per pod. Needs Kubernetes 1.33 or later; see docs/sharding.md.
+# One shard per pod. Needs Kubernetes 1.33 or later; see docs/application/many-machines.md.
 apiVersion: batch/v1
 kind: Job
 metadata:

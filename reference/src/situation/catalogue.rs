@@ -25,7 +25,7 @@ pub fn catalogue() -> Vec<Situation> {
     families().into_iter().flat_map(|(_, situations)| situations).collect()
 }
 
-/// Renders the catalogue as `docs/situations.md`.
+/// Renders the catalogue as a section of `docs/reference/design-settings.md`.
 #[doc(hidden)]
 pub fn to_markdown() -> String {
     let mut text = String::from(
@@ -35,9 +35,7 @@ pub fn to_markdown() -> String {
          `holdover sweep --require NAME` fails if one is missed, and\n`--require all` if any is. \
          The invariants, not the situations, decide whether the system behaved correctly.\n\n\
          These are the reference system's situations. See `holdover::situation` to define your \
-         own.\n\n\
-         This page is generated from `reference/src/situation`: `HOLDOVER_RENDER=1 cargo test -p \
-         holdover-tests --test\nworld situations`.\n",
+         own.\n",
     );
     for (heading, situations) in families() {
         let _ = writeln!(text, "\n## {heading}\n");

@@ -1,6 +1,7 @@
 //! Coverage goals of the reference system, one file per family.
 //!
-//! [`catalogue`] lists them, and `docs/situations.md` is generated from it.
+//! [`catalogue`] lists them, and a section of `docs/reference/design-settings.md` is generated from
+//! it.
 
 mod approval;
 mod authority;

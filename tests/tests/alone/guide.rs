@@ -53,7 +53,7 @@ fn failure_report(test: fn()) -> String {
 #[test]
 fn the_buggy_service_fails_as_the_tutorial_shows() {
     let report = failure_report(buggy::sweep::each_customer_buys_one_seat);
-    let guide = read("docs/your-own-system.md");
+    let guide = read("docs/other-uses/rust-tutorial.md");
     let (_, quoted) = guide.split_once("```text\n").expect("the tutorial quotes a report");
     for line in quoted.split("```").next().unwrap().lines() {
         assert!(report.lines().any(|printed| printed == line), "missing {line:?} in:\n{report}");
@@ -76,7 +76,7 @@ fn the_fixed_service_fails_when_it_may_crash() {
 /// `.ci/user` runs that file.
 #[test]
 fn the_rust_page_quotes_its_example_verbatim() {
-    let page = read("docs/rust.md");
+    let page = read("docs/other-uses/rust.md");
     let listing = page.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
     assert_eq!(listing, read("tests/user/tests/leases.rs"));
 }

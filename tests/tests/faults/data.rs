@@ -58,5 +58,5 @@ fn every_kind_has_a_unique_name_and_description() {
 /// `HOLDOVER_RENDER=1` regenerates the page.
 #[test]
 fn the_fault_catalogue_is_up_to_date() {
-    assert_rendered("docs/faults.md", |_| catalogue::to_markdown());
+    assert_rendered("docs/reference/fault-catalogue.md", |_| catalogue::to_markdown());
 }

@@ -14,9 +14,8 @@ use holdover::situation::Situation;
 use holdover::sweep::Sweep;
 use holdover::world::Sight;
 use holdover_model::design::Design;
-use holdover_reference::situation::{catalogue, to_markdown};
+use holdover_reference::situation::catalogue;
 use holdover_reference::sweep as sweep_of;
-use holdover_tests::assert_rendered;
 
 fn safe() -> Design {
     Design::named("push-before-ready").unwrap()
@@ -109,10 +108,4 @@ fn every_situation_has_a_unique_name_a_meaning_and_a_source() {
         assert!(one.meaning().ends_with('.'), "{}", one.name());
         assert!(one.source().is_some(), "{}", one.name());
     }
-}
-
-/// `HOLDOVER_RENDER=1` regenerates the page.
-#[test]
-fn the_situation_catalogue_is_up_to_date() {
-    assert_rendered("docs/situations.md", |_| to_markdown());
 }

@@ -150,20 +150,20 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
     }
 }
 
-/// Renders the catalogue as `docs/faults.md`.
+/// Renders the catalogue as `docs/reference/fault-catalogue.md`.
 #[doc(hidden)]
 pub fn to_markdown() -> String {
     let mut page = String::from(
-        "# Faults\n\n\
+        "# Fault catalogue\n\n\
          The faults that holdover can inject. A plan pairs each fault with a trigger: a time, a \
          failpoint, an outgoing\npacket or an event. Every trigger works with every fault.\n\n\
          By default, `holdover sweep` samples parameters log-uniformly from the ranges below. Times \
          are in\nmicroseconds (`_us`). Durations grow to outlast the system's \
-         [timeouts](timeouts.md).\nHandwritten plans may exceed the ranges.\n\n\
+         [timeouts](../application/sweeps.md#timeouts).\nHandwritten plans may exceed the ranges.\n\n\
          Faults named `gone.*` are permanent: the workload must complete without the host. A plan \
          may remove at most\none host, and only one that the environment declares expendable.\n\n\
-         The faults from `http-error-before` on are those of [proxies and NATs](network.md#proxies-and-nats),\n\
-         [stores](stores.md) and [timing](timing.md). System \
+         The faults from `http-error-before` on are those of [proxies and NATs](faults.md#proxies-and-nats),\n\
+         [databases](faults.md#errors-of-databases) and [timing](faults.md#unusual-timing). System \
          files enable them\nby default, and a Rust system with `Environment::with_proxy_faults`.\n\n\
          This page is generated from `sim/engine/src/fault/catalogue.rs`: `HOLDOVER_RENDER=1 cargo test -p \
          holdover-tests\n--test world faults::data`.\n",
@@ -235,7 +235,7 @@ const KILL: Entry = Entry {
 const TERMINATE: Entry = Entry {
     meaning: "Sends SIGTERM, kills the process if it is still running after `grace_us` (30 s \
               in generated plans), and restarts it later. A process without a handler dies at \
-              once. See [Stops and restarts](stops.md).",
+              once. See [Stops and freezes](faults.md#stops-and-freezes).",
     ranges: &[("restart_after_us", LASTS_US)],
     real_case: "Every deployment, scale-down and node drain.",
 };
@@ -252,7 +252,7 @@ const FREEZE_ONE: Entry = Entry {
 const UPGRADE: Entry = Entry {
     meaning: "Terminates a program and restarts it on its next version, with the same disk. \
               Healing does not undo this. Sweeps generate it for hosts that name a \
-              [next version](system-file.md#upgrades).",
+              [next version](../application/describe.md#upgrades).",
     ranges: &[],
     real_case: "A rolling deployment, in which old and new workers share a queue.",
 };
@@ -599,7 +599,8 @@ const REPLICA_LAG: Entry = Entry {
 };
 
 const RACE: Entry = Entry {
-    meaning: "Holds a write back while another request or a job runs. See [races](races.md).",
+    meaning: "Holds a write back while another request or a job runs. See \
+              [races](../application/databases.md#races).",
     ranges: &[],
     real_case: "Two users edit one record, or one cancels a job while a worker starts it.",
 };
@@ -607,7 +608,7 @@ const RACE: Entry = Entry {
 const SAVED_ERROR: Entry = Entry {
     meaning: "A stand-in carries out the next write, but answers with a 500 of its own. It saves \
               that under the request's idempotency key, so a retry gets it too. See \
-              [Stripe](stripe.md).",
+              [Stripe](../application/providers.md#stripe).",
     ranges: &[],
     real_case: "Stripe stores the first response to a key, even if that is a 500.",
 };
@@ -615,7 +616,7 @@ const SAVED_ERROR: Entry = Entry {
 const OUTAGE: Entry = Entry {
     meaning: "Fails the next request and its retries with errors, timeouts or refused \
               connections, up to a number of attempts and a duration. The server sees none of \
-              them. See [outages](outages.md).",
+              them. See [outages](faults.md#outages).",
     ranges: &[],
     real_case: "An incident at a provider, or a deployment without a healthy backend.",
 };

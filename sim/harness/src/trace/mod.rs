@@ -1,8 +1,8 @@
 //! A serialisable record of one run, for timelines and external tools.
 //!
 //! A trace holds the hosts, events, messages, faults and leases of a run, and its finding with the
-//! evidence. `docs/trace.md` documents the JSON format. The [HTML timeline](crate::report::html) is
-//! drawn from a trace alone.
+//! evidence. `docs/reference/formats.md` documents the JSON format. The
+//! [HTML timeline](crate::report::html) is drawn from a trace alone.
 //!
 //! ```
 //! use holdover::trace::Trace;

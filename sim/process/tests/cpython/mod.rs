@@ -1,6 +1,7 @@
 //! Python's own test suite as an oracle: each test must end the same way on a host and natively.
 //!
-//! `HOLDOVER_LONG=1` adds the large modules. `docs/programs.md` explains the known differences.
+//! `HOLDOVER_LONG=1` adds the large modules. `docs/evidence/platforms.md` explains the known
+//! differences.
 
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! Tests aide-de-camp with jobs that call an unreliable service. See `docs/field/aide-de-camp.md`.
+//! Tests aide-de-camp with jobs that call an unreliable service. See `../README.md`.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;

@@ -1,4 +1,4 @@
-//! Tests apalis-sqlite's durability under power loss. See `docs/field/apalis-sqlite.md`.
+//! Tests apalis-sqlite's durability under power loss. See `../README.md`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Tests apalis-sqlite with two workers and a slow job. See `docs/field/apalis-sqlite.md`.
+//! Tests apalis-sqlite with two workers and a slow job. See `../README.md`.
 
 use std::collections::BTreeSet;
 use std::thread;

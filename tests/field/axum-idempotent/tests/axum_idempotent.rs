@@ -1,4 +1,4 @@
-//! Tests axum-idempotent with clients that retry payments. See `docs/field/axum-idempotent.md`.
+//! Tests axum-idempotent with clients that retry payments. See `../README.md`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Tests effectum with jobs that call an unreliable service. See `docs/field/effectum.md`.
+//! Tests effectum with jobs that call an unreliable service. See `../README.md`.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Tests effectum with jobs that exceed their timeout. See `docs/field/effectum.md`.
+//! Tests effectum with jobs that exceed their timeout. See `../README.md`.
 
 use std::collections::BTreeSet;
 use std::path::Path;

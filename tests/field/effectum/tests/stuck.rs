@@ -1,4 +1,4 @@
-//! Tests effectum's automatic heartbeats with a job that hangs. See `docs/field/effectum.md`.
+//! Tests effectum's automatic heartbeats with a job that hangs. See `../README.md`.
 
 use std::path::Path;
 use std::time::Duration;

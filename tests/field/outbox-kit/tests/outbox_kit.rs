@@ -1,5 +1,5 @@
 //! Tests outbox-kit with a shop that dispatches orders to a warehouse. See
-//! `docs/field/outbox-kit.md`.
+//! `tests/field/outbox-kit/README.md`.
 
 use std::collections::BTreeMap;
 use std::path::Path;

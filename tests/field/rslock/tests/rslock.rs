@@ -1,4 +1,4 @@
-//! Tests rslock with three Redis servers and two competing clients. See `docs/field/rslock.md`.
+//! Tests rslock with three Redis servers and two competing clients. See `../README.md`.
 
 use std::time::Duration;
 

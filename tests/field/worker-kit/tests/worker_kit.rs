@@ -1,4 +1,4 @@
-//! Tests worker-kit's leader-only jobs with two workers. See `docs/field/worker-kit.md`.
+//! Tests worker-kit's leader-only jobs with two workers. See `../README.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The known differences from Linux, which the comparison avoids. `docs/limitations.md` lists them too.
+//! The known differences from Linux, which the comparison avoids. `docs/reference/limitations.md`
+//! lists them too.
 
 use super::run::{Setting, Slot};
 use super::script::{Call, Protocol};

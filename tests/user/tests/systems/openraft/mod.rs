@@ -1,6 +1,6 @@
 //! openraft: three nodes replicate a log over HTTP, with an in-memory or file-backed store.
 //!
-//! The in-memory store is openraft's own, and survives crashes here. See `docs/field/openraft.md`.
+//! The in-memory store is openraft's own, and survives crashes here. See `README.md`.
 
 mod journal;
 mod network;
