@@ -11,7 +11,7 @@ use super::{folder, holdover, text};
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// The prefixes that mark a command in a page.
-const BEGINNINGS: [&str; 2] = ["cargo run --release -- ", "holdover "];
+const BEGINNINGS: [&str; 3] = ["cargo run -- ", "cargo run --release -- ", "holdover "];
 
 fn pages() -> Vec<PathBuf> {
     let mut pages = Vec::new();
