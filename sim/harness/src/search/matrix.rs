@@ -196,11 +196,17 @@ impl Matrix {
             return Source::First(usize::try_from(cell).expect("an index fits in usize"));
         };
         let count = self.selected.len() as u64;
-        let leading = self.core.uninterrupted.min(count);
-        let place = cell.checked_sub(leading).map_or(Ok(cell), |cell| {
-            interleave(cell, count - leading, PER_OTHER_CELL, self.other_cells())
-                .map(|place| leading + place)
-        });
+        // At most one of these is above zero.
+        let pairs = self.core.alternating.min(count).min(self.other_cells());
+        let leading = self.core.uninterrupted.min(count) + pairs;
+        let place = match cell.checked_sub(leading + pairs) {
+            None => interleave(cell, leading, 1, pairs),
+            Some(cell) => {
+                interleave(cell, count - leading, PER_OTHER_CELL, self.other_cells() - pairs)
+                    .map(|place| leading + place)
+                    .map_err(|place| pairs + place)
+            }
+        };
         place.map_or_else(Source::Other, |place| {
             Source::Core(self.selected[usize::try_from(place).expect("an index fits in usize")])
         })

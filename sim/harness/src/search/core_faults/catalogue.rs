@@ -116,6 +116,8 @@ impl CoreFault {
         };
         let is_unawaited = occurrence.early_write.as_ref().is_some_and(|write| write.is_unawaited);
         leading.contains(&self)
+            // A driver that reconnects in silence goes on without the lock.
+            || (self == Self::LoseRequest && occurrence.holds_session_lock)
             || (self == Self::LongDelay && part == Part::Effect && is_superseded)
             || (self == Self::HeldWrite && is_unawaited)
     }

@@ -43,6 +43,13 @@ use site::{Occurrence, SiteKey};
 /// After the first depth, the matrix runs this many core faults before each of its other cells.
 pub(super) const PER_OTHER_CELL: u64 = 4;
 
+/// If a host has a next version, this many of those cells take turns with the first core faults.
+const ROLLOUT_CELLS: u64 = 12;
+
+/// After this many core faults, one in [`UNTRIED_ONE_IN`] is the best of a kind that has had no run yet.
+const RANKED_CELLS: usize = 10;
+const UNTRIED_ONE_IN: usize = 3;
+
 /// The size of a system's list of core faults.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct CoreSize {
@@ -71,6 +78,8 @@ pub(super) struct CoreFaults {
     pub(super) excluded: BTreeSet<(String, String)>,
     /// The number of core faults that precede every other cell of the matrix.
     pub(super) uninterrupted: u64,
+    /// The number of first core faults that are each followed by another cell.
+    pub(super) alternating: u64,
     /// The faults that repeat a listed one in every scenario.
     pub(super) equivalent: BTreeSet<(SiteKey, CoreFault)>,
 }
@@ -159,6 +168,8 @@ impl CoreFaults {
         // A user who has declared a next version wants its rollout tested, which other cells do.
         if scenarios.iter().all(|(_, census)| census.upgradable.is_empty()) {
             core.uninterrupted = core.count_at_effects();
+        } else {
+            core.alternating = ROLLOUT_CELLS;
         }
         core
     }
@@ -192,7 +203,9 @@ impl CoreFaults {
 
     /// The number of matrix cells that include this many core faults.
     pub(super) fn matrix_cells(&self, count: u64) -> u64 {
-        let others = count.saturating_sub(self.uninterrupted + 1) / PER_OTHER_CELL;
+        let earlier = count.saturating_sub(1);
+        let others = earlier.min(self.alternating)
+            + earlier.saturating_sub(self.uninterrupted + self.alternating) / PER_OTHER_CELL;
         self.first.len() as u64 + count + others
     }
 
@@ -258,6 +271,20 @@ fn order(cells: &mut [Choices], places: &Places) {
         // A short pause has a low rank only where the run has shown the window of a race.
         (group(cell), cell.rank, !cell.leads && cell.kind != CoreFault::ShortPause, cell.kind)
     });
+    let count =
+        cells.partition_point(|(_, options)| group(&options[0].1) == (Depth::Effects, false));
+    promote_untried(&mut cells[..count], |(_, options)| options[0].1.kind.heading());
+}
+
+/// Bounds the wait of each kind, because ranks are guesses, and a bug often needs one kind at any of several sites.
+/// With K kinds, each has had a run after `RANKED_CELLS + UNTRIED_ONE_IN * K`. No cell comes over half again as late.
+fn promote_untried<T, Kind: PartialEq>(ranked: &mut [T], kind_of: impl Fn(&T) -> Kind) {
+    for place in (RANKED_CELLS..ranked.len()).step_by(UNTRIED_ONE_IN) {
+        let (earlier, rest) = ranked.split_at_mut(place);
+        let is_untried = |cell: &T| earlier.iter().all(|tried| kind_of(tried) != kind_of(cell));
+        let Some(index) = rest.iter().position(is_untried) else { return };
+        rest[..=index].rotate_right(1);
+    }
 }
 
 fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite]> {
@@ -303,4 +330,23 @@ fn is_covered(event: &Occurrence<'_>, distinct: &[Occurrence<'_>]) -> bool {
     at_once.find(|(_, next)| next.host() == site.moment.host()).is_some_and(|(next, _)| {
         distinct.iter().any(|other| other.site.scene == next && other.site.is_request)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_kind_gets_an_early_run_and_no_cell_waits_much_longer() {
+        // The ranks put twenty rare kinds after a hundred cells of two common ones.
+        let kind_of = |cell: &usize| if *cell < 100 { cell % 2 } else { *cell };
+        let mut cells: Vec<_> = (0..120).collect();
+        promote_untried(&mut cells, kind_of);
+        assert!(cells[..RANKED_CELLS].iter().copied().eq(0..RANKED_CELLS));
+        for (place, cell) in cells.iter().enumerate() {
+            let latest =
+                if *cell < 100 { cell + cell / 2 } else { RANKED_CELLS + UNTRIED_ONE_IN * 20 };
+            assert!(place <= latest, "{cell} is at {place}");
+        }
+    }
 }

@@ -86,6 +86,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) responses: Vec<TimedMoment>,
     /// Whether the host's previous request was a write to another role.
     pub(super) follows_other_store: bool,
+    /// Whether its host holds a lock on this server that ends with its session.
+    pub(super) holds_session_lock: bool,
     /// Whether the server kept this request, or another of its site, waiting.
     pub(super) may_block: bool,
     pub(super) relation: Relation,
@@ -137,6 +139,7 @@ impl<'a> Occurrence<'a> {
             exchange,
             responses,
             follows_other_store: false,
+            holds_session_lock: false,
             may_block,
             relation: Relation::at(Depth::Workload),
             early_write: None,
@@ -227,9 +230,29 @@ fn responses(request: &Moment, census: &Census) -> Vec<TimedMoment> {
     exchange.response_nths.iter().filter_map(timed).collect()
 }
 
+/// A change to a lock that a database session holds until it ends.
+#[derive(PartialEq, Eq, Debug)]
+enum SessionLock {
+    Take,
+    Release,
+}
+
+impl SessionLock {
+    /// Recognises the functions of PostgreSQL and MySQL in a label. A transaction's locks end with an error instead.
+    fn of(label: &str) -> Option<Self> {
+        let label = label.to_lowercase();
+        let calls = |names: &[&str]| names.iter().any(|name| label.contains(name));
+        if calls(&["advisory_unlock", "release_lock(", "release_all_locks("]) {
+            return Some(Self::Release);
+        }
+        calls(&["pg_advisory_lock(", "pg_try_advisory_lock(", " get_lock("]).then_some(Self::Take)
+    }
+}
+
 /// Every occurrence at which a fault can be injected, in order.
 pub(in crate::search) fn occurrences(census: &Census) -> impl Iterator<Item = Occurrence<'_>> {
     let mut written = BTreeMap::new();
+    let mut locked = BTreeSet::new();
     let sites = sites::all(census).into_iter();
     let sites = sites.filter(|site| site.at_us <= census.injectable_until_us);
     sites.filter_map(move |site| {
@@ -238,6 +261,13 @@ pub(in crate::search) fn occurrences(census: &Census) -> impl Iterator<Item = Oc
             let previous =
                 written.insert(one.site.moment.host(), one.writes().then(|| peer.clone()));
             one.follows_other_store = previous.flatten().is_some_and(|other| other != *peer);
+            let link = one.site.moment.hosts();
+            one.holds_session_lock = locked.contains(&link);
+            match one.key.request().and_then(|request| SessionLock::of(&request.text)) {
+                Some(SessionLock::Take) => _ = locked.insert(link),
+                Some(SessionLock::Release) => one.holds_session_lock &= !locked.remove(&link),
+                None => {}
+            }
         }
         Some(one)
     })
@@ -315,4 +345,30 @@ pub(super) fn landmarks(distinct: &[Occurrence<'_>]) -> BTreeSet<usize> {
         scenes.extend(are_remote.then_some(best.site.scene));
     }
     scenes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_locks_of_sessions_are_recognised() {
+        for label in
+            ["SELECT pg_advisory_lock()", "SELECT pg_try_advisory_lock()", "SELECT GET_LOCK()"]
+        {
+            assert_eq!(SessionLock::of(label), Some(SessionLock::Take), "{label}");
+        }
+        for label in [
+            "SELECT pg_advisory_unlock()",
+            "SELECT pg_advisory_unlock_all()",
+            "SELECT RELEASE_LOCK()",
+        ] {
+            assert_eq!(SessionLock::of(label), Some(SessionLock::Release), "{label}");
+        }
+        for label in
+            ["SELECT pg_advisory_xact_lock()", "SELECT widget_lock()", "SELECT advisory_locks"]
+        {
+            assert_eq!(SessionLock::of(label), None, "{label}");
+        }
+    }
 }
