@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -26,8 +26,37 @@ pub struct Watch {
     reporter: Option<Reporter>,
     /// Items already completed when the current stage began.
     done_before: AtomicU64,
+    pace: Arc<Mutex<Pace>>,
     /// The status line to restore, if the bar belongs to another indicator.
     outer_status: Option<String>,
+}
+
+/// What makes the time so far a poor guide to the rest.
+#[derive(Clone, Copy, Default)]
+struct Pace {
+    /// The time of work that the remaining items do not need.
+    excluded: Duration,
+    /// The number of first items, which fill caches.
+    warm_up_count: u64,
+    /// The items that were done and the time that counted, when those had ended.
+    warmed_up: Option<(u64, Duration)>,
+}
+
+impl Pace {
+    /// Estimates the remaining time from the average rate since the warm-up.
+    fn ahead(&self, done: u64, of: u64, elapsed: Duration) -> String {
+        let (first_count, first_time) = match self.warmed_up {
+            Some(warmed_up) => warmed_up,
+            None if self.warm_up_count == 0 => (0, Duration::ZERO),
+            None => (done, elapsed),
+        };
+        let elapsed = elapsed.saturating_sub(self.excluded + first_time);
+        ahead(done.saturating_sub(first_count), of.saturating_sub(first_count), elapsed)
+    }
+}
+
+fn lock(pace: &Mutex<Pace>) -> std::sync::MutexGuard<'_, Pace> {
+    pace.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A thread that prints the state of a hidden bar.
@@ -53,6 +82,7 @@ impl Watch {
             bar,
             reporter: None,
             done_before: AtomicU64::new(0),
+            pace: Arc::default(),
         }
     }
 
@@ -64,10 +94,13 @@ impl Watch {
 
     fn new(bar: ProgressBar, template: &str) -> Self {
         let style = ProgressStyle::with_template(template).expect("the template is a literal");
-        let style = style.with_key("ahead", |state: &ProgressState, text: &mut dyn fmt::Write| {
-            let (done, of) = (state.pos(), state.len().unwrap_or(0));
-            let _ = text.write_str(&ahead(done, of, state.elapsed()));
-        });
+        let pace = Arc::<Mutex<Pace>>::default();
+        let shown_pace = Arc::clone(&pace);
+        let style =
+            style.with_key("ahead", move |state: &ProgressState, text: &mut dyn fmt::Write| {
+                let (done, of) = (state.pos(), state.len().unwrap_or(0));
+                let _ = text.write_str(&lock(&shown_pace).ahead(done, of, state.elapsed()));
+            });
         let style = style.with_key("rate", |state: &ProgressState, text: &mut dyn fmt::Write| {
             let _ = text.write_str(&rate(state.pos(), state.elapsed()));
         });
@@ -78,12 +111,14 @@ impl Watch {
         } else if bar.is_hidden() {
             let (lifeline, ended) = mpsc::channel::<()>();
             let bar = bar.clone();
+            let pace = Arc::clone(&pace);
             let thread = thread::spawn(move || {
                 let mut pause = REPORT_AFTER;
                 while ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                     pause = REPORT_EVERY;
                     // A search that has just started has no status yet.
-                    let line = line(&bar);
+                    let pace = *lock(&pace);
+                    let line = line(&bar, &pace);
                     if !line.is_empty() {
                         crate::output::verbatim(&format!("{line}\n"));
                     }
@@ -95,7 +130,7 @@ impl Watch {
             None
         };
         *LATEST_BAR.lock().unwrap_or_else(PoisonError::into_inner) = Some(bar.downgrade());
-        Self { bar, reporter, done_before: AtomicU64::new(0), outer_status: None }
+        Self { bar, reporter, done_before: AtomicU64::new(0), pace, outer_status: None }
     }
 
     /// Sets the status line.
@@ -124,6 +159,20 @@ impl Watch {
         self.bar.set_message(remark);
     }
 
+    /// Leaves time out of the estimate: `excluded` in all, and that of the first `warm_up_count` items. Until one of
+    /// those has ended, a log shows the remark in place of the count.
+    pub(crate) fn discount(&self, excluded: Duration, warm_up_count: u64) {
+        // The bar locks the pace while it draws.
+        let done = self.bar.position();
+        let elapsed = self.bar.elapsed();
+        let mut pace = lock(&self.pace);
+        pace.excluded = excluded;
+        pace.warm_up_count = warm_up_count;
+        if done >= warm_up_count {
+            pace.warmed_up.get_or_insert((done, elapsed.saturating_sub(excluded)));
+        }
+    }
+
     /// Removes the indicator.
     pub fn finish(self) {
         drop(self);
@@ -145,10 +194,13 @@ impl Drop for Watch {
 }
 
 /// Formats a bar as a log line.
-fn line(bar: &ProgressBar) -> String {
+fn line(bar: &ProgressBar, pace: &Pace) -> String {
     let (Some(of), remark) = (bar.length(), bar.message()) else { return bar.message() };
     let (done, elapsed) = (bar.position(), bar.elapsed());
-    let (seconds, ahead) = (elapsed.as_secs(), ahead(done, of, elapsed));
+    if done == 0 && pace.warm_up_count > 0 {
+        return format!("{remark} ({} s)", elapsed.as_secs());
+    }
+    let (seconds, ahead) = (elapsed.as_secs(), pace.ahead(done, of, elapsed));
     let (stage, rate) = (bar.prefix(), rate(done, elapsed));
     let line = format!("{stage}: {done} of {of}, {rate}{seconds} s, {ahead}; {remark}");
     line.trim_end_matches("; ").to_owned()
@@ -213,11 +265,41 @@ mod tests {
         assert_eq!(rounded(1, 4), "about 3 min to go");
     }
 
+    fn hidden(bar: ProgressBar) -> Watch {
+        let done_before = AtomicU64::new(0);
+        Watch { bar, outer_status: None, reporter: None, done_before, pace: Arc::default() }
+    }
+
+    #[test]
+    fn the_estimate_omits_first_items_and_other_work() {
+        let seconds = Duration::from_secs;
+        let mut pace = Pace { excluded: seconds(100), warm_up_count: 2, warmed_up: None };
+        assert_eq!(pace.ahead(1, 42, seconds(130)), "no estimate yet");
+        pace.warmed_up = Some((2, seconds(50)));
+        assert_eq!(pace.ahead(2, 42, seconds(150)), "no estimate yet");
+        assert_eq!(pace.ahead(12, 42, seconds(170)), "about 60 s to go");
+    }
+
+    #[test]
+    fn a_line_names_the_phase_until_an_item_has_ended() {
+        let watch = hidden(ProgressBar::hidden());
+        let shown = |done, remark: &str| {
+            watch.count("runs", done, 40, remark.into());
+            watch.discount(Duration::ZERO, 2);
+            line(&watch.bar, &lock(&watch.pace))
+        };
+        assert_eq!(shown(0, "making the first run"), "making the first run (0 s)");
+        assert_eq!(
+            shown(1, "no failures so far"),
+            "runs: 1 of 40, 0 s, no estimate yet; no failures so far"
+        );
+    }
+
     #[test]
     fn a_line_has_the_stage_count_and_estimate() {
         let bar = ProgressBar::hidden();
-        let watch =
-            Watch { bar, outer_status: None, reporter: None, done_before: AtomicU64::new(0) };
+        let watch = hidden(bar);
+        let line = |bar| line(bar, &Pace::default());
         watch.count("in pairs", 0, 4, String::new());
         assert_eq!(line(&watch.bar), "in pairs: 0 of 4, 0 s, no estimate yet");
         // Late news take nothing back.

@@ -24,7 +24,7 @@ pub(crate) struct Reports {
     #[arg(long)]
     pub(crate) json: bool,
     /// Also print the runs per fault and situation. A sweep adds its search parameters, how many
-    /// starts were restored from boot images, and the CPU time by host and phase.
+    /// starts and turns were replayed, and the CPU time by host and phase.
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]

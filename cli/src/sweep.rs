@@ -67,7 +67,7 @@ pub struct Arguments {
     /// every one that the `situations` command lists.
     #[arg(long, value_name = "NAME|all", help_heading = "Further checks")]
     require: Vec<String>,
-    /// Run every seed twice, once without boot images, and report the first event that differs.
+    /// Run every seed twice, once without boot images and lazy hosts, and report the first event that differs.
     #[arg(long, help_heading = "Further checks")]
     check_determinism: bool,
     /// Wall-clock time after which a run that never yields counts as hung. A hung run cannot be
@@ -431,6 +431,7 @@ fn run_with_progress(
     if arguments.ends_at_once() {
         execution.end_unless_checked();
     }
+    let earlier_chore_time = execution.status().chore_time();
     let mut runs_at_stop = None;
     let mut drafted_failures = 0;
     let mut record = |status: &Status<'_>, is_last: bool| {
@@ -442,6 +443,13 @@ fn run_with_progress(
                 budget.as_secs(),
                 format!("{}, {}", counted(runs, "run"), found(failures)),
             ),
+            None if sweep.has_programs() => {
+                watch.count("runs", runs, total, describe_phase(status));
+                watch.discount(
+                    status.chore_time().saturating_sub(earlier_chore_time),
+                    sweep.jobs as u64,
+                );
+            }
             None => watch.count("runs", runs, total, found(failures)),
         }
         // After a signal, the draft may be published before the current runs end.
@@ -495,6 +503,16 @@ fn run_with_progress(
     }
     draft.update(|draft| draft.results = regressions.add_to(results));
     search.map_or_else(|panic| resume_unwind(panic), |_| outcome)
+}
+
+/// The remark beside the count of a sweep of programs, whose runs can wait long for other work.
+fn describe_phase(status: &Status<'_>) -> String {
+    let Progress { runs, failures } = status.progress;
+    match status.chore() {
+        chore if runs == 0 => chore.unwrap_or("making the first run").into(),
+        Some(chore) => format!("{}; {chore}", found(failures)),
+        None => found(failures),
+    }
 }
 
 fn require(sweep: Sweep, name: &str) -> Result<Sweep, Problem> {

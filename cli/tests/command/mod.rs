@@ -28,6 +28,7 @@ mod host_keys;
 mod interrupts;
 mod known_failures;
 mod launchers;
+mod lazy_hosts;
 mod lost_work;
 mod mail;
 mod may_fail;

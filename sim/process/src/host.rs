@@ -296,18 +296,25 @@ impl ProgramHost {
         let tracer =
             self.tracer.take().or_else(idle).map_or_else(Tracer::spawn, Ok).map_err(advise)?;
         let images = cache.as_ref().and_then(BootCache::images);
+        // A probe's process, an export and a visit all need the real sandbox.
+        let may_be_lazy = self.program.export.is_none()
+            && self.visitor.is_none()
+            && !matches!(self.program.readiness, Readiness::Command(_));
+        let lazy_run = cache.as_ref().and_then(BootCache::lazy_run).filter(|_| may_be_lazy);
         self.cache = cache.map(|cache| (cache, boot.identity));
         let started = self.tracer.insert(tracer).run(|Station { supervisor, spare }| {
             self.meter.start(&self.program, supervisor.as_ref());
             let supervisor = match supervisor {
                 Some(supervisor) => supervisor,
-                None => supervisor.insert(Supervisor::boot(
-                    kernel,
-                    &boot,
-                    spare.take(),
-                    std::mem::take(&mut self.ledger),
-                    self.program.limits,
-                )?),
+                None => {
+                    let ledger = std::mem::take(&mut self.ledger);
+                    let mut booted =
+                        Supervisor::boot(kernel, &boot, spare.take(), ledger, self.program.limits)?;
+                    if let Some((lives, ticket)) = &lazy_run {
+                        booted.begin_life(kernel, lives, ticket, self.program.stop_signal);
+                    }
+                    supervisor.insert(booted)
+                }
             };
             start(supervisor, images)
         });
@@ -317,10 +324,8 @@ impl ProgramHost {
     fn supervise(&mut self, kernel: &Kernel) -> Option<Report> {
         self.tracer.as_mut().filter(|_| !self.has_failed)?.run(|station| {
             let supervisor = station.supervisor.as_mut()?;
-            if kernel.take_sigterm() {
-                supervisor.signal_main(kernel, self.program.stop_signal);
-                self.was_told_to_stop = true;
-            }
+            let signal = kernel.take_sigterm().then_some(self.program.stop_signal);
+            self.was_told_to_stop |= signal.is_some();
             if kernel.has_halted() {
                 supervisor.lift_limits();
                 self.probe = None;
@@ -330,7 +335,7 @@ impl ProgramHost {
                 self.ready_by_ns.is_none(),
                 supervisor,
             );
-            let wake_at_ns = supervisor.run(kernel);
+            let wake_at_ns = supervisor.run(kernel, signal);
             self.meter.wake_at_ns = wake_at_ns;
             let passed_probe = self
                 .probe
@@ -340,6 +345,7 @@ impl ProgramHost {
             if !kernel.has_planned_faults() {
                 kernel.show(&StopsAtOnce(supervisor.stops_at_once(self.program.stop_signal)));
             }
+            let has_used_assertion_stream = supervisor.has_used_assertion_stream();
             let machine = &mut supervisor.machine;
             if self.probe.is_some() {
                 // The check's tasks are not the program's.
@@ -348,7 +354,7 @@ impl ProgramHost {
             } else if threads > 1 {
                 kernel.show(&SeveralTasks::Threads);
             }
-            if let Some(is_used) = machine.output.unfinished.has_used_assertion_stream
+            if let Some(is_used) = has_used_assertion_stream
                 && !kernel.is_client()
             {
                 kernel.show(&Remark::AssertionStream { is_used });

@@ -34,6 +34,7 @@ mod inputs;
 mod isolated;
 mod launch;
 mod launcher;
+mod lives;
 mod machine;
 mod plan_files;
 mod prepared;
@@ -52,7 +53,7 @@ mod tracee;
 mod tracer;
 mod unwind;
 
-pub use cache::BootCache;
+pub use cache::{BootCache, LazyRun};
 pub use cost::{HostCost, Phase};
 pub use cpu_time::CpuTime;
 pub use data::{FirstBootObserver, OutputReceiver};
@@ -64,6 +65,7 @@ pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
 pub use image::store::Starts;
 pub use launcher::{Launcher, LauncherWatch};
+pub use lives::{Laziness, Replays};
 #[doc(hidden)]
 pub use plan_files::reserve_for_plans;
 pub use prepared::Preparation;

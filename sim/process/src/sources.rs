@@ -48,6 +48,10 @@ impl Sources {
         }
     }
 
+    pub(crate) fn paths(&self) -> Vec<PathBuf> {
+        self.states().keys().map(PathBuf::from).collect()
+    }
+
     /// The files that differ now, or that did at an earlier call.
     pub fn changed(&self) -> Vec<PathBuf> {
         // Other runs must not wait for the file system.

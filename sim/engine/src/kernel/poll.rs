@@ -74,7 +74,7 @@ struct Interest {
 }
 
 /// An `epoll_event`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Event {
     /// The event bits.
     pub events: u32,

@@ -388,6 +388,7 @@ impl Course {
         let mut world = World::new(plan.seed, config);
         let rules = system.build(&mut world, plan)?;
         world.set_filesystem(system.environment().assumed_filesystem());
+        system.attach_cache(&mut world, plan);
         prepare(&mut world);
         system.is_asked(&world, &rules)?;
         let inspections: Inspections = Rc::default();

@@ -25,6 +25,7 @@ use crate::stand_in::question::Question;
 use crate::stand_in::stop_wording::StopWording;
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
+use crate::system::lazy_hosts::Laziness;
 use crate::world::World;
 use crate::world::guest::SourceLine;
 
@@ -326,11 +327,14 @@ impl Course {
             let system = &system.looking_ahead(LookAhead::ForRecovery);
             // A thread has one world at a time, and the caller's is still alive.
             watchdog::on_another_thread(|| {
-                let prepare = |world: &mut World| {
-                    pulse.follow(Some(world.pulse()));
-                    references::deny(world, &denials);
-                };
-                let result = execute(system, plan, prepare, Purpose::Isolate, |_, _| ());
+                let result = system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
+                    let prepare = |world: &mut World| {
+                        lazy.attach(world);
+                        pulse.follow(Some(world.pulse()));
+                        references::deny(world, &denials);
+                    };
+                    execute(system, plan, prepare, Purpose::Isolate, |_, _| ())
+                });
                 result.is_ok_and(|(run, _)| {
                     run.finding.is_some_and(|finding| finding.class() == RULE.name())
                 })

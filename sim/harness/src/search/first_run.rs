@@ -35,7 +35,9 @@ impl FirstRun {
         watch: impl FnOnce(&mut World) + Send + 'static,
     ) -> Result<Self, PlanError> {
         let plan = Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(system.simplest()) };
-        let (run, census) = census::prepared(system, &plan, hang_after, watch)?;
+        let (run, census) =
+            census::prepared(system, &plan, hang_after, &system.record_hosts(&plan), watch)?;
+        system.load_recordings(&run.digest);
         Ok(Self { plan, run, census })
     }
 }

@@ -21,6 +21,7 @@ use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
 use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
+use crate::system::lazy_hosts::Laziness;
 use crate::wire::Site;
 use crate::world::own_panic::HOLDOVER_BUG;
 
@@ -112,9 +113,12 @@ impl Examiner<'_> {
         let mut horizon = run::Reach::default();
         for batch in plans.chunks(jobs) {
             let runs = parallel::map(jobs, batch, |nearby| {
-                let copy = nearby.plan.clone();
-                watchdog::run_with_activity(system, &nearby.plan, hang_after, move |world| {
-                    hosts(world, &copy);
+                system.with_lazy_hosts(&nearby.plan, Laziness::Transient, |lazy| {
+                    let copy = nearby.plan.clone();
+                    watchdog::run_with_activity(system, &nearby.plan, hang_after, move |world| {
+                        lazy.attach(world);
+                        hosts(world, &copy);
+                    })
                 })
             });
             // A move may be outside the fault model.

@@ -8,6 +8,7 @@ use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::Origin;
 use crate::shrink::{self, Effort, Shrunk, shrink};
 use crate::system::horizon::LookAhead;
+use crate::system::lazy_hosts::Laziness;
 
 /// The most failures shrunk per finding. A broken design can fail in a third of all runs; the rest
 /// remain in the sweep's list of failures.
@@ -90,7 +91,11 @@ impl Outcome {
         let small =
             effort.and_then(|effort| self.sweep.shrink(plan, &failure.finding, effort, progress));
         let mut small = small.map(|small| {
-            let shown = Shown::of_plan(&self.sweep, &small.plan);
+            let shown = if small.plan == *plan && self.sweep.has_programs() {
+                self.show(failure)
+            } else {
+                Shown::of_plan(&self.sweep, &small.plan)
+            };
             (small, shown)
         });
         // Shrinking may use boot images. If its result needs them to fail, report the original plan.
@@ -158,10 +163,14 @@ impl Sweep {
     }
 
     fn run_watched(&self, plan: &Plan, steps_max: u64) -> Result<(Run, Activity), PlanError> {
-        let (hosts, of_hosts) = (self.hosts, plan.clone());
-        watchdog::run_with_activity(&self.system, plan, self.hang_after, move |world| {
-            world.limit_steps(steps_max);
-            hosts(world, &of_hosts);
+        let hosts = self.hosts;
+        self.system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
+            let of_hosts = plan.clone();
+            watchdog::run_with_activity(&self.system, plan, self.hang_after, move |world| {
+                lazy.attach(world);
+                world.limit_steps(steps_max);
+                hosts(world, &of_hosts);
+            })
         })
     }
 }

@@ -89,9 +89,23 @@ impl Status<'_> {
         &self.collector.first_failures
     }
 
+    pub(super) fn has_programs(&self) -> bool {
+        self.sweep.has_programs()
+    }
+
     /// The number of failures so far that differ in their finding or site.
     pub fn distinct_failures(&self) -> usize {
         self.first_failures().len()
+    }
+
+    /// What the sweep is doing beside its counted runs, if anything.
+    pub fn chore(&self) -> Option<&'static str> {
+        self.sweep.system.chores().describe()
+    }
+
+    /// The real time of all such work, also before the search.
+    pub fn chore_time(&self) -> Duration {
+        self.sweep.system.chores().time()
     }
 
     /// The results of the runs that have finished.
@@ -111,6 +125,7 @@ impl<'a> Execution<'a> {
         let part = shard.unwrap_or(Shard::WHOLE);
         let (search, hung) =
             Search::within(system, guide, *profile, *mix, seeds.start, part, *hang_after);
+        sweep.save_recordings();
         let collector = Collector::new(sweep, shard);
         Self {
             sweep,
@@ -229,6 +244,7 @@ impl<'a> Execution<'a> {
     /// [`run`](Self::run): unlike an interrupt, a time limit is a normal end.
     pub fn finish(self, is_out_of_time: bool) -> (Outcome, Results) {
         let wall = self.status().elapsed;
+        self.sweep.save_recordings();
         conclude(self.sweep, self.shard, self.collector, &self.search, wall, is_out_of_time)
     }
 }

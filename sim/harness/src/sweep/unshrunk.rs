@@ -14,6 +14,10 @@ use crate::plan::PlanError;
 use crate::run::Offender;
 use crate::system::AnySystem;
 
+/// The most lines of an explanation that are printed before the report.
+const PREVIEW_LINES: usize = 6;
+const PREVIEW_LINE_CHARS: usize = 240;
+
 /// The first failing plan of each finding and site, until a shrunk one replaces it.
 #[non_exhaustive]
 pub struct UnshrunkPlans {
@@ -32,7 +36,8 @@ impl UnshrunkPlans {
         Self { directory: directory.into(), earlier_files, saved_count: 0, remaining: Vec::new() }
     }
 
-    /// Saves the failures that are new, and returns a line for each.
+    /// Saves the failures that are new, and returns a line for each. With programs, whose report can take minutes,
+    /// the beginning of the explanation follows.
     pub fn save_new(&mut self, system: &AnySystem, status: &Status<'_>) -> Vec<String> {
         let failures = status.first_failures();
         let mut lines = Vec::new();
@@ -49,6 +54,13 @@ impl UnshrunkPlans {
                 failure.origin,
                 Offender::suffix(site.as_ref())
             )));
+            if status.has_programs() {
+                let explanation = failure.finding.explanation();
+                let preview = explanation.lines().take(PREVIEW_LINES);
+                lines.extend(
+                    preview.map(|line| one_line(&format!("  {line:.PREVIEW_LINE_CHARS$}"))),
+                );
+            }
             let record = ClassRecord::unshrunk(system, failure, &saved, file.ok());
             self.remaining.push((record, site.clone()));
         }

@@ -7,7 +7,9 @@ use std::any::Any;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use super::chores::Chores;
 use super::memo::Memo;
+use crate::count::counted;
 use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::world::World;
@@ -16,13 +18,13 @@ use crate::world::World;
     target_env = "gnu",
     any(target_arch = "x86_64", target_arch = "aarch64")
 ))]
-use holdover_process::BootCache;
+pub(crate) use holdover_process::{BootCache, Laziness, LazyRun};
 #[cfg(not(all(
     target_os = "linux",
     target_env = "gnu",
     any(target_arch = "x86_64", target_arch = "aarch64")
 )))]
-use unsupported::BootCache;
+pub(crate) use unsupported::{BootCache, Laziness, LazyRun};
 
 /// The number of consecutive seeds that share a boot seed. Each block boots every program again.
 const BLOCK_SEEDS: u64 = 256;
@@ -57,6 +59,7 @@ pub(super) struct RunSettings {
     pub(super) last_rule: Option<&'static str>,
     /// What reports have learned by repeating runs. Its type belongs to a higher layer.
     pub(super) analyses: Memo<Arc<dyn Any + Send + Sync>>,
+    pub(super) chores: Chores,
 }
 
 impl Default for RunSettings {
@@ -70,6 +73,7 @@ impl Default for RunSettings {
             first_plans: Arc::default(),
             last_rule: None,
             analyses: Memo::default(),
+            chores: Chores::default(),
         }
     }
 }
@@ -78,8 +82,10 @@ impl Default for RunSettings {
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct Boots {
-    cache: BootCache,
+    pub(super) cache: BootCache,
     pub(super) uses_images: bool,
+    /// Whether no other run has this one's boot seed, so that its images would only displace useful ones.
+    pub(super) is_unshared: bool,
     /// Whether runs repeat their seeds, so that images pay off without a boot seed.
     pub(super) repeats_seeds: bool,
     /// Each plan whose failure has recurred without this cache, and the same plan anchored to sites.
@@ -92,6 +98,7 @@ impl Boots {
         Self {
             cache: BootCache::default(),
             uses_images,
+            is_unshared: false,
             repeats_seeds: false,
             confirmed: Arc::default(),
         }
@@ -109,7 +116,15 @@ impl Boots {
 
     /// An image of a start-up that no other run shares would only displace a useful one.
     pub(super) fn attach(&self, world: &mut World, is_shared: bool) {
-        self.cache.attach(world, self.uses_images && (is_shared || self.repeats_seeds));
+        self.cache.attach(world, self.makes_images() && (is_shared || self.repeats_seeds));
+    }
+
+    fn makes_images(&self) -> bool {
+        self.uses_images && !self.is_unshared
+    }
+
+    pub(super) fn begin_lazy_run(&self, laziness: Laziness) -> Option<LazyRun> {
+        self.uses_images.then(|| self.cache.begin_lazy_run(laziness, self.makes_images()))
     }
 
     pub(super) fn confirmed(&self) -> MutexGuard<'_, Vec<[Plan; 2]>> {
@@ -118,9 +133,10 @@ impl Boots {
 
     pub(super) fn has_restored(&self) -> bool {
         self.cache.starts().iter().any(|starts| starts.restored > 0)
+            || self.cache.replays().iter().any(|replays| replays.skipped_turns > 0)
     }
 
-    /// A line for each host, with the number of its starts that were restored.
+    /// Lines for each host, with the number of its starts that were restored and of its turns that were skipped.
     pub(super) fn describe(&self) -> Vec<String> {
         let lines = self.cache.starts().into_iter().map(|starts| {
             let (host, restored) = (starts.host, starts.restored);
@@ -129,7 +145,32 @@ impl Boots {
             let obstacle = obstacle.unwrap_or_default();
             format!("boot images: {host}: {restored} of {all} starts restored{obstacle}")
         });
-        lines.map(|line| holdover_events::text::one_line(&line)).collect()
+        let lazy_lines = self.cache.replays().into_iter().map(|replays| {
+            let mut line = format!(
+                "lazy hosts: {}: {} of {} turns skipped, {} restored",
+                replays.host,
+                replays.skipped_turns,
+                replays.turns,
+                counted(replays.restored_checkpoints, "checkpoint")
+            );
+            if replays.is_unrepeatable {
+                line += "; turned off, because it did not repeat a run";
+            } else if replays.has_faulty_checkpoints {
+                line += "; no more checkpoints, because one did not continue its run";
+            }
+            line.extend(
+                replays.obstacle.map(|why| format!("; a checkpoint was refused because {why}")),
+            );
+            line
+        });
+        let image_mib = self.cache.image_bytes() >> 20;
+        let memory =
+            (image_mib > 0).then(|| format!("images and checkpoints take {image_mib} MiB"));
+        lines
+            .chain(lazy_lines)
+            .chain(memory)
+            .map(|line| holdover_events::text::one_line(&line))
+            .collect()
     }
 }
 
@@ -142,7 +183,40 @@ impl Boots {
 #[allow(clippy::unused_self, reason = "it mirrors `holdover_process::BootCache`")]
 mod unsupported {
     #[derive(Clone, Default)]
-    pub(super) struct BootCache(());
+    pub(crate) struct BootCache(());
+
+    #[derive(Clone)]
+    pub(crate) struct LazyRun(());
+
+    #[derive(Clone, Copy)]
+    pub(crate) enum Laziness {
+        Recorded,
+        Shared,
+        Transient,
+    }
+
+    #[allow(dead_code, reason = "it is never constructed")]
+    pub(crate) struct Replays {
+        pub(crate) host: String,
+        pub(crate) turns: u64,
+        pub(crate) skipped_turns: u64,
+        pub(crate) restored_checkpoints: u64,
+        pub(crate) obstacle: Option<String>,
+        pub(crate) has_faulty_checkpoints: bool,
+        pub(crate) is_unrepeatable: bool,
+    }
+
+    impl LazyRun {
+        pub(crate) fn attach(&self, _: &mut super::World) {}
+
+        pub(crate) fn has_lapsed(&self) -> bool {
+            false
+        }
+
+        pub(crate) fn saved_time(&self) -> super::Duration {
+            super::Duration::ZERO
+        }
+    }
 
     #[allow(dead_code, reason = "it is never constructed")]
     pub(super) struct Starts {
@@ -158,5 +232,21 @@ mod unsupported {
         pub(super) fn starts(&self) -> Vec<Starts> {
             Vec::new()
         }
+
+        pub(super) fn replays(&self) -> Vec<Replays> {
+            Vec::new()
+        }
+
+        pub(super) fn image_bytes(&self) -> u64 {
+            0
+        }
+
+        pub(super) fn begin_lazy_run(&self, _: Laziness, _: bool) -> LazyRun {
+            LazyRun(())
+        }
+
+        pub(crate) fn load_recordings(&self, _: &[u8; 32]) {}
+
+        pub(crate) fn save_recordings(&self) {}
     }
 }

@@ -36,10 +36,12 @@
 mod any;
 pub(crate) mod boots;
 pub(crate) mod calibrations;
+pub(crate) mod chores;
 mod closure;
 mod environment;
 pub(crate) mod horizon;
 mod isolation;
+pub(crate) mod lazy_hosts;
 mod memo;
 mod probe;
 mod proxy_model;

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::any::AnySystem;
 use super::boots::{self, Boots};
 use super::calibrations::Calibration;
+use super::chores::Chores;
 use super::horizon::{Horizon, LookAhead};
 use crate::interface::Setting;
 use crate::plan::Plan;
@@ -107,6 +108,15 @@ impl AnySystem {
         system
     }
 
+    /// This system for a run whose boot seed no other has.
+    pub(crate) fn with_unshared_boots(&self) -> Self {
+        let mut system = self.clone();
+        if let Some(boots) = &mut system.settings.boots {
+            boots.is_unshared = true;
+        }
+        system
+    }
+
     /// This system for runs whose verdict is ignored. With a boot seed, they skip the final checks.
     pub(crate) fn without_verdict(&self) -> Self {
         let mut system = self.clone();
@@ -125,6 +135,10 @@ impl AnySystem {
         system
     }
 
+    pub(crate) fn chores(&self) -> &Chores {
+        &self.settings.chores
+    }
+
     pub(crate) fn horizon(&self) -> &Horizon {
         &self.horizon
     }
@@ -133,7 +147,7 @@ impl AnySystem {
         self.settings.preparation_jobs
     }
 
-    /// Whether any run so far has used a boot image.
+    /// Whether any run so far has used an image or a recording.
     pub(crate) fn has_restored(&self) -> bool {
         self.settings.boots.as_ref().is_some_and(Boots::has_restored)
     }
@@ -257,12 +271,18 @@ impl AnySystem {
         format!("{} {} {work}", self.is_isolated, self.shares_boots)
     }
 
-    /// Applies a plan's boot seed and the cache to its world.
+    /// Lets the programs of a plan's world use the cache.
+    pub(crate) fn attach_cache(&self, world: &mut World, plan: &Plan) {
+        if let Some(boots) = &self.settings.boots {
+            boots.attach(world, self.boot_seed(plan).is_some() || plan.seed == Seed(0));
+        }
+    }
+
+    /// Applies a plan's boot seed to its world.
     pub(crate) fn prepare_boots(&self, world: &mut World, plan: &Plan, settles_within: Duration) {
         /// The delay of a start stays below this share of the settle timeout and of the longest fault.
         const SHARE: u32 = 30;
-        let boot_seed = self.boot_seed(plan);
-        if let Some(seed) = boot_seed {
+        if let Some(seed) = self.boot_seed(plan) {
             let longest = self.environment().longest_us().map(Duration::from_micros);
             world.set_boot_seed(seed);
             if let Some(own) =
@@ -273,9 +293,6 @@ impl AnySystem {
                 }
             }
             world.align_starts(settles_within.min(longest.unwrap_or(Duration::MAX)) / SHARE);
-        }
-        if let Some(boots) = &self.settings.boots {
-            boots.attach(world, boot_seed.is_some() || plan.seed == Seed(0));
         }
     }
 }

@@ -9,12 +9,16 @@ use std::path::{Path, PathBuf};
 pub(crate) type Owner = (u32, u32);
 
 /// Owners by paths without links.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct OwnerTable(BTreeMap<PathBuf, Owner>);
 
 impl OwnerTable {
     /// The name of a table's file in an entry of the cache.
     pub(crate) const FILE: &str = "owners";
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()

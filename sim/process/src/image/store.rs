@@ -43,6 +43,8 @@ struct Entry<T> {
     size_bytes: u64,
     /// Entries that have never been used go first, and then the least recently used.
     priority: (bool, u64),
+    /// The image whose pages this one shares, and without which it cannot stay.
+    base: Option<Hash>,
 }
 
 pub(crate) enum Lookup<T> {
@@ -74,11 +76,11 @@ impl<T> ImageStore<T> {
     pub(crate) fn find(&self, key: &Hash) -> Lookup<T> {
         let contents = &mut *self.lock();
         contents.lookups += 1;
-        let Some(entry) = contents.entries.get_mut(key) else {
+        contents.note_use(key);
+        let Some(entry) = contents.entries.get(key) else {
             contents.put(*key, Lookup::Missing { was_sought: true }, 0, self.bytes_max);
             return Lookup::Missing { was_sought: false };
         };
-        entry.priority = (true, contents.lookups);
         match &entry.lookup {
             Lookup::Found(image) => Lookup::Found(Arc::clone(image)),
             Lookup::Missing { .. } => Lookup::Missing { was_sought: true },
@@ -86,8 +88,47 @@ impl<T> ImageStore<T> {
         }
     }
 
-    pub(crate) fn insert(&self, key: Hash, size_bytes: u64, image: T) {
-        self.lock().put(key, Lookup::Found(Arc::new(image)), size_bytes, self.bytes_max);
+    /// Like [`find`](Self::find), but a miss leaves no trace.
+    pub(crate) fn get(&self, key: &Hash) -> Option<Arc<T>> {
+        let mut contents = self.lock();
+        let Lookup::Found(image) = &contents.entries.get(key)?.lookup else { return None };
+        let image = Arc::clone(image);
+        contents.lookups += 1;
+        contents.note_use(key);
+        Some(image)
+    }
+
+    pub(crate) fn insert(&self, key: Hash, size_bytes: u64, image: T) -> Arc<T> {
+        let image = Arc::new(image);
+        self.lock().put(key, Lookup::Found(Arc::clone(&image)), size_bytes, self.bytes_max);
+        image
+    }
+
+    /// Adds an image that shares pages with `base`, if there is room for both.
+    pub(crate) fn insert_after(
+        &self,
+        base: Hash,
+        key: Hash,
+        size_bytes: u64,
+        image: T,
+    ) -> Option<Arc<T>> {
+        let image = Arc::new(image);
+        let mut contents = self.lock();
+        contents.note_use(&base);
+        // It may displace what is not in use, but never a boot image, which saves more.
+        while contents.size_bytes() + size_bytes > self.bytes_max {
+            let later = contents.entries.iter().filter(|(_, entry)| entry.base.is_some());
+            let (&least, _) = later.min_by_key(|(_, entry)| entry.priority)?;
+            contents.remove(&least);
+        }
+        contents.remove(&key);
+        if !matches!(contents.entries.get(&base)?.lookup, Lookup::Found(_)) {
+            return None;
+        }
+        let lookup = Lookup::Found(Arc::clone(&image));
+        let priority = (false, contents.lookups);
+        contents.entries.insert(key, Entry { lookup, size_bytes, priority, base: Some(base) });
+        Some(image)
     }
 
     /// Gives up on imaging a start-up.
@@ -123,16 +164,42 @@ impl<T> Contents<T> {
         self.entries.values().map(|entry| entry.size_bytes).sum()
     }
 
+    /// Notes the use of an entry and of its bases.
+    fn note_use(&mut self, key: &Hash) {
+        let mut next = Some(*key);
+        while let Some(entry) = next.and_then(|key| self.entries.get_mut(&key)) {
+            entry.priority = (true, self.lookups);
+            next = entry.base;
+        }
+    }
+
+    /// Removes an entry and all that depend on it.
+    fn remove(&mut self, key: &Hash) {
+        let mut doomed = vec![*key];
+        while let Some(key) = doomed.pop() {
+            self.entries.remove(&key);
+            let dependents = self.entries.iter().filter(|(_, entry)| entry.base == Some(key));
+            doomed.extend(dependents.map(|(key, _)| *key));
+        }
+    }
+
     fn put(&mut self, key: Hash, lookup: Lookup<T>, size_bytes: u64, bytes_max: u64) {
-        self.entries.retain(|own, entry| {
-            *own != key && self.lookups - entry.priority.1 < UNUSED_LOOKUPS_MAX
-        });
+        self.remove(&key);
+        let unused = self
+            .entries
+            .iter()
+            .filter(|(_, entry)| self.lookups - entry.priority.1 >= UNUSED_LOOKUPS_MAX);
+        for key in unused.map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.remove(&key);
+        }
         while self.size_bytes() + size_bytes > bytes_max {
             let images = self.entries.iter().filter(|(_, entry)| entry.size_bytes > 0);
-            let Some((&least, _)) = images.min_by_key(|(_, entry)| entry.priority) else { break };
-            self.entries.remove(&least);
+            let least = images.min_by_key(|(_, entry)| (entry.base.is_none(), entry.priority));
+            let Some((&least, _)) = least else { break };
+            self.remove(&least);
         }
-        self.entries.insert(key, Entry { lookup, size_bytes, priority: (false, self.lookups) });
+        let priority = (false, self.lookups);
+        self.entries.insert(key, Entry { lookup, size_bytes, priority, base: None });
     }
 }
 

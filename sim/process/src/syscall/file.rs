@@ -3,8 +3,6 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use holdover_engine::world::guest::Kernel;
-use holdover_engine::world::syscall::file as simulated;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::sys::uio::pwrite;
@@ -13,9 +11,9 @@ use nix::unistd::{self, Whence, lseek};
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, SUCCESS, Step, has};
 use super::channel::open_flags;
 use crate::failure::Failure;
-use crate::machine::disk::{self, stamp, with_file, with_file_recorded};
-use crate::machine::engine::{ask, errno};
-use crate::machine::{clock, journal};
+use crate::machine::clock;
+use crate::machine::disk::{self, stamp, with_file};
+use crate::machine::engine::{self, errno};
 use crate::sandbox::{path_of, reopen};
 use crate::tracee::mappings;
 
@@ -32,7 +30,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
             .machine
             .disk
             .write_back(call.kernel, None)
-            .and_then(|()| ask(call.kernel, simulated::sync_all))
+            .and_then(|()| engine::sync_all(call.kernel))
             .and(SUCCESS),
         // It promises no durability.
         libc::SYS_sync_file_range => SUCCESS,
@@ -94,7 +92,7 @@ pub(super) fn write(
         }
         bytes = &bytes[..disk::write(call.kernel, path, bytes, position)?];
         written = position as usize..position as usize + bytes.len();
-        if journal::consult(call.kernel, Kernel::is_down) {
+        if engine::is_down(call.kernel) {
             // A fault came just before this write.
             return Err(Errno::EIO);
         }
@@ -116,9 +114,9 @@ fn sync(call: &mut Call<'_>, path: &Path, range: &Range<usize>) -> Outcome {
     // A file that the simulated disk does not have was never changed.
     if disk::is_known(call.kernel, path) {
         call.machine.disk.write_back(call.kernel, Some(path))?;
-        if let Err(errno) =
-            with_file(call.kernel, path, libc::O_RDONLY, |file| simulated::sync_range(file, range))
-        {
+        if let Err(errno) = with_file(call.kernel, path, libc::O_RDONLY, |file| {
+            engine::sync_range(call.kernel, file, range.clone())
+        }) {
             call.machine.disk.evict(call.kernel, path);
             return Err(errno);
         }
@@ -144,8 +142,8 @@ fn resize(call: &mut Call<'_>) -> Outcome {
     } else if end > call.machine.limits.disk_bytes {
         return out_of_space(call);
     } else if is_truncation {
-        with_file_recorded(call.kernel, &path, libc::O_WRONLY, move |file| {
-            simulated::set_length(file, end)
+        with_file(call.kernel, &path, libc::O_WRONLY, |file| {
+            engine::set_length(call.kernel, file, end)
         })?;
     } else if has(second, !libc::FALLOC_FL_KEEP_SIZE) {
         return Err(Errno::EOPNOTSUPP);
@@ -153,7 +151,7 @@ fn resize(call: &mut Call<'_>) -> Outcome {
         return SUCCESS;
     } else {
         with_file(call.kernel, &path, libc::O_WRONLY, |file| {
-            simulated::allocate(file, offset, length, false)
+            engine::allocate(call.kernel, file, offset, length)
         })?;
     }
     unistd::ftruncate(&descriptor.file, end as i64)?;

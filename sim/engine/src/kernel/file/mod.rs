@@ -119,7 +119,7 @@ impl Stat {
 }
 
 /// The type of a file.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Type {
     /// A regular file.
     File,

@@ -55,7 +55,9 @@ new_key_type! {
 }
 
 /// The type of a socket.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize,
+)]
 pub enum Kind {
     /// A byte stream, such as TCP.
     Stream,
@@ -64,7 +66,7 @@ pub enum Kind {
 }
 
 /// An address family.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Family {
     /// IPv4.
     V4,

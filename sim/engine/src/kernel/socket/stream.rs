@@ -78,7 +78,7 @@ enum ConnectResult {
 }
 
 /// The directions that `shutdown` ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Ended {
     /// `SHUT_RD`.
     Reads,

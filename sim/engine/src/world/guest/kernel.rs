@@ -25,7 +25,7 @@ pub struct Kernel {
 }
 
 /// The readings of a host's clocks.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 #[non_exhaustive]
 pub struct Clocks {
     /// `CLOCK_MONOTONIC`.

@@ -18,7 +18,7 @@ use crate::world::engine::Core;
 pub use crate::world::names::Resolution;
 
 /// A socket address.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Address {
     /// An IP address and port.
     Network(SocketAddr),
@@ -48,7 +48,7 @@ impl Address {
 }
 
 /// The result of a [`receive`].
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Arrived {
     /// The number of bytes copied.
     pub length: usize,

@@ -16,8 +16,10 @@ use crate::random::Seed;
 use crate::run::references::References;
 use crate::run::{Course, Purpose, watchdog};
 use crate::system::AnySystem;
+use crate::system::chores::Chore;
 use crate::system::horizon::{Action, Control, Rerun, Symptom};
-use crate::world::{Order, Pulse};
+use crate::system::lazy_hosts::Laziness;
+use crate::world::{Order, Pulse, World};
 
 /// A late violation, and how a run came to see it.
 pub(super) struct Sighting {
@@ -44,15 +46,21 @@ fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
 fn continue_run<T: Send>(
     (system, plan): (&AnySystem, &Plan),
     pulse: &Pulse,
-    then: impl FnOnce(Skipper<'_>) -> T + Send,
+    then: impl Fn(Skipper<'_>) -> T + Sync,
 ) -> Option<T> {
+    let laziness = if plan.faults.is_empty() { Laziness::Shared } else { Laziness::Transient };
     // A thread has one world at a time, and the caller's is still alive.
     watchdog::on_another_thread(|| {
-        let mut course =
-            Course::new(system, plan, |world| pulse.follow(Some(world.pulse()))).ok()?;
-        // The caller checks the state again, and an event's violation stops the world again.
-        let _ = course.take(system, plan, Purpose::Compare);
-        Some(then(Skipper::new(&mut course, system, plan)))
+        system.with_lazy_hosts(plan, laziness, |lazy| {
+            let prepare = |world: &mut World| {
+                lazy.attach(world);
+                pulse.follow(Some(world.pulse()));
+            };
+            let mut course = Course::new(system, plan, prepare).ok()?;
+            // The caller checks the state again, and an event's violation stops the world again.
+            let _ = course.take(system, plan, Purpose::Compare);
+            Some(then(Skipper::new(&mut course, system, plan)))
+        })
     })
 }
 
@@ -61,6 +69,7 @@ fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -
     let plan = &fault_free(system, plan);
     let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
     system.horizon().controls.get(key, pulse, |pulse| {
+        let _chore = system.chores().begin(Chore::Reference);
         continue_run((system, plan), pulse, |skipper| skipper.into_control(checks_state))
             .unwrap_or_default()
     })

@@ -26,6 +26,7 @@ use crate::rule::Broken;
 use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
 use crate::system::horizon::{LookAhead, Rerun, Symptom};
+use crate::system::lazy_hosts::Laziness;
 use cross_check::Sighting;
 use schedule::{HORIZON, HOUR, RECOVERY_MAX};
 use skipper::{Inspections, Skipper, Stop};
@@ -103,7 +104,12 @@ impl Course {
     fn is_decisive(&self, system: &AnySystem, plan: &Plan, run: &Run) -> bool {
         let (system, pulse) = (system.looking_ahead(LookAhead::Always), self.world.pulse());
         let whole = watchdog::on_another_thread(|| {
-            run_with(&system, plan, |world| pulse.follow(Some(world.pulse())))
+            system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
+                run_with(&system, plan, |world| {
+                    lazy.attach(world);
+                    pulse.follow(Some(world.pulse()));
+                })
+            })
         });
         pulse.follow(None);
         !whole.is_ok_and(|whole| (whole.digest, whole.simulated) == (run.digest, run.simulated))

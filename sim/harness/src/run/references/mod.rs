@@ -19,6 +19,8 @@ use super::{Course, Purpose, Run, execute, watchdog};
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::system::AnySystem;
+use crate::system::chores::Chore;
+use crate::system::lazy_hosts::Laziness;
 use crate::system::references::{Observation, Outputs};
 use crate::wire;
 use crate::world::guest::FaultLocation;
@@ -145,14 +147,21 @@ impl References<'_> {
 pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc<Observation> {
     let key = format!("{} {recipe:?}", system.calibration_key(recipe.plan.work.clone()));
     system.references.observations.get(key, pulse, |pulse| {
-        let system = if recipe.shares_boots { system.clone() } else { system.uncached() };
-        let observation = make(&system, recipe, pulse, |_| (), |_| ()).0;
+        let _chore = system.chores().begin(Chore::Reference);
+        let system =
+            if recipe.shares_boots { system.clone() } else { system.with_unshared_boots() };
+        let make_lazily = |recipe: &Recipe| {
+            system.with_lazy_hosts(&recipe.plan, Laziness::Shared, |lazy| {
+                make(&system, recipe, pulse, |world| lazy.attach(world), |_| ()).0
+            })
+        };
+        let observation = make_lazily(recipe);
         let teardown_ns = observation.history.as_deref().and_then(teardown_ns);
         let Some(teardown_ns) = teardown_ns.filter(|_| observation.has_databases) else {
             return observation;
         };
         let timetable = Some(Timetable::ending_before(teardown_ns));
-        let cut = make(&system, &Recipe { timetable, ..recipe.clone() }, pulse, |_| (), |_| ()).0;
+        let cut = make_lazily(&Recipe { timetable, ..recipe.clone() });
         Observation { outputs: observation.outputs, ..cut }
     })
 }
@@ -252,6 +261,7 @@ pub(super) struct Collected {
 
 impl Course {
     pub(super) fn references<'a>(&self, system: &'a AnySystem, plan: &'a Plan) -> References<'a> {
+        system.load_recordings(&self.world.digest());
         let wait = wait_within(self.settles_within);
         References { system, plan, hosts: self.world.hosts(), pulse: self.world.pulse(), wait }
     }

@@ -40,7 +40,8 @@ fn restore_directory(
     directory: &Path,
     restored: &mut BTreeMap<u64, PathBuf>,
 ) -> io::Result<()> {
-    for child in with_file(kernel, directory, libc::O_RDONLY, file::entries)? {
+    let list = |directory| ask(kernel, || file::entries(directory));
+    for child in with_file(kernel, directory, libc::O_RDONLY, list)? {
         if matches!(&child.name[..], b"." | b"..") {
             continue;
         }
