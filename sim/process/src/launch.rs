@@ -12,6 +12,7 @@ use crate::fingerprint;
 use crate::isolated::Entry;
 use crate::program::{Program, Readiness};
 use crate::sandbox::{Boot, Command, Layout, Owners, Payload, Reads, Stream, VOLATILE, identity};
+use crate::unwind::preload;
 
 /// Runtimes with compiled-in roots read further ones from these files.
 const EXTRA_ROOT_VARIABLES: [&str; 2] = ["DENO_CERT", "NODE_EXTRA_CA_CERTS"];
@@ -53,6 +54,9 @@ pub(crate) fn plan(
         {
             environment.entry(name.into()).or_insert_with(|| TLS_AUTHORITY_PATH.into());
         }
+    }
+    if kernel.is_instrumented() {
+        preload::install(&mut environment, &mut files);
     }
     let layout = Layout {
         owners: Owners::of(mounts.iter().map(|(source, _)| &**source).chain(project)),

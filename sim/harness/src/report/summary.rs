@@ -227,6 +227,12 @@ fn verdict(results: &Results) -> String {
             let hosts = one_line(&unreached.join(", "));
             let _ = write!(remaining, "\nNOT CHECKED: the calls to {hosts}, which no run made");
         }
+        for client in results.in_process_clients().into_iter().map(one_line) {
+            let _ = write!(
+                remaining,
+                "\nNOT CHECKED: a crash or a retry of the work that {client} does in its own process"
+            );
+        }
         if let Some(line) = super::databases::unread_stores(results) {
             let _ = write!(remaining, "\n{}", one_line(&line));
         }

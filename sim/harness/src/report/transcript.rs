@@ -3,8 +3,8 @@
 
 use super::stuck::Standstill;
 use crate::plan::Plan;
+use crate::run::located::Located;
 use crate::run::{Finding, Run, watchdog};
-use crate::stand_in::sender::call_of;
 use crate::sweep::Shown;
 use crate::system::AnySystem;
 use crate::trace::conversation::{Conversation, Recorder};
@@ -55,35 +55,32 @@ impl Transcript {
                         (recording.fault_ends_ns.clone(), recording.has_content());
                     let conversation =
                         Conversation::new(recording, &own_plan, run, &evidence, &labels);
-                    let locations = world.fault_locations();
-                    let sender = |index: &usize| {
-                        let call = call_of(run.records.get(*index)?, &conversation.calls)?;
-                        Some((
-                            call.client.to_string(),
-                            world.request_line(call.connection.0, call.sent_ns)?,
-                        ))
-                    };
-                    let senders = evidence.iter().map(sender).collect();
+                    let located = Located::of(world, recorder.capture.calls(&labels));
+                    let sent =
+                        evidence.iter().map(|index| located.call_of(run.records.get(*index)?));
+                    let sent: Vec<_> = sent.collect();
                     let stuck = open_rules.map(|open_rules| {
                         Standstill::inspect(world, &conversation).describe(run, &open_rules)
                     });
                     let positions = own_plan.faults.iter().map(|planned| labels.position(planned));
-                    Self {
+                    let transcript = Self {
                         positions: positions.collect(),
                         labels,
                         fault_ends_ns,
                         conversation: has_content.then_some(conversation),
                         stuck: stuck.unwrap_or_default(),
-                        locations,
-                        senders,
-                        steps: Vec::new(),
-                    }
+                        ..Self::default()
+                    };
+                    (transcript, located, sent)
                 }
             });
-        let (activity, transcript) =
+        let (activity, (transcript, mut located, sent)) =
             observed.ok().filter(|(again, _)| again.digest == run.digest)?.1?;
         let steps = activity.stopped_work.map(|stopped| stopped.source_lines(system));
-        Some(Self { steps: steps.unwrap_or_default(), ..transcript })
+        located.complete_by_running(system, plan, run);
+        let senders = sent.into_iter().map(|call| located.sender(call?)).collect();
+        let locations = located.locations;
+        Some(Self { steps: steps.unwrap_or_default(), locations, senders, ..transcript })
     }
 
     /// See [`Labels::position`].

@@ -22,6 +22,7 @@ mod finding;
 mod history;
 mod horizon;
 mod jobs;
+pub(crate) mod located;
 mod missing_work;
 mod offender;
 mod own_panic;

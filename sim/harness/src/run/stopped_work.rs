@@ -36,11 +36,20 @@ impl StoppedWork {
         if self.steps.is_empty() {
             return Vec::new();
         }
-        let located = references::locate(system, &self.recipe, &self.steps, self.last_step_us);
-        let mut lines: Vec<_> = located
-            .into_iter()
-            .map(|(index, location)| (index + 1, location.host, location.line))
-            .collect();
+        let locate = |instrumented: &[String]| {
+            references::locate(system, &self.recipe, &self.steps, self.last_step_us, instrumented)
+        };
+        let (mut located, planned) = locate(&[]);
+        let step = |plan_index| planned.iter().position(|own| *own == Some(plan_index));
+        if !located.uninstrumented.is_empty() {
+            let (instrumented, _) = locate(&located.uninstrumented);
+            located.complete(&instrumented, |index| Some(&self.steps[step(index)?].trigger));
+        }
+        let lines = located.locations.into_iter().filter_map(|location| {
+            let index = step(located.faults[location.fired_index].plan_index?)?;
+            Some((index + 1, location.host, location.line))
+        });
+        let mut lines: Vec<_> = lines.collect();
         lines.sort_by_key(|(number, ..)| *number);
         lines.dedup_by_key(|(number, ..)| *number);
         lines

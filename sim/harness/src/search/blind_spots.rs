@@ -38,6 +38,11 @@ pub(crate) enum BlindSpot {
         feature: String,
         consequence: String,
     },
+    /// A client does the application's work at these stand-ins and stores.
+    InProcess {
+        client: String,
+        hosts: Vec<String>,
+    },
     /// No run of the sweep sent this stand-in a request.
     Unreached {
         stand_in: String,
@@ -67,6 +72,7 @@ impl BlindSpot {
             | Self::Localhost { .. }
             | Self::Excluded { .. }
             | Self::Unmodelled { .. }
+            | Self::InProcess { .. }
             | Self::Unreached { .. }
             | Self::NeedsServer { .. } => None,
         }
@@ -80,6 +86,7 @@ impl BlindSpot {
             Self::Localhost { role, .. } => format!("localhost traffic of {role}"),
             Self::Excluded { role, .. } => format!("excluded faults of {role}"),
             Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
+            Self::InProcess { client, .. } => format!("in-process work of {client}"),
             Self::Unreached { stand_in } => format!("no request to {stand_in}"),
             Self::NeedsServer { stand_in, needs: Shortfall::Queue } => {
                 format!("queue at {stand_in}")
@@ -139,6 +146,21 @@ impl BlindSpot {
             }
             Self::Unmodelled { role, feature, consequence } => {
                 format!("{role} uses {feature}, but {consequence}.")
+            }
+            Self::InProcess { client, hosts } => {
+                let (server, job) = if interface.is_file() {
+                    ("under `[hosts]`", "with `restart = \"on-failure\"`")
+                } else {
+                    ("as a host", "that restarts after a failure")
+                };
+                format!(
+                    "the client {client} writes to {} itself, as tests do that call the application \
+                     in-process. Nothing kills a client or sends it a request twice, so a crash or a retry \
+                     could still repeat or lose that work. Run the application {server} and point the \
+                     same tests at it: examples/programs/in-process has recipes for Django, FastAPI, \
+                     supertest and Rails. If the client is a one-off job, make it a host {job}.",
+                    hosts.join(" and ")
+                )
             }
             Self::Unreached { stand_in } => format!(
                 "the stand-in {stand_in} never got a request, so the code that calls it was not checked. \

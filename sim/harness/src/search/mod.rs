@@ -33,6 +33,7 @@ mod faults;
 mod first_run;
 mod follow_ups;
 mod hold;
+mod in_process;
 mod matrix;
 mod mix;
 mod mutation;

@@ -191,6 +191,8 @@ impl Survey {
         // The first run also fills the caches.
         self.run_time = all.iter().map(|(_, census)| census.wall).min().unwrap_or_default();
         self.blind_spots = blind_spots::of(&self.baseline, &core, &catalogue.environment);
+        self.blind_spots
+            .extend(super::in_process::blind_spots(&self.baseline, &system.stand_ins()));
         self.may_miss_timeout = measured_us >= long_us && self.has_rivals();
         self.core = Arc::new(core);
         self.catalogue = Some(catalogue);

@@ -3,7 +3,6 @@
 use holdover_standin::Write;
 
 use crate::wire::Call;
-use crate::world::Record;
 
 /// The index of the call that a stand-in was handling. A proxy may have forwarded it from another port.
 pub(crate) fn call_index(write: &Write, host: &str, at_ns: u64, calls: &[Call]) -> Option<usize> {
@@ -22,9 +21,4 @@ pub(crate) fn call_index(write: &Write, host: &str, at_ns: u64, calls: &[Call]) 
     let likeliest =
         arrived.max_by_key(|(_, call)| (call.connection.0.port() == peer.port(), call.arrived_ns));
     likeliest.map(|(index, _)| index)
-}
-
-/// The call behind a stand-in's event.
-pub(crate) fn call_of<'a>(record: &Record, calls: &'a [Call]) -> Option<&'a Call> {
-    Some(&calls[call_index(record.event.get()?, &record.host, record.at_ns, calls)?])
 }

@@ -168,6 +168,16 @@ impl Results {
         self.counts.situations.remarks.unreached_stand_ins()
     }
 
+    /// The clients that do the application's work themselves. They keep the exit code, because other faults do
+    /// meet that work.
+    pub(crate) fn in_process_clients(&self) -> Vec<&str> {
+        let clients = self.definition.blind_spots.iter().filter_map(|spot| {
+            let BlindSpot::InProcess { client, .. } = spot else { return None };
+            Some(client.as_str())
+        });
+        clients.collect()
+    }
+
     /// The blind spots that only the whole sweep shows.
     pub(crate) fn late_blind_spots(&self) -> Vec<BlindSpot> {
         let stand_ins = self.unreached_stand_ins().into_iter();
@@ -261,6 +271,7 @@ impl Results {
     pub(crate) fn has_gap(&self) -> bool {
         self.untried() > 0
             || !self.late_blind_spots().is_empty()
+            || !self.in_process_clients().is_empty()
             || !self.questions().is_empty()
             || self
                 .stand_in_facts()

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_wire::{Request, RequestFault, ResponseClass, TransactionFacts, Transcript, http1};
+use holdover_wire::{
+    Protocol, Request, RequestFault, ResponseClass, TransactionFacts, Transcript, http1,
+};
 
 use crate::world::SentPacket;
 
@@ -15,6 +17,8 @@ pub(crate) struct Exchange {
     pub(crate) position: usize,
     /// Whether it goes to a service through a proxy, as HTTP does, rather than to a store.
     pub(crate) is_service_call: bool,
+    /// The protocol of its server, if that only stores data.
+    pub(crate) store: Option<&'static Protocol>,
     /// The faults that a proxy can inject into it.
     pub(crate) faults: Vec<RequestFault>,
     /// Whether it is an HTTP/1 request.
@@ -75,6 +79,7 @@ impl Exchange {
             is_pipelined: turn.pipelined_count > 0 && is_service_call,
             faults,
             is_service_call,
+            store: transcript.protocol.filter(|protocol| protocol.is_store),
             is_http1: protocol == Some(&http1::PROTOCOL),
             response_nths: turn.response_segments.iter().map(|index| packets[*index].0).collect(),
             data: turn.segments.iter().chain(&turn.response_segments).map(data).collect(),

@@ -1,10 +1,10 @@
 //! Reads the stacks of a host's threads.
 
-use holdover_engine::world::guest::SourceLine;
+use holdover_engine::world::guest::{Kernel, SourceLine};
 
 use super::Machine;
 use super::task::{Serial, Thread};
-use crate::unwind::{Scope, Stacks, watches_reads};
+use crate::unwind::{Scope, Stacks, preload, watches_reads};
 
 impl Machine {
     /// The stacks of the chosen threads, which belong to one process.
@@ -15,8 +15,25 @@ impl Machine {
         self.tasks.unwinder.read(&self.disk.view, id, &threads, scope)
     }
 
+    /// The line for which the thread whose turn it is writes to the socket with this stand-in.
+    pub(crate) fn writing_line(
+        &mut self,
+        kernel: &Kernel,
+        thread: &Thread,
+        stand_in: u64,
+    ) -> Option<SourceLine> {
+        let id = self.tasks.processes.get(&thread.process)?.id;
+        if !preload::has_script(id) {
+            return self.calling_line(thread);
+        }
+        if !kernel.is_instrumented() {
+            kernel.ask_for_instrumentation();
+        }
+        self.tasks.unwinder.announcements.line(&self.disk.view, id, stand_in)
+    }
+
     /// The line from which the thread whose turn it is makes its system call.
-    pub(crate) fn calling_line(&mut self, thread: &Thread) -> Option<SourceLine> {
+    fn calling_line(&mut self, thread: &Thread) -> Option<SourceLine> {
         let id = self.tasks.processes.get(&thread.process).filter(|_| !self.watches_reads())?.id;
         let (view, unwinder) = (&self.disk.view, &mut self.tasks.unwinder);
         let stacks = unwinder.read(view, id, &[&thread.tracee], Scope::Threads)?;

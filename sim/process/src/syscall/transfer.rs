@@ -16,6 +16,7 @@ use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
 use crate::quirks::banner;
 use crate::tracee::Buffers;
+use crate::unwind::preload::{ANNOUNCEMENT_BYTES_MAX, ANNOUNCEMENT_OFFSET};
 
 /// The most that is copied at once between a program and a socket.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -148,6 +149,9 @@ fn read(call: &mut Call<'_>) -> Outcome {
 fn write(call: &mut Call<'_>) -> Outcome {
     let (descriptor, request) = (call.descriptor(call.arguments[0])?, request(call)?);
     let (buffers, limits) = (&request.buffers, call.machine.limits);
+    if request.offset == Some(ANNOUNCEMENT_OFFSET) && call.kernel.is_instrumented() {
+        return announce(call, &descriptor, buffers);
+    }
     if !matches!(descriptor.kind, Kind::Output { .. } | Kind::Device)
         && let Some(skipped) = banner::skip(call, buffers)
     {
@@ -182,6 +186,16 @@ fn write(call: &mut Call<'_>) -> Outcome {
         Kind::Random => Ok(Step::Return(buffers.length() as u64)),
         Kind::Procfs | Kind::Device => Ok(Step::Pass),
     }
+}
+
+/// Takes the source line of a socket's next writes. It takes no time, which keeps the run close to the plain one.
+fn announce(call: &mut Call<'_>, descriptor: &Descriptor, buffers: &Buffers) -> Outcome {
+    call.effect = Effect::Local;
+    if let Kind::Socket { stand_in, .. } = descriptor.kind {
+        let announcement = call.memory.gather(buffers, ANNOUNCEMENT_BYTES_MAX)?;
+        call.machine.tasks.unwinder.announcements.add(stand_in, announcement);
+    }
+    Ok(Step::Return(buffers.length() as u64))
 }
 
 /// Unlike a pipe, a terminal gives way to a pending signal even if the call would not block. It also
@@ -240,7 +254,10 @@ fn send_bytes(
     flags: u64,
 ) -> nix::Result<usize> {
     let result = ask(call.kernel, || simulated::send(socket, &[IoSlice::new(bytes)], target));
-    let line = || call.machine.calling_line(call.thread);
+    let line = || {
+        let Kind::Socket { stand_in, .. } = descriptor.kind else { return None };
+        call.machine.writing_line(call.kernel, call.thread, stand_in)
+    };
     call.kernel.note_write(socket, target, result.unwrap_or(0), line);
     if let (Kind::Socket { stand_in, .. }, Ok(sent)) = (descriptor.kind, result)
         && sent < bytes.len()

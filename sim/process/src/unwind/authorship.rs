@@ -59,13 +59,16 @@ const RUNTIME_NAMESPACES: &[&str] = &[
 ];
 
 pub(super) fn is_foreign(process: &Process<'_>) -> bool {
-    // Versions and roles follow the name, as in `ruby3.1` and `redis-server`.
-    let name = process.name();
+    is_one_of(process.name(), FOREIGN_PROGRAMS) || process.has_library("libjvm.")
+}
+
+/// Versions and roles may follow the name of an executable, as in `ruby3.1` and `redis-server`.
+pub(super) fn is_one_of(name: &str, programs: &[&str]) -> bool {
     let (stem, rest) =
         name.split_at(name.find(|it: char| !it.is_alphabetic()).unwrap_or(name.len()));
     let is_variant = matches!(rest, "" | "-server" | "-fpm" | ".smp")
         || rest.chars().all(|it| it.is_ascii_digit() || it == '.');
-    FOREIGN_PROGRAMS.contains(&stem) && is_variant || process.has_library("libjvm.")
+    programs.contains(&stem) && is_variant
 }
 
 /// The outermost crate or namespace of a function, or of the type whose method it is.

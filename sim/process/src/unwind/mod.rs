@@ -1,6 +1,6 @@
 //! Finds the user's source lines on the stacks of stopped threads.
 //!
-//! It only reads registers, memory and files, so a run does not notice it.
+//! It only reads registers, memory and files, so a run does not notice it. [`preload`] is the exception.
 
 mod authorship;
 mod binary;
@@ -9,6 +9,7 @@ mod coroutine;
 mod files;
 mod frame;
 mod native;
+pub(crate) mod preload;
 mod process;
 mod python;
 
@@ -35,6 +36,7 @@ const PTHREAD_BYTES_MAX: u64 = 4096;
 pub(crate) struct Unwinder {
     python: Python,
     native: Native,
+    pub(crate) announcements: preload::Announcements,
 }
 
 /// The stacks of some threads of one process.
@@ -131,14 +133,20 @@ impl Stacks {
         frames.map(|frame| Some(self.line(view, frame?))).collect()
     }
 
-    fn line(&self, view: &View, Frame { path, line, function, built_s, .. }: &Frame) -> SourceLine {
-        let inside = path.strip_prefix(&self.directory).ok();
-        let file = inside.filter(|_| self.directory != Path::new("/")).unwrap_or(path);
-        let mut found = SourceLine::new(file.display().to_string(), *line, function.clone());
-        let is_current = || built_s.is_none_or(|built_s| !files::is_newer(view, path, built_s));
-        if let Some(line) = line.filter(|_| path.is_absolute() && is_current()) {
-            found.text = files::line_text(view, path, line);
-        }
-        found
+    fn line(&self, view: &View, frame: &Frame) -> SourceLine {
+        source_line(view, &self.directory, frame)
     }
+}
+
+/// Describes a frame of a process with this working directory.
+fn source_line(view: &View, directory: &Path, frame: &Frame) -> SourceLine {
+    let Frame { path, line, function, built_s, .. } = frame;
+    let inside = path.strip_prefix(directory).ok();
+    let file = inside.filter(|_| directory != Path::new("/")).unwrap_or(path);
+    let mut found = SourceLine::new(file.display().to_string(), *line, function.clone());
+    let is_current = || built_s.is_none_or(|built_s| !files::is_newer(view, path, built_s));
+    if let Some(line) = line.filter(|_| path.is_absolute() && is_current()) {
+        found.text = files::line_text(view, path, line);
+    }
+    found
 }

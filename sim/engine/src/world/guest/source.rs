@@ -21,6 +21,21 @@ impl World {
         self.core.borrow_mut().guest_settings.locator.get_or_insert_default();
     }
 
+    /// Like [`locate_faults`](Self::locate_faults), and lets the programs of these hosts tell their own lines.
+    /// That may change the run.
+    #[doc(hidden)]
+    pub fn locate_faults_instrumenting(&mut self, hosts: &[String]) {
+        let mut core = self.core.borrow_mut();
+        core.guest_settings.locator.get_or_insert_default().instrumented.extend(hosts.to_vec());
+    }
+
+    /// The hosts whose lines were needed, and are known only [with their help](Self::locate_faults_instrumenting).
+    #[doc(hidden)]
+    pub fn uninstrumented_hosts(&self) -> Vec<String> {
+        let core = self.core.borrow();
+        core.guest_settings.locator.iter().flat_map(|it| it.uninstrumented.clone()).collect()
+    }
+
     /// The line at which each fault stopped a program. A fault on a request or response has the line
     /// of the client. If such a fault stops another program, that program's line comes first.
     #[doc(hidden)]
@@ -83,6 +98,23 @@ impl World {
 }
 
 impl Kernel {
+    /// Whether the host's programs are to tell their own lines.
+    #[doc(hidden)]
+    pub fn is_instrumented(&self) -> bool {
+        let name = self.host_name();
+        let core = self.core.borrow();
+        core.guest_settings.locator.as_ref().is_some_and(|it| it.instrumented.contains(&*name))
+    }
+
+    /// Adds the host to the [uninstrumented ones](World::uninstrumented_hosts).
+    #[doc(hidden)]
+    pub fn ask_for_instrumentation(&self) {
+        let name = self.host_name();
+        if let Some(locator) = &mut self.core.borrow_mut().guest_settings.locator {
+            locator.uninstrumented.insert(name.to_string());
+        }
+    }
+
     /// Reports that a thread has written `length` bytes to `socket`, before they are flushed. `line`
     /// is called only if a fault may need the thread's line.
     #[doc(hidden)]

@@ -5,7 +5,7 @@
 
 pub(super) mod denial;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::rows::teardown_ns;
@@ -13,6 +13,7 @@ use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
 
 use super::finding::Finding;
 use super::history::{self, is_own_call};
+use super::located::Located;
 use super::recipe::{DENIAL_MARGIN_US, Recipe, WAIT};
 use super::timetable::Timetable;
 use super::{Course, Purpose, Run, execute, watchdog};
@@ -21,7 +22,6 @@ use crate::plan::Plan;
 use crate::system::AnySystem;
 use crate::system::references::{Observation, Outputs};
 use crate::wire;
-use crate::world::guest::FaultLocation;
 use crate::world::{HostFacts, Pulse, World};
 
 /// The timings of a baseline: a fast and a slow network, and both orders of the clients.
@@ -157,31 +157,26 @@ pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc
     })
 }
 
-/// The lines of code at which harmless `faults` find the programs of a reference, by the index of the fault.
+/// The lines of code at which harmless `faults` find the programs of a reference, and the plan index of each fault.
 pub(super) fn locate(
     system: &AnySystem,
     recipe: &Recipe,
     faults: &[PlannedFault],
     until_us: u64,
-) -> Vec<(usize, FaultLocation)> {
+    instrumented: &[String],
+) -> (Located, Vec<Option<usize>>) {
     let mut recipe = Recipe { has_outputs: false, ..recipe.clone() };
     recipe.plan.heal_at_us = recipe.plan.heal_at_us.max(until_us + DENIAL_MARGIN_US);
-    let planned = Mutex::new(Vec::new());
+    let mut planned = Vec::new();
+    let capture = wire::Capture::default();
     let prepare = |world: &mut World| {
-        world.locate_faults();
-        let indices = faults.iter().map(|fault| world.plan(fault.clone()).ok());
-        planned.lock().expect("the lock is never poisoned").extend(indices);
+        world.locate_faults_instrumenting(instrumented);
+        capture.attach_at_both_ends(world);
+        planned.extend(faults.iter().map(|fault| world.plan(fault.clone()).ok()));
     };
-    let locations = |world: &mut World| {
-        let fired = world.faults_fired();
-        let planned = planned.lock().expect("the lock is never poisoned");
-        let located = world.fault_locations().into_iter().filter_map(|location| {
-            let index = fired[location.fired_index].plan_index?;
-            Some((planned.iter().position(|own| *own == Some(index))?, location))
-        });
-        located.collect()
-    };
-    make(system, &recipe, &Pulse::default(), prepare, locations).1.unwrap_or_default()
+    let lines = |world: &mut World| Located::of(world, capture.calls(&capture.labels()));
+    let located = make(system, &recipe, &Pulse::default(), prepare, lines).1;
+    (located.unwrap_or_default(), planned)
 }
 
 fn make<T: Send>(

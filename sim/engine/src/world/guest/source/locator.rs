@@ -3,7 +3,7 @@
 //! A packet may leave when its writer has already run on, and a response always does. So lines are
 //! noted at each write.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 use super::line::{FaultLocation, FrozenPart, SourceLine};
@@ -18,6 +18,9 @@ pub(in crate::world::guest) struct Locator {
     pub(super) packet: Option<PacketOrigin>,
     /// The time, the sender's address and the line of each write to a built-in host.
     pub(super) built_in_writes: Vec<(u64, SocketAddr, Option<SourceLine>)>,
+    /// The hosts whose programs tell their own lines, and those that would have had lines if they did.
+    pub(super) instrumented: BTreeSet<String>,
+    pub(super) uninstrumented: BTreeSet<String>,
     flows: BTreeMap<FlowId, Flow>,
 }
 

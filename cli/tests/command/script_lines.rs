@@ -1,0 +1,134 @@
+//! The source lines of Node and Ruby programs, which come from an instrumented run.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use super::folder;
+use super::lost_work::assert_output;
+use super::store_errors::is_installed;
+
+const KILL: &str = "kill worker after POST /charges";
+
+/// A library that sends its request after the caller's frame has left the stack.
+const SDK: &str = "exports.charge = async () => {
+  await new Promise((resolve) => setTimeout(resolve, 10));
+  return new Promise((resolve, reject) => {
+    const request = require('http').request('http://pay/charges', { method: 'POST' }, resolve);
+    request.on('error', reject).on('socket', () => request.end('order=7'));
+  });
+};";
+
+const APPLICATION: &str = "const sdk = require('sdk');
+async function bill() {
+  await fetch('http://pay/customers/7');
+  (await sdk.charge()).resume();
+}
+bill();";
+
+fn has(interpreter: &str) -> bool {
+    let output = Command::new(interpreter).arg("--version").output();
+    is_installed(output.map_err(|error| format!("{interpreter}: {error}")))
+}
+
+/// A job that charges again if it is killed. `keys` are those of its host.
+fn job(keys: &str, files: &[(&str, &str)]) -> TempDir {
+    let system = format!(
+        "name = 'billing'\n[hosts.pay]\nservice = 'http'\n[clients.wait]\ncommand = ['sleep', '5']\n\
+         [hosts.worker]\nrestart = 'on-failure'\n{keys}"
+    );
+    let folder = folder();
+    let common = [("holdover.toml", &*system), ("node_modules/sdk/index.js", SDK)];
+    for (name, text) in common.iter().chain(files) {
+        let path = folder.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    folder
+}
+
+#[track_caller]
+fn report(folder: &TempDir, faults: &[&str], parts: &[&str]) -> String {
+    let faults = faults.iter().flat_map(|fault| ["--fault", fault]);
+    let arguments: Vec<_> = ["run", "--save", "seeds"].into_iter().chain(faults).collect();
+    assert_output(folder.path(), &arguments, 1, parts)
+}
+
+#[test]
+fn node_has_the_line_that_awaits_a_library_and_keeps_its_options_and_digest() {
+    if !has("node") {
+        return;
+    }
+    let keys = "command = ['sh', '-c', 'node app.js; exit $?']\nenv.NODE_OPTIONS = '-r ./setup.js'";
+    let application = format!("{APPLICATION} configured;");
+    let folder = job(keys, &[("app.js", &application), ("setup.js", "global.configured = 1;")]);
+    let lines = ["app.js:3 in bill", "app.js:4 in bill, `(await sdk.charge()).resume();`"];
+    let faults = ["freeze worker for 10ms before GET /customers/{id}", KILL];
+    assert!(!report(&folder, &faults, &lines).contains("index.js"));
+    let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
+    assert_output(folder.path(), &["replay", plan.to_str().unwrap()], 1, &["same digest"]);
+}
+
+#[test]
+fn a_source_map_leads_to_typescript() {
+    if !has("node") {
+        return;
+    }
+    // Each line comes from the next but one.
+    let map = r#"{"version":3,"sources":["../src/app.ts"],"names":[],"mappings":"AAEA;AACA;AACA;AACA;AACA;AACA"}"#;
+    let files = [
+        ("src/app.ts", &*format!("type Order = number;\n\n{APPLICATION}")),
+        ("dist/app.js", &format!("{APPLICATION}\n//# sourceMappingURL=app.js.map")),
+        ("dist/app.js.map", map),
+    ];
+    let folder = job("command = ['node', 'dist/app.js']", &files);
+    report(&folder, &[KILL], &["src/app.ts:6 in bill, `(await sdk.charge()).resume();`"]);
+}
+
+#[test]
+fn code_that_a_loader_has_moved_has_no_line() {
+    if !has("node") {
+        return;
+    }
+    let loader = "const path = require('path').resolve('app.js');
+        const code = '// moved\\n' + require('fs').readFileSync(path);
+        require('vm').compileFunction(code, ['require'], { filename: path })(require);";
+    let files = [("app.js", APPLICATION), ("node_modules/loader.js", loader)];
+    let folder = job("command = ['node', 'node_modules/loader.js']", &files);
+    let report = report(&folder, &[KILL], &["FAILS billing: effect-once"]);
+    assert!(!report.contains(".js:"), "{report}");
+}
+
+#[test]
+fn the_steps_of_lost_work_have_lines() {
+    if !has("node") {
+        return;
+    }
+    let application = "async function bill() {
+          await fetch('http://pay/charges', { method: 'POST', body: 'order=7' });
+          await fetch('http://pay/receipts', { method: 'POST', body: 'order=7' });
+        }
+        require('http').createServer((request, response) => response.end(bill)).listen(80);";
+    let client = "fetch(\"http://worker/orders\", { method: \"POST\" })";
+    let keys = format!(
+        "command = ['node', 'app.js']\nready.port = 80\n\
+         [clients.buyer]\ncommand = ['node', '-e', '{client}']\nafter = 'worker'"
+    );
+    let folder = job(&keys, &[("app.js", application)]);
+    report(&folder, &[KILL], &["FAILS billing: work-finishes", "app.js:3 in bill"]);
+}
+
+#[test]
+fn ruby_has_the_line_that_calls_a_gem_and_keeps_its_options() {
+    if !has("ruby") {
+        return;
+    }
+    let gem = "require 'net/http'
+        def charge() Net::HTTP.post(URI('http://pay/charges'), 'order=7') end";
+    let files = [("app.rb", "def bill\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
+    let folder = job("command = ['ruby', 'app.rb']\nenv.RUBYOPT = '-r./vendor/sdk'", &files);
+    assert!(!report(&folder, &[KILL], &["app.rb:2 in bill, `charge`"]).contains("sdk.rb"));
+}

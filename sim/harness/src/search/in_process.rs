@@ -1,0 +1,137 @@
+//! Recognises clients that do the application's work themselves, as tests do that call it in their own process.
+//!
+//! Clients are never killed, and nothing sends them a request twice, so the faults that repeat or interrupt work
+//! never meet it. A client's write to a stand-in or a store is taken for such work, unless it can be one of these:
+//!
+//! * **Preparation.** A server uses the same host, and the client calls a server or causes a webhook to one.
+//! * **A job for a worker.** A server uses the same store, and the client commits to one table or queue only, or to
+//!   the same tables in each transaction. No crash could then separate its writes.
+//! * **A workload for the store itself.** The client must succeed under faults, so it was written to retry.
+//!
+//! Only the traffic of a fault-free run is known. A suite that calls a server in some tests and the application in
+//! others looks like preparation, if both use the same hosts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::blind_spots::BlindSpot;
+use super::census::{Census, Moment};
+use crate::stand_in::{StandIn, Write};
+use crate::wire::{Exchange, Request, site_role};
+
+/// A request in the census, at this index of its moments.
+struct Sent<'a> {
+    index: usize,
+    from: &'a str,
+    to: &'a str,
+    exchange: &'a Exchange,
+    request: Option<&'a Request>,
+}
+
+impl<'a> Sent<'a> {
+    fn write(&self) -> Option<&'a Request> {
+        self.request.filter(|request| request.writes && !request.is_setup)
+    }
+
+    /// The store to which it commits data, with the tables if that has any. One job takes several keys of a queue.
+    fn commit(&self) -> Option<(&'a str, BTreeSet<&'a str>)> {
+        let store = self.exchange.store.filter(|_| !self.exchange.is_uncommitted)?;
+        let earlier = self.exchange.commits.iter().map(|request| &**request);
+        let writes: Vec<_> = earlier.chain(self.write()).collect();
+        if !store.has_statements {
+            return (!writes.is_empty()).then(|| (self.to, BTreeSet::new()));
+        }
+        let targets = writes.into_iter().map(|request| &*request.target);
+        let tables: BTreeSet<_> = targets.filter(|table| !table.is_empty()).collect();
+        (!tables.is_empty()).then_some((self.to, tables))
+    }
+}
+
+struct Traffic<'a> {
+    census: &'a Census,
+    stand_ins: &'a [StandIn],
+    requests: Vec<Sent<'a>>,
+    stores: BTreeSet<&'a str>,
+}
+
+pub(super) fn blind_spots(census: &Census, stand_ins: &[StandIn]) -> Vec<BlindSpot> {
+    let traffic = Traffic::of(census, stand_ins);
+    let mut roles = BTreeMap::<_, BTreeSet<_>>::new();
+    for client in census.clients.intersection(&census.programs) {
+        for host in traffic.hosts_of_own_work(client) {
+            roles.entry(site_role(client)).or_default().insert(site_role(host).to_owned());
+        }
+    }
+    let spots = roles.into_iter().map(|(client, hosts)| BlindSpot::InProcess {
+        client: client.into(),
+        hosts: hosts.into_iter().collect(),
+    });
+    spots.collect()
+}
+
+impl<'a> Traffic<'a> {
+    fn of(census: &'a Census, stand_ins: &'a [StandIn]) -> Self {
+        let requests = census.moments.iter().enumerate().filter_map(|(index, moment)| {
+            let Moment::Packet { from, to, .. } = moment else { return None };
+            let request = census.label(moment).map(|label| &*label.request);
+            let exchange = census.exchange(moment)?;
+            census.is_request(index).then_some(Sent { index, from, to, exchange, request })
+        });
+        let requests: Vec<_> = requests.collect();
+        let stores = requests.iter().filter(|sent| sent.exchange.store.is_some());
+        Self { census, stand_ins, stores: stores.map(|sent| sent.to).collect(), requests }
+    }
+
+    fn is_stand_in(&self, host: &str) -> bool {
+        self.stand_ins.iter().any(|stand_in| stand_in.name() == host)
+    }
+
+    /// Whether a host runs the user's code, and may be killed.
+    fn is_server(&self, host: &str) -> bool {
+        !self.census.clients.contains(host)
+            && !self.is_stand_in(host)
+            && !self.stores.contains(host)
+    }
+
+    fn calls_server(&self, host: &str) -> bool {
+        self.requests.iter().any(|sent| sent.from == host && self.is_server(sent.to))
+    }
+
+    fn is_used_by_server(&self, host: &str) -> bool {
+        self.calls_server(host)
+            || self.requests.iter().any(|sent| sent.to == host && self.is_server(sent.from))
+    }
+
+    /// The stand-ins and stores at which a client does the application's work.
+    fn hosts_of_own_work(&self, client: &str) -> BTreeSet<&'a str> {
+        let own = || self.requests.iter().filter(|sent| sent.from == client);
+        let calls_server = self.calls_server(client);
+
+        let changed = own().filter(|sent| self.is_stand_in(sent.to) && self.changes_stand_in(sent));
+        let mut hosts: BTreeSet<_> = changed.map(|sent| sent.to).collect();
+        hosts.retain(|host| {
+            !(self.calls_server(host) || calls_server && self.is_used_by_server(host))
+        });
+
+        if self.census.fallible.contains(client) {
+            let commits: BTreeSet<_> = own().filter_map(Sent::commit).collect();
+            let is_handed_over = calls_server || commits.len() == 1;
+            let writes =
+                own().filter(|sent| sent.exchange.store.is_some() && sent.write().is_some());
+            let stores: BTreeSet<_> = writes.map(|sent| sent.to).collect();
+            let is_own = |store: &&str| !(is_handed_over && self.is_used_by_server(store));
+            hosts.extend(stores.into_iter().filter(is_own));
+        }
+        hosts
+    }
+
+    /// Whether the stand-in recorded an effect or an update before it answered. Many a `POST` only reads.
+    fn changes_stand_in(&self, sent: &Sent<'_>) -> bool {
+        let is_response = |moment: &Moment| matches!(moment, Moment::Packet { from, to, .. } if from == sent.to && to == sent.from);
+        let is_change = |moment: &Moment| {
+            let write = self.census.records.get(moment).and_then(|one| one.event.get::<Write>());
+            moment.host() == sent.to && write.is_some_and(Write::is_watched)
+        };
+        let later = self.census.moments[sent.index..].iter();
+        sent.write().is_some() && later.take_while(|moment| !is_response(moment)).any(is_change)
+    }
+}
