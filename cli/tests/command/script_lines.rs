@@ -11,6 +11,7 @@ use super::folder;
 use super::lost_work::assert_output;
 use super::store_errors::is_installed;
 
+const PAUSE: &str = "freeze worker for 10ms before GET /customers/{id}";
 const KILL: &str = "kill worker after POST /charges";
 
 /// A library that sends its request after the caller's frame has left the stack.
@@ -66,8 +67,7 @@ fn node_has_the_line_that_awaits_a_library_and_keeps_its_options_and_digest() {
     let application = format!("{APPLICATION} configured;");
     let folder = job(keys, &[("app.js", &application), ("setup.js", "global.configured = 1;")]);
     let lines = ["app.js:3 in bill", "app.js:4 in bill, `(await sdk.charge()).resume();`"];
-    let faults = ["freeze worker for 10ms before GET /customers/{id}", KILL];
-    assert!(!report(&folder, &faults, &lines).contains("index.js"));
+    assert!(!report(&folder, &[PAUSE, KILL], &lines).contains("index.js"));
     let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
     assert_output(folder.path(), &["replay", plan.to_str().unwrap()], 1, &["same digest"]);
 }
@@ -127,8 +127,10 @@ fn ruby_has_the_line_that_calls_a_gem_and_keeps_its_options() {
         return;
     }
     let gem = "require 'net/http'
-        def charge() Net::HTTP.post(URI('http://pay/charges'), 'order=7') end";
-    let files = [("app.rb", "def bill\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
+        def look_up() Net::HTTP.get(URI('http://pay/customers/7')) end
+        def charge() Net::HTTP.post(URI('https://pay/charges'), 'order=7') end";
+    let files = [("app.rb", "def bill\n  look_up\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
     let folder = job("command = ['ruby', 'app.rb']\nenv.RUBYOPT = '-r./vendor/sdk'", &files);
-    assert!(!report(&folder, &[KILL], &["app.rb:2 in bill, `charge`"]).contains("sdk.rb"));
+    let lines = ["app.rb:2 in bill", "app.rb:3 in bill, `charge`"];
+    assert!(!report(&folder, &[PAUSE, KILL], &lines).contains("sdk.rb"));
 }

@@ -36,7 +36,9 @@ fn finds(client: &str, api: &str, only: &str, count: u32, options: &str) -> [Str
         output(folder.path(), command.trim_end(), (!is_fixed).into())
     });
     assert!(bug.contains("FAILED right") || bug.contains("FAILED effect-once"), "{bug}");
-    assert!(fix.contains(&format!("HOLDS shop: all {count} core faults")), "{fix}");
+    // No fault kills the client that sends these effects.
+    let verdict = if api == STAND_IN { "PARTIAL shop: no failure in" } else { "HOLDS shop:" };
+    assert!(fix.contains(&format!("{verdict} all {count} core faults")), "{fix}");
     [bug, fix]
 }
 

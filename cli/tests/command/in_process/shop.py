@@ -24,7 +24,8 @@ def serve() -> None:
             connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 
 
-print("event=started")
+if "serve" not in sys.argv:
+    print("event=started")
 for step in sys.argv[1:]:
     if step == "serve":
         serve()

@@ -103,7 +103,7 @@ impl Located {
         let (index, own) = self.on_link(hosts).nth(position)?;
         let agrees =
             self.dialogue(hosts, own.sent_ns) == other.dialogue(hosts, other.calls[call].sent_ns);
-        self.call_lines[index].clone().filter(|_| agrees)
+        if agrees { self.call_lines[index].clone() } else { None }
     }
 
     fn on_link<'a>(&'a self, hosts: [&str; 2]) -> impl Iterator<Item = (usize, &'a Call)> {

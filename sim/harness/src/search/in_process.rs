@@ -96,9 +96,9 @@ impl<'a> Traffic<'a> {
         self.requests.iter().any(|sent| sent.from == host && self.is_server(sent.to))
     }
 
+    /// A pooler in front of a database looks like a store itself, so any host but a client counts.
     fn is_used_by_server(&self, host: &str) -> bool {
-        self.calls_server(host)
-            || self.requests.iter().any(|sent| sent.to == host && self.is_server(sent.from))
+        self.requests.iter().any(|sent| sent.to == host && !self.census.clients.contains(sent.from))
     }
 
     /// The stand-ins and stores at which a client does the application's work.

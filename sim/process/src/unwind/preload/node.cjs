@@ -152,6 +152,7 @@ function wrap(owner, name, around) {
   };
 }
 
+// A client may send a request again after it has reconnected, so only the first call counts.
 function remember(request) {
   if (!origins.has(request)) origins.set(request, currentOrigin());
   return origins.get(request);
@@ -159,7 +160,7 @@ function remember(request) {
 
 function noteWrite(socket, [data], proceed) {
   if (data && typeof data !== "function" && !socket._isStdio) {
-    const origin = sending ?? origins.get(socket._httpMessage ?? socket) ?? fetching.get(socket) ?? directOrigin();
+    const origin = sending ?? origins.get(socket._httpMessage) ?? fetching.get(socket) ?? directOrigin();
     const isAlone = socket.writableLength === 0 || unwritten.get(socket) === origin;
     unwritten.set(socket, isAlone ? origin : UNKNOWN);
   }
