@@ -1,0 +1,2 @@
+test:
+  url: postgres://postgres@db/postgres

@@ -1,0 +1,3 @@
+import { app } from "./shop.js";
+
+app.listen(8000);
