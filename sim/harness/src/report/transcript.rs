@@ -4,6 +4,7 @@
 use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::rule::account::StepPlace;
+use crate::run::located::Located;
 use crate::run::{Finding, Run, WorkStep, watchdog};
 use crate::stand_in::sender::call_of;
 use crate::sweep::Shown;
@@ -73,34 +74,37 @@ impl Transcript {
                         (recording.fault_ends_ns.clone(), recording.has_content());
                     let conversation =
                         Conversation::new(recording, &own_plan, run, &evidence, &labels);
-                    let locations = world.fault_locations();
+                    let located = Located::of(world, recorder.capture.calls(&labels));
                     let evidence_call = |index: &usize| {
                         let record = run.records.get(*index)?;
                         let call = call_of(record, &conversation.calls)?;
-                        let sent = &conversation.calls[call];
-                        let line = world.request_line(sent.connection.0, sent.sent_ns);
-                        Some(EvidenceCall { sequence: record.sequence, call, line })
+                        Some(EvidenceCall { sequence: record.sequence, call, line: None })
                     };
                     let evidence_calls = evidence.iter().filter_map(evidence_call).collect();
                     let stuck = open_rules.map(|open_rules| {
                         Standstill::inspect(world, &conversation).describe(run, &open_rules)
                     });
                     let positions = own_plan.faults.iter().map(|planned| labels.position(planned));
-                    Self {
+                    let transcript = Self {
                         positions: positions.collect(),
                         labels,
                         fault_ends_ns,
                         conversation: has_content.then_some(conversation),
                         stuck: stuck.unwrap_or_default(),
-                        locations,
                         evidence_calls,
-                        has_listed_steps: false,
-                        steps: Vec::new(),
-                    }
+                        ..Self::default()
+                    };
+                    (transcript, located)
                 }
             });
-        let (activity, mut transcript) =
+        let (activity, (mut transcript, mut located)) =
             observed.ok().filter(|(again, _)| again.digest == run.digest)?.1?;
+        located.complete_by_running(system, plan, run);
+        for sent in &mut transcript.evidence_calls {
+            let record = run.records.iter().find(|record| record.sequence == sent.sequence);
+            sent.line = record.and_then(|record| located.sending_line(record));
+        }
+        transcript.locations = located.locations;
         if let Some((stopped, conversation)) =
             activity.stopped_work.zip(transcript.conversation.as_mut())
         {

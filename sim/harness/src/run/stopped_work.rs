@@ -27,7 +27,7 @@ use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::system::lazy_hosts::Laziness;
 use crate::world::World;
-use crate::world::guest::SourceLine;
+use crate::world::guest::{FaultLocation, SourceLine};
 
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
 
@@ -37,10 +37,20 @@ impl StoppedWork {
         if self.probes.is_empty() {
             return Vec::new();
         }
-        let located = references::locate(system, &self.recipe, &self.probes, self.last_step_us);
-        let line = |step| {
-            let (_, location) = located.iter().find(|(index, _)| *index == step)?;
-            Some(location.line.clone())
+        let locate = |instrumented: &[String]| {
+            references::locate(system, &self.recipe, &self.probes, self.last_step_us, instrumented)
+        };
+        let (mut located, planned) = locate(&[]);
+        let step = |plan_index| planned.iter().position(|own| *own == Some(plan_index));
+        if !located.uninstrumented.is_empty() {
+            let (instrumented, _) = locate(&located.uninstrumented);
+            located.complete(&instrumented, |index| Some(&self.probes[step(index)?].trigger));
+        }
+        let line = |probe| {
+            let is_own = |location: &&FaultLocation| {
+                located.faults[location.fired_index].plan_index.and_then(step) == Some(probe)
+            };
+            Some(located.locations.iter().find(is_own)?.line.clone())
         };
         (0..self.probes.len()).map(line).collect()
     }
