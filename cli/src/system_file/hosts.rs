@@ -1,6 +1,5 @@
 //! The programs that `[hosts]` and `[clients]` describe.
 
-use std::borrow::Cow;
 use std::num::NonZeroU16;
 use std::path::Path;
 use std::sync::Arc;
@@ -35,7 +34,15 @@ pub(super) struct Group {
     may_fail: bool,
     pub(super) program: Program,
     restart: Option<Restart>,
-    is_postgres: bool,
+    pub(super) preset: Option<Preset>,
+}
+
+/// A server that gets a further setting in some plans.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Preset {
+    Postgres,
+    /// Its file does not set `hz`.
+    Redis,
 }
 
 impl Group {
@@ -76,19 +83,20 @@ impl Group {
             may_fail: host.may_fail,
             program,
             restart: host.restart,
-            is_postgres: matches!(host.service, Some(Service::Postgres)),
+            preset: match host.service {
+                Some(Service::Postgres) => Some(Preset::Postgres),
+                Some(Service::Redis)
+                    if !host.settings.keys().any(|name| name.eq_ignore_ascii_case("hz")) =>
+                {
+                    Some(Preset::Redis)
+                }
+                _ => None,
+            },
         })
     }
 
-    /// This group in a run whose rows are read. The times of commits tell its own rows from the prepared ones.
-    pub(super) fn with_commit_times(&self) -> Cow<'_, Self> {
-        if !self.is_postgres {
-            return Cow::Borrowed(self);
-        }
-        Cow::Owned(Self {
-            program: self.program.clone().arg("-ctrack_commit_timestamp=on"),
-            ..self.clone()
-        })
+    pub(super) fn with_arguments(&self, arguments: &[&str]) -> Self {
+        Self { program: self.program.clone().args(arguments), ..self.clone() }
     }
 
     pub(super) fn add_to(&self, world: &mut World) {

@@ -23,7 +23,7 @@ use super::agents::{self, Agents, Surroundings};
 use super::databases::{self, Databases};
 use super::error::{self, Invalid};
 use super::event_rule::EventRule;
-use super::hosts::{Context, Group};
+use super::hosts::{Context, Group, Preset};
 use super::invariants::AuditedInvariants;
 use super::names::HostNames;
 use super::rules::CommandRule;
@@ -85,6 +85,9 @@ pub(super) struct Work {
     /// Whether a run queries its database servers at the end. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reads_rows: bool,
+    /// Whether Redis wakes twice a second instead of ten times. Earlier releases' plans keep their timing without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    slows_redis: bool,
     /// Whether a test's signed webhooks are delivered again. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     redelivers_webhooks: bool,
@@ -277,6 +280,7 @@ impl ProgramSystem {
                 late_recovery: agents.is_none() || waits_for_jobs,
                 waits_for_jobs,
                 reads_rows: !databases.servers.is_empty(),
+                slows_redis: groups.iter().any(|group| group.preset == Some(Preset::Redis)),
                 redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
@@ -355,10 +359,16 @@ impl System for ProgramSystem {
         }
         self.variables.add_to(world);
         for group in self.groups.iter() {
-            if work.reads_rows {
-                group.with_commit_times().add_to(world);
-            } else {
-                group.add_to(world);
+            match group.preset {
+                // The times of commits tell a run's own rows from the prepared ones.
+                Some(Preset::Postgres) if work.reads_rows => {
+                    group.with_arguments(&["-ctrack_commit_timestamp=on"]).add_to(world);
+                }
+                // Clients such as BullMQ give up on a blocking command that is a whole second late.
+                Some(Preset::Redis) if work.slows_redis => {
+                    group.with_arguments(&["--hz", "2"]).add_to(world)
+                }
+                _ => group.add_to(world),
             }
         }
         if let Some(agents) = &self.agents {
@@ -453,6 +463,7 @@ impl System for ProgramSystem {
             "quiet_us",
             "reads_rows",
             "redelivers_webhooks",
+            "slows_redis",
             "start_time",
             "on_timeout",
             "surveyed",
