@@ -24,7 +24,7 @@ import tempfile
 import tomllib
 from dataclasses import dataclass, replace
 from pathlib import Path
-from statistics import median
+from statistics import geometric_mean, median
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
@@ -241,6 +241,8 @@ def measure_bugs(cases: list[Case], arguments: argparse.Namespace) -> bool:
         everything += found
     runs, cpu_s = [each.runs for each in everything], [each.cpu_s for each in everything]
     row("All", "", *costs(runs)[1:], "", *costs(cpu_s)[1:], "")
+    # The median hides a change that slows a few cases by much.
+    print(f"\nGeometric mean of the runs: {cost(geometric_mean(runs))}")
     return all(each.has_cause for each in everything)
 
 
