@@ -139,7 +139,9 @@ impl Arguments {
     /// Creates the cache of boots for this command.
     #[doc(hidden)]
     pub fn boots(&self) -> Boots {
-        self.resources.boots()
+        let boots = self.resources.boots();
+        // That check does not repeat the references.
+        if self.check_determinism { boots } else { boots.spanning_sweeps() }
     }
 
     /// The number of parallel runs.

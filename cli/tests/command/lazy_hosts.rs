@@ -92,6 +92,11 @@ fn the_next_sweep_replays_the_preparation_until_a_file_changes() {
     // The first run neither reads this file nor changes with it.
     fs::write(project.path().join("late"), "two\n").unwrap();
     assert_eq!(counts(&sweep(), "job"), counts(&cold, "job"));
+
+    // No run reads this one, but a reference might look for it.
+    fs::write(project.path().join("flag"), "").unwrap();
+    assert_eq!(counts(&sweep(), "job"), counts(&cold, "job"));
+    assert_eq!(counts(&sweep(), "job"), counts(&warm, "job"));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use holdover_engine::world::guest::Kernel;
 
 use crate::fingerprint::Hash;
 use crate::image::store::{ImageStore, Starts};
-use crate::lives::{Laziness, Lives, Replays, Ticket};
+use crate::lives::{Laziness, Lives, Replays, RunTicket};
 use crate::sandbox::Sandbox;
 use crate::sources::Sources;
 use crate::supervisor::{Images, Supervisor};
@@ -43,7 +43,7 @@ pub struct BootCache {
     uses_images: bool,
     lives: Arc<Lives>,
     /// Exists in a world whose hosts may be lazy.
-    ticket: Option<Arc<Ticket>>,
+    ticket: Option<Arc<RunTicket>>,
     pub(crate) sources: Sources,
 }
 
@@ -52,7 +52,7 @@ pub struct BootCache {
 #[derive(Clone)]
 pub struct LazyRun {
     cache: BootCache,
-    ticket: Arc<Ticket>,
+    ticket: Arc<RunTicket>,
 }
 
 impl LazyRun {
@@ -105,7 +105,7 @@ impl BootCache {
     /// Prepares a run with lazy hosts.
     pub fn begin_lazy_run(&self, laziness: Laziness, uses_images: bool) -> LazyRun {
         let cache = Self { uses_images, ..self.clone() };
-        LazyRun { cache, ticket: Arc::new(Ticket::new(laziness)) }
+        LazyRun { cache, ticket: Arc::new(RunTicket::new(laziness)) }
     }
 
     /// Adds the recordings of an earlier sweep, if the system is unchanged. `digest` is that of the first run, which must
@@ -124,7 +124,7 @@ impl BootCache {
         self.lives.replays()
     }
 
-    pub(crate) fn lazy_run(&self) -> Option<(Arc<Lives>, Arc<Ticket>)> {
+    pub(crate) fn lazy_run(&self) -> Option<(Arc<Lives>, Arc<RunTicket>)> {
         Some((Arc::clone(&self.lives), self.ticket.clone()?))
     }
 

@@ -311,7 +311,16 @@ impl ProgramHost {
                     let mut booted =
                         Supervisor::boot(kernel, &boot, spare.take(), ledger, self.program.limits)?;
                     if let Some((lives, ticket)) = &lazy_run {
-                        booted.begin_life(kernel, lives, ticket, self.program.stop_signal);
+                        let layout = &boot.layout;
+                        let directory = layout.container.is_none().then_some(&layout.directory);
+                        let paths = layout.mounts.iter().map(|(source, _)| source).chain(directory);
+                        booted.begin_life(
+                            kernel,
+                            lives,
+                            ticket,
+                            self.program.stop_signal,
+                            paths.cloned().collect(),
+                        );
                     }
                     supervisor.insert(booted)
                 }

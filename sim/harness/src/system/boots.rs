@@ -86,6 +86,8 @@ pub struct Boots {
     pub(super) uses_images: bool,
     /// Whether no other run has this one's boot seed, so that its images would only displace useful ones.
     pub(super) is_unshared: bool,
+    /// Whether fault-free runs are taken from earlier sweeps, and kept for later ones.
+    pub(super) spans_sweeps: bool,
     /// Whether runs repeat their seeds, so that images pay off without a boot seed.
     pub(super) repeats_seeds: bool,
     /// Each plan whose failure has recurred without this cache, and the same plan anchored to sites.
@@ -99,9 +101,16 @@ impl Boots {
             cache: BootCache::default(),
             uses_images,
             is_unshared: false,
+            spans_sweeps: false,
             repeats_seeds: false,
             confirmed: Arc::default(),
         }
+    }
+
+    /// Shares fault-free runs with earlier and later sweeps of the same system.
+    #[must_use]
+    pub fn spanning_sweeps(self) -> Self {
+        Self { spans_sweeps: true, ..self }
     }
 
     /// Makes the programs of a world outside the sweep start as they do in its first run.

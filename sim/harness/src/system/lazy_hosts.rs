@@ -59,7 +59,9 @@ impl AnySystem {
     /// Lets lazy hosts use the preparation of an earlier sweep. The first call must come from the first run, whose
     /// digest so far shows whether the system has changed. Later calls do nothing.
     pub(crate) fn load_recordings(&self, digest: &[u8; 32]) {
-        if let Some(boots) = &self.settings.boots {
+        if let Some(boots) = &self.settings.boots
+            && boots.spans_sweeps
+        {
             boots.cache.load_recordings(digest);
         }
     }

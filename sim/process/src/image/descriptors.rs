@@ -139,6 +139,12 @@ impl Builder<'_> {
         if open.is_locked {
             return refuse(format!("it holds a lock on `{name}`"));
         }
+        // SAFETY: the request takes no pointer.
+        if self.origins.log.is_at_work
+            && unsafe { libc::fcntl(open.file.as_raw_fd(), libc::F_GETOWN) } > 0
+        {
+            return refuse(format!("it has set the owner of `{name}`"));
+        }
         self.creator = 0;
         let slot = if flags & (libc::O_ASYNC | libc::O_PATH) != 0 {
             None
@@ -223,6 +229,10 @@ impl Builder<'_> {
         let side = (end.flags() & libc::O_ACCMODE) as usize;
         if let (0, [Some(reader), _]) = (side, self.channels[&inode]) {
             let content = peek(&end.file)?;
+            if self.origins.log.is_at_work && !content.is_empty() {
+                // Their place in the pipe's pages decides how much more it takes.
+                return refuse("it has unread data in a pipe");
+            }
             let arguments = [reader + 1, 0, content.len() as u64];
             self.batch().push_with(libc::SYS_write, &arguments, 1, &content);
         }

@@ -1,7 +1,8 @@
 //! The images of a sweep, within a memory limit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::iter::successors;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::obstacle::Obstacle;
@@ -104,27 +105,33 @@ impl<T> ImageStore<T> {
         image
     }
 
-    /// Adds an image that shares pages with `base`, if there is room for both.
+    /// Adds an image that shares pages with `base`, if that is still stored and there is room for both.
     pub(crate) fn insert_after(
         &self,
-        base: Hash,
+        (base, base_image): (Hash, &Arc<T>),
         key: Hash,
         size_bytes: u64,
         image: T,
     ) -> Option<Arc<T>> {
         let image = Arc::new(image);
         let mut contents = self.lock();
-        contents.note_use(&base);
-        // It may displace what is not in use, but never a boot image, which saves more.
-        while contents.size_bytes() + size_bytes > self.bytes_max {
-            let later = contents.entries.iter().filter(|(_, entry)| entry.base.is_some());
-            let (&least, _) = later.min_by_key(|(_, entry)| entry.priority)?;
-            contents.remove(&least);
-        }
-        contents.remove(&key);
-        if !matches!(contents.entries.get(&base)?.lookup, Lookup::Found(_)) {
+        // It may displace other checkpoints, but neither its own bases nor a boot image, which saves more.
+        let bases: BTreeSet<_> =
+            successors(Some(base), |key| contents.entries.get(key)?.base).collect();
+        let stays = |key: &Hash, entry: &Entry<T>| entry.base.is_none() || bases.contains(key);
+        let staying = contents.entries.iter().filter(|(key, entry)| stays(key, entry));
+        let staying_bytes: u64 = staying.map(|(_, entry)| entry.size_bytes).sum();
+        let has_base = matches!(&contents.entries.get(&base)?.lookup, Lookup::Found(own) if Arc::ptr_eq(own, base_image));
+        if !has_base || staying_bytes + size_bytes > self.bytes_max {
             return None;
         }
+        contents.remove(&key);
+        while contents.size_bytes() + size_bytes > self.bytes_max {
+            let others = contents.entries.iter().filter(|(key, entry)| !stays(key, entry));
+            let (&least, _) = others.min_by_key(|(_, entry)| entry.priority)?;
+            contents.remove(&least);
+        }
+        contents.note_use(&base);
         let lookup = Lookup::Found(Arc::clone(&image));
         let priority = (false, contents.lookups);
         contents.entries.insert(key, Entry { lookup, size_bytes, priority, base: Some(base) });

@@ -1,12 +1,14 @@
 //! The lives of a sweep's preparation, in the cache, for the next sweep of an unchanged system.
 //!
 //! Each sweep makes its first run for real. A system counts as unchanged if that run has the same digest and has read no
-//! new file, and if holdover, the programs' commands and variables, and every file that any run has read are the same.
+//! new file, and if holdover, the programs' commands and variables, every file that any run has read, and everything in the
+//! project's directories are the same. The last covers what programs only look for or list. Outside the project, such a
+//! change goes unnoticed if it affects no first run.
 //!
 //! Lives hold the programs' traffic and output, and so their secrets. A file is therefore encrypted, with a key that
 //! only a run of the same system yields. A keyed hash of the contents detects damage, and selects the ChaCha20 stream.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
@@ -20,11 +22,19 @@ use serde::{Deserialize, Serialize};
 use super::step::Steps;
 use crate::fingerprint::{self, Hash};
 use crate::inputs::Inputs;
+use crate::plan_files;
 use crate::sources::Sources;
 use crate::store::{cache_directory, create_directory};
 
 /// The size of all files. The newest stays in any case.
 const BYTES_MAX: u64 = 512 << 20;
+
+/// A project with more files and directories has no archive, because each sweep would have to examine them all.
+const PROJECT_ENTRIES_MAX: usize = 50_000;
+
+/// Programs use these directories only by reading files, if at all.
+const UNWATCHED: [&str; 5] =
+    [".git", ".pytest_cache", "__pycache__", "node_modules", "site-packages"];
 
 /// Each life with its boot.
 type Lives = Vec<(Hash, Steps)>;
@@ -78,7 +88,7 @@ impl Archive {
         }
     }
 
-    /// Returns `None` if the file is missing, damaged or outdated. Otherwise its inputs join `sources`.
+    /// Returns `None` if the file is missing, damaged or outdated.
     pub(super) fn load(&mut self, sources: &Sources) -> Option<Lives> {
         let path = directory().ok()?.join(&self.name);
         let mut bytes = fs::read(&path).ok()?;
@@ -93,13 +103,45 @@ impl Archive {
         if !sources.paths().iter().all(|path| paths.contains(path)) || !inputs.are_unchanged() {
             return None;
         }
-        for path in &paths {
-            sources.add(path);
-        }
         self.inputs = inputs;
         // This orders evictions. The cache may be read-only.
         let _ = File::open(path).and_then(|file| file.set_modified(SystemTime::now()));
         Some(lives)
+    }
+
+    /// Notes the present state of the project. Returns `None` if it is too large.
+    pub(super) fn watch(&self, project_paths: &BTreeSet<PathBuf>) -> Option<()> {
+        let own = directory().ok()?;
+        // The cache may be in the project, whose listing it would change later.
+        create_directory(&own).ok()?;
+        let cache = own.parent()?.canonicalize().ok()?;
+        let mut pending = Vec::from_iter(project_paths.iter().cloned());
+        let mut watched = BTreeMap::new();
+        while let Some(path) = pending.pop() {
+            let is_directory = fs::symlink_metadata(&path).is_ok_and(|status| status.is_dir());
+            // Build tools mark their output with this file.
+            let is_listed = is_directory
+                && path != cache
+                && UNWATCHED.iter().all(|name| !path.ends_with(name))
+                && !path.join("CACHEDIR.TAG").exists();
+            if is_listed && !watched.contains_key(&path) {
+                let entries =
+                    fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path());
+                pending.extend(entries.filter(|entry| !plan_files::is_omitted(entry, entry)));
+            }
+            watched.insert(path, is_listed);
+            if watched.len() + pending.len() > PROJECT_ENTRIES_MAX {
+                return None;
+            }
+        }
+        for (path, is_listed) in watched {
+            self.inputs.add(&path, is_listed);
+        }
+        Some(())
+    }
+
+    pub(super) fn remove(self) {
+        let _ = directory().and_then(|directory| fs::remove_file(directory.join(self.name)));
     }
 
     pub(super) fn save(&self, lives: Lives, sources: &Sources) -> io::Result<()> {
@@ -107,7 +149,7 @@ impl Archive {
             self.inputs.add(&path, false);
         }
         // This comes second, so that no edit can fall in between unnoticed.
-        if !sources.changed().is_empty() {
+        if !sources.changed().is_empty() || !self.inputs.are_unchanged() {
             return Ok(());
         }
         let contents = Contents { inputs: self.inputs.encode(), lives };

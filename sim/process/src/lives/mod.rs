@@ -7,6 +7,7 @@ mod archive;
 pub(crate) mod step;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -35,6 +36,9 @@ struct Contents {
     /// The boots that have been looked up.
     boots: BTreeSet<Hash>,
     hosts: BTreeMap<String, Replays>,
+    /// The directories and files that their hosts were given.
+    project_paths: BTreeSet<PathBuf>,
+    has_opened_archive: bool,
     archive: Option<Archive>,
     has_unsaved: bool,
 }
@@ -80,13 +84,13 @@ pub enum Laziness {
 }
 
 /// The state that the hosts of one run share.
-pub(crate) struct Ticket {
+pub(crate) struct RunTicket {
     pub(crate) laziness: Laziness,
     pub(crate) has_lapsed: AtomicBool,
     saved_us: AtomicU64,
 }
 
-impl Ticket {
+impl RunTicket {
     pub(crate) fn new(laziness: Laziness) -> Self {
         Self { laziness, has_lapsed: AtomicBool::new(false), saved_us: AtomicU64::new(0) }
     }
@@ -114,9 +118,10 @@ impl Lives {
     }
 
     /// The lives that began with a boot, oldest first, so that runs meet at the same checkpoints.
-    pub(crate) fn of_boot(&self, boot: &Hash) -> Vec<Steps> {
+    pub(crate) fn of_boot(&self, boot: &Hash, project_paths: Vec<PathBuf>) -> Vec<Steps> {
         let mut contents = self.lock();
         contents.boots.insert(*boot);
+        contents.project_paths.extend(project_paths);
         let matching = contents.all.iter().filter(|life| life.boot == *boot);
         matching.map(|life| Arc::clone(&life.steps)).collect()
     }
@@ -124,6 +129,15 @@ impl Lives {
     /// Stores a life, unless a known one covers it. One that `is_lasting` is also for later sweeps.
     pub(crate) fn add(&self, boot: Hash, steps: &[Arc<Step>], is_lasting: bool) {
         self.lock().add(boot, steps, is_lasting);
+    }
+
+    /// Drops the lives of a boot whose program has not repeated one, and all that later sweeps would get.
+    pub(crate) fn forget(&self, boot: &Hash) {
+        let mut contents = self.lock();
+        contents.all.retain(|life| life.boot != *boot);
+        if let Some(archive) = contents.archive.take() {
+            archive.remove();
+        }
     }
 
     pub(crate) fn with_host<T>(&self, host: &str, update: impl FnOnce(&mut Replays) -> T) -> T {
@@ -139,11 +153,14 @@ impl Lives {
     /// Only the first call has an effect.
     pub(crate) fn open_archive(&self, digest: &Hash, sources: &Sources) {
         let mut contents = self.lock();
-        if contents.archive.is_some() || contents.boots.is_empty() {
+        if contents.boots.is_empty() || std::mem::replace(&mut contents.has_opened_archive, true) {
             return;
         }
         let mut archive = Archive::new(digest, &contents.boots);
         let lives = archive.load(sources).unwrap_or_default();
+        if lives.is_empty() && archive.watch(&contents.project_paths).is_none() {
+            return;
+        }
         let had_unsaved = contents.has_unsaved && lives.is_empty();
         for (boot, steps) in &lives {
             contents.add(*boot, steps, true);

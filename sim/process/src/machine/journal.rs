@@ -23,6 +23,9 @@ thread_local! {
 /// The first byte of the one question whose argument may vary: the serial of a thread in a boot image.
 const SHOW_TURN_TAG: u8 = 0;
 
+/// The most that a life records of one step. Adopting a file takes its whole contents.
+const STEP_BYTES_MAX: usize = 16 << 20;
+
 /// Asks an encoded question, and returns the encoded answer.
 pub(crate) type Repeat = fn(&Kernel, &[u8]) -> Vec<u8>;
 
@@ -49,6 +52,8 @@ pub(crate) struct Journal {
     entries: Vec<u8>,
     /// The worst condition after any of them.
     pub(crate) condition: Condition,
+    /// Whether later calls are missing, because they would have exceeded [`STEP_BYTES_MAX`].
+    pub(crate) is_cut: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -155,6 +160,13 @@ impl Layer {
     fn note(self, entry: &Entry<'_>) {
         self.cursor().with_borrow_mut(|cursor| {
             if let Some(cursor) = cursor.as_mut().filter(|cursor| cursor.then == Then::Record) {
+                let size_bytes =
+                    cursor.journal.entries.len() + entry.question.len() + entry.answer.len();
+                if self == Self::Life && size_bytes > STEP_BYTES_MAX {
+                    cursor.journal.is_cut = true;
+                    cursor.then = Then::Pass;
+                    return;
+                }
                 cursor.journal.push(entry);
                 cursor.position = cursor.journal.entries.len();
             }

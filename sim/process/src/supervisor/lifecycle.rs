@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::Supervisor;
-use super::startup::{Checkpoint, Stage};
+use super::startup::{Stage, StageEnd};
 use crate::arch::calls::CLONE_CHILD_ID;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
@@ -106,7 +106,7 @@ impl Supervisor {
     /// Starts the readiness check beside the program. An image cannot hold it, so the start-up ends.
     pub(crate) fn start_probe(&mut self, kernel: &Kernel) -> nix::Result<()> {
         self.disturb_startup(kernel);
-        self.continue_after(kernel, Checkpoint::Final);
+        self.continue_after(kernel, StageEnd::Final);
         let probe = self.machine.tasks.add(self.sandbox.start_probe()?, None, 0)?;
         (self.probe, self.probe_exit) = (Some(probe), None);
         Ok(())

@@ -6,7 +6,7 @@ use holdover_engine::world::guest::Kernel;
 use nix::errno::Errno;
 use rand_core::Rng as _;
 
-use super::startup::{Beginning, Checkpoint};
+use super::startup::{Beginning, StageEnd};
 use super::watchdog::Halt;
 use super::{Supervisor, spin};
 use crate::arch::{CounterRead, counter};
@@ -44,7 +44,7 @@ enum Next {
     Switch,
     CatchUp,
     /// The thread is parked before its call.
-    Checkpoint(Checkpoint),
+    StageEnd(StageEnd),
 }
 
 impl Supervisor {
@@ -56,10 +56,10 @@ impl Supervisor {
         kernel.beat();
         engine::show_turn(kernel, serial);
         let next = self.drive(kernel, &mut thread);
-        if let Ok(Next::Checkpoint(checkpoint)) = next {
+        if let Ok(Next::StageEnd(stage_end)) = next {
             self.machine.tasks.threads.insert(serial, thread);
             let yields = self.is_starting_server();
-            self.pass_checkpoint(kernel, checkpoint, Beginning::InTurnOf(serial));
+            self.end_stage(kernel, stage_end, Beginning::InTurnOf(serial));
             return if yields { ControlFlow::Continue(()) } else { self.take_turn(kernel, serial) };
         }
         if let Err(errno) = next
@@ -96,9 +96,9 @@ impl Supervisor {
                     if thread.tracee.number() == libc::SYS_getcpu {
                         thread.speed_check.count(has_read_clock);
                     }
-                    if let Some(checkpoint) = self.examine_call(kernel, thread) {
+                    if let Some(stage_end) = self.examine_call(kernel, thread) {
                         (thread.state, thread.wait.is_woken) = (State::Parked, true);
-                        return Ok(Next::Checkpoint(checkpoint));
+                        return Ok(Next::StageEnd(stage_end));
                     }
                     self.answer(kernel, thread)?
                 }

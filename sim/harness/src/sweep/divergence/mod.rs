@@ -16,6 +16,7 @@ use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::{Run, run_with};
 use crate::system::AnySystem;
+use crate::system::lazy_hosts::Laziness;
 use crate::world::{Moment, What, World, machine};
 pub(crate) use cause::Clues;
 use origin::{DifferingLine, Recorder, Recording};
@@ -122,21 +123,24 @@ impl fmt::Debug for Printed {
 }
 
 impl Divergence {
-    /// Reruns a plan until two runs differ. The first one uses no boot images.
+    /// Reruns a plan until two runs differ. The first one uses neither boot images nor lazy hosts.
     pub(super) fn locate(
         system: &AnySystem,
         plan: &Plan,
         prepare: impl Fn(&mut World) + Sync,
     ) -> Self {
         let record = |system: &AnySystem| {
-            let recorder = Recorder::default();
-            let run = || {
-                run_with(system, plan, |world| {
-                    recorder.attach(world);
-                    prepare(world);
-                })
-            };
-            machine::on_its_own(run).ok().map(|run| recorder.finish(run))
+            system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
+                let recorder = Recorder::default();
+                let run = || {
+                    run_with(system, plan, |world| {
+                        lazy.attach(world);
+                        recorder.attach(world);
+                        prepare(world);
+                    })
+                };
+                machine::on_its_own(run).ok().map(|run| recorder.finish(run))
+            })
         };
         let first = record(&system.uncached()).and_then(|one| {
             let others = (0..TRIES).filter_map(|_| record(system));
@@ -157,7 +161,7 @@ impl Divergence {
 pub(crate) fn advice(system: &AnySystem) -> Option<String> {
     system.has_restored().then(|| {
         let switch = system.boot_images_switch();
-        format!("Only one of the runs could use boot images; to rule them out, use {switch}")
+        format!("Only one of the runs could use boot images and lazy hosts; to rule them out, use {switch}")
     })
 }
 

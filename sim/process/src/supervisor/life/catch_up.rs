@@ -4,6 +4,8 @@
 //! shared by several runs, so those that take long get a checkpoint for the next one. A checkpoint leaves no trace in
 //! a run, and may therefore depend on real time.
 
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::ExitStatus;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -56,9 +58,8 @@ impl Supervisor {
         let Some(images) = self.images.clone().filter(|_| self.wants_checkpoints) else {
             return Some(0);
         };
-        let mut tried = steps.iter().enumerate().filter(|(_, step)| step.checkpoint.was_tried());
+        let tried = steps.iter().enumerate().filter(|(_, step)| step.checkpoint.was_tried());
         let latest = tried
-            .by_ref()
             .rev()
             .find_map(|(index, step)| Some((index, images.get(&step.checkpoint.key())?)));
         let Some((index, image)) = latest else { return Some(0) };
@@ -122,7 +123,7 @@ impl Supervisor {
         let is_same = Layer::Life.stop().is_some()
             && result == Ok(step.output.wake_at_ns)
             && self.machine.output.lines == step.output.lines
-            && self.exit.is_some() == step.output.exit.is_some()
+            && self.exit.map(ExitStatus::into_raw) == step.output.exit
             && self.machine.failure.is_none();
         self.machine.output.lines.clear();
         self.machine.opened_ports.clear();
@@ -151,6 +152,9 @@ impl Supervisor {
                 replays.is_unrepeatable = true;
             }
         });
+        if life.skipped == 0 {
+            life.lives.forget(&life.boot);
+        }
         life.steps.clear();
         life.skipped = 0;
         self.machine.failure =

@@ -7,6 +7,7 @@
 mod catch_up;
 
 use std::os::unix::process::ExitStatusExt as _;
+use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use holdover_engine::world::guest::Kernel;
 use super::{Images, Supervisor};
 use crate::fingerprint::{self, Hash};
 use crate::lives::step::{Action, CheckpointSlot, Input, Output, Step, Steps};
-use crate::lives::{LIFE_BYTES_MAX, Laziness, Lives, Ticket};
+use crate::lives::{LIFE_BYTES_MAX, Laziness, Lives, RunTicket};
 use crate::machine::disk::Ledger;
 use crate::machine::engine;
 use crate::machine::journal::{self, Condition, Journal, Layer, Then};
@@ -24,7 +25,7 @@ use crate::store::cache_directory;
 
 pub(super) struct Life {
     lives: Arc<Lives>,
-    ticket: Arc<Ticket>,
+    ticket: Arc<RunTicket>,
     host: Arc<str>,
     boot: Hash,
     is_lasting: bool,
@@ -86,13 +87,15 @@ impl Drop for Life {
 }
 
 impl Supervisor {
-    /// Makes a host lazy that has just been powered on, if its state is one that other runs can share.
+    /// Makes a host lazy that has just been powered on, if its state is one that other runs can share. `project_paths`
+    /// are the real directories and files that it was given.
     pub(crate) fn begin_life(
         &mut self,
         kernel: &Kernel,
         lives: &Arc<Lives>,
-        ticket: &Arc<Ticket>,
+        ticket: &Arc<RunTicket>,
         stop_signal: i32,
+        project_paths: Vec<PathBuf>,
     ) {
         let machine = &self.machine;
         let host = kernel.host_name();
@@ -111,7 +114,7 @@ impl Supervisor {
         );
         let boot =
             fingerprint::of_parts([&self.sandbox.identity, format!("{inputs:?}").as_bytes()]);
-        let mut candidates = lives.of_boot(&boot);
+        let mut candidates = lives.of_boot(&boot, project_paths);
         if ticket.laziness == Laziness::Recorded {
             candidates.clear();
         }
@@ -182,7 +185,7 @@ impl Supervisor {
         given: Journal,
     ) -> nix::Result<Option<u64>> {
         let began = Instant::now();
-        let is_free = self.is_starting() || input.action == Action::Start;
+        let is_starting = self.is_starting() || input.action == Action::Start;
         Layer::Life.catch_up(given, input.condition, Then::Record);
         let result = self.perform(kernel, &input);
         let Some(journal) = Layer::Life.stop() else {
@@ -194,13 +197,14 @@ impl Supervisor {
         // A signal may have come from outside the simulation.
         let is_repeatable = self.machine.failure.is_none()
             && self.exit.is_none_or(|status| status.signal().is_none())
+            && !journal.is_cut
             && journal.condition.max(input.condition) != Condition::PartlyFrozen;
-        if is_repeatable && life.size_bytes < LIFE_BYTES_MAX {
+        if is_repeatable && life.size_bytes + journal.size_bytes() < LIFE_BYTES_MAX {
             let signal = life.checked_signal.filter(|_| input.action != Action::Start);
             let output = self.observe(wake_at_ns, signal);
             let ledger = self.ledger();
             let ledger = (*ledger != life.ledger).then(|| Box::new(ledger.into_owned()));
-            let cost = if is_free { Duration::ZERO } else { began.elapsed() };
+            let cost = if is_starting { Duration::ZERO } else { began.elapsed() };
             let checkpoint = CheckpointSlot::default();
             life.push(Arc::new(Step { input, journal, output, ledger, cost, checkpoint }));
             self.life = Some(life);

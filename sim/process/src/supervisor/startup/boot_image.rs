@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32};
 use holdover_engine::world::guest::Clocks;
 
 use super::snapshot::Snapshot;
-use super::{Beginning, Checkpoint};
+use super::{Beginning, StageEnd};
 use crate::fingerprint::Hash;
 use crate::image::Obstacle;
 use crate::image::store::ImageStore;
@@ -24,7 +24,7 @@ pub(crate) struct BootImage {
     /// The snapshot ends the last turn. The image of a program at work has none, because its life has them.
     pub(super) turns: Vec<Turn>,
     pub(super) snapshot: Snapshot,
-    pub(super) checkpoint: Checkpoint,
+    pub(super) stage_end: StageEnd,
     /// The serial of a thread counts from the root.
     pub(super) rest: Beginning,
     pub(super) lookups: Option<Lookups>,
@@ -76,12 +76,12 @@ impl BootImage {
     pub(super) fn new(
         turns: Vec<Turn>,
         snapshot: Snapshot,
-        checkpoint: Checkpoint,
+        stage_end: StageEnd,
         rest: Beginning,
     ) -> Self {
         let was_restored = AtomicBool::new(false);
         let misses = AtomicU32::new(0);
-        Self { turns, snapshot, checkpoint, rest, lookups: None, was_restored, misses }
+        Self { turns, snapshot, stage_end, rest, lookups: None, was_restored, misses }
     }
 
     pub(super) fn size_bytes(&self) -> u64 {

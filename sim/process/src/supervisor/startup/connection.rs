@@ -11,7 +11,7 @@ use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use super::{Beginning, Checkpoint, Stage, Startup, Supervisor};
+use super::{Beginning, Stage, StageEnd, Startup, Supervisor};
 use crate::image::fork_sibling;
 use crate::machine::engine;
 use crate::machine::journal::Layer;
@@ -131,14 +131,14 @@ impl Supervisor {
                 || !tasks.processes.contains_key(&root)
                 || has_left_block
             {
-                self.continue_after(kernel, Checkpoint::Final);
+                self.continue_after(kernel, StageEnd::Final);
             } else if let Some(chosen) = self.choose(kernel) {
                 let _ = self.take_turn(kernel, chosen);
             } else if let Some(until_ns) = self.end_of_delay_ns() {
                 let clock = &mut self.machine.clock;
                 clock.resume_at(until_ns, clock.busy_ns);
             } else {
-                self.pass_checkpoint(kernel, Checkpoint::Final, Beginning::Over(None));
+                self.end_stage(kernel, StageEnd::Final, Beginning::Over(None));
             }
         }
     }

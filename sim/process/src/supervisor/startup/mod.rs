@@ -1,13 +1,13 @@
 //! The extent of a program's start-up, during which a boot seed decides its random values.
 //!
-//! Everything in this file happens with and without boot images, so saved plans depend on it. A *checkpoint*
-//! is a place at which an image can be taken.
+//! Everything in this file happens with and without boot images, so saved plans depend on it. An image can be taken
+//! at the end of a *stage*.
 
 mod boot_image;
+mod checkpoint;
 mod choice;
 mod connection;
 mod descent;
-mod later;
 mod recording;
 mod replay;
 mod snapshot;
@@ -80,13 +80,13 @@ enum Mode {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Checkpoint {
+pub(super) enum StageEnd {
     /// The end of the early stage. Its image serves if the final one is refused or outdated.
     Interim,
     Final,
 }
 
-/// The way in which a turn goes on after [`Supervisor::begin_turn`] or a checkpoint.
+/// The way in which a turn goes on after [`Supervisor::begin_turn`] or the end of a stage.
 #[derive(Clone, Copy)]
 pub(super) enum Beginning {
     Live,
@@ -125,12 +125,12 @@ impl Supervisor {
             matters.then_some(Startup { stage, root, ends_by_ns, ports: Vec::new(), mode });
     }
 
-    /// The checkpoint before the call at which the thread has stopped, if there is one.
+    /// The end of a stage before the call at which the thread has stopped, if there is one.
     pub(super) fn examine_call(
         &mut self,
         kernel: &Kernel,
         thread: &mut Thread,
-    ) -> Option<Checkpoint> {
+    ) -> Option<StageEnd> {
         let Startup { stage, root, ends_by_ns, .. } = *self.startup.as_ref()?;
         // A listing never ends a start-up, even an overdue one.
         if thread.tracee.number() == libc::SYS_getdents64 {
@@ -141,7 +141,7 @@ impl Supervisor {
             self.machine.synchronize(kernel);
         }
         if self.machine.clock.now_ns() >= ends_by_ns {
-            return Some(Checkpoint::Final);
+            return Some(StageEnd::Final);
         }
         let is_root = thread.process == root;
         let call = Call::new(&mut self.machine, thread, kernel);
@@ -150,9 +150,9 @@ impl Supervisor {
             Stage::Unseeded | Stage::Short | Stage::Early if is_short() => None,
             Stage::Connection { relay } if is_short() && !uses_streams(&call, relay) => None,
             Stage::Early | Stage::Late if continues_long_startup(&call, is_root) => {
-                (stage == Stage::Early).then_some(Checkpoint::Interim)
+                (stage == Stage::Early).then_some(StageEnd::Interim)
             }
-            _ => Some(Checkpoint::Final),
+            _ => Some(StageEnd::Final),
         }
     }
 
@@ -176,26 +176,21 @@ impl Supervisor {
             if self.exit.is_some() || machine.failure.is_some() {
                 machine.opened_ports.append(ports);
             } else if wake_at_ns.is_none_or(|wake_ns| wake_ns > now_ns && wake_ns >= until_ns) {
-                self.pass_checkpoint(kernel, Checkpoint::Final, Beginning::Over(wake_at_ns));
+                self.end_stage(kernel, StageEnd::Final, Beginning::Over(wake_at_ns));
             }
         }
         self.record_turn(wake_at_ns);
     }
 
     /// All threads must be in the host's table. `rest` says how the turn goes on.
-    pub(super) fn pass_checkpoint(
-        &mut self,
-        kernel: &Kernel,
-        checkpoint: Checkpoint,
-        rest: Beginning,
-    ) {
+    pub(super) fn end_stage(&mut self, kernel: &Kernel, stage_end: StageEnd, rest: Beginning) {
         let Some(Startup { stage, root, .. }) = self.startup else { return };
         let current = if let Beginning::InTurnOf(thread) = rest { Some(thread) } else { None };
         if stage != Stage::Unseeded || self.recording().is_some() {
             let subject = self.prepare_subject(stage, root, current);
-            self.take_image(subject, checkpoint, rest);
+            self.take_image(subject, stage_end, rest);
         }
-        self.continue_after(kernel, checkpoint);
+        self.continue_after(kernel, stage_end);
     }
 
     /// With a boot seed, this is part of every start-up, so that a restored one is no different.
@@ -219,13 +214,13 @@ impl Supervisor {
         Ok(subject)
     }
 
-    /// After the final checkpoint, the run's own seed decides.
-    pub(super) fn continue_after(&mut self, kernel: &Kernel, checkpoint: Checkpoint) {
+    /// After the last stage, the run's own seed decides.
+    pub(super) fn continue_after(&mut self, kernel: &Kernel, stage_end: StageEnd) {
         self.machine.allows_probe_socket = false;
         if let Err(errno) = probe_socket::attach(&mut self.machine, kernel) {
             self.fail_to_trace(errno);
         }
-        if let Some(mut ended) = self.startup.take_if(|_| checkpoint == Checkpoint::Final) {
+        if let Some(mut ended) = self.startup.take_if(|_| stage_end == StageEnd::Final) {
             if !self.has_lasting_descent() {
                 self.end_descent();
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use holdover_engine::world::guest::Clocks;
 
 use super::boot_image::{BootImage, Slot, Turn};
-use super::{Beginning, Checkpoint, Mode, Supervisor};
+use super::{Beginning, Mode, StageEnd, Supervisor};
 use crate::fingerprint::Hash;
 use crate::image::{Obstacle, Subject, refuse};
 use crate::machine::disk::Ledger;
@@ -132,7 +132,7 @@ impl Supervisor {
     pub(super) fn take_image(
         &mut self,
         subject: Result<Subject, Obstacle>,
-        checkpoint: Checkpoint,
+        stage_end: StageEnd,
         rest: Beginning,
     ) {
         let Some(mut recording) = self.take_recording() else { return };
@@ -140,14 +140,14 @@ impl Supervisor {
         let calls = turn.journal.clone();
         if calls.condition == Condition::Running {
             let image = subject
-                .and_then(|subject| self.complete(&subject, &recording, turn, (checkpoint, rest)));
-            if checkpoint == Checkpoint::Interim && recording.last.is_some() {
+                .and_then(|subject| self.complete(&subject, &recording, turn, (stage_end, rest)));
+            if stage_end == StageEnd::Interim && recording.last.is_some() {
                 recording.fallback = recording.interim.take().map(|slot| (slot, image));
                 Layer::Startup.record(calls);
                 return self.continue_recording(recording);
             }
             if let Some((key, image)) = recording.finish(image)
-                && checkpoint == Checkpoint::Final
+                && stage_end == StageEnd::Final
                 && self.outlives_startup(recording.root)
             {
                 return self.continue_descent(key, image);
@@ -161,7 +161,7 @@ impl Supervisor {
         subject: &Subject,
         recording: &Recording,
         turn: Turn,
-        (checkpoint, rest): (Checkpoint, Beginning),
+        (stage_end, rest): (StageEnd, Beginning),
     ) -> Result<BootImage, Obstacle> {
         let turns: Vec<_> = recording.turns.iter().cloned().chain([turn]).collect();
         let lookups = self.machine.startup_log.as_ref().and_then(|log| log.lookups.clone());
@@ -171,7 +171,7 @@ impl Supervisor {
         let bytes_max = self.images.as_ref().map_or(0, |images| images.bytes_max());
         let snapshot = self.capture(subject, bytes_max)?;
         let rest = rest.map(|thread| thread - recording.root);
-        let image = BootImage { lookups, ..BootImage::new(turns, snapshot, checkpoint, rest) };
+        let image = BootImage { lookups, ..BootImage::new(turns, snapshot, stage_end, rest) };
         if image.size_bytes() > bytes_max {
             return refuse(format!(
                 "its {} MiB exceed the limit for images",

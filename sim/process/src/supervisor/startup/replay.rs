@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use holdover_engine::world::guest::Kernel;
 
 use super::boot_image::{BootImage, Slot, Turn};
-use super::{Beginning, Checkpoint, Mode, Stage, Startup, Supervisor};
+use super::{Beginning, Mode, Stage, StageEnd, Startup, Supervisor};
 use crate::image::Obstacle;
 use crate::machine::disk::Ledger;
 use crate::machine::engine;
@@ -130,7 +130,7 @@ impl Supervisor {
     ) -> Option<Beginning> {
         let Startup { root, stage, .. } = *self.startup.as_ref()?;
         let visible_id = self.machine.tasks.last_visible_id;
-        if image.checkpoint == Checkpoint::Final
+        if image.stage_end == StageEnd::Final
             && self.outlives_startup(root)
             && let Ok(streams) = self.streams(root)
         {
@@ -154,7 +154,7 @@ impl Supervisor {
         image.was_restored.store(true, Relaxed);
         self.machine.disk.ledger.add(last.ledger.as_ref());
         self.startup.as_mut()?.mode = Mode::Unrecorded;
-        self.continue_after(kernel, image.checkpoint);
+        self.continue_after(kernel, image.stage_end);
         Some(image.rest.map(|thread| root + thread))
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use holdover_engine::world::guest::Clocks;
 
 use super::boot_image::BootImage;
-use super::{Beginning, Checkpoint, Supervisor};
+use super::{Beginning, StageEnd, Supervisor};
 use crate::fingerprint::Hash;
 use crate::image::{Obstacle, Subject, refuse};
 use crate::machine::task::Serial;
@@ -49,12 +49,13 @@ impl Supervisor {
     pub(in crate::supervisor) fn take_checkpoint(&mut self, key: Hash) -> Result<(), Obstacle> {
         let images = self.images.clone().expect("the program has had an image");
         let latest = self.descent.as_ref().and_then(|descent| descent.latest_image.as_ref());
-        let (base, _) = *latest.expect("a checkpoint may be taken");
+        let (base_key, base) = latest.cloned().expect("a checkpoint may be taken");
         let subject = Subject::new(&self.machine.tasks, FIRST)?;
         subject.check_idle(&self.machine.tasks)?;
         let snapshot = self.capture(&subject, images.bytes_max())?;
-        let image = BootImage::new(Vec::new(), snapshot, Checkpoint::Final, Beginning::Over(None));
-        let Some(image) = images.insert_after(base, key, image.size_bytes(), image) else {
+        let image = BootImage::new(Vec::new(), snapshot, StageEnd::Final, Beginning::Over(None));
+        let Some(image) = images.insert_after((base_key, &base), key, image.size_bytes(), image)
+        else {
             self.end_descent();
             return refuse("the limit for images leaves no room");
         };
