@@ -10,7 +10,7 @@ use holdover_engine::world::guest::{Kernel, Need};
 use holdover_engine::world::nanoseconds;
 
 use super::Supervisor;
-use super::startup::Checkpoint;
+use super::startup::StageEnd;
 use crate::failure::Failure;
 use crate::machine::clock::SECOND_NS;
 use crate::machine::stand_in::StandIns;
@@ -57,7 +57,7 @@ impl Supervisor {
             (self.machine.stand_ins, self.machine.timers) = (StandIns::new()?, Timers::default());
             self.machine.probe_socket = None;
         }
-        self.continue_after(kernel, Checkpoint::Final);
+        self.continue_after(kernel, StageEnd::Final);
         self.lift_limits();
         let (tracee, ends) = self.sandbox.start_command()?;
         let tasks = &mut self.machine.tasks;
