@@ -245,6 +245,7 @@ fn a_secret_is_in_no_output_and_replay_takes_it_again() {
         run_with_key(folder, &format!("mcp {flags} {server}"), 1)
     };
     let report = sweep(&format!("--env API_KEY={SECRET} --html a.html --junit a.xml"));
+    let report = report.replace('\n', " ");
     assert!(
         report.contains("has order \"agent-9-9/<env:API_KEY>\"") && report.contains("debug=1"),
         "{report}"

@@ -304,28 +304,20 @@ impl ProgramHost {
         self.cache = cache.map(|cache| (cache, boot.identity));
         let started = self.tracer.insert(tracer).run(|Station { supervisor, spare }| {
             self.meter.start(&self.program, supervisor.as_ref());
-            let supervisor = match supervisor {
-                Some(supervisor) => supervisor,
-                None => {
-                    let ledger = std::mem::take(&mut self.ledger);
-                    let mut booted =
-                        Supervisor::boot(kernel, &boot, spare.take(), ledger, self.program.limits)?;
-                    if let Some((lives, ticket)) = &lazy_run {
-                        let layout = &boot.layout;
-                        let directory = layout.container.is_none().then_some(&layout.directory);
-                        let paths = layout.mounts.iter().map(|(source, _)| source).chain(directory);
-                        booted.begin_life(
-                            kernel,
-                            lives,
-                            ticket,
-                            self.program.stop_signal,
-                            paths.cloned().collect(),
-                        );
-                    }
-                    supervisor.insert(booted)
-                }
-            };
-            start(supervisor, images)
+            if let Some(supervisor) = supervisor {
+                return start(supervisor, images);
+            }
+            let ledger = std::mem::take(&mut self.ledger);
+            let mut booted =
+                Supervisor::boot(kernel, &boot, spare.take(), ledger, self.program.limits)?;
+            if let Some((lives, ticket)) = &lazy_run {
+                let layout = &boot.layout;
+                let directory = layout.container.is_none().then_some(&layout.directory);
+                let paths = layout.mounts.iter().map(|(source, _)| source).chain(directory);
+                let paths = paths.cloned().collect();
+                booted.begin_life(kernel, lives, ticket, self.program.stop_signal, paths);
+            }
+            start(supervisor.insert(booted), images)
         });
         started.map_err(advise)
     }

@@ -140,9 +140,8 @@ impl Builder<'_> {
             return refuse(format!("it holds a lock on `{name}`"));
         }
         // SAFETY: the request takes no pointer.
-        if self.origins.log.is_at_work
-            && unsafe { libc::fcntl(open.file.as_raw_fd(), libc::F_GETOWN) } > 0
-        {
+        let owner = unsafe { libc::fcntl(open.file.as_raw_fd(), libc::F_GETOWN) };
+        if self.origins.log.is_at_work && owner > 0 {
             return refuse(format!("it has set the owner of `{name}`"));
         }
         self.creator = 0;

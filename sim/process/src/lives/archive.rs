@@ -6,7 +6,7 @@
 //! change goes unnoticed if it affects no first run.
 //!
 //! Lives hold the programs' traffic and output, and so their secrets. A file is therefore encrypted, with a key that
-//! only a run of the same system yields. A keyed hash of the contents detects damage, and selects the ChaCha20 stream.
+//! only a run of the same system yields. A keyed hash of the contents detects damage, and selects the cipher's stream.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -115,7 +115,7 @@ impl Archive {
         // The cache may be in the project, whose listing it would change later.
         create_directory(&own).ok()?;
         let cache = own.parent()?.canonicalize().ok()?;
-        let mut pending = Vec::from_iter(project_paths.iter().cloned());
+        let mut pending: Vec<_> = project_paths.iter().cloned().collect();
         let mut watched = BTreeMap::new();
         while let Some(path) = pending.pop() {
             let is_directory = fs::symlink_metadata(&path).is_ok_and(|status| status.is_dir());

@@ -194,7 +194,8 @@ impl Contents {
         }
         self.has_unsaved |= is_lasting;
         self.all.retain(|life| {
-            life.boot != boot || life.priority.0 > is_lasting || !starts_with(steps, &life.steps)
+            let lasts_longer = life.priority.0 && !is_lasting;
+            life.boot != boot || lasts_longer || !starts_with(steps, &life.steps)
         });
         let size_bytes = steps.iter().map(|step| step.size_bytes()).sum();
         let priority = (is_lasting, self.uses);

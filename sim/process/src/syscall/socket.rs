@@ -175,7 +175,12 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
             name_length,
         )?,
         _ => {
-            address::write(memory, Some(&engine::peer_address(kernel, socket)?), name, name_length)?
+            address::write(
+                memory,
+                Some(&engine::peer_address(kernel, socket)?),
+                name,
+                name_length,
+            )?;
         }
     }
     SUCCESS
