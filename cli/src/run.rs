@@ -124,8 +124,8 @@ fn execute(
     let _ = sender.send(Message::Report(once::verdict(system, &result, &again, page)));
     if let Some(finding) = result.shown.run.finding.as_ref().filter(|_| annotation::are_wanted()) {
         let file = file.as_ref().ok().cloned().flatten();
-        let came = Came::Failed { why: finding.explanation(), text: String::new(), file };
-        let case = Case::new(&format!("{}.rules", system.name()), finding.class(), "", came);
+        let ending = Came::Failed { why: finding.explanation(), text: String::new(), file };
+        let case = Case::new(&format!("{}.rules", system.name()), finding.class(), "", ending);
         let _ = sender.send(Message::Job(JobReport::of_run(system, &result.shown, &case)));
     }
     file?;

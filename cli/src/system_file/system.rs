@@ -366,7 +366,7 @@ impl System for ProgramSystem {
                 }
                 // Clients such as BullMQ give up on a blocking command that is a whole second late.
                 Some(Preset::Redis) if work.slows_redis => {
-                    group.with_arguments(&["--hz", "2"]).add_to(world)
+                    group.with_arguments(&["--hz", "2"]).add_to(world);
                 }
                 _ => group.add_to(world),
             }

@@ -301,7 +301,7 @@ pub(super) fn prepared(
     })?;
     let has_background_jobs = system.has_background_jobs(&plan.work);
     let wall = began.elapsed() + lazy.saved_time();
-    let census = Census { wall, has_background_jobs, ..census.unwrap_or_default() };
+    let census = Census { has_background_jobs, wall, ..census.unwrap_or_default() };
     let census = census.after(&run);
     Ok((run, census))
 }

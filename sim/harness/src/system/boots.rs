@@ -81,6 +81,7 @@ impl Default for RunSettings {
 /// The sandboxes and boot images of one sweep. Clones share them.
 #[doc(hidden)]
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct Boots {
     pub(super) cache: BootCache,
     pub(super) uses_images: bool,

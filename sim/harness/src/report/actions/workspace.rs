@@ -58,7 +58,7 @@ impl Workspace {
                 match entry.file_type() {
                     Ok(kind) if kind.is_dir() && !is_generated => directories.push(entry.path()),
                     Ok(kind) if kind.is_file() && file.file_name() == Some(&name) => {
-                        found.push(entry.path())
+                        found.push(entry.path());
                     }
                     _ => {}
                 }

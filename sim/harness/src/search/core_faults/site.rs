@@ -76,6 +76,7 @@ pub(in crate::search) enum Position {
 }
 
 /// One occurrence of a site.
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub(in crate::search) struct Occurrence<'a> {
     /// The run that it is from.
     pub(super) census: &'a Census,
