@@ -47,7 +47,7 @@ pub(super) const PER_OTHER_CELL: u64 = 4;
 const ROLLOUT_CELLS: u64 = 12;
 
 /// After this many core faults, one in [`UNTRIED_ONE_IN`] is the best of a kind that has had no run yet.
-const RANKED_CELLS: usize = 10;
+const RANKED_CELLS: usize = 15;
 const UNTRIED_ONE_IN: usize = 3;
 
 /// The size of a system's list of core faults.
