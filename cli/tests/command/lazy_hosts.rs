@@ -100,6 +100,16 @@ fn the_next_sweep_replays_the_preparation_until_a_file_changes() {
 }
 
 #[test]
+fn a_host_that_runs_in_the_root_directory_does_not_prevent_the_cache() {
+    // So does every service.
+    let system = "clients.job.command = ['sh', '-c', 'sleep 1; echo event=done']
+        hosts.idle = { command = ['sleep', 'infinity'], cwd = '/' }";
+    let project = project(system, &[]);
+    let report = sweep(project.path(), "--seeds 1");
+    assert_eq!(fs::read_dir(project.path().join("cache/runs")).unwrap().count(), 1, "{report}");
+}
+
+#[test]
 #[cfg(target_arch = "x86_64")]
 fn a_program_that_does_not_repeat_its_recording_runs_again_for_real() {
     // No simulation reaches an `rdrand` that a program writes into its own memory.

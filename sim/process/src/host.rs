@@ -312,7 +312,9 @@ impl ProgramHost {
                 Supervisor::boot(kernel, &boot, spare.take(), ledger, self.program.limits)?;
             if let Some((lives, ticket)) = &lazy_run {
                 let layout = &boot.layout;
-                let directory = layout.container.is_none().then_some(&layout.directory);
+                // Services run in the root directory, which is no project.
+                let is_project = layout.container.is_none() && layout.directory.parent().is_some();
+                let directory = is_project.then_some(&layout.directory);
                 let paths = layout.mounts.iter().map(|(source, _)| source).chain(directory);
                 let paths = paths.cloned().collect();
                 booted.begin_life(kernel, lives, ticket, self.program.stop_signal, paths);
