@@ -91,6 +91,19 @@ pub enum ProxyFaultKind {
     SavedError,
 }
 
+/// A [`ProxyFaultKind`] in which the faults of one request are one variant, because their table describes them.
+#[derive(Clone, Copy)]
+enum Mechanism {
+    Request(RequestFault),
+    ForgetConnection,
+    ConcurrentRequest,
+    RetryRequest,
+    Race(u16),
+    SavedError,
+    QuietPeriod(u16),
+    ReplicaLag(u16),
+}
+
 impl ProxyFaultKind {
     /// Every kind, with a typical status or length.
     pub const ALL: &'static [Self] = &[
@@ -124,28 +137,34 @@ impl ProxyFaultKind {
     /// Its entry in the table of request faults. `None` if no relay rewrites a request for it.
     #[doc(hidden)]
     pub fn request_fault(self) -> Option<RequestFault> {
+        if let Mechanism::Request(fault) = self.mechanism() { Some(fault) } else { None }
+    }
+
+    fn mechanism(self) -> Mechanism {
         match self {
-            Self::HttpErrorBefore(status) => Some(RequestFault::Reject(status)),
-            Self::HttpErrorAfter(status) => Some(RequestFault::Replace(status)),
-            Self::DuplicateRequest => Some(RequestFault::Duplicate),
-            Self::Outage(outage) => Some(RequestFault::Outage(outage)),
-            Self::CutResponse => Some(RequestFault::Cut),
-            Self::EndStream(events) => Some(RequestFault::EndStream(events)),
-            Self::SqlDeadlock => Some(RequestFault::Refuse(StoreError::Deadlock)),
+            Self::HttpErrorBefore(status) => Mechanism::Request(RequestFault::Reject(status)),
+            Self::HttpErrorAfter(status) => Mechanism::Request(RequestFault::Replace(status)),
+            Self::DuplicateRequest => Mechanism::Request(RequestFault::Duplicate),
+            Self::Outage(outage) => Mechanism::Request(RequestFault::Outage(outage)),
+            Self::CutResponse => Mechanism::Request(RequestFault::Cut),
+            Self::EndStream(events) => Mechanism::Request(RequestFault::EndStream(events)),
+            Self::SqlDeadlock => Mechanism::Request(RequestFault::Refuse(StoreError::Deadlock)),
             Self::SqlSerializationFailure => {
-                Some(RequestFault::Refuse(StoreError::SerializationFailure))
+                Mechanism::Request(RequestFault::Refuse(StoreError::SerializationFailure))
             }
-            Self::SqlShutdown => Some(RequestFault::Refuse(StoreError::Shutdown)),
-            Self::SqlLockTimeout => Some(RequestFault::Refuse(StoreError::LockTimeout)),
-            Self::RedisLoading => Some(RequestFault::Refuse(StoreError::Loading)),
-            Self::RedisReadOnly => Some(RequestFault::Refuse(StoreError::ReadOnly)),
-            Self::ForgetConnection
-            | Self::ConcurrentRequest
-            | Self::RetryRequest
-            | Self::Race(_)
-            | Self::SavedError
-            | Self::QuietPeriod(_)
-            | Self::ReplicaLag(_) => None,
+            Self::SqlShutdown => Mechanism::Request(RequestFault::Refuse(StoreError::Shutdown)),
+            Self::SqlLockTimeout => {
+                Mechanism::Request(RequestFault::Refuse(StoreError::LockTimeout))
+            }
+            Self::RedisLoading => Mechanism::Request(RequestFault::Refuse(StoreError::Loading)),
+            Self::RedisReadOnly => Mechanism::Request(RequestFault::Refuse(StoreError::ReadOnly)),
+            Self::ForgetConnection => Mechanism::ForgetConnection,
+            Self::ConcurrentRequest => Mechanism::ConcurrentRequest,
+            Self::RetryRequest => Mechanism::RetryRequest,
+            Self::Race(rival) => Mechanism::Race(rival),
+            Self::SavedError => Mechanism::SavedError,
+            Self::QuietPeriod(minutes) => Mechanism::QuietPeriod(minutes),
+            Self::ReplicaLag(seconds) => Mechanism::ReplicaLag(seconds),
         }
     }
 
@@ -179,36 +198,38 @@ impl ProxyFaultKind {
 
     /// The kinds of which this is a special case. A fault model that excludes one also excludes this.
     pub fn general_kinds(self) -> &'static [FaultKind] {
-        if let Self::Outage(outage) = self {
-            // A system that is never partitioned may assume that a few retries get through.
-            let kinds = &[FaultKind::LoseResponse, FaultKind::LoseRequest, FaultKind::Partition];
-            return if outage.kind.delivers_first() { kinds } else { &kinds[1..] };
-        }
-        match self.request_fault().map(RequestFault::harm) {
-            Some(Harm::LostRequest) => &[FaultKind::LoseRequest],
-            Some(Harm::LostResponse) => &[FaultKind::LoseResponse],
-            Some(Harm::Redelivery) => &[FaultKind::Redeliver],
-            None => match self {
-                Self::ConcurrentRequest | Self::RetryRequest => &[FaultKind::Redeliver],
-                Self::Race(_) => &[FaultKind::Late],
-                Self::SavedError => &[FaultKind::LoseResponse],
-                Self::QuietPeriod(_) => &[FaultKind::Freeze],
-                Self::ReplicaLag(_) => &[FaultKind::Delay],
-                _ => &[FaultKind::Reset, FaultKind::Partition],
+        match self.mechanism() {
+            Mechanism::Request(RequestFault::Outage(outage)) => {
+                // A system that is never partitioned may assume that a few retries get through.
+                let kinds =
+                    &[FaultKind::LoseResponse, FaultKind::LoseRequest, FaultKind::Partition];
+                if outage.kind.delivers_first() { kinds } else { &kinds[1..] }
+            }
+            Mechanism::Request(fault) => match fault.harm() {
+                Harm::LostRequest => &[FaultKind::LoseRequest],
+                Harm::LostResponse => &[FaultKind::LoseResponse],
+                Harm::Redelivery => &[FaultKind::Redeliver],
             },
+            Mechanism::ForgetConnection => &[FaultKind::Reset, FaultKind::Partition],
+            Mechanism::ConcurrentRequest | Mechanism::RetryRequest => &[FaultKind::Redeliver],
+            Mechanism::Race(_) => &[FaultKind::Late],
+            Mechanism::SavedError => &[FaultKind::LoseResponse],
+            Mechanism::QuietPeriod(_) => &[FaultKind::Freeze],
+            Mechanism::ReplicaLag(_) => &[FaultKind::Delay],
         }
     }
 
     /// The name in system files and reports, such as `http-error-after`.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::ConcurrentRequest => "concurrent-request",
-            Self::RetryRequest => "retry-request",
-            Self::Race(_) => "race",
-            Self::SavedError => "saved-error",
-            Self::QuietPeriod(_) => "quiet-period",
-            Self::ReplicaLag(_) => "replica-lag",
-            _ => self.request_fault().map_or("forget-connection", RequestFault::name),
+        match self.mechanism() {
+            Mechanism::Request(fault) => fault.name(),
+            Mechanism::ForgetConnection => "forget-connection",
+            Mechanism::ConcurrentRequest => "concurrent-request",
+            Mechanism::RetryRequest => "retry-request",
+            Mechanism::Race(_) => "race",
+            Mechanism::SavedError => "saved-error",
+            Mechanism::QuietPeriod(_) => "quiet-period",
+            Mechanism::ReplicaLag(_) => "replica-lag",
         }
     }
 
@@ -292,31 +313,31 @@ impl ProxyFault {
     /// See [`Fault::past`].
     pub(super) fn past(&self) -> String {
         let Self { from, to, kind } = self;
-        match kind.request_fault() {
-            Some(fault) => fault.past(from, to),
-            None => match kind {
-                ProxyFaultKind::ConcurrentRequest => {
-                    format!("the request from {from} to {to} was sent twice at once")
-                }
-                ProxyFaultKind::RetryRequest => {
-                    format!("a proxy kept the request from {from} to {to} for a second delivery")
-                }
-                ProxyFaultKind::Race(_) => {
-                    format!("other work raced the request from {from} to {to}")
-                }
-                ProxyFaultKind::SavedError => {
-                    format!(
-                        "{to} processed the request from {from}, but responded with HTTP 500 and saved that under its key"
-                    )
-                }
-                ProxyFaultKind::QuietPeriod(minutes) => {
-                    format!("{from} fell quiet for {minutes} min")
-                }
-                ProxyFaultKind::ReplicaLag(seconds) => {
-                    format!("{from} lagged behind {to} for {seconds} s")
-                }
-                _ => format!("the connection from {from} to {to} was dropped without notice"),
-            },
+        match kind.mechanism() {
+            Mechanism::Request(fault) => fault.past(from, to),
+            Mechanism::ConcurrentRequest => {
+                format!("the request from {from} to {to} was sent twice at once")
+            }
+            Mechanism::RetryRequest => {
+                format!("a proxy kept the request from {from} to {to} for a second delivery")
+            }
+            Mechanism::Race(_) => {
+                format!("other work raced the request from {from} to {to}")
+            }
+            Mechanism::SavedError => {
+                format!(
+                    "{to} processed the request from {from}, but responded with HTTP 500 and saved that under its key"
+                )
+            }
+            Mechanism::QuietPeriod(minutes) => {
+                format!("{from} fell quiet for {minutes} min")
+            }
+            Mechanism::ReplicaLag(seconds) => {
+                format!("{from} lagged behind {to} for {seconds} s")
+            }
+            Mechanism::ForgetConnection => {
+                format!("the connection from {from} to {to} was dropped without notice")
+            }
         }
     }
 }
@@ -324,30 +345,28 @@ impl ProxyFault {
 impl fmt::Display for ProxyFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to, kind } = self;
-        match kind.request_fault() {
-            Some(fault @ RequestFault::Outage(outage)) => {
+        match kind.mechanism() {
+            Mechanism::Request(fault @ RequestFault::Outage(outage)) => {
                 write!(f, "{} for {}", fault.imperative(from, to), Microseconds(outage.for_us))
             }
-            Some(fault) => f.write_str(&fault.imperative(from, to)),
-            None => match kind {
-                ProxyFaultKind::ConcurrentRequest => {
-                    write!(f, "send a request {from} -> {to} twice at once")
-                }
-                ProxyFaultKind::RetryRequest => {
-                    write!(f, "retry an unanswered request {from} -> {to}")
-                }
-                ProxyFaultKind::Race(rival) => write!(f, "race {from} -> {to} with rival {rival}"),
-                ProxyFaultKind::SavedError => {
-                    write!(f, "save an error for a request {from} -> {to}")
-                }
-                ProxyFaultKind::QuietPeriod(minutes) => {
-                    write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
-                }
-                ProxyFaultKind::ReplicaLag(seconds) => {
-                    write!(f, "let {from} lag behind {to} for {seconds} seconds")
-                }
-                _ => write!(f, "forget a connection {from} -> {to}"),
-            },
+            Mechanism::Request(fault) => f.write_str(&fault.imperative(from, to)),
+            Mechanism::ConcurrentRequest => {
+                write!(f, "send a request {from} -> {to} twice at once")
+            }
+            Mechanism::RetryRequest => {
+                write!(f, "retry an unanswered request {from} -> {to}")
+            }
+            Mechanism::Race(rival) => write!(f, "race {from} -> {to} with rival {rival}"),
+            Mechanism::SavedError => {
+                write!(f, "save an error for a request {from} -> {to}")
+            }
+            Mechanism::QuietPeriod(minutes) => {
+                write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
+            }
+            Mechanism::ReplicaLag(seconds) => {
+                write!(f, "let {from} lag behind {to} for {seconds} seconds")
+            }
+            Mechanism::ForgetConnection => write!(f, "forget a connection {from} -> {to}"),
         }
     }
 }
