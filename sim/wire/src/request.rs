@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use holdover_events::text::one_line;
@@ -18,7 +19,7 @@ const CHARS_MAX: usize = 64;
 pub const SHAPE_HASH_BYTES: usize = 3;
 
 /// An operation. Requests that are equal are occurrences of one site, so no field may hold a value.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Request {
     /// The label, such as `UPDATE jobs`.
@@ -92,7 +93,7 @@ pub(crate) struct Parameters {
     pub(crate) content: Fingerprint,
 }
 
-// The search fingerprints a site by its debug output.
+// Its parameters have values, which are never shown.
 impl fmt::Debug for Aside {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("..")
@@ -107,6 +108,10 @@ impl PartialEq for Aside {
 
 impl Eq for Aside {}
 
+impl Hash for Aside {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
 impl PartialOrd for Aside {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
@@ -120,7 +125,7 @@ impl Ord for Aside {
 }
 
 /// The start or end of a transaction.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Boundary {
     /// It starts.
     Begin,

@@ -5,7 +5,7 @@ use sha2::{Digest as _, Sha256};
 use crate::body::Extent;
 
 /// The outcome of a request.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ResponseClass {
     /// Any outcome other than the following.
     Success,

@@ -88,7 +88,7 @@ pub enum Moment {
 }
 
 /// A moment without its occurrence, and with roles in place of hosts.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Likeness<'a> {
     Message(&'a str, &'a str, &'a str),
     Point(&'a str, &'a str),
@@ -217,15 +217,12 @@ pub struct Census {
     pub(super) forking: BTreeSet<String>,
     /// The programs that have written a SQLite file.
     pub(super) sqlite_owners: BTreeSet<String>,
-    senders: BTreeSet<String>,
     /// The clients that may fail.
     pub(super) fallible: BTreeSet<String>,
-    /// The thread of a program that acted at each moment, and the one that each is running.
+    /// The thread of a program that acted at each moment.
     pub(super) threads: BTreeMap<Moment, u64>,
-    running_threads: BTreeMap<String, u64>,
-    /// The packets whose recipient had no handler for its stop signal, and whether each program lacks one now.
+    /// The packets whose recipient had no handler for its stop signal.
     pub(super) to_unhandled_stop: BTreeSet<Moment>,
-    stops_at_once: BTreeMap<String, bool>,
     /// The events of a run with programs. They never change, so the census stays unwind-safe.
     pub(super) records: BTreeMap<Moment, Arc<AssertUnwindSafe<Record>>>,
     /// The roles that sent requests to their own host once they were ready, with the ports.
@@ -245,11 +242,7 @@ pub struct Census {
     pub(super) has_passed: bool,
     /// The moments at which a program was not ready yet.
     booting: BTreeSet<Moment>,
-    unready: BTreeSet<String>,
-    /// Set once time is skipped, or the run has ended. No fault can be injected that late.
-    is_closed: bool,
     labels: Labels,
-    counts: BTreeMap<(String, String), u64>,
 }
 
 /// Runs a plan and records its moments.
@@ -311,58 +304,66 @@ pub(super) fn in_parallel<T: Sync, R: Send>(batch: &[T], run: impl Fn(&T) -> R +
     if let [only] = batch { vec![run(only)] } else { parallel::map(batch.len(), batch, run) }
 }
 
-/// A census in progress.
+/// Takes the census of a world.
 #[derive(Clone)]
 pub(super) struct Recorder {
-    census: Arc<Mutex<Census>>,
+    tally: Arc<Mutex<Tally>>,
     capture: Capture,
 }
 
 impl Recorder {
     pub(super) fn attach(world: &mut World) -> Self {
-        let (guests, programs) =
-            (BTreeSet::from_iter(world.guests()), BTreeSet::from_iter(world.programs()));
+        let guests = BTreeSet::from_iter(world.guests());
+        let programs = BTreeSet::from_iter(world.programs());
         let clients = BTreeSet::from_iter(world.busy_clients());
         // A client counts as ready only when it has finished.
-        let (threaded, unready) = (&guests - &programs, &programs - &clients);
+        let unready = &programs - &clients;
+        let threaded = &guests - &programs;
         let fallible = BTreeSet::from_iter(world.fallible_clients());
-        let census =
-            Census { clients, guests, programs, threaded, fallible, unready, ..Census::default() };
-        let recorder = Self { census: Arc::new(Mutex::new(census)), capture: Capture::default() };
+        let census = Census { clients, guests, programs, threaded, fallible, ..Census::default() };
+        let tally = Tally { census, unready, ..Tally::default() };
+        let recorder = Self { tally: Arc::new(Mutex::new(tally)), capture: Capture::default() };
         recorder.capture.attach(world);
-        let (watcher, tap) = (recorder.clone(), recorder.clone());
+        let watcher = recorder.clone();
         world.watch(move |sight| watcher.sees(sight));
-        world.tap(move |tapped| tap.census().note_wait(tapped));
+        let tap = recorder.clone();
+        world.tap(move |tapped| tap.tally().census.note_wait(tapped));
         if !world.programs().is_empty() {
             let tap = recorder.clone();
-            world.tap_disks(move |host, _, disk| tap.census().note_files(host, disk));
+            world.tap_disks(move |host, _, disk| tap.tally().census.note_files(host, disk));
         }
         recorder
     }
 
-    pub(super) fn census(&self) -> MutexGuard<'_, Census> {
-        self.census.lock().expect("the lock is never poisoned")
+    /// Treats hosts as programs, so that a test needs no real ones.
+    #[cfg(test)]
+    pub(super) fn assume_programs(&self, programs: BTreeSet<String>) {
+        self.tally().census.programs = programs;
+    }
+
+    fn tally(&self) -> MutexGuard<'_, Tally> {
+        self.tally.lock().expect("the lock is never poisoned")
     }
 
     fn sees(&self, sight: &Sight<'_>) {
         match sight {
             Sight::Shown { what, .. } if what.is::<Skip>() => self.close(),
-            _ => self.census().sees(sight),
+            _ => self.tally().sees(sight),
         }
     }
 
     /// Ends the moments and the traffic together, so that no exchange has a packet that is not a moment.
     fn close(&self) {
-        let mut census = self.census();
-        if !census.is_closed {
-            census.labels = self.capture.labels();
-            census.is_closed = true;
+        let mut tally = self.tally();
+        if !tally.is_closed {
+            tally.census.labels = self.capture.labels();
+            tally.is_closed = true;
         }
     }
 
     pub(super) fn finish(self) -> Census {
         self.close();
-        let mut census = std::mem::take(&mut *self.census());
+        let mut census = std::mem::take(&mut *self.tally()).census;
         // The inspector is not part of the system.
         let is_inspection = |moment: &Moment| moment.hosts().into_iter().any(is_inspector);
         let first = census.timeline().find(|(moment, _)| is_inspection(moment));
@@ -389,7 +390,8 @@ impl Census {
         } else {
             self.inspected_at_us.unwrap_or(self.simulated_us)
         };
-        (self.steps, self.has_passed) = (run.steps, run.finding.is_none());
+        self.steps = run.steps;
+        self.has_passed = run.finding.is_none();
         self
     }
 
@@ -448,22 +450,6 @@ impl Census {
         moment.likeness(self.label(moment))
     }
 
-    fn add(&mut self, at_ns: u64, moment: Moment) {
-        if moment.hosts().iter().any(|host| self.unready.contains(*host)) {
-            self.booting.insert(moment.clone());
-        }
-        self.times_us.insert(moment.clone(), at_ns / 1_000);
-        if self.policy().has_core_faults
-            && let Some(thread) = self.running_threads.get(moment.host())
-        {
-            self.threads.insert(moment.clone(), *thread);
-        }
-        if moment.ends().is_some_and(|(_, to)| self.stops_at_once.get(to) == Some(&true)) {
-            self.to_unhandled_stop.insert(moment.clone());
-        }
-        self.moments.push(moment);
-    }
-
     fn note_files(&mut self, host: &str, disk: &DiskFiles<'_>) {
         if !self.sqlite_owners.contains(host) && !disk.starting_with(sqlite::MAGIC).is_empty() {
             self.sqlite_owners.insert(host.into());
@@ -513,6 +499,42 @@ impl Census {
             self.log_messages.insert(words.join(" "));
         }
     }
+}
+
+/// A census in progress, with the state that only its recording needs.
+#[derive(Default)]
+struct Tally {
+    census: Census,
+    /// The number of moments so far, by host and name.
+    counts: BTreeMap<(String, String), u64>,
+    /// The hosts that have sent a packet.
+    senders: BTreeSet<String>,
+    /// The programs that are not ready yet.
+    unready: BTreeSet<String>,
+    /// The thread that each program is running.
+    running_threads: BTreeMap<String, u64>,
+    /// Whether each program now lacks a handler for its stop signal.
+    stops_at_once: BTreeMap<String, bool>,
+    /// Set once time is skipped, or the run has ended. No fault can be injected that late.
+    is_closed: bool,
+}
+
+impl Tally {
+    fn add(&mut self, at_ns: u64, moment: Moment) {
+        if moment.hosts().iter().any(|host| self.unready.contains(*host)) {
+            self.census.booting.insert(moment.clone());
+        }
+        self.census.times_us.insert(moment.clone(), at_ns / 1_000);
+        if self.census.policy().has_core_faults
+            && let Some(thread) = self.running_threads.get(moment.host())
+        {
+            self.census.threads.insert(moment.clone(), *thread);
+        }
+        if moment.ends().is_some_and(|(_, to)| self.stops_at_once.get(to) == Some(&true)) {
+            self.census.to_unhandled_stop.insert(moment.clone());
+        }
+        self.census.moments.push(moment);
+    }
 
     fn sees(&mut self, sight: &Sight<'_>) {
         match *sight {
@@ -528,12 +550,12 @@ impl Census {
             }
             Sight::Sends { at_ns, host, to, kind } => {
                 // The host has just passed the failpoint for this message.
-                if let Some(Moment::Point { host: at, name, nth }) = self.moments.last()
+                if let Some(Moment::Point { host: at, name, nth }) = self.census.moments.last()
                     && at == host
                     && name.strip_prefix("before-") == Some(kind)
                 {
                     let (from, to, kind, nth) = (host.into(), to.into(), kind.into(), *nth);
-                    self.moments.pop();
+                    self.census.moments.pop();
                     self.add(at_ns, Moment::Message { from, to, kind, nth });
                 }
             }
@@ -541,8 +563,10 @@ impl Census {
                 let (host, kind) = (record.host.to_string(), record.event.kind());
                 let nth = self.count(&host, kind.as_str());
                 let moment = Moment::Event { host, kind, nth };
-                if self.policy().has_core_faults {
-                    self.records.insert(moment.clone(), Arc::new(AssertUnwindSafe(record.clone())));
+                if self.census.policy().has_core_faults {
+                    self.census
+                        .records
+                        .insert(moment.clone(), Arc::new(AssertUnwindSafe(record.clone())));
                 }
                 self.add(record.at_ns, moment);
             }
@@ -553,10 +577,10 @@ impl Census {
                 self.add(at_ns, Moment::Packet { from, to, is_datagram, nth });
             }
             Sight::Shown { host, what, .. } if what.is::<SigtermHandled>() => {
-                self.sigterm_handlers.insert(host.to_owned());
+                self.census.sigterm_handlers.insert(host.to_owned());
             }
             Sight::Shown { host, what, .. } if what.is::<Upgradable>() => {
-                self.upgradable.insert(host.to_owned());
+                self.census.upgradable.insert(host.to_owned());
             }
             Sight::Shown { host, what, .. } if what.is::<Ready>() => {
                 self.unready.remove(host);
@@ -564,34 +588,34 @@ impl Census {
             Sight::Shown { host, what, .. } => {
                 // A boot image hides the tasks of a start-up, which ends before the first packet.
                 if let Some(tasks) = what.downcast_ref().filter(|_| self.senders.contains(host)) {
-                    self.threaded.insert(host.to_owned());
+                    self.census.threaded.insert(host.to_owned());
                     if let SeveralTasks::Processes = tasks {
-                        self.forking.insert(host.to_owned());
+                        self.census.forking.insert(host.to_owned());
                     }
                 } else if let Some(line) = what.downcast_ref::<OutputLine>() {
-                    self.note_line(host, &line.text);
+                    self.census.note_line(host, &line.text);
                 } else if let Some(StopsAtOnce(is_so)) = what.downcast_ref() {
                     self.stops_at_once.insert(host.to_owned(), *is_so);
                 } else if let Some(ThreadTurn(thread)) = what.downcast_ref() {
                     self.running_threads.insert(host.to_owned(), *thread);
                 } else if let Some(used) = what.downcast_ref().filter(|_| !is_inspector(host)) {
-                    self.unmodelled.insert((role_of(host).to_owned(), *used));
+                    self.census.unmodelled.insert((role_of(host).to_owned(), *used));
                 } else if let Some(LocalRequest(port)) = what.downcast_ref()
                     && !self.unready.contains(host)
                     && !is_inspector(host)
                 {
-                    self.local_ports.insert((role_of(host).to_owned(), *port));
+                    self.census.local_ports.insert((role_of(host).to_owned(), *port));
                 }
             }
             Sight::Struck { at_ns, .. } => {
-                self.first_fault_us.get_or_insert(at_ns / 1_000);
+                self.census.first_fault_us.get_or_insert(at_ns / 1_000);
             }
-            Sight::Waits { at_ns, host, for_ns } if self.guests.contains(host) => {
-                self.native_waits_us.insert((host.to_owned(), for_ns / 1_000));
-                self.note_timeout(host, at_ns / 1_000, for_ns / 1_000);
+            Sight::Waits { at_ns, host, for_ns } if self.census.guests.contains(host) => {
+                self.census.native_waits_us.insert((host.to_owned(), for_ns / 1_000));
+                self.census.note_timeout(host, at_ns / 1_000, for_ns / 1_000);
             }
             Sight::Waits { for_ns, .. } => {
-                self.waits_us.insert(for_ns / 1_000);
+                self.census.waits_us.insert(for_ns / 1_000);
             }
             _ => {}
         }

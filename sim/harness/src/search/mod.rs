@@ -30,6 +30,7 @@ mod blind_spots;
 pub mod census;
 mod core_faults;
 mod faults;
+mod fingerprint;
 mod first_run;
 mod follow_ups;
 mod hold;

@@ -15,7 +15,7 @@ use holdover_events::identity::OperationId;
 use serde::{Deserialize, Serialize};
 
 use super::census::Census;
-use super::follow_ups::fingerprint;
+use super::fingerprint::fingerprint;
 use crate::evidence::{EventName, Evidence};
 use crate::fault::FaultKind;
 use crate::world::{FiredFault, Record};
@@ -87,8 +87,8 @@ pub(super) fn of_traffic(census: &Census) -> Vec<Feature> {
         .iter()
         .filter_map(|moment| Some((census.likeness(moment), &census.exchange(moment)?.class)));
     let exchanges: BTreeSet<_> = exchanges.collect();
-    let messages = census.log_messages.iter().map(|message| fingerprint(message));
-    let all = exchanges.iter().map(|exchange| fingerprint(exchange)).chain(messages);
+    let messages = census.log_messages.iter().map(fingerprint);
+    let all = exchanges.iter().map(fingerprint).chain(messages);
     all.map(|seen| Feature { last_fault: None, state: Seen::Traffic(seen) }).collect()
 }
 

@@ -176,7 +176,7 @@ fn transcribe(packets: &[(u64, &SentPacket)]) -> Transcript {
 }
 
 /// The role of one packet.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Label {
     /// For a response, the request that it answers.
     pub(crate) request: Arc<Request>,

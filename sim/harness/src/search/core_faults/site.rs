@@ -19,7 +19,7 @@ use crate::world::SYNC;
 const BLOCKING_US: u64 = 500_000;
 
 /// The identity of a site in any run.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(in crate::search) struct SiteKey {
     pub(super) role: String,
     /// The role that receives a request.
@@ -27,7 +27,7 @@ pub(in crate::search) struct SiteKey {
     step: Step,
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Step {
     /// A decoded request. A commit is told apart by the writes of its transaction.
     Request(Arc<Request>, Vec<Arc<Request>>),

@@ -12,17 +12,16 @@ mod queue;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
-
-use sha2::{Digest as _, Sha256};
 
 use super::census::Census;
 use super::core_faults::catalogue::{Catalogue, Place};
 use super::core_faults::{CoreFaults, site, with_faults};
+use super::fingerprint::fingerprint;
 use super::hold::{self, Reactions};
 use crate::fault::{Fault, Trigger};
 use crate::plan::Plan;
 use crate::wire::ResponseClass;
+use crate::world::LinkProfile;
 pub(super) use queue::Queue;
 pub(crate) use queue::{FollowUp, NewSite};
 
@@ -140,13 +139,8 @@ impl Parent<'_> {
     }
 }
 
-/// A hash that is the same in every process.
-pub(super) fn fingerprint(value: &dyn Debug) -> u64 {
-    let hash = Sha256::digest(format!("{value:?}"));
-    u64::from_le_bytes(*hash.first_chunk().expect("a hash has 32 bytes"))
-}
-
 /// The fingerprint of a plan. Plans that differ only in their heal time repeat each other.
 pub(super) fn of_plan(plan: &Plan) -> u64 {
-    fingerprint(&(plan.seed, plan.link, plan.order, &plan.work, &plan.faults))
+    let LinkProfile { latency_us_min, latency_us_max } = plan.link;
+    fingerprint(&(plan.seed, latency_us_min, latency_us_max, plan.order, &plan.work, &plan.faults))
 }

@@ -184,7 +184,7 @@ fn system(random: &mut ChaCha8Rng) -> AnySystem {
 fn record(system: &AnySystem, plan: &Plan) -> (Run, Census) {
     let prepare = |world: &mut World| {
         let recorder = Recorder::attach(world);
-        recorder.census().programs = CALLERS.map(String::from).into();
+        recorder.assume_programs(CALLERS.map(String::from).into());
         move |world: &mut World, run: &Run| {
             if !run.faults_fired.is_empty() {
                 let _ = world.skip_to(world.now() + Duration::from_secs(1), |_| Duration::ZERO);
