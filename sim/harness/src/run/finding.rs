@@ -116,6 +116,14 @@ impl Finding {
         self.class() == CLIENT_SUCCEEDS
     }
 
+    /// Whether the run has only halted for a [visit](super::visit).
+    ///
+    /// Neither this enum nor `RunEnd` can gain a variant, and a user's rule may have any name. The engine therefore
+    /// reports a halt as a violation on a host without a name.
+    pub(super) fn is_halt(&self) -> bool {
+        self.host() == Some("")
+    }
+
     /// Whether this is the finding that a saved plan names. Earlier releases reported a stuck client in place
     /// of the rule that it waits for.
     pub(crate) fn is_saved_as(&self, class: &str) -> bool {
