@@ -72,17 +72,17 @@ fn shown_rows<'a>(
                 Row { after_events: line.after_events, mark: OUTPUT, ..row }
             }
             Entry::Exit(index) => {
-                let outage = &conversation.outages[index];
-                let how = outage
+                let downtime = &conversation.downtimes[index];
+                let how = downtime
                     .status
                     .map_or("is killed".into(), |status| format!("exits with {status}"));
-                plain(outage.down_ns, &outage.host, &format!("(the process {how})"))
+                plain(downtime.down_ns, &downtime.host, &format!("(the process {how})"))
             }
             Entry::Restart(index) => {
-                let outage = &conversation.outages[index];
+                let downtime = &conversation.downtimes[index];
                 plain(
-                    outage.up_ns.unwrap_or(outage.down_ns),
-                    &outage.host,
+                    downtime.up_ns.unwrap_or(downtime.down_ns),
+                    &downtime.host,
                     "(the process restarts)",
                 )
             }

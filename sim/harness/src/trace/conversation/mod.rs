@@ -24,7 +24,7 @@ use crate::world::nanoseconds;
 pub(crate) use episode::{EPISODES_MAX, Episode, nearest_faults};
 pub(crate) use outcome::{duration, repetition};
 use recording::Refusal;
-pub(crate) use recording::{Outage, Recorder, Recording};
+pub(crate) use recording::{Downtime, Recorder, Recording};
 pub(crate) use relevance::{Entry, POLLS_MIN, Ranked};
 use routine::Routine;
 use series::Series;
@@ -40,7 +40,7 @@ const BLOCKED_NS_MIN: u64 = 1_000_000;
 pub(crate) struct Conversation {
     pub(crate) calls: Vec<Call>,
     pub(crate) output: Vec<PrintedLine>,
-    pub(crate) outages: Vec<Outage>,
+    pub(crate) downtimes: Vec<Downtime>,
     /// The faults nearest the evidence, nearest first.
     pub(crate) episodes: Vec<Episode>,
     /// The calls whose outcomes the evidence reports.
@@ -64,14 +64,15 @@ impl Conversation {
         evidence: &[usize],
         labels: &Labels,
     ) -> Self {
-        let Recording { calls, output, outages, fault_ends_ns, servers, refusals, .. } = recording;
+        let Recording { calls, output, downtimes, fault_ends_ns, servers, refusals, .. } =
+            recording;
         let mut conversation = Self {
             series: Series::of(&calls),
             routine: Routine::of(&calls, run),
             refusals,
             calls,
             output,
-            outages,
+            downtimes,
             episodes: Vec::new(),
             causes: Vec::new(),
             ranked: Vec::new(),

@@ -41,8 +41,8 @@ impl Speaker {
         let sent = calls.filter(|call| *call.client == *host).map(|call| call.sent_ns);
         let mut activity_ns: Vec<_> = served.clone().filter_map(|call| call.arrived_ns).collect();
         activity_ns.extend(sent.chain(events.clone().map(|record| record.at_ns)));
-        let restarts = conversation.outages.iter().filter(|outage| outage.host == host);
-        let starts_ns = std::iter::once(0).chain(restarts.filter_map(|outage| outage.up_ns));
+        let restarts = conversation.downtimes.iter().filter(|downtime| downtime.host == host);
+        let starts_ns = std::iter::once(0).chain(restarts.filter_map(|downtime| downtime.up_ns));
         let startup = |start_ns: u64| {
             let later_ns = activity_ns.iter().filter(|at_ns| **at_ns >= start_ns);
             (start_ns, later_ns.min().copied().unwrap_or(u64::MAX))

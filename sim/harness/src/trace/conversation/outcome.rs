@@ -187,8 +187,8 @@ impl Conversation {
         let Some(last) = call.received.as_ref().or(call.response.as_ref()) else { return false };
         let in_flight_ns = if call.received.is_some() { 0 } else { self.latency_ns_max };
         let waiting_ns = call.sent_ns..last.at_ns.saturating_add(in_flight_ns);
-        let mut outages = self.outages.iter().filter(|outage| *outage.host == *call.client);
-        call.packets.is_some() && outages.any(|outage| waiting_ns.contains(&outage.down_ns))
+        let mut downtimes = self.downtimes.iter().filter(|downtime| *downtime.host == *call.client);
+        call.packets.is_some() && downtimes.any(|downtime| waiting_ns.contains(&downtime.down_ns))
     }
 
     /// Whether the same request had a response of the same kind before, with other values.

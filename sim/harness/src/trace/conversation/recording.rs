@@ -23,7 +23,7 @@ pub(super) struct Refusal {
 
 /// A period in which a host has no process.
 #[derive(Clone)]
-pub(crate) struct Outage {
+pub(crate) struct Downtime {
     pub(crate) host: String,
     pub(crate) down_ns: u64,
     /// The exit status, if the process has ended by itself.
@@ -34,7 +34,7 @@ pub(crate) struct Outage {
 pub(crate) struct Recording {
     pub(crate) calls: Vec<Call>,
     pub(crate) output: Vec<PrintedLine>,
-    pub(super) outages: Vec<Outage>,
+    pub(super) downtimes: Vec<Downtime>,
     /// The end of each injected fault. A fault without a duration ends as it begins.
     pub(crate) fault_ends_ns: Vec<u64>,
     /// The hosts that accept connections.
@@ -60,10 +60,10 @@ pub(crate) struct Recorder {
 #[derive(Default)]
 struct Seen {
     output: Output,
-    outages: Vec<Outage>,
+    downtimes: Vec<Downtime>,
     injected: Vec<(u64, Fault)>,
     ended: Vec<(u64, Fault)>,
-    /// The host and status of an exit whose outage is about to begin.
+    /// The host and status of an exit whose downtime is about to begin.
     exit: Option<(String, i32)>,
     listeners: Vec<String>,
     /// Their secrets are masked when the run ends, so a run that hangs has none to show.
@@ -96,7 +96,7 @@ impl Recorder {
     pub(crate) fn take_recording(&self, run: &Run, labels: &Labels) -> Recording {
         let Seen {
             output,
-            outages,
+            downtimes,
             injected,
             mut ended,
             listeners: mut servers,
@@ -124,16 +124,16 @@ impl Recorder {
                 return *at_ns;
             }
             // The engine reports no end for a termination, or for a fault that ends with its process.
-            let outage = outages
+            let downtime = downtimes
                 .iter()
-                .find(|outage| outage.down_ns >= *at_ns && fault.hosts() == [&*outage.host]);
-            outage.and_then(|outage| outage.up_ns).unwrap_or(nanoseconds(run.simulated))
+                .find(|downtime| downtime.down_ns >= *at_ns && fault.hosts() == [&*downtime.host]);
+            downtime.and_then(|downtime| downtime.up_ns).unwrap_or(nanoseconds(run.simulated))
         });
         Recording {
             fault_ends_ns: fault_ends_ns.collect(),
             calls,
             output: output.into_lines(),
-            outages,
+            downtimes,
             servers,
             refusals,
             has_programs: !programs.is_empty(),
@@ -148,7 +148,7 @@ impl Seen {
             Sight::Down { at_ns, host } => {
                 let status =
                     self.exit.take().filter(|(exited, _)| exited == host).map(|(_, status)| status);
-                self.outages.push(Outage {
+                self.downtimes.push(Downtime {
                     host: host.into(),
                     down_ns: at_ns,
                     status,
@@ -156,8 +156,10 @@ impl Seen {
                 });
             }
             Sight::Up { at_ns, host } => {
-                if let Some(outage) = self.outages.iter_mut().rfind(|outage| outage.host == host) {
-                    outage.up_ns.get_or_insert(at_ns);
+                if let Some(downtime) =
+                    self.downtimes.iter_mut().rfind(|downtime| downtime.host == host)
+                {
+                    downtime.up_ns.get_or_insert(at_ns);
                 }
             }
             Sight::Shown { at_ns, host, what } => {

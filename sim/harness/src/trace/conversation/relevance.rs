@@ -30,8 +30,8 @@ pub(crate) const POLLS_MIN: usize = 3;
 /// The most lines of output per host.
 const OUTPUT_LINES_MAX: usize = 8;
 
-/// The most outages per host: the last ones.
-const OUTAGES_MAX: usize = 2;
+/// The most downtimes per host: the last ones.
+const DOWNTIMES_MAX: usize = 2;
 
 /// A row of a timeline, by its index among its kind.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -40,9 +40,9 @@ pub(crate) enum Entry {
     Fault(usize),
     Output(usize),
     Event(usize),
-    /// The start of an outage.
+    /// The start of a downtime.
     Exit(usize),
-    /// The end of an outage.
+    /// The end of a downtime.
     Restart(usize),
 }
 
@@ -137,7 +137,7 @@ impl Conversation {
         ranking.add_events(evidence);
         ranking.add_calls(evidence);
         ranking.add_output(servers);
-        ranking.add_outages();
+        ranking.add_downtimes();
         let mut entries: Vec<_> = ranking.entries.into_iter().collect();
         entries.sort_by_key(|(_, score)| (Reverse(score.points), score.distance_ns));
         let ranked = |(entry, Score { points, count, .. })| Ranked {
@@ -321,23 +321,23 @@ impl Ranking<'_> {
         }
     }
 
-    fn add_outages(&mut self) {
+    fn add_downtimes(&mut self) {
         let mut counts = BTreeMap::<_, usize>::new();
-        for (index, outage) in self.conversation.outages.iter().enumerate().rev() {
+        for (index, downtime) in self.conversation.downtimes.iter().enumerate().rev() {
             let is_client =
-                self.run.hosts.iter().any(|host| host.name == outage.host && host.is_client);
-            let count = counts.entry(&outage.host).or_default();
-            if (is_client && outage.up_ns.is_none()) || *count == OUTAGES_MAX {
+                self.run.hosts.iter().any(|host| host.name == downtime.host && host.is_client);
+            let count = counts.entry(&downtime.host).or_default();
+            if (is_client && downtime.up_ns.is_none()) || *count == DOWNTIMES_MAX {
                 continue;
             }
             *count += 1;
             // A fault's row already says that the host stops.
             let is_injected =
-                self.run.faults_fired.iter().any(|fired| fired.at_ns == outage.down_ns);
-            if outage.status.is_some() || !is_injected {
-                self.add(Entry::Exit(index), outage.down_ns..=outage.down_ns, 8);
+                self.run.faults_fired.iter().any(|fired| fired.at_ns == downtime.down_ns);
+            if downtime.status.is_some() || !is_injected {
+                self.add(Entry::Exit(index), downtime.down_ns..=downtime.down_ns, 8);
             }
-            if let Some(up_ns) = outage.up_ns {
+            if let Some(up_ns) = downtime.up_ns {
                 self.add(Entry::Restart(index), up_ns..=up_ns, 7);
             }
         }
