@@ -11,7 +11,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{folder, json, text};
+use super::{assert_exits, folder, json, text};
 
 const SYSTEM: &str = "name = 'shop'
 faults.only = ['lose-response']
@@ -82,13 +82,7 @@ impl Runner {
         let mut command = self.command(env!("CARGO_BIN_EXE_holdover"));
         let output =
             command.current_dir(self.path("workspace/services")).args(arguments).output().unwrap();
-        assert_eq!(
-            output.status.code(),
-            Some(code),
-            "{}{}",
-            text(&output.stdout),
-            text(&output.stderr)
-        );
+        assert_exits(&output, code, &arguments.join(" "));
         output
     }
 

@@ -106,6 +106,13 @@ fn folder() -> tempfile::TempDir {
     tempfile::tempdir().unwrap()
 }
 
+/// Shows the command and all its output if it has exited with another code.
+#[track_caller]
+fn assert_exits(output: &Output, code: i32, command: &str) {
+    let printed = || text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{command}: {}", printed());
+}
+
 #[track_caller]
 fn is_refused(folder: &Path, arguments: &[&str], parts: &[&str]) {
     let output = holdover(folder, arguments);

@@ -8,18 +8,12 @@ use holdover::report::count::counted;
 use holdover::sweep::shard::{ShardFile, ShardState};
 use serde_json::Value;
 
-use super::{folder, holdover, is_refused, json, text};
+use super::{assert_exits, folder, holdover, is_refused, json, text};
 
 #[track_caller]
 fn run(folder: &Path, command: &str, code: i32) -> Output {
     let output = holdover(folder, &command.split(' ').collect::<Vec<_>>());
-    assert_eq!(
-        output.status.code(),
-        Some(code),
-        "{command}: {}{}",
-        text(&output.stdout),
-        text(&output.stderr)
-    );
+    assert_exits(&output, code, command);
     output
 }
 
