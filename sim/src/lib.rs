@@ -1,6 +1,6 @@
 //! Deterministic simulation testing for systems that replace workers and retry requests.
 //!
-//! holdover runs your async code on a simulated network, clock and disk. It injects crashes, pauses,
+//! holdover runs your async code on a simulated network, clock and disk. It injects crashes, freezes,
 //! partitions and other faults across thousands of runs, and checks your invariants after every
 //! event. A failing run is shrunk to a minimal plan that replays exactly.
 //!

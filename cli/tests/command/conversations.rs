@@ -70,7 +70,7 @@ fn a_stale_write_shows_the_read_the_rival_and_the_line_of_code() {
     report.has_in_order(&[
         "FAILED fenced: ",
         "1. a sent `INCR` (1) and `GET` (a value).",
-        "2. a was paused for 20 s, before `APPEND`; it was at lock.py:13 in call, `redis.flush()`.",
+        "2. a was frozen for 20 s, before `APPEND`; it was at lock.py:13 in call, `redis.flush()`.",
         "b sent `SET` (OK), `INCR` (a number) and `APPEND` (a number).",
         "redis answered a's `APPEND` with a number (sent 20 s earlier).",
         "timeline",
@@ -92,7 +92,7 @@ fn the_faults_nearest_the_evidence_come_first() {
     faults.push(PAUSE.into());
     let faults: Vec<_> = faults.iter().map(String::as_str).collect();
     Report::of(with_redis("", WRITERS).path(), &faults).has_in_order(&[
-        "a was paused for 20 s",
+        "a was frozen for 20 s",
         "The other faults (6) are further from the evidence.",
         " s fault: freeze a for 20 s before `APPEND`",
         "at 800 ms: freeze b",

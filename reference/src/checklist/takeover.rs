@@ -55,7 +55,7 @@ impl Judge for Paused {
                     let key = (receipt.operation_id.clone(), receipt.attempt_id);
                     self.cases.fail(&(worker, key), || {
                         format!(
-                            "{} committed while its worker was paused before the mutation",
+                            "{} committed while its worker was frozen before the mutation",
                             receipt.operation_id
                         )
                     });

@@ -62,7 +62,7 @@ pub fn of_fault(kind: FaultKind) -> Counterpart {
         FaultKind::Restore => by(&[Budget::Restores], "from any earlier moment"),
         FaultKind::ClockStep => by(&[Budget::ClockSteps], "by a lease term, forward or back"),
         FaultKind::ClockDrift => by(&[Budget::ClockSteps], "accumulated drift is a step"),
-        FaultKind::Suspend => by(&[Budget::ClockSteps], "a pause after which a clock is behind"),
+        FaultKind::Suspend => by(&[Budget::ClockSteps], "a freeze after which a clock is behind"),
         FaultKind::ShortReads | FaultKind::ShortWrites => by(&[], "roles see only whole messages"),
         FaultKind::Reset
         | FaultKind::DnsFailure

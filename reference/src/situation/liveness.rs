@@ -32,7 +32,7 @@ pub(super) fn situations() -> [Situation; 3] {
         .watching(&[&liveness[..], &[SightKind::Struck]].concat()),
         Situation::new(
             "worker-gone-for-good",
-            "A lease holder crashes, pauses or is isolated permanently.",
+            "A lease holder crashes, freezes or is isolated permanently.",
             Gone::default,
         )
         .from("other hosts cannot tell a dead worker from a slow one")

@@ -1,7 +1,7 @@
 //! The fault catalogue: each fault's meaning, parameter ranges and real-world cause.
 //!
 //! Generated plans sample log-uniformly from these ranges. Compare them with your own timeouts: a
-//! pause tests lease expiry only if it can outlast the lease.
+//! freeze tests lease expiry only if it can outlast the lease.
 
 use std::fmt::Write as _;
 
@@ -184,7 +184,7 @@ pub fn to_markdown() -> String {
 }
 
 const FREEZE: Entry = Entry {
-    meaning: "Pauses the process, as SIGSTOP does, and resumes it later. The kernel still \
+    meaning: "Freezes the process, as SIGSTOP does, and resumes it later. The kernel still \
               acknowledges segments and completes handshakes. Overdue timers fire when the \
               process resumes.",
     ranges: &[("for_us", LASTS_US)],
@@ -241,7 +241,7 @@ const TERMINATE: Entry = Entry {
 };
 
 const FREEZE_ONE: Entry = Entry {
-    meaning: "Pauses one thread or process (`unit`) while the rest of the host keeps running. \
+    meaning: "Freezes one thread or process (`unit`) while the rest of the host keeps running. \
               `nth` selects it in creation order, from 1. Without `nth` it is the one that ran \
               last; at a packet trigger, its packet is held too.",
     ranges: &[("for_us", LASTS_US)],
@@ -492,7 +492,7 @@ const GONE_CRASH: Entry = Entry {
 };
 
 const GONE_FREEZE: Entry = Entry {
-    meaning: "Pauses the process permanently. The kernel keeps its connections open, but requests \
+    meaning: "Freezes the process permanently. The kernel keeps its connections open, but requests \
               get no response.",
     ranges: &[],
     real_case: "Uninterruptible sleep on an unreachable file server, or a VM that is suspended \

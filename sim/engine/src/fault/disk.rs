@@ -58,7 +58,7 @@ pub enum DiskFault {
     },
     /// Blocks the calling process on every write and sync.
     ///
-    /// The whole process pauses, including its heartbeats. The kernel still acknowledges packets.
+    /// The whole process freezes, including its heartbeats. The kernel still acknowledges packets.
     /// [`Latency`](Self::Latency) blocks only the calling thread.
     Slow {
         /// The host.

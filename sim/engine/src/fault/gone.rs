@@ -32,7 +32,7 @@ pub enum GoneFault {
         /// The host.
         host: String,
     },
-    /// Pauses the process permanently, even across a crash. The kernel still acknowledges packets.
+    /// Freezes the process permanently, even across a crash. The kernel still acknowledges packets.
     Freeze {
         /// The host.
         host: String,

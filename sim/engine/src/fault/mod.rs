@@ -75,7 +75,7 @@ pub use unit::ExecutionUnit;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Fault {
-    /// Pauses the process, as `SIGSTOP` does, and resumes it later.
+    /// Freezes the process, as `SIGSTOP` does, and resumes it later.
     ///
     /// No code runs and no written data is sent meanwhile. The kernel still acknowledges segments
     /// and completes handshakes. Overdue timers fire when the process resumes.
@@ -335,11 +335,11 @@ pub enum Fault {
         /// The duration.
         for_us: u64,
     },
-    /// Pauses one thread or one process of a host. The others keep running.
+    /// Freezes one thread or one process of a host. The others keep running.
     FreezeOne {
         /// The host.
         host: String,
-        /// Whether to pause a thread or a process.
+        /// Whether to freeze a thread or a process.
         unit: ExecutionUnit,
         /// Its position among the host's live threads or processes in creation order, from 1.
         ///

@@ -4,14 +4,14 @@ use super::disk::surviving;
 use super::{Cut, DiskFault, FOR_EVER_US, Fault, GoneFault, Microseconds as Us};
 
 impl Fault {
-    /// Describes the fault as a past-tense clause, such as `shop was paused for 2 s`.
+    /// Describes the fault as a past-tense clause, such as `shop was frozen for 2 s`.
     #[expect(clippy::too_many_lines, reason = "one arm per fault")]
     pub fn past(&self) -> String {
         if let Some(proxy) = self.as_proxy() {
             return proxy.past();
         }
         match self {
-            Self::Freeze { host, for_us } => format!("{host} was paused for {}", Us(*for_us)),
+            Self::Freeze { host, for_us } => format!("{host} was frozen for {}", Us(*for_us)),
             Self::Crash { host, restart_after_us: FOR_EVER_US } => format!("{host} crashed"),
             Self::Crash { host, restart_after_us } => {
                 format!("{host} crashed and restarted after {}", Us(*restart_after_us))
@@ -87,7 +87,7 @@ impl Fault {
             Self::CrashLoop { host, times, .. } => format!("{host} crashed {times} times in a row"),
             Self::Throttle { host, by_us, for_us } => {
                 let (by, within) = (Us(*by_us), Us(*for_us));
-                format!("{host} was throttled for {within}, with pauses of up to {by}")
+                format!("{host} was throttled for {within}, with freezes of up to {by}")
             }
             Self::ClockStep { host, by_us } => {
                 let way = if *by_us < 0 { "back" } else { "forward" };
@@ -109,7 +109,7 @@ impl Fault {
                 Us(*for_us)
             ),
             Self::FreezeOne { host, unit, nth, for_us } => {
-                format!("{} of {host} was paused for {}", unit.phrase(*nth), Us(*for_us))
+                format!("{} of {host} was frozen for {}", unit.phrase(*nth), Us(*for_us))
             }
             Self::ShortReads { from, to, for_us, .. } => {
                 format!("data from {from} reached {to} in pieces for {}", Us(*for_us))
@@ -159,7 +159,7 @@ fn disk_clause(fault: &DiskFault) -> String {
 fn permanent_clause(fault: &GoneFault) -> String {
     match fault {
         GoneFault::Crash { host } => format!("{host} crashed permanently"),
-        GoneFault::Freeze { host } => format!("{host} was paused permanently"),
+        GoneFault::Freeze { host } => format!("{host} was frozen permanently"),
         GoneFault::CutOff { host } => format!("{host} was isolated permanently"),
         GoneFault::Stall { host, point } => {
             format!("a task of {host} was stuck at {point} permanently")

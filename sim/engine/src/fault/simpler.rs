@@ -1,6 +1,6 @@
 //! Simpler forms of faults, for the shrinker.
 //!
-//! A simpler form has a subset of the effects. A crash is simpler than a crash loop, a pause than a
+//! A simpler form has a subset of the effects. A crash is simpler than a crash loop, a freeze than a
 //! crash, a one-way partition than a full one, and a temporary fault than a permanent one. To its
 //! peers, a permanently isolated host looks like a crashed one.
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The part of a host that [`Fault::FreezeOne`](super::Fault::FreezeOne) pauses.
+/// The part of a host that [`Fault::FreezeOne`](super::Fault::FreezeOne) freezes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

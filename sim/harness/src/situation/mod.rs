@@ -1,6 +1,6 @@
 //! Situations: coverage goals that show whether a sweep tested the cases that matter.
 //!
-//! A sweep that never pauses a worker before its write proves nothing about paused workers. Each
+//! A sweep that never freezes a worker before its write proves nothing about frozen workers. Each
 //! sweep counts the runs that reach each situation, and fails if a
 //! [required](crate::sweep::Sweep::require) one is never reached. Situations record what happened;
 //! [rules](crate::rule) decide whether it was correct.
