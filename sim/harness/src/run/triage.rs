@@ -16,7 +16,7 @@ use crate::rule::{
     Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
 };
 use crate::system::AnySystem;
-use crate::wire::{Anchors, Call, Capture, Labels};
+use crate::wire::{Anchors, Call, Capture};
 use crate::world::{Record, World};
 
 pub(super) struct Triage {
@@ -79,7 +79,7 @@ impl Triage {
     }
 
     pub(super) fn calls(&self) -> Vec<Call> {
-        self.capture.iter().flat_map(|capture| capture.calls(&Labels::default())).collect()
+        self.capture.iter().flat_map(Capture::unlabelled_calls).collect()
     }
 
     /// Like [`calls`](Self::calls), with the operations that the whole run shows. Their labels may differ in another run.

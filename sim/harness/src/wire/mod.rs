@@ -16,7 +16,7 @@ mod words;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
 pub(crate) use holdover_wire::{
     Boundary, Names, Request, RequestFault, ResponseClass, StoreError, http1, postgres,
@@ -27,6 +27,7 @@ use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{ArrivedPacket, SentPacket, Tapped, World};
 pub(crate) use anchor::{Anchors, schedule, schedule_at_write};
+use call::Decoded;
 pub(crate) use call::{Call, ConnectionId};
 pub(crate) use exchange::{Exchange, TlsRecord};
 pub(crate) use lookup::{KnownSites, Miss};
@@ -42,6 +43,7 @@ pub(crate) struct Capture {
     /// Each arrival, after the number of packets that had been sent by then.
     arrivals: Arc<Mutex<Vec<(usize, ArrivedPacket)>>>,
     secrets: Arc<Mutex<Secrets>>,
+    unlabelled: Arc<Mutex<Decoded>>,
 }
 
 fn is_captured(packet: &SentPacket) -> bool {
@@ -94,14 +96,23 @@ impl Capture {
 
     /// The calls of the run, named as in `labels`.
     pub(crate) fn calls(&self, labels: &Labels) -> Vec<Call> {
-        self.selected_calls(labels, |_| true)
+        self.selected_calls(labels, |_| true, &mut Decoded::default())
+    }
+
+    /// The calls of the run, with labels that no other traffic affects.
+    pub(crate) fn unlabelled_calls(&self) -> Vec<Call> {
+        self.selected_unlabelled_calls(|_| true)
     }
 
     /// The calls from or to one host, with labels that no other traffic affects. Only those are decoded.
     pub(crate) fn calls_of(&self, host: &str) -> Vec<Call> {
-        self.selected_calls(&Labels::default(), |packet| {
-            *packet.from == *host || *packet.to == *host
-        })
+        self.selected_unlabelled_calls(|packet| *packet.from == *host || *packet.to == *host)
+    }
+
+    fn selected_unlabelled_calls(&self, is_wanted: impl Fn(&SentPacket) -> bool) -> Vec<Call> {
+        // A codec's panic leaves the other connections intact.
+        let mut decoded = self.unlabelled.lock().unwrap_or_else(PoisonError::into_inner);
+        self.selected_calls(&Labels::default(), is_wanted, &mut decoded)
     }
 
     /// Like [`calls_of`](Self::calls_of), with the operations that a host's requests show together.
@@ -109,18 +120,19 @@ impl Capture {
         let is_own = |packet: &SentPacket| *packet.from == *host || *packet.to == *host;
         let mut packets = self.masked_packets();
         packets.retain(is_own);
-        self.selected_calls(&Labels::of(&packets), is_own)
+        self.selected_calls(&Labels::of(&packets), is_own, &mut Decoded::default())
     }
 
     fn selected_calls(
         &self,
         labels: &Labels,
         is_wanted: impl Fn(&SentPacket) -> bool,
+        decoded: &mut Decoded,
     ) -> Vec<Call> {
         let mut arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
         self.mask(arrivals.iter_mut().map(|(_, arrival)| &mut arrival.packet));
-        let (mut calls, secrets) =
-            (call::of(&self.masked_packets(), &arrivals, labels, is_wanted), self.secrets());
+        let mut calls = call::of(&self.masked_packets(), &arrivals, labels, is_wanted, decoded);
+        let secrets = self.secrets();
         for call in &mut calls {
             for response in call.response.iter_mut().chain(&mut call.received) {
                 response.kind = secrets.mask(&response.kind).into_owned();

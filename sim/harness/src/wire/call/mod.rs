@@ -102,12 +102,41 @@ struct Traffic<'a> {
     end: Option<(u64, StreamEnd)>,
 }
 
+/// The calls of each connection, from an earlier time in a run and with the same labels. A run that looks ahead asks
+/// for its calls dozens of times, and most connections have ended by then.
+#[derive(Default)]
+pub(super) struct Decoded(BTreeMap<ConnectionId, DecodedConnection>);
+
+struct DecodedConnection {
+    /// The payloads that each side had seen. They can change later, when a secret is masked.
+    seen: [Vec<Bytes>; 2],
+    end: Option<(u64, StreamEnd)>,
+    calls: Vec<Call>,
+}
+
+impl Decoded {
+    fn calls(&mut self, id: ConnectionId, traffic: &Traffic<'_>, labels: &Labels) -> Vec<Call> {
+        let payloads = |side: usize| traffic.seen[side].iter().map(|(_, packet)| &packet.data);
+        if let Some(known) = self.0.get(&id)
+            && known.end == traffic.end
+            && known.seen.iter().enumerate().all(|(side, seen)| payloads(side).eq(seen))
+        {
+            return known.calls.clone();
+        }
+        let seen = std::array::from_fn(|side| payloads(side).cloned().collect());
+        let calls = traffic.calls(id, labels);
+        self.0.insert(id, DecodedConnection { seen, end: traffic.end, calls: calls.clone() });
+        calls
+    }
+}
+
 /// The calls of a run, in the order in which they were sent. Each arrival follows a number of sent packets.
 pub(super) fn of(
     sent: &[SentPacket],
     arrived: &[(usize, ArrivedPacket)],
     labels: &Labels,
     is_wanted: impl Fn(&SentPacket) -> bool,
+    decoded: &mut Decoded,
 ) -> Vec<Call> {
     let arrivals = arrived.iter().map(|(sent_count, ArrivedPacket { packet, end })| {
         (*sent_count, peer(sender(packet)), (0, packet), *end)
@@ -130,7 +159,7 @@ pub(super) fn of(
             traffic.end = traffic.end.or(end.map(|end| (packet.at_ns, end)));
         }
     }
-    let calls = connections.iter().flat_map(|(id, traffic)| traffic.calls(*id, labels));
+    let calls = connections.iter().flat_map(|(id, traffic)| decoded.calls(*id, traffic, labels));
     let mut calls: Vec<_> = calls.collect();
     calls.sort_by_key(|call| (call.sent_ns, call.packets.as_ref().map(|packets| *packets.start())));
     join_relayed(&mut calls);

@@ -40,7 +40,34 @@ fn calls(parts: &[&[u8]]) -> Vec<String> {
             call.response.map_or("-".into(), |response| response.kind)
         )
     };
-    of(&packets, &arrivals, &Labels::default(), |_| true).into_iter().map(describe).collect()
+    decode(&packets, &arrivals, &mut Decoded::default()).into_iter().map(describe).collect()
+}
+
+fn decode(
+    sent: &[SentPacket],
+    arrived: &[(usize, ArrivedPacket)],
+    known: &mut Decoded,
+) -> Vec<Call> {
+    of(sent, arrived, &Labels::default(), |_| true, known)
+}
+
+#[test]
+fn a_connection_is_decoded_again_whenever_its_traffic_has_changed() {
+    let mut known = Decoded::default();
+    let mut assert_is_fresh = |sent: &[SentPacket], arrived: &[(usize, ArrivedPacket)]| {
+        let fresh = decode(sent, arrived, &mut Decoded::default());
+        assert_eq!(format!("{:?}", decode(sent, arrived, &mut known)), format!("{fresh:?}"));
+    };
+    let (packets, arrivals) = traffic(&[b">GET a\r\n", b"$-1\r\n", b">DEL a\r\n"]);
+    for count in 1..=packets.len() {
+        assert_is_fresh(&packets[..count], &arrivals[..count - 1]);
+        assert_is_fresh(&packets[..count], &arrivals[..count]);
+    }
+
+    let (masked, mut arrivals) = traffic(&[b">GET *\r\n", b"$-1\r\n", b">DEL *\r\n", b""]);
+    assert_is_fresh(&masked, &arrivals);
+    arrivals[3].1.end = Some(StreamEnd::Reset);
+    assert_is_fresh(&masked, &arrivals);
 }
 
 #[test]
@@ -52,7 +79,7 @@ fn a_body_that_follows_a_reset_is_not_received() {
     ]);
     let head = &mut arrivals[1].1;
     (head.packet.data, head.end) = (Bytes::new(), Some(StreamEnd::Reset));
-    let call = of(&packets, &arrivals, &Labels::default(), |_| true).remove(0);
+    let call = decode(&packets, &arrivals, &mut Decoded::default()).remove(0);
     assert!(call.response.is_some() && call.received.is_none(), "{call:?}");
     assert_eq!(call.end, Some((1, StreamEnd::Reset)));
 }
