@@ -220,37 +220,46 @@ fn save_pages(
     base: Option<&MemoryImage>,
     size_bytes: u64,
 ) -> Result<(Vec<Extent>, Pages), Obstacle> {
+    /// Small enough for the processor's cache, and a multiple of every page size.
+    const CHUNK_BYTES: usize = 128 << 10;
     let page_bytes = arch::page_bytes() as usize;
     let zeros = vec![0; page_bytes];
     // Unlike `process_vm_readv`, this file also reads pages without permissions.
     let memory = File::open(format!("/proc/{}/mem", tracee.id))?;
-    let (mut pages, mut original) = (Pages::zeroed(size_bytes as usize)?, zeros.clone());
-    let (bytes, mut saved_bytes, mut extents) = (pages.bytes_mut(), 0, Vec::<Extent>::new());
+    let mut pages = Pages::zeroed(size_bytes as usize)?;
+    let bytes = pages.bytes_mut();
+    let mut saved_bytes = 0;
+    let mut extents = Vec::<Extent>::new();
     let own_storage = base.map_or(0, |base| base.pages.len());
-    for (run, initial) in runs {
-        let copy = saved_bytes..saved_bytes + (run.end - run.start) as usize;
-        if tracee.memory().read_into(run.start, &mut bytes[copy.clone()]).is_err() {
-            memory.read_exact_at(&mut bytes[copy.clone()], run.start)?;
+    let mut buffer = vec![0; CHUNK_BYTES];
+    let mut inherited = buffer.clone();
+    let chunks = runs.iter().flat_map(|(run, initial)| {
+        let chunk = move |start| (start, CHUNK_BYTES.min((run.end - start) as usize), initial);
+        run.clone().step_by(CHUNK_BYTES).map(chunk)
+    });
+    for (start, length, initial) in chunks {
+        let chunk = &mut buffer[..length];
+        if tracee.memory().read_into(start, chunk).is_err() {
+            memory.read_exact_at(chunk, start)?;
         }
-        for (address, offset) in run.clone().step_by(page_bytes).zip(copy.step_by(page_bytes)) {
-            let page = &bytes[offset..offset + page_bytes];
+        if let Initial::Inherited(parent) = initial {
+            parent.memory().read_into(start, &mut inherited[..length])?;
+        }
+        for (index, page) in chunk.chunks(page_bytes).enumerate() {
+            let offset = index * page_bytes;
             let is_initial = match initial {
                 Initial::File => false,
                 Initial::Zeros => page == zeros,
-                Initial::Inherited(parent) => {
-                    parent.memory().read_into(address, &mut original)?;
-                    page == original
-                }
+                Initial::Inherited(_) => inherited[offset..].starts_with(page),
             };
             if is_initial {
                 continue;
             }
+            let address = start + offset as u64;
             let shared = base.and_then(|base| base.find(address, page));
             let (storage, stored_at) = shared.unwrap_or((own_storage, saved_bytes));
             if shared.is_none() {
-                if offset != saved_bytes {
-                    bytes.copy_within(offset..offset + page_bytes, saved_bytes);
-                }
+                bytes[saved_bytes..][..page_bytes].copy_from_slice(page);
                 saved_bytes += page_bytes;
             }
             let addresses = address..address + page_bytes as u64;

@@ -47,8 +47,9 @@ struct Stored {
     boot: Hash,
     steps: Steps,
     size_bytes: u64,
-    /// Lives that are not kept for later sweeps go first, and then the least recently used.
-    priority: (bool, u64),
+    /// Whether it is kept for later sweeps.
+    is_lasting: bool,
+    last_use: u64,
 }
 
 /// How far a host has been replayed.
@@ -175,7 +176,7 @@ impl Lives {
         if let Some(archive) = &contents.archive
             && std::mem::take(&mut contents.has_unsaved)
         {
-            let lasting = contents.all.iter().filter(|life| life.priority.0);
+            let lasting = contents.all.iter().filter(|life| life.is_lasting);
             let lasting = lasting.map(|life| (life.boot, Arc::clone(&life.steps)));
             let _ = archive.save(lasting.collect(), sources);
         }
@@ -187,19 +188,19 @@ impl Contents {
         self.uses += 1;
         let mut relatives = self.all.iter_mut().filter(|life| life.boot == boot);
         let covers =
-            |life: &&mut Stored| life.priority.0 >= is_lasting && starts_with(&life.steps, steps);
+            |life: &&mut Stored| life.is_lasting >= is_lasting && starts_with(&life.steps, steps);
         if let Some(known) = relatives.find(covers) {
-            known.priority.1 = self.uses;
+            known.last_use = self.uses;
             return;
         }
         self.has_unsaved |= is_lasting;
         self.all.retain(|life| {
-            let lasts_longer = life.priority.0 && !is_lasting;
+            let lasts_longer = life.is_lasting && !is_lasting;
             life.boot != boot || lasts_longer || !starts_with(steps, &life.steps)
         });
         let size_bytes = steps.iter().map(|step| step.size_bytes()).sum();
-        let priority = (is_lasting, self.uses);
-        self.all.push(Stored { boot, steps: steps.into(), size_bytes, priority });
+        let last_use = self.uses;
+        self.all.push(Stored { boot, steps: steps.into(), size_bytes, is_lasting, last_use });
 
         if self.all.iter().filter(|life| life.boot == boot).count() > LIVES_PER_BOOT_MAX {
             self.evict(|life| life.boot == boot);
@@ -209,9 +210,12 @@ impl Contents {
         }
     }
 
+    /// Removes the least recently used candidate, and a lasting one only if there is no other.
     fn evict(&mut self, is_candidate: impl Fn(&Stored) -> bool) {
         let candidates = self.all.iter().enumerate().filter(|(_, life)| is_candidate(life));
-        if let Some((index, _)) = candidates.min_by_key(|(_, life)| life.priority) {
+        if let Some((index, _)) =
+            candidates.min_by_key(|(_, life)| (life.is_lasting, life.last_use))
+        {
             self.all.remove(index);
         }
     }

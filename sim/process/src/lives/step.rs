@@ -60,12 +60,14 @@ pub(crate) struct Output {
 pub(crate) struct CheckpointSlot {
     id: u64,
     was_tried: AtomicBool,
+    was_passed: AtomicBool,
 }
 
 impl Default for CheckpointSlot {
     fn default() -> Self {
         static IDS: AtomicU64 = AtomicU64::new(0);
-        Self { id: IDS.fetch_add(1, Ordering::Relaxed), was_tried: AtomicBool::new(false) }
+        let id = IDS.fetch_add(1, Ordering::Relaxed);
+        Self { id, was_tried: AtomicBool::new(false), was_passed: AtomicBool::new(false) }
     }
 }
 
@@ -79,6 +81,11 @@ impl CheckpointSlot {
 
     pub(crate) fn was_tried(&self) -> bool {
         self.was_tried.load(Ordering::Relaxed)
+    }
+
+    /// Notes that a program has taken the step to catch up. Returns whether one has done so before.
+    pub(crate) fn note_passage(&self) -> bool {
+        self.was_passed.swap(true, Ordering::Relaxed)
     }
 
     pub(crate) fn note_attempt(&self) {

@@ -1,7 +1,7 @@
 //! Brings a program to the end of the steps that were replayed without it.
 //!
-//! It starts from the latest checkpoint among them, or else from its boot image. The steps after that are evidently
-//! shared by several runs, so those that take long get a checkpoint for the next one. A checkpoint leaves no trace in
+//! It starts from the latest checkpoint among them, or else from its boot image. Steps that a second run has to
+//! catch up on will probably be needed again, so those that take long get a checkpoint. A checkpoint leaves no trace in
 //! a run, and may therefore depend on real time.
 
 use std::os::unix::process::ExitStatusExt as _;
@@ -99,7 +99,8 @@ impl Supervisor {
         if !was_starting {
             pace.work += began.elapsed();
         }
-        if pace.work >= pace.required && self.may_take_checkpoint() {
+        let is_in_demand = step.checkpoint.note_passage();
+        if is_in_demand && pace.work >= pace.required && self.may_take_checkpoint() {
             let began = Instant::now();
             step.checkpoint.note_attempt();
             if let Err(obstacle) = self.take_checkpoint(step.checkpoint.key()) {
