@@ -45,6 +45,7 @@ pub(super) fn run(
         next: AtomicU64::new(runs.start),
         end: runs.end,
         is_enough: AtomicBool::new(false),
+        last_run: AtomicU64::new(u64::MAX),
         panic: Mutex::default(),
     });
     let (sender, summaries) = mpsc::channel();
@@ -112,6 +113,8 @@ struct Shared {
     end: u64,
     /// Whether a run has met the sweep's end condition.
     is_enough: AtomicBool,
+    /// The first run whose failure ends the sweep, as soon as it is known. Its confirmation takes a while.
+    last_run: AtomicU64,
     /// The first panic of the sweep itself. Those on hosts are findings.
     panic: Mutex<Option<Box<dyn Any + Send>>>,
 }
@@ -182,6 +185,15 @@ impl Shared {
             machine::on_its_own(|| run(system, capture))
         };
         let (run, reached, mut activity, recording) = watched(&sweep.system, None);
+        let needs_confirmation = run.finding.is_some() && sweep.system.has_restored();
+        if run.finding.as_ref().is_some_and(|finding| sweep.ends_at.is_at(finding)) {
+            self.next.store(self.end, Ordering::Relaxed);
+            self.last_run.fetch_min(number, Ordering::Relaxed);
+        }
+        // One job would not have made this run.
+        if needs_confirmation && self.last_run.load(Ordering::Relaxed) < number {
+            return None;
+        }
         if let (Origin::Seed(_), Some(boot_seed)) = (origin, sweep.system.boot_seed(&plan)) {
             activity.add_boot_seed(boot_seed);
         }
@@ -192,8 +204,7 @@ impl Shared {
         let examined = self.guarded(|| {
             let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
             // A failure must recur without images and lazy hosts. That run also finds the sites for its report.
-            let capture =
-                (run.finding.is_some() && sweep.system.has_restored()).then(Capture::default);
+            let capture = needs_confirmation.then(Capture::default);
             let _chore =
                 capture.is_some().then(|| sweep.system.chores().begin(Chore::Confirmation));
             let diverges = (sweep.checks_determinism || capture.is_some())
