@@ -89,6 +89,19 @@ fn a_source_map_leads_to_typescript() {
 }
 
 #[test]
+fn a_byte_order_mark_moves_no_line() {
+    if !has("node") {
+        return;
+    }
+    let module = APPLICATION.replace("const sdk = require('sdk')", "import sdk from 'sdk'");
+    for (name, code) in [("app.js", APPLICATION), ("app.mjs", &module)] {
+        let keys = format!("command = ['node', '{name}']");
+        let folder = job(&keys, &[(name, &format!("\u{feff}{code}"))]);
+        report(&folder, &[KILL], &[&format!("{name}:4 in bill")]);
+    }
+}
+
+#[test]
 fn code_that_a_loader_has_moved_has_no_line() {
     if !has("node") {
         return;
@@ -129,8 +142,10 @@ fn ruby_has_the_line_that_calls_a_gem_and_keeps_its_options() {
     let gem = "require 'net/http'
         def look_up() Net::HTTP.get(URI('http://pay/customers/7')) end
         def charge() Net::HTTP.post(URI('https://pay/charges'), 'order=7') end";
-    let files = [("app.rb", "def bill\n  look_up\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
-    let folder = job("command = ['ruby', 'app.rb']\nenv.RUBYOPT = '-r./vendor/sdk'", &files);
-    let lines = ["app.rb:2 in bill", "app.rb:3 in bill, `charge`"];
-    assert!(!report(&folder, &[PAUSE, KILL], &lines).contains("sdk.rb"));
+    for name in ["app.rb", "bin/worker"] {
+        let files = [(name, "def bill\n  look_up\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
+        let keys = format!("command = ['ruby', '{name}']\nenv.RUBYOPT = '-r./vendor/sdk'");
+        let lines = [&*format!("{name}:2 in bill"), &format!("{name}:3 in bill, `charge`")];
+        assert!(!report(&job(&keys, &files), &[PAUSE, KILL], &lines).contains("sdk.rb"));
+    }
 }

@@ -59,8 +59,10 @@ const isLibrary = memoized((name) => isRuntime(name) || LIBRARY_PATH.test(name))
 const sourceMap = memoized((name) => Module.findSourceMap(name));
 
 const lineOffsets = memoized((path) => {
-  const ends = readFileSync(path, "utf8").matchAll(/\r\n|[\n\r\u2028\u2029]/g);
-  return [0, ...Array.from(ends, (end) => end.index + end[0].length)];
+  const text = readFileSync(path, "utf8");
+  const ends = text.matchAll(/\r\n|[\n\r\u2028\u2029]/g);
+  const offsets = [0, ...Array.from(ends, (end) => end.index + end[0].length)];
+  return { offsets, markLength: text.startsWith("\uFEFF") ? 1 : 0 };
 });
 
 // The path and line of a position in the running code, unless they are in doubt.
@@ -70,7 +72,9 @@ function sourceOf(name, site) {
   const map = sourceMap(name);
   if (!map) {
     // Test runners and loaders run other code than the file has, at other positions.
-    const isUnchanged = lineOffsets(pathOf(name))[line] + column === site.getPosition();
+    const { offsets, markLength } = lineOffsets(pathOf(name));
+    // Some loaders drop a byte-order mark.
+    const isUnchanged = [0, markLength].includes(offsets[line] + column - site.getPosition());
     return isUnchanged ? [pathOf(name), line + 1] : [];
   }
   const entry = map.findEntry(line, column);

@@ -6,7 +6,8 @@
 module HoldoverSourceLines
   ANNOUNCEMENT_OFFSET = 0x686f6c646f76
   LIBRARY_PATH = %r{/gems/|/vendor/|/lib/ruby/|\A/usr/(share|lib)/}.freeze
-  SOURCE_EXTENSIONS = %w[.rb .ru .rake].freeze
+  # A script such as bin/worker has none.
+  SOURCE_EXTENSIONS = [".rb", ".ru", ".rake", ""].freeze
 
   # For each class: the names of the methods that write, and the way to its socket.
   WRITERS = {
