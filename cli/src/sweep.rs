@@ -342,7 +342,13 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     });
     // The shards of a sweep must agree on its runs.
     let may_skip_search = arguments.fail_fast && arguments.shard().is_none();
-    if may_skip_search && regressions.replayed.iter().any(Replayed::has_failed) {
+    if may_skip_search
+        && let Some(failed) = regressions.replayed.iter().find(|one| one.has_failed())
+    {
+        if !arguments.reports.json {
+            let report = terminal::replay(&sweep.system, &failed.shown, None, crate::page());
+            crate::say(&format!("\n{}\n", report.trim_end()));
+        }
         sweep = sweep.seeds(0..0);
     }
     execute(arguments, &sweep, store, &regressions, draft)
@@ -376,6 +382,11 @@ fn execute(
     // A full disk must not keep the result from the store, so that error is returned last.
     let mut saving = Ok(());
     let Reports { html, json: prints_json, cases, .. } = &arguments.reports;
+    if cases.are_wanted() || is_shard {
+        let mut explained = regressions.add_to(Results::unstarted(""));
+        terminal::explain_corpus(&sweep.system, &regressions.replayed, &mut explained);
+        draft.update(|draft| draft.results.take_corpus_from(explained));
+    }
     for example in examples(arguments, &outcome) {
         // A report costs further runs, so it is made before the draft is locked.
         let (with_details, with_trace) =

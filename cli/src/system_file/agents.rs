@@ -313,6 +313,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("setup", host.setup.is_some()),
         ("prepare", host.prepare),
         ("may-fail", host.may_fail),
+        ("in-process", host.in_process.is_some()),
         ("tls", host.tls),
         ("aliases", !host.aliases.is_empty()),
         ("stop-signal", host.stop_signal.is_some()),

@@ -32,6 +32,7 @@ pub(super) struct Group {
     aliases: Vec<String>,
     is_client: bool,
     may_fail: bool,
+    is_in_process: Option<bool>,
     pub(super) program: Program,
     restart: Option<Restart>,
     pub(super) preset: Option<Preset>,
@@ -73,6 +74,11 @@ impl Group {
             let message = "`may-fail` applies to clients without `prepare`, which run under faults";
             return Err(Invalid::at("may-fail", message));
         }
+        if host.in_process.is_some() && (!is_client || host.prepare) {
+            let message =
+                "`in-process` applies to clients without `prepare`, which run under faults";
+            return Err(Invalid::at("in-process", message));
+        }
         let program = context.program(host)?;
         check_references(&program, name, host)?;
         Ok(Self {
@@ -81,6 +87,7 @@ impl Group {
             aliases: host.aliases.to_vec(),
             is_client,
             may_fail: host.may_fail,
+            is_in_process: host.in_process,
             program,
             restart: host.restart,
             preset: match host.service {
@@ -108,6 +115,9 @@ impl Group {
             }
             if self.may_fail {
                 world.may_fail(name);
+            }
+            if let Some(is_in_process) = self.is_in_process {
+                world.set_in_process(name, is_in_process);
             }
             match self.restart {
                 Some(Restart::OnFailure) => world.restart_policy(name, RestartPolicy::on_failure()),

@@ -131,6 +131,8 @@ pub(super) struct Host {
     /// Lets this client fail or hang in a run with a fault, so that the rules decide. Without faults, it must pass.
     #[serde(default)]
     pub(super) may_fail: bool,
+    /// Whether this client does the application's work when it writes to stand-ins and stores. By default, a sweep guesses.
+    pub(super) in_process: Option<bool>,
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,

@@ -186,6 +186,28 @@ fn a_failure_is_the_only_command_and_points_at_its_line() {
 }
 
 #[test]
+fn a_saved_plan_that_still_fails_is_one_annotation_at_its_line() {
+    let runner = Runner::new(APP);
+    let sweep = ["sweep", "shop/holdover.toml", "--depth", "effects", "--fail-fast", "-j1"];
+    assert_annotates_the_charge(&runner.holdover(&sweep, 1));
+    let again = runner.holdover(&sweep, 1);
+    assert_annotates_the_charge(&again);
+    for part in ["a saved plan still fails", "what happened", "app.py:7"] {
+        assert!(text(&again.stdout).contains(part), "{part}: {}", text(&again.stdout));
+    }
+}
+
+#[test]
+fn unchecked_work_is_a_warning() {
+    let runner = Runner::new(&APP.replace("{})", "{'Key': '7'})"));
+    let sweep = runner.holdover(&["sweep", "shop/holdover.toml", "--seeds", "2", "--json"], 0);
+    assert_eq!(json(&sweep)["verdict"], "partial");
+    let warning = "::warning title=holdover::NOT CHECKED: a crash or a retry of the work that app does in its own process";
+    assert_eq!(commands(&sweep), [warning]);
+    assert!(runner.read("summary").contains("no failure in a partial search"));
+}
+
+#[test]
 fn a_merge_annotates_the_line_that_a_shard_has_found() {
     let runner = Runner::new(APP);
     let sweep =
@@ -219,6 +241,8 @@ fn the_action_fails_with_a_report_and_a_plan() {
 #[test]
 fn the_action_passes_with_its_defaults() {
     let runner = Runner::new(&APP.replace("{})", "{'Key': 'order-7'})"));
+    let system = format!("{SYSTEM}\nclients.app.in-process = false");
+    fs::write(runner.path("workspace/services/shop/holdover.toml"), system).unwrap();
     let (output, _) = runner.run_action(&[("system-file", "services/shop/holdover.toml")]);
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
     assert_eq!(commands(&output), [""; 0]);

@@ -54,14 +54,65 @@ fn shop(client: &str, server: &str) -> TempDir {
 
 /// The hosts at which a sweep says that the client does the application's work.
 fn own_work(client: &str, server: &str) -> Option<String> {
-    let folder = shop(client, server);
+    let [own_work, _] = named_hosts(&shop(client, server));
+    own_work
+}
+
+/// The hosts of the client's own work, and of its test data.
+fn named_hosts(folder: &TempDir) -> [Option<String>; 2] {
     let output = super::holdover(folder.path(), &["sweep", "--seeds", "1", "-j1", "--json"]);
     let report = super::json(&output);
     assert_eq!(report["failures"], serde_json::json!([]), "{report:#}");
-    report["caveats"].as_array().unwrap().iter().find_map(|caveat| {
-        let rest = caveat.as_str()?.strip_prefix("the client tests writes to ")?;
-        Some(rest.split_once(" itself")?.0.into())
+    let notes = [
+        ("the client tests writes to ", " itself"),
+        ("the writes of the client tests to ", " were"),
+    ];
+    notes.map(|(before, after)| {
+        report["caveats"].as_array().unwrap().iter().find_map(|caveat| {
+            Some(caveat.as_str()?.strip_prefix(before)?.split_once(after)?.0.into())
+        })
     })
+}
+
+fn replace_in_system(folder: &TempDir, old: &str, new: &str) {
+    let file = folder.path().join("holdover.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replacen(old, new, 1)).unwrap();
+}
+
+#[test]
+fn a_guess_about_test_data_is_named_and_a_key_replaces_it() {
+    let client = python(&["pay POST /customers", "web POST /orders"]);
+    let pay = || Some("pay".to_owned());
+    for (key, expected) in [
+        ("", [None, pay()]),
+        ("in-process = true", [pay(), None]),
+        ("in-process = false", [None, None]),
+    ] {
+        let folder = shop(&client, &python(&["pay GET /customers", "serve"]));
+        replace_in_system(&folder, "may-fail = true", &format!("may-fail = true\n{key}"));
+        assert_eq!(named_hosts(&folder), expected, "{key}");
+    }
+}
+
+#[test]
+fn a_webhook_to_a_server_does_not_explain_a_charge() {
+    let webhooks = "service = 'http'\nwebhooks.url = 'http://web/hooks'\n\
+                    routes = [{ request = 'POST /charges', webhook = { type = 'paid' } }]";
+    for (steps, is_own_work) in
+        [(&["pay POST /charges"][..], true), (&["pay POST /charges", "web GET /orders"], false)]
+    {
+        let folder = shop(&python(steps), &python(&["serve"]));
+        replace_in_system(&folder, "service = 'http'", webhooks);
+        let [own_work, test_data] = named_hosts(&folder);
+        assert_eq!((own_work.is_some(), test_data.is_some()), (is_own_work, !is_own_work));
+    }
+}
+
+#[test]
+fn a_host_with_an_unknown_protocol_may_be_a_broker() {
+    let client = python(&["pay POST /charges", "web binary"]);
+    let server = python(&["pay GET /balance", "serve"]);
+    assert_eq!(own_work(&client, &server).as_deref(), Some("pay"));
 }
 
 #[test]

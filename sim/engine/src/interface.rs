@@ -22,6 +22,7 @@ pub enum Setting {
     LongestFault,
     MayFail,
     NoBootImages,
+    NotInProcess,
 }
 
 impl Interface {
@@ -38,6 +39,9 @@ impl Interface {
             Setting::Idempotency => ("`idempotency`", "`StandIn::idempotency`"),
             Setting::LongestFault => ("`faults.longest`", "`Environment::longest_fault`"),
             Setting::MayFail => ("`may-fail = true`", "`World::may_fail`"),
+            Setting::NotInProcess => {
+                ("`in-process = false`", "`World::set_in_process(name, false)`")
+            }
             Setting::NoBootImages => {
                 ("--no-boot-images", "`Sweep::without_boot_images` or --no-boot-images")
             }

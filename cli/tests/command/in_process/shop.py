@@ -6,12 +6,15 @@ import sys
 
 def send(host: str, request: str) -> None:
     is_http = "/" in request
+    port = 80 if is_http or request == "binary" else 6379
     words = request.split()
     if is_http:
         message = f"{request} HTTP/1.1\r\nKey: 7\r\nContent-Length: 0\r\n\r\n"
+    elif request == "binary":
+        message = "\x01\x00\x00job"
     else:
         message = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-    with socket.create_connection((host, 80 if is_http else 6379), timeout=5) as connection:
+    with socket.create_connection((host, port), timeout=5) as connection:
         connection.sendall(message.encode())
         connection.recv(999)
 

@@ -199,6 +199,8 @@ pub(super) struct Lifecycle {
     pub(super) is_built_in: bool,
     /// The host is a client whose failure after a fault does not end the run.
     pub(super) may_fail: bool,
+    /// Whether the host is a client that does the application's work, if its user has said so.
+    pub(super) is_in_process: Option<bool>,
     pub(super) has_failed: bool,
     /// The reason that such a host gives for not having finished.
     pub(super) status: Option<String>,

@@ -28,7 +28,28 @@ impl World {
         fallible.map(|host| host.name.to_string()).collect()
     }
 
-    /// Whether such a client has failed, or has been stopped.
+    /// Says whether the program `name`, a client, does the application's work when it writes to stand-ins and
+    /// stores, as in-process tests do. If not, it only prepares data or triggers work. By default, a sweep guesses.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `name` is not a client.
+    pub fn set_in_process(&mut self, name: &str, is_in_process: bool) {
+        let core = &mut *self.core.borrow_mut();
+        let host = core.host_of(name);
+        assert!(core.hosts[host].client.is_some(), "`set_in_process`: `{name}` is not a client");
+        core.hosts[host].lifecycle.is_in_process = Some(is_in_process);
+    }
+
+    /// The arguments of each call to [`set_in_process`](Self::set_in_process).
+    #[doc(hidden)]
+    pub fn in_process_declarations(&self) -> Vec<(String, bool)> {
+        let declaration =
+            |host: &Host| Some((host.name.to_string(), host.lifecycle.is_in_process?));
+        self.core.borrow().hosts.iter().filter_map(declaration).collect()
+    }
+
+    /// Whether a client that may fail has failed, or has been stopped.
     #[doc(hidden)]
     pub fn has_failed_client(&self) -> bool {
         self.core.borrow().hosts.iter().any(|host| host.lifecycle.has_failed)

@@ -47,6 +47,10 @@ pub(super) fn line(case: &Case, place: Option<&Place>) -> Option<String> {
     Some(format!("::error {}::{}\n", properties.join(","), data(&message(case)?)))
 }
 
+pub(super) fn warning(text: &str) -> String {
+    format!("::warning title=holdover::{}\n", data(text))
+}
+
 pub(super) fn title(case: &Case) -> String {
     format!("{} {}", case.group, case.name)
 }

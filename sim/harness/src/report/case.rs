@@ -190,7 +190,12 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         let why = format!("the search is partial: it tried {tried}");
         let came = match results.untried() {
             0 => Came::Passed,
-            _ if results.found_nothing() && results.misses_depth() => Came::failed(why),
+            _ if results.found_nothing()
+                && !results.has_failed_replay()
+                && results.misses_depth() =>
+            {
+                Came::failed(why)
+            }
             _ => Came::Skipped { why },
         };
         cases.push(Case::new(group, "core-faults-are-tried", "Every core fault is tried.", came));
@@ -253,11 +258,13 @@ pub fn of_corpus(replayed: &[Replayed], is_right: impl Fn(&Replayed) -> bool) ->
 }
 
 fn of_replay(replay: &ReplayRecord, is_right: bool) -> Case {
-    let ReplayRecord { file, system, expected, description, .. } = replay;
+    let ReplayRecord { file, system, expected, description, report, .. } = replay;
     let came = match &replay.examination {
-        _ if !is_right => {
-            Came::Failed { why: description.clone(), text: String::new(), file: Some(file.clone()) }
-        }
+        _ if !is_right => Came::Failed {
+            why: description.clone(),
+            text: report.clone(),
+            file: Some(file.clone()),
+        },
         Some(examined) if matches!(examined.status, PlanStatus::Stale | PlanStatus::Known) => {
             Came::Skipped { why: examined.to_string() }
         }

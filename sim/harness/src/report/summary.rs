@@ -211,7 +211,6 @@ fn verdict(results: &Results) -> String {
         let bound = bound(results);
         let assumptions = one_line(&definition.assumptions);
         let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
-        let unreached = results.unreached_stand_ins();
         let claim = match core_faults::core_faults(results) {
             Some(tried) if results.has_gap() => {
                 let others = core_faults::other_runs(results);
@@ -223,15 +222,8 @@ fn verdict(results: &Results) -> String {
         };
         let mut remaining =
             core_faults::remaining(results).map(|line| format!("\n{line}")).unwrap_or_default();
-        if !unreached.is_empty() {
-            let hosts = one_line(&unreached.join(", "));
-            let _ = write!(remaining, "\nNOT CHECKED: the calls to {hosts}, which no run made");
-        }
-        for client in results.in_process_clients().into_iter().map(one_line) {
-            let _ = write!(
-                remaining,
-                "\nNOT CHECKED: a crash or a retry of the work that {client} does in its own process"
-            );
+        for line in unchecked_work(results) {
+            let _ = write!(remaining, "\n{line}");
         }
         if let Some(line) = super::databases::unread_stores(results) {
             let _ = write!(remaining, "\n{}", one_line(&line));
@@ -261,7 +253,7 @@ fn verdict(results: &Results) -> String {
         let why = if results.was_interrupted() { "interrupted" } else { "a run hung" };
         let _ = writeln!(text, "INCOMPLETE: {why} after {runs} of {planned_runs} runs");
     }
-    if results.corpus.iter().any(|replay| replay.has_failed) {
+    if results.has_failed_replay() {
         let _ = writeln!(text, "FAILS {name}: a saved plan still fails");
     }
     for first in results.bugs() {
@@ -275,4 +267,18 @@ fn verdict(results: &Results) -> String {
         );
     }
     text.trim_end().into()
+}
+
+/// A line for each part of the application that the sweep could not test.
+pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
+    let mut lines = Vec::new();
+    let unreached = results.unreached_stand_ins();
+    if !unreached.is_empty() {
+        let hosts = one_line(&unreached.join(", "));
+        lines.push(format!("NOT CHECKED: the calls to {hosts}, which no run made"));
+    }
+    lines.extend(results.in_process_clients().into_iter().map(one_line).map(|client| {
+        format!("NOT CHECKED: a crash or a retry of the work that {client} does in its own process")
+    }));
+    lines
 }

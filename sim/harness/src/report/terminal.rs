@@ -187,6 +187,19 @@ pub(super) fn finding_report(
     consequence(finding.class(), &finding.explanation(), page) + &run_details(system, shown, page)
 }
 
+/// Adds its report and source line to each saved plan of `results` that has failed again. Each costs a run.
+#[doc(hidden)]
+pub fn explain_corpus(system: &AnySystem, replayed: &[Replayed], results: &mut Results) {
+    for (record, Replayed { shown, .. }) in results.corpus.iter_mut().zip(replayed) {
+        if let Some(finding) = &shown.run.finding
+            && record.has_failed
+        {
+            record.report = finding_report(system, shown, finding, Page::default());
+            record.source = super::explanation::source(system, shown);
+        }
+    }
+}
+
 fn failure_report(
     expected: &Expected,
     origin: Origin,

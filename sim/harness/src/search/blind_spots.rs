@@ -43,6 +43,11 @@ pub(crate) enum BlindSpot {
         client: String,
         hosts: Vec<String>,
     },
+    /// A client writes to these stand-ins and stores, and is guessed only to prepare data or enqueue jobs.
+    TestData {
+        client: String,
+        hosts: Vec<String>,
+    },
     /// No run of the sweep sent this stand-in a request.
     Unreached {
         stand_in: String,
@@ -73,6 +78,7 @@ impl BlindSpot {
             | Self::Excluded { .. }
             | Self::Unmodelled { .. }
             | Self::InProcess { .. }
+            | Self::TestData { .. }
             | Self::Unreached { .. }
             | Self::NeedsServer { .. } => None,
         }
@@ -87,6 +93,7 @@ impl BlindSpot {
             Self::Excluded { role, .. } => format!("excluded faults of {role}"),
             Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
             Self::InProcess { client, .. } => format!("in-process work of {client}"),
+            Self::TestData { client, .. } => format!("own writes of {client}"),
             Self::Unreached { stand_in } => format!("no request to {stand_in}"),
             Self::NeedsServer { stand_in, needs: Shortfall::Queue } => {
                 format!("queue at {stand_in}")
@@ -158,10 +165,19 @@ impl BlindSpot {
                      in-process. Nothing kills a client or sends it a request twice, so a crash or a retry \
                      could still repeat or lose that work. Run the application {server} and point the \
                      same tests at it: examples/programs/in-process has recipes for Django, FastAPI, \
-                     supertest and Rails. If the client is a one-off job, make it a host {job}.",
-                    hosts.join(" and ")
+                     supertest and Rails. If the client is a one-off job, make it a host {job}. If it \
+                     only prepares data or triggers webhooks, give it {}.",
+                    hosts.join(" and "),
+                    interface.name_of(Setting::NotInProcess)
                 )
             }
+            Self::TestData { client, hosts } => format!(
+                "the writes of the client {client} to {} were taken for test data or jobs. If it calls the \
+                 application in-process, no crash or retry met that work: see examples/programs/in-process. \
+                 Otherwise give it {}.",
+                hosts.join(" and "),
+                interface.name_of(Setting::NotInProcess)
+            ),
             Self::Unreached { stand_in } => format!(
                 "the stand-in {stand_in} never got a request, so the code that calls it was not checked. \
                  Check its aliases, remove any mock of it, and add a test that calls it. If that code \

@@ -219,6 +219,8 @@ pub struct Census {
     pub(super) sqlite_owners: BTreeSet<String>,
     /// The clients that may fail.
     pub(super) fallible: BTreeSet<String>,
+    /// Whether each client does the application's work, if its user has said so.
+    pub(super) in_process: BTreeMap<String, bool>,
     /// The thread of a program that acted at each moment.
     pub(super) threads: BTreeMap<Moment, u64>,
     /// The packets whose recipient had no handler for its stop signal.
@@ -320,7 +322,16 @@ impl Recorder {
         let unready = &programs - &clients;
         let threaded = &guests - &programs;
         let fallible = BTreeSet::from_iter(world.fallible_clients());
-        let census = Census { clients, guests, programs, threaded, fallible, ..Census::default() };
+        let in_process = BTreeMap::from_iter(world.in_process_declarations());
+        let census = Census {
+            clients,
+            guests,
+            programs,
+            threaded,
+            fallible,
+            in_process,
+            ..Census::default()
+        };
         let tally = Tally { census, unready, ..Tally::default() };
         let recorder = Self { tally: Arc::new(Mutex::new(tally)), capture: Capture::default() };
         recorder.capture.attach(world);

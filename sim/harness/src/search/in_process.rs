@@ -3,13 +3,13 @@
 //! Clients are never killed, and nothing sends them a request twice, so the faults that repeat or interrupt work
 //! never meet it. A client's write to a stand-in or a store is taken for such work, unless it can be one of these:
 //!
-//! * **Preparation.** A server uses the same host, and the client calls a server or causes a webhook to one.
+//! * **Preparation.** A server uses the same host, and the client calls a server in a protocol that is decoded.
 //! * **A job for a worker.** A server uses the same store, and the client commits to one table or queue only, or to
-//!   the same tables in each transaction. No crash could then separate its writes.
+//!   the same tables in each transaction.
 //! * **A workload for the store itself.** The client must succeed under faults, so it was written to retry.
 //!
-//! Only the traffic of a fault-free run is known. A suite that calls a server in some tests and the application in
-//! others looks like preparation, if both use the same hosts.
+//! Only the traffic of a fault-free run is known, so the first two are guesses, and the report names them. A suite that
+//! calls a server in some tests and the application in others looks like preparation. The user's word replaces them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,17 +53,31 @@ struct Traffic<'a> {
     stores: BTreeSet<&'a str>,
 }
 
+/// What a client's writes to a host are taken for.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    OwnWork,
+    TestData,
+}
+
 pub(super) fn blind_spots(census: &Census, stand_ins: &[StandIn]) -> Vec<BlindSpot> {
     let traffic = Traffic::of(census, stand_ins);
     let mut roles = BTreeMap::<_, BTreeSet<_>>::new();
     for client in census.clients.intersection(&census.programs) {
-        for host in traffic.hosts_of_own_work(client) {
-            roles.entry(site_role(client)).or_default().insert(site_role(host).to_owned());
+        for (host, purpose) in traffic.writes_of(client) {
+            roles
+                .entry((site_role(client), purpose))
+                .or_default()
+                .insert(site_role(host).to_owned());
         }
     }
-    let spots = roles.into_iter().map(|(client, hosts)| BlindSpot::InProcess {
-        client: client.into(),
-        hosts: hosts.into_iter().collect(),
+    let spots = roles.into_iter().map(|((client, purpose), hosts)| {
+        let client = client.into();
+        let hosts = hosts.into_iter().collect();
+        match purpose {
+            Purpose::OwnWork => BlindSpot::InProcess { client, hosts },
+            Purpose::TestData => BlindSpot::TestData { client, hosts },
+        }
     });
     spots.collect()
 }
@@ -92,8 +106,10 @@ impl<'a> Traffic<'a> {
             && !self.stores.contains(host)
     }
 
+    /// A host with an unknown protocol may be a broker.
     fn calls_server(&self, host: &str) -> bool {
-        self.requests.iter().any(|sent| sent.from == host && self.is_server(sent.to))
+        let mut decoded = self.requests.iter().filter(|sent| sent.request.is_some());
+        decoded.any(|sent| sent.from == host && self.is_server(sent.to))
     }
 
     /// A pooler in front of a database looks like a store itself, so any host but a client counts.
@@ -101,25 +117,34 @@ impl<'a> Traffic<'a> {
         self.requests.iter().any(|sent| sent.to == host && !self.census.clients.contains(sent.from))
     }
 
-    /// The stand-ins and stores at which a client does the application's work.
-    fn hosts_of_own_work(&self, client: &str) -> BTreeSet<&'a str> {
+    /// The stand-ins and stores at which a client may be doing the application's work.
+    fn writes_of(&self, client: &str) -> BTreeMap<&'a str, Purpose> {
+        let is_declared = match self.census.in_process.get(client) {
+            Some(false) => return BTreeMap::new(),
+            Some(true) => true,
+            None => false,
+        };
+        let purpose = |seems_test_data: bool| {
+            if seems_test_data && !is_declared { Purpose::TestData } else { Purpose::OwnWork }
+        };
         let own = || self.requests.iter().filter(|sent| sent.from == client);
         let calls_server = self.calls_server(client);
 
-        let changed = own().filter(|sent| self.is_stand_in(sent.to) && self.changes_stand_in(sent));
-        let mut hosts: BTreeSet<_> = changed.map(|sent| sent.to).collect();
-        hosts.retain(|host| {
-            !(self.calls_server(host) || calls_server && self.is_used_by_server(host))
-        });
+        let mut hosts = BTreeMap::new();
+        for sent in own().filter(|sent| self.is_stand_in(sent.to) && self.changes_stand_in(sent)) {
+            let sends_webhooks = self.calls_server(sent.to);
+            let is_shared = sends_webhooks || self.is_used_by_server(sent.to);
+            hosts.insert(sent.to, purpose(calls_server && is_shared));
+        }
 
-        if self.census.fallible.contains(client) {
+        if is_declared || self.census.fallible.contains(client) {
             let commits: BTreeSet<_> = own().filter_map(Sent::commit).collect();
             let is_handed_over = calls_server || commits.len() == 1;
             let writes =
                 own().filter(|sent| sent.exchange.store.is_some() && sent.write().is_some());
-            let stores: BTreeSet<_> = writes.map(|sent| sent.to).collect();
-            let is_own = |store: &&str| !(is_handed_over && self.is_used_by_server(store));
-            hosts.extend(stores.into_iter().filter(is_own));
+            for store in writes.map(|sent| sent.to).collect::<BTreeSet<_>>() {
+                hosts.insert(store, purpose(is_handed_over && self.is_used_by_server(store)));
+            }
         }
         hosts
     }

@@ -77,6 +77,11 @@ pub(crate) struct ReplayRecord {
     pub(crate) divergence: Option<DivergenceRecord>,
     #[serde(default)]
     pub(crate) examination: Option<Examination>,
+    /// The report of its failure. It costs a run, and is empty unless someone reads it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) report: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<SourceRecord>,
 }
 
 impl ReplayRecord {
@@ -100,6 +105,8 @@ impl ReplayRecord {
             has_failed: replayed.has_failed(),
             divergence: shown.divergence.as_ref().map(DivergenceRecord::of),
             examination,
+            report: String::new(),
+            source: None,
         }
     }
 }

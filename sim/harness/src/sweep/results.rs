@@ -212,6 +212,12 @@ impl Results {
         self.corpus.extend(replayed.iter().map(ReplayRecord::of));
     }
 
+    /// Replaces the replays of the regression corpus.
+    #[doc(hidden)]
+    pub fn take_corpus_from(&mut self, other: Self) {
+        self.corpus = other.corpus;
+    }
+
     /// Whether a signal before its last run, or a panic, stopped the sweep.
     pub fn was_interrupted(&self) -> bool {
         self.ending >= Ending::Interrupted

@@ -3,6 +3,8 @@
 //! A sweep without a failure passes only if it could have failed. [`Outcome`] and [`Results`] share
 //! this one definition.
 
+use serde::Serialize;
+
 use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
 use crate::interface::Setting;
@@ -22,6 +24,15 @@ pub(crate) const INACTIVE: &str =
 
 pub(crate) const ONLY_FALLIBLE_CLIENTS: &str =
     "the clients may fail under faults, and no rule or assertion decides instead. Add a rule";
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Verdict {
+    Holds,
+    Partial,
+    Stopped,
+    Fails,
+}
 
 impl Outcome {
     /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
@@ -106,8 +117,28 @@ impl Results {
         } else if self.was_interrupted() {
             Some(self.panic().unwrap_or("the sweep was interrupted before its last run").into())
         } else {
-            let has_failed = self.corpus.iter().any(|replay| replay.has_failed);
-            self.source_change().or_else(|| has_failed.then(|| "a saved plan still fails".into()))
+            self.source_change()
+                .or_else(|| self.has_failed_replay().then(|| "a saved plan still fails".into()))
+        }
+    }
+
+    pub(crate) fn has_failed_replay(&self) -> bool {
+        self.corpus.iter().any(|replay| replay.has_failed)
+    }
+
+    /// The result in one word, which also starts the summary's verdict.
+    pub(crate) fn verdict(&self) -> Verdict {
+        if self.holds() {
+            if self.part().is_some() || self.has_gap() { Verdict::Partial } else { Verdict::Holds }
+        } else if !self.found_nothing() {
+            Verdict::Fails
+        } else if self.missing_evidence().is_none() {
+            // Only the requested depth is unfinished.
+            Verdict::Partial
+        } else if self.was_interrupted() {
+            Verdict::Stopped
+        } else {
+            Verdict::Fails
         }
     }
 
@@ -132,10 +163,10 @@ impl Results {
         }
     }
 
-    /// Whether the absence of evidence counts. A failure ends its run early, and another shard may have
-    /// the evidence.
+    /// Whether the absence of evidence counts. A failure ends its run early, that of a saved plan may end the
+    /// sweep, and another shard may have the evidence.
     pub(crate) fn decides_coverage(&self) -> bool {
-        self.found_nothing() && self.part().is_none()
+        self.found_nothing() && !self.has_failed_replay() && self.part().is_none()
     }
 
     /// Whether no fault was injected although the fault model allows some.

@@ -2,6 +2,7 @@
 
 mod workspace;
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
@@ -12,9 +13,10 @@ use holdover_events::text::one_line;
 use super::annotation::{self, Place};
 use super::case::{Came, Case};
 use super::markup::escaped;
-use super::{Page, explanation, terminal};
+use super::{Page, explanation, summary, terminal};
 use crate::count::counted;
 use crate::sweep::records::SourceRecord;
+use crate::sweep::verdict::Verdict;
 use crate::sweep::{Results, Shown};
 use crate::system::AnySystem;
 use workspace::Workspace;
@@ -30,6 +32,9 @@ pub struct JobReport {
     failures: Vec<Failure>,
     /// The verdict, with what it rests on.
     closing: String,
+    is_partial: bool,
+    /// What a passing sweep could not check. Its job is green, so nobody may read the log.
+    warnings: Vec<String>,
 }
 
 struct Failure {
@@ -50,18 +55,26 @@ impl JobReport {
                 let _ = write!(closing, "\nskipped {}: {why}", case.name);
             }
         }
-        Self { failures, closing }
+        Self { failures, closing, is_partial: false, warnings: Vec::new() }
     }
 
     /// Reports a sweep, which has these cases.
     pub fn of_results(results: &Results, cases: &[Case]) -> Self {
         let mut report = Self { closing: results.summary(), ..Self::of_cases(cases) };
-        for Failure { case, source } in &mut report.failures {
-            let class = results.classes.iter().find(|class| {
-                matches!(&case.came, Came::Failed { file, .. } if file.is_some() && *file == class.file)
-            });
-            *source = class.and_then(|class| class.source.clone());
+        report.is_partial = results.verdict() == Verdict::Partial;
+        if report.is_partial {
+            report.warnings = summary::unchecked_work(results);
         }
+        let mut plans = BTreeSet::new();
+        report.failures.retain_mut(|Failure { case, source }| {
+            let Came::Failed { file: Some(plan), .. } = &case.came else { return true };
+            let class = results.classes.iter().find(|class| class.file.as_ref() == Some(plan));
+            let replay = results.corpus.iter().find(|replay| replay.file == *plan);
+            *source =
+                class.and_then(|class| class.source.clone()).or_else(|| replay?.source.clone());
+            // The search may have found a saved plan again.
+            plans.insert(plan.clone())
+        });
         report
     }
 
@@ -86,6 +99,7 @@ impl JobReport {
     }
 
     /// An `::error` command for each failure: at its source line if the workspace has that, or else at its plan.
+    /// A `::warning` names each part of the application that a passing sweep could not test.
     pub fn annotations(&self) -> String {
         let workspace = Workspace::current();
         let annotate = |Failure { case, source }: &Failure| {
@@ -97,7 +111,8 @@ impl JobReport {
                 || Some(Place { file: workspace.relative(plan.as_deref()?)?, line: None });
             annotation::line(case, in_source.or_else(at_plan).as_ref())
         };
-        self.failures.iter().filter_map(annotate).collect()
+        let warnings = self.warnings.iter().map(|text| annotation::warning(text));
+        self.failures.iter().filter_map(annotate).chain(warnings).collect()
     }
 
     /// Appends to the step's summary, if it has one.
@@ -120,10 +135,14 @@ impl JobReport {
             let text = format!("{text:.REPORT_CHARS_MAX$}{dots}");
             format!("<h3>{}</h3>\n\n<pre>{}</pre>\n\n", escaped(&one_line(title)), escaped(&text))
         };
-        let closing = block(
-            if self.has_failure() { "holdover: failed" } else { "holdover: no failure" },
-            &self.closing,
-        );
+        let heading = if self.has_failure() {
+            "holdover: failed"
+        } else if self.is_partial {
+            "holdover: no failure in a partial search"
+        } else {
+            "holdover: no failure"
+        };
+        let closing = block(heading, &self.closing);
         let mut summary = String::new();
         for Failure { case, .. } in &self.failures {
             let failure =

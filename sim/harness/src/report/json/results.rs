@@ -16,6 +16,7 @@ use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
 use crate::sweep::records::{ClassRecord, FailureRecord, ReplayRecord};
 use crate::sweep::shard::{ShardFile, ShardState};
+use crate::sweep::verdict::Verdict;
 use crate::system::Depth;
 
 /// [`SweepReport`] is exhaustive, so later keys are added here.
@@ -29,6 +30,7 @@ struct Report<'a> {
     core_faults: Option<CoreFaultsReport>,
     /// `None` for a passing shard, which does not decide the verdict.
     holds: Option<bool>,
+    verdict: Verdict,
     /// The reason why a sweep without failures did not pass.
     shortfall: Option<String>,
     rules: Vec<RuleReport<'a>>,
@@ -144,6 +146,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             depths: results.depths().into_iter().collect(),
         }),
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
+        verdict: results.verdict(),
         shortfall: results.shortfall(),
         rules: results.own_rules().into_iter().map(|name| rule(results, name)).collect(),
         known: results.known().map(|(entry, runs)| KnownReport { entry, runs }).collect(),
