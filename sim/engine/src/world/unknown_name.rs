@@ -39,13 +39,29 @@ impl UnknownName {
         all.iter().filter(is_first).take(ADVISED_MAX).map(|one| one.paragraph(interface)).collect()
     }
 
+    /// The `service` of a system file that answers to this name without an alias.
+    fn built_in_service(&self) -> Option<&'static str> {
+        match &*self.name {
+            "api.stripe.com" => Some("stripe"),
+            "api.openai.com" | "api.anthropic.com" => Some("model"),
+            _ => None,
+        }
+    }
+
     fn paragraph(&self, interface: Interface) -> String {
         let (Self { host, name }, stand_in) = (self, self.stand_in_name());
         let remedy = match (interface, self.is_outside()) {
-            (Interface::SystemFile, true) => format!(
-                "Add it to the `aliases` of a host or, if it is an outside API, add this table:\n    \
-                 [hosts.{stand_in}]\n    service = \"http\"\n    aliases = [\"{name}\"]"
-            ),
+            (Interface::SystemFile, true) => {
+                let table = match self.built_in_service() {
+                    Some(service) => format!("[hosts.{service}]\n    service = \"{service}\""),
+                    None => format!(
+                        "[hosts.{stand_in}]\n    service = \"http\"\n    aliases = [\"{name}\"]"
+                    ),
+                };
+                format!(
+                    "Add it to the `aliases` of a host or, if it is an outside API, add this table:\n    {table}"
+                )
+            }
             (Interface::SystemFile, false) => {
                 format!("Add it to the `aliases` of a host, or add a table [hosts.{name}].")
             }
@@ -54,5 +70,21 @@ impl UnknownName {
             }
         };
         format!("\n{host} looked up {name}, but no host has that name. {remedy}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_provider_gets_its_own_service() {
+        for (name, service) in
+            [("api.stripe.com", "stripe"), ("api.openai.com", "model"), ("api.pay.example", "http")]
+        {
+            let unknown = UnknownName { host: "web".into(), name: name.into() };
+            let advice = UnknownName::advice(&[unknown], Interface::SystemFile);
+            assert!(advice.contains(&format!("service = \"{service}\"")), "{advice}");
+        }
     }
 }

@@ -164,8 +164,8 @@ impl BlindSpot {
                     "the client {client} writes to {} itself, as tests do that call the application \
                      in-process. Nothing kills a client or sends it a request twice, so a crash or a retry \
                      could still repeat or lose that work. Run the application {server} and point the \
-                     same tests at it: examples/programs/in-process has recipes for Django, FastAPI, \
-                     supertest and Rails. If the client is a one-off job, make it a host {job}. If it \
+                     same tests at it: the manual's \"In-process tests\" and examples/programs/in-process \
+                     have recipes for Django, FastAPI, Flask, supertest and Rails. If the client is a one-off job, make it a host {job}. If it \
                      only prepares data or triggers webhooks, give it {}.",
                     hosts.join(" and "),
                     interface.name_of(Setting::NotInProcess)
