@@ -33,7 +33,7 @@ pub struct JobReport {
     /// The verdict, with what it rests on.
     closing: String,
     is_partial: bool,
-    /// What a passing sweep could not check. Its job is green, so nobody may read the log.
+    /// The work that a passing sweep could not check. The log of a green job is rarely read.
     warnings: Vec<String>,
 }
 
