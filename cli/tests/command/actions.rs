@@ -190,7 +190,9 @@ fn a_saved_plan_that_still_fails_is_one_annotation_at_its_line() {
     let runner = Runner::new(APP);
     let sweep = ["sweep", "shop/holdover.toml", "--depth", "effects", "--fail-fast", "-j1"];
     assert_annotates_the_charge(&runner.holdover(&sweep, 1));
-    let again = runner.holdover(&sweep, 1);
+    let again = runner.holdover(&[&sweep[..], &["--junit", "../junit.xml"]].concat(), 1);
+    let junit = runner.read("workspace/junit.xml");
+    assert!(junit.contains("a saved plan failed before the first run"), "{junit}");
     assert_annotates_the_charge(&again);
     for part in ["a saved plan still fails", "what happened", "app.py:7"] {
         assert!(text(&again.stdout).contains(part), "{part}: {}", text(&again.stdout));

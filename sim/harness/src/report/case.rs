@@ -173,13 +173,18 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         });
         cases.push(Case::new(group, "repeatable", meaning, came));
     }
-    let came = if results.is_idle() {
-        Came::failed("no fault was injected in any run")
+    let otherwise = if results.counts.runs == 0 && results.has_failed_replay() {
+        Came::Skipped { why: "a saved plan failed before the first run".into() }
     } else {
         Came::Passed
     };
+    let came = if results.is_idle() {
+        Came::failed("no fault was injected in any run")
+    } else {
+        otherwise.clone()
+    };
     cases.push(Case::new(group, "faults-strike", "At least one run has a fault.", came));
-    let came = if results.is_inactive() { Came::failed(INACTIVE) } else { Came::Passed };
+    let came = if results.is_inactive() { Came::failed(INACTIVE) } else { otherwise };
     cases.push(Case::new(
         group,
         "system-is-active",
