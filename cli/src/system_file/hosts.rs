@@ -70,14 +70,13 @@ impl Group {
                 "a client has to finish; expected \"on-failure\" or \"never\"",
             ));
         }
-        if host.may_fail && (!is_client || host.prepare) {
-            let message = "`may-fail` applies to clients without `prepare`, which run under faults";
-            return Err(Invalid::at("may-fail", message));
-        }
-        if host.in_process.is_some() && (!is_client || host.prepare) {
+        let is_workload = is_client && !host.prepare;
+        let workload_keys =
+            [("may-fail", host.may_fail), ("in-process", host.in_process.is_some())];
+        if let Some((key, _)) = workload_keys.iter().find(|(_, is_set)| !is_workload && *is_set) {
             let message =
-                "`in-process` applies to clients without `prepare`, which run under faults";
-            return Err(Invalid::at("in-process", message));
+                format!("`{key}` applies to clients without `prepare`, which run under faults");
+            return Err(Invalid::at(key, message));
         }
         let program = context.program(host)?;
         check_references(&program, name, host)?;

@@ -10,7 +10,7 @@ use crate::evidence::Secrets;
 use crate::plan::{Plan, PlanError};
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
-use crate::wire::{Call, Capture, Labels};
+use crate::wire::{Call, Capture};
 use crate::world::World;
 
 pub(crate) struct Witnessed {
@@ -38,7 +38,7 @@ impl Witnessed {
             capture.attach_at_both_ends(world);
             let sights = Sights::watch(world);
             move |world: &mut World, _: &Run| {
-                let mut calls = capture.calls(&Labels::default());
+                let mut calls = capture.unlabelled_calls();
                 let history =
                     history::of(world, &calls, &sights.borrow(), &stand_ins, &sources, Vec::new());
                 calls.retain(is_own_call);

@@ -131,10 +131,11 @@ impl<'a> Traffic<'a> {
         let calls_server = self.calls_server(client);
 
         let mut hosts = BTreeMap::new();
-        for sent in own().filter(|sent| self.is_stand_in(sent.to) && self.changes_stand_in(sent)) {
-            let sends_webhooks = self.calls_server(sent.to);
-            let is_shared = sends_webhooks || self.is_used_by_server(sent.to);
-            hosts.insert(sent.to, purpose(calls_server && is_shared));
+        let changes = own().filter(|sent| self.is_stand_in(sent.to) && self.changes_stand_in(sent));
+        for stand_in in changes.map(|sent| sent.to).collect::<BTreeSet<_>>() {
+            let sends_webhooks = self.calls_server(stand_in);
+            let is_shared = sends_webhooks || self.is_used_by_server(stand_in);
+            hosts.insert(stand_in, purpose(calls_server && is_shared));
         }
 
         if is_declared || self.census.fallible.contains(client) {
