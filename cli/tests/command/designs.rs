@@ -308,3 +308,21 @@ fn a_template_is_a_commented_design_file() {
     }
     is_refused(folder.path(), &["design", "--template", "redis"], &["--template", "redis-lock"]);
 }
+
+/// `--memory-mib` limits the same estimate, so an error in it lets a search exhaust the machine.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_reported_memory_is_close_to_the_resident_memory() {
+    let measure = "import resource, subprocess, sys\n\
+        subprocess.run(sys.argv[1:], check=True)\n\
+        print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024, file=sys.stderr)";
+    let output = std::process::Command::new("python3")
+        .args(["-c", measure, env!("CARGO_BIN_EXE_holdover"), "check", "push-before-ready"])
+        .args(["--operations", "3", "--takeovers", "1", "--jobs", "1", "--json"])
+        .output()
+        .unwrap();
+    let reported_mib = json(&output)["peak_memory_mib"].as_f64().unwrap();
+    let resident_mib: f64 = text(&output.stderr).lines().last().unwrap().parse().unwrap();
+    let ratio = resident_mib / reported_mib;
+    assert!((0.5..2.0).contains(&ratio), "{reported_mib} MiB reported, {resident_mib} resident");
+}

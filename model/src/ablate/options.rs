@@ -35,7 +35,7 @@ impl Default for Options<'_> {
             pairs: false,
             trial: None,
             threads: parallel::cores(),
-            memory_mib_max: 1024,
+            memory_mib_max: 4096,
             stop: None,
             progress: &|_| (),
         }

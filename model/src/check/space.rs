@@ -272,11 +272,15 @@ impl Space {
         self.is_asymmetric.store(true, Ordering::Relaxed);
     }
 
-    /// The approximate memory use of the interned values.
+    /// The approximate memory use of the interned values. The sizes are averages from heap profiles: each of a
+    /// value's ordered maps allocates a whole node, however few its entries.
     pub(crate) fn bytes(&self) -> usize {
-        const PER_VALUE: usize = 1_500;
-        (self.components.len() + self.monitors.len() + self.letters.len() + self.events.len())
-            * PER_VALUE
+        const MONITOR_BYTES: usize = 10_000;
+        const COMPONENT_BYTES: usize = 4_000;
+        const OTHER_BYTES: usize = 1_500;
+        self.monitors.len() * MONITOR_BYTES
+            + self.components.len() * COMPONENT_BYTES
+            + (self.letters.len() + self.events.len()) * OTHER_BYTES
     }
 }
 

@@ -38,7 +38,7 @@ impl Default for Options<'_> {
             repairs_max: 3,
             changes_max: 8,
             threads: parallel::cores(),
-            memory_mib_max: 1024,
+            memory_mib_max: 4096,
             stop: None,
             progress: &|_| (),
         }

@@ -16,7 +16,7 @@ pub(crate) struct SearchFlags {
     #[command(flatten)]
     jobs: Jobs,
     /// Memory limit for each job, in MiB.
-    #[arg(long, value_name = "N", default_value_t = 1024)]
+    #[arg(long, value_name = "N", default_value_t = 4096)]
     memory_mib: usize,
     #[command(flatten)]
     bounds: BoundFlags,
