@@ -130,6 +130,16 @@ fn a_charge_from_the_tests_own_process_does_not_hold_and_keeps_its_exit_code() {
 }
 
 #[test]
+fn a_single_run_names_a_charge_from_the_tests_own_process() {
+    let folder = shop(&python(&["pay POST /charges"]), "");
+    let note = "note: the client tests writes to pay itself";
+    assert_output(folder.path(), &["run"], 0, &[note, "no other run was tried"]);
+
+    replace_in_system(&folder, "may-fail = true", "may-fail = true\nin-process = false");
+    assert!(!assert_output(folder.path(), &["run"], 0, &[]).contains(note));
+}
+
+#[test]
 fn a_client_may_prepare_or_read_a_stand_in_that_a_server_uses() {
     let server = python(&["pay GET /customers", "serve"]);
     for (steps, expected) in [

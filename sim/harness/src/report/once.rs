@@ -56,7 +56,12 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         }
         (None, None) => page.lines(again),
     };
-    text += &page.lines(&notes(&system_caveats(system)));
+    let mut caveats = system_caveats(system);
+    if run.finding.is_none() {
+        let spots = results.definition.blind_spots.iter();
+        caveats.extend(spots.map(|spot| spot.note(system.interface())));
+    }
+    text += &page.lines(&notes(&caveats));
     // The finding of a fault-free run already has this advice.
     if run.finding.is_none() || !run.faults_fired.is_empty() {
         text += &page.lines(UnknownName::advice(unknown_names, system.interface()).trim_start());

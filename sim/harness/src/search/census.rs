@@ -308,13 +308,13 @@ pub(super) fn in_parallel<T: Sync, R: Send>(batch: &[T], run: impl Fn(&T) -> R +
 
 /// Takes the census of a world.
 #[derive(Clone)]
-pub(super) struct Recorder {
-    tally: Arc<Mutex<Tally>>,
+pub(crate) struct Recorder {
+    recording: Arc<Mutex<Recording>>,
     capture: Capture,
 }
 
 impl Recorder {
-    pub(super) fn attach(world: &mut World) -> Self {
+    pub(crate) fn attach(world: &mut World) -> Self {
         let guests = BTreeSet::from_iter(world.guests());
         let programs = BTreeSet::from_iter(world.programs());
         let clients = BTreeSet::from_iter(world.busy_clients());
@@ -332,16 +332,17 @@ impl Recorder {
             in_process,
             ..Census::default()
         };
-        let tally = Tally { census, unready, ..Tally::default() };
-        let recorder = Self { tally: Arc::new(Mutex::new(tally)), capture: Capture::default() };
+        let recording = Recording { census, unready, ..Recording::default() };
+        let recorder =
+            Self { recording: Arc::new(Mutex::new(recording)), capture: Capture::default() };
         recorder.capture.attach(world);
         let watcher = recorder.clone();
         world.watch(move |sight| watcher.sees(sight));
         let tap = recorder.clone();
-        world.tap(move |tapped| tap.tally().census.note_wait(tapped));
+        world.tap(move |tapped| tap.recording().census.note_wait(tapped));
         if !world.programs().is_empty() {
             let tap = recorder.clone();
-            world.tap_disks(move |host, _, disk| tap.tally().census.note_files(host, disk));
+            world.tap_disks(move |host, _, disk| tap.recording().census.note_files(host, disk));
         }
         recorder
     }
@@ -349,32 +350,32 @@ impl Recorder {
     /// Treats hosts as programs, so that a test needs no real ones.
     #[cfg(test)]
     pub(super) fn assume_programs(&self, programs: BTreeSet<String>) {
-        self.tally().census.programs = programs;
+        self.recording().census.programs = programs;
     }
 
-    fn tally(&self) -> MutexGuard<'_, Tally> {
-        self.tally.lock().expect("the lock is never poisoned")
+    fn recording(&self) -> MutexGuard<'_, Recording> {
+        self.recording.lock().expect("the lock is never poisoned")
     }
 
     fn sees(&self, sight: &Sight<'_>) {
         match sight {
             Sight::Shown { what, .. } if what.is::<Skip>() => self.close(),
-            _ => self.tally().sees(sight),
+            _ => self.recording().sees(sight),
         }
     }
 
     /// Ends the moments and the traffic together, so that no exchange has a packet that is not a moment.
     fn close(&self) {
-        let mut tally = self.tally();
-        if !tally.is_closed {
-            tally.census.labels = self.capture.labels();
-            tally.is_closed = true;
+        let mut recording = self.recording();
+        if !recording.is_closed {
+            recording.census.labels = self.capture.labels();
+            recording.is_closed = true;
         }
     }
 
-    pub(super) fn finish(self) -> Census {
+    pub(crate) fn finish(self) -> Census {
         self.close();
-        let mut census = std::mem::take(&mut *self.tally()).census;
+        let mut census = std::mem::take(&mut *self.recording()).census;
         // The inspector is not part of the system.
         let is_inspection = |moment: &Moment| moment.hosts().into_iter().any(is_inspector);
         let first = census.timeline().find(|(moment, _)| is_inspection(moment));
@@ -514,7 +515,7 @@ impl Census {
 
 /// A census in progress, with the state that only its recording needs.
 #[derive(Default)]
-struct Tally {
+struct Recording {
     census: Census,
     /// The number of moments so far, by host and name.
     counts: BTreeMap<(String, String), u64>,
@@ -530,7 +531,7 @@ struct Tally {
     is_closed: bool,
 }
 
-impl Tally {
+impl Recording {
     fn add(&mut self, at_ns: u64, moment: Moment) {
         if moment.hosts().iter().any(|host| self.unready.contains(*host)) {
             self.census.booting.insert(moment.clone());

@@ -60,7 +60,7 @@ enum Purpose {
     TestData,
 }
 
-pub(super) fn blind_spots(census: &Census, stand_ins: &[StandIn]) -> Vec<BlindSpot> {
+pub(crate) fn blind_spots(census: &Census, stand_ins: &[StandIn]) -> Vec<BlindSpot> {
     let traffic = Traffic::of(census, stand_ins);
     let mut roles = BTreeMap::<_, BTreeSet<_>>::new();
     for client in census.clients.intersection(&census.programs) {

@@ -34,7 +34,7 @@ mod fingerprint;
 mod first_run;
 mod follow_ups;
 mod hold;
-mod in_process;
+pub(crate) mod in_process;
 mod matrix;
 mod mix;
 mod mutation;

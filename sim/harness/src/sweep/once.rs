@@ -13,7 +13,7 @@ use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
 use crate::run::watchdog::{self, HANG_AFTER};
-use crate::search::quiet;
+use crate::search::{BlindSpot, census, in_process, quiet};
 use crate::system::AnySystem;
 use crate::wire::WrittenFault;
 use crate::world::{Sight, SightKind, UnknownName, Watches, World};
@@ -69,6 +69,9 @@ impl Once {
         let (injections, recorder) = (Injections::default(), Recorder::default());
         let observers = (injections.clone(), recorder.clone());
         let (name_sender, names) = mpsc::channel();
+        let (census_sender, census_recorders) = mpsc::channel();
+        // A fault can end a client before it has called a server.
+        let is_fault_free = plan.faults.is_empty();
         let (run, mut activity) =
             watchdog::run_with_activity(system, plan, HANG_AFTER, move |world| {
                 observers.0.attach(world);
@@ -80,6 +83,9 @@ impl Once {
                         let _ = name_sender.send(name.clone());
                     }
                 });
+                if is_fault_free && !world.programs().is_empty() {
+                    let _ = census_sender.send(census::Recorder::attach(world));
+                }
                 watch(world);
             })?;
         let missed = injections.missed(plan, &run).into_values().collect();
@@ -98,7 +104,12 @@ impl Once {
         counts.situations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;
+        let census = census_recorders.try_recv().map(census::Recorder::finish).unwrap_or_default();
+        let mut blind_spots = in_process::blind_spots(&census, &system.stand_ins());
+        // A guess about test data qualifies only the verdict of a sweep.
+        blind_spots.retain(|spot| matches!(spot, BlindSpot::InProcess { .. }));
         let definition = Definition {
+            blind_spots,
             system: system.name(),
             rules: rules.demands().into_iter().map(|rule| (rule.name, rule.meaning)).collect(),
             required_rules: rules.required(),
