@@ -68,22 +68,26 @@ fn check([bug, twin]: [TempDir; 2], words: &str, name: &str, heading: &str) {
 
 #[test]
 fn an_offset_passes_the_held_job_of_another_thread() {
+    require_python!();
     check([0, 1].map(|fixed| consumer("threads", fixed)), "with silence", "outage", HELD);
 }
 
 #[test]
 fn an_offset_passes_the_held_job_of_a_later_task() {
+    require_python!();
     check([0, 1].map(|fixed| consumer("tasks", fixed)), "with silence", "outage", HELD);
 }
 
 #[test]
 fn a_second_delivery_skips_the_write_that_a_kill_prevented() {
+    require_python!();
     let systems = [0, 1].map(|fixed| webhook("Stripe-Signature", fixed));
     check(systems, "kill web", "retry-request", RETRIED);
 }
 
 #[test]
 fn jobs_in_turn_and_unsigned_requests_get_neither_plan() {
+    require_python!();
     assert!(!pass(&consumer("in_turn", 1), 1).1.contains(HELD));
     assert!(!pass(&webhook("X-Trace", 1), 1).1.contains(RETRIED));
 }

@@ -164,6 +164,7 @@ fn assert_annotates_the_charge(output: &Output) {
 
 #[test]
 fn a_failure_is_the_only_command_and_points_at_its_line() {
+    require_python!();
     let runner = Runner::new(APP);
     let run =
         runner.holdover(&["run", "shop/holdover.toml", "--fault", LOST, "--save", "lost.toml"], 1);
@@ -187,6 +188,7 @@ fn a_failure_is_the_only_command_and_points_at_its_line() {
 
 #[test]
 fn a_saved_plan_that_still_fails_is_one_annotation_at_its_line() {
+    require_python!();
     let runner = Runner::new(APP);
     let sweep = ["sweep", "shop/holdover.toml", "--depth", "effects", "--fail-fast", "-j1"];
     assert_annotates_the_charge(&runner.holdover(&sweep, 1));
@@ -201,6 +203,7 @@ fn a_saved_plan_that_still_fails_is_one_annotation_at_its_line() {
 
 #[test]
 fn unchecked_work_is_a_warning() {
+    require_python!();
     let runner = Runner::new(&APP.replace("{})", "{'Key': '7'})"));
     let sweep = runner.holdover(&["sweep", "shop/holdover.toml", "--seeds", "2", "--json"], 0);
     assert_eq!(json(&sweep)["verdict"], "partial");
@@ -211,6 +214,7 @@ fn unchecked_work_is_a_warning() {
 
 #[test]
 fn a_merge_annotates_the_line_that_a_shard_has_found() {
+    require_python!();
     let runner = Runner::new(APP);
     let sweep =
         ["sweep", "shop/holdover.toml", "--seeds", "2", "--no-shrink", "--shard", "1/1", "--json"];
@@ -220,6 +224,7 @@ fn a_merge_annotates_the_line_that_a_shard_has_found() {
 
 #[test]
 fn the_action_fails_with_a_report_and_a_plan() {
+    require_python!();
     let runner = Runner::new(APP);
     let arguments = "--seeds 2 --no-shrink -j 1\n--jsonl 'a b;$(touch injected).jsonl'";
     let (output, values) =
@@ -242,6 +247,7 @@ fn the_action_fails_with_a_report_and_a_plan() {
 
 #[test]
 fn the_action_passes_with_its_defaults() {
+    require_python!();
     let runner = Runner::new(&APP.replace("{})", "{'Key': 'order-7'})"));
     let system = format!("{SYSTEM}\nclients.app.in-process = false");
     fs::write(runner.path("workspace/services/shop/holdover.toml"), system).unwrap();

@@ -37,6 +37,7 @@ fn a_system_without_blind_spots_has_no_note() {
 
 #[test]
 fn an_undecoded_link_is_named_with_the_faults_that_it_missed() {
+    require_python!();
     for (first_byte, is_encrypted) in [(22, true), (1, false)] {
         let code = format!("create_connection((b'api', 80)).send(bytes([{first_byte}, 3, 1]))");
         let missed = ["http-error-after", "http-error-before", "outage", "outage-after"];
@@ -49,6 +50,7 @@ fn an_undecoded_link_is_named_with_the_faults_that_it_missed() {
 
 #[test]
 fn local_traffic_excluded_faults_and_unmodelled_features_are_named() {
+    require_python!();
     let code = "server = create_server(('', 81)); client = create_connection((b'localhost', 81)); \
                 client.setsockopt(IPPROTO_TCP, TCP_CORK, 1); client.send(b'x')";
     let notes = sweep(code, "without = ['lose-response']")["caveats"].to_string();
@@ -61,6 +63,7 @@ fn local_traffic_excluded_faults_and_unmodelled_features_are_named() {
 
 #[test]
 fn pipelined_requests_are_named() {
+    require_python!();
     let code = r"create_connection((b'api', 80)).send(2 * b'PUT /a HTTP/1.1\r\n\r\n')";
     let notes = sweep(code, "")["caveats"].to_string();
     assert!(notes.contains("other pipelines its requests to api"), "{notes}");

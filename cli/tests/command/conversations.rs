@@ -5,8 +5,10 @@
 use std::fs;
 use std::path::Path;
 
+use holdover::process::{Postgres, Redis};
 use tempfile::TempDir;
 
+use super::tools::is_installed;
 use super::{folder, holdover, text};
 
 /// A system of Redis and more tables. `ROLE` stands for the start of a command of `lock.py`.
@@ -66,6 +68,10 @@ const PAUSE: &str = "freeze a for 20s before APPEND";
 
 #[test]
 fn a_stale_write_shows_the_read_the_rival_and_the_line_of_code() {
+    require_python!();
+    if !is_installed(Redis::new().locate()) {
+        return;
+    }
     let report = Report::of(with_redis("", WRITERS).path(), &[PAUSE]);
     report.has_in_order(&[
         "FAILED fenced: ",
@@ -87,6 +93,10 @@ fn a_stale_write_shows_the_read_the_rival_and_the_line_of_code() {
 
 #[test]
 fn the_faults_nearest_the_evidence_come_first() {
+    require_python!();
+    if !is_installed(Redis::new().locate()) {
+        return;
+    }
     let mut faults: Vec<_> =
         (1..=8).map(|step| format!("freeze b for 1ms at {step}00ms")).collect();
     faults.push(PAUSE.into());
@@ -205,6 +215,10 @@ fn a_blocked_statement_names_the_holder_of_its_lock() {
 
 #[test]
 fn open_transactions_stand_in_for_the_locks_of_a_server_that_cannot_be_asked() {
+    require_python!();
+    if !is_installed(Postgres::new().locate()) {
+        return;
+    }
     let full = "max_connections = '2', superuser_reserved_connections = '0', max_wal_senders = '0'";
     let report = Report::of(with_lock(full).path(), &[]);
     report.has_in_order(&[

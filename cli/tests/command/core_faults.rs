@@ -85,6 +85,7 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
 
 #[test]
 fn the_budget_names_a_mix_that_is_not_the_default() {
+    require_python!();
     let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
     let report = output(folder.path(), "sweep --seeds 2 --mix matrix=1", 0);
     let budget = "--seeds 6 --mix matrix=1,swarm=0,mutation=0";

@@ -16,6 +16,7 @@ faults.only = ['late', 'lose-request']";
 
 #[test]
 fn a_delivery_links_an_effect_to_its_publish_and_an_empty_commit_gets_fewer_faults() {
+    require_python!();
     let (folder, text) = (folder(), SYSTEM.replace("AMQP", "'/usr/bin/python3', '-S', 'amqp.py'"));
     fs::write(folder.path().join("holdover.toml"), text).unwrap();
     fs::write(folder.path().join("amqp.py"), include_str!("deliveries/amqp.py")).unwrap();

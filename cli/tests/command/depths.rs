@@ -40,6 +40,7 @@ pub(super) fn report(folder: &Path, command: &str) -> Value {
 
 #[test]
 fn the_read_that_decides_a_write_is_at_its_effect_despite_later_reads() {
+    require_python!();
     let folder = system(
         "[hosts.queue]\ncommand = [JOBS, 'queue']\nready.port = 80\n\
          [clients.editor]\ncommand = [JOBS, 'editor']\nafter = 'queue'",
@@ -52,6 +53,7 @@ fn the_read_that_decides_a_write_is_at_its_effect_despite_later_reads() {
 
 #[test]
 fn sites_have_the_depth_of_their_cause() {
+    require_python!();
     let listing = report(shop("after", "'lose-request'", false).path(), "sites");
     let labels = |depth: &str| -> Vec<_> {
         let sites = listing["sites"].as_array().unwrap().iter();
@@ -67,6 +69,7 @@ fn sites_have_the_depth_of_their_cause() {
 
 #[test]
 fn the_first_plan_loses_the_write_after_the_effect() {
+    require_python!();
     let failure =
         output(shop("after", "'lose-request'", false).path(), "sweep --seeds 1 --no-shrink", 1);
     assert!(failure.contains("lose a request worker -> queue at `POST /mark`"), "{failure}");
@@ -79,6 +82,7 @@ fn the_first_plan_loses_the_write_after_the_effect() {
 
 #[test]
 fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
+    require_python!();
     let folder = shop("early", "'late', 'kill'", false);
     let failure = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
     let plan = failure.split_once("plan network:").unwrap().1.split("digest").next().unwrap();
@@ -88,6 +92,7 @@ fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
 
 #[test]
 fn the_first_plans_hold_back_the_write_that_a_later_one_supersedes() {
+    require_python!();
     let sweep = |variant: &str, command: &str, code| {
         let folder = system(&format!(
             "[hosts.index]\ncommand = [JOBS, 'index']\nready.port = 80\nenv.{variant} = '1'\n\
@@ -111,6 +116,7 @@ fn the_first_plans_hold_back_the_write_that_a_later_one_supersedes() {
 
 #[test]
 fn every_report_shows_an_unfinished_search() {
+    require_python!();
     let folder = shop("after", "'lose-request'", true);
     let sweep = report(folder.path(), "sweep --seeds 2 --junit j.xml --html r.html");
     let effects = serde_json::json!({ "sites": 3, "total": 3, "tried": 2 });
@@ -152,6 +158,7 @@ fn a_chosen_depth_must_be_finished_by_a_sweep_or_its_shards() {
 
 #[test]
 fn a_focus_selects_sites_by_label_or_host() {
+    require_python!();
     let folder = shop("after", "'lose-request'", false);
     let path = folder.path();
     assert!(
@@ -165,6 +172,7 @@ fn a_focus_selects_sites_by_label_or_host() {
 
 #[test]
 fn faults_that_only_fail_a_test_come_last() {
+    require_python!();
     let folder = system(
         "[clients.tests]\ncommand = [JOBS, 'caller', 'email']\nafter = 'api'\nmay-fail = true\n\
          [faults]\nonly = ['lose-response', 'duplicate-request']",

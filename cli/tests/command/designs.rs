@@ -313,6 +313,7 @@ fn a_template_is_a_commented_design_file() {
 #[cfg(target_os = "linux")]
 #[test]
 fn the_reported_memory_is_close_to_the_resident_memory() {
+    require_python!();
     let measure = "import resource, subprocess, sys\n\
         subprocess.run(sys.argv[1:], check=True)\n\
         print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024, file=sys.stderr)";

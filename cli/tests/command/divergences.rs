@@ -52,6 +52,7 @@ const REPLAY: &str = "replay plan.toml --env KEY=not-a-real-key";
 
 #[test]
 fn a_replay_names_the_first_line_that_differs_and_the_causes_that_fit() {
+    require_python!();
     let report = output(game("rdrand").path(), REPLAY, 1);
     has(&report, &ORIGIN);
     has(&report, &["A value differs", "`rdrand`", "a real file that changes"]);
@@ -63,6 +64,7 @@ fn a_replay_names_the_first_line_that_differs_and_the_causes_that_fit() {
 
 #[test]
 fn a_sweep_and_a_merge_name_it_too() {
+    require_python!();
     let sweep = |folder: &TempDir| {
         std::process::Command::new(env!("CARGO_BIN_EXE_holdover"))
             .args("sweep --seeds 1 -j1 --check-determinism --shard 1/1 --store shards".split(' '))
@@ -83,6 +85,7 @@ fn a_sweep_and_a_merge_name_it_too() {
 
 #[test]
 fn a_divergence_that_ends_a_sweep_is_no_hang() {
+    require_python!();
     let folder = game("rdrand");
     let sweep = std::process::Command::new(env!("CARGO_BIN_EXE_holdover"))
         .args("sweep --seeds 9 -j1 --check-determinism --fail-fast".split(' '))

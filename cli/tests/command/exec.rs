@@ -2,7 +2,6 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
-use std::io::Write as _;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Output};
@@ -15,6 +14,7 @@ use holdover_cli::replay;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 
+use super::tools::is_installed;
 use super::{folder, holdover, is_refused, text};
 
 const HOLDOVER: &str = env!("CARGO_BIN_EXE_holdover");
@@ -118,6 +118,7 @@ fn the_state_is_that_of_the_moment_and_does_not_move() {
 
 #[test]
 fn a_frozen_server_answers_without_reading_earlier_requests() {
+    require_python!();
     let office =
         office(&[("at = { at_us = 1500000 }", "freeze = { host = 'store', for_us = 5000000 }")]);
     // The worker's request has been in the store's socket for a second.
@@ -128,6 +129,7 @@ fn a_frozen_server_answers_without_reading_earlier_requests() {
 
 #[test]
 fn a_partition_holds_the_workers_packets_but_not_the_commands() {
+    require_python!();
     let partition = "partition = { a = ['worker'], b = ['store'], for_us = 3000000 }";
     let output =
         exec(&office(&[(BEFORE_DONE, partition)]), "3s", "worker", "sleep 9; ask store job");
@@ -136,6 +138,7 @@ fn a_partition_holds_the_workers_packets_but_not_the_commands() {
 
 #[test]
 fn a_dead_host_has_the_files_that_survive() {
+    require_python!();
     for (kind, files) in [("kill", "synced unsynced"), ("crash", "synced")] {
         let [worker, api] = ["worker", "api"]
             .map(|host| format!("{kind} = {{ host = '{host}', restart_after_us = 3000000 }}"));
@@ -167,6 +170,7 @@ fn streams_and_exit_codes_pass_unchanged() {
 
 #[test]
 fn the_command_is_contained_and_the_plan_unchanged() {
+    require_python!();
     let idle = system(IDLE, &[]);
     let plan = fs::read(idle.path().join("plan.toml")).unwrap();
     let real = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -229,6 +233,7 @@ fn bad_requests_are_refused() {
 
 #[test]
 fn bash_is_interactive_in_a_real_terminal() {
+    require_python!();
     let (idle, bash) = (system(IDLE, &[]), ["bash", "--norc"]);
     assert_eq!(session(idle.path(), "bash", &bash), "3");
     assert_eq!(session(idle.path(), "terminated", &bash), "-15");
@@ -236,14 +241,11 @@ fn bash_is_interactive_in_a_real_terminal() {
 
 #[test]
 fn psql_is_interactive_in_a_real_terminal() {
-    let psql = match Postgres::new().locate() {
-        Ok(server) => server.canonicalize().unwrap().with_file_name("psql"),
-        Err(reason) => {
-            assert!(env::var_os("CI").is_none(), "{reason}");
-            // `eprintln!` would be captured.
-            return writeln!(std::io::stderr(), "SKIPPED interactive psql: {reason}").unwrap();
-        }
-    };
+    let server = Postgres::new().locate();
+    if !is_installed(server.as_ref()) {
+        return;
+    }
+    let psql = server.unwrap().canonicalize().unwrap().with_file_name("psql");
     let hosts = format!("[hosts.db]\nservice = 'postgres'\n{IDLE}after = ['db']\n");
     let command = [psql.to_str().unwrap(), "-X", "-h", "db", "-U", "postgres"];
     assert_eq!(session(system(&hosts, &[]).path(), "psql", &command), "0");

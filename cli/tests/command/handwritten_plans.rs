@@ -37,6 +37,7 @@ fn a_plan_in_words_is_the_run_of_the_same_words() {
 
 #[test]
 fn an_unknown_site_lists_the_known_ones() {
+    require_python!();
     let folder = shop();
     let path = folder.path();
     write(path, "faults = ['kill anna before PUT /sofa']");

@@ -102,6 +102,7 @@ impl Jobs {
 
 #[test]
 fn a_run_outlasts_a_timer_that_its_fault_started() {
+    require_python!();
     Jobs::new("sleep=180", &[UNIQUE]).run(ERROR_AFTER, 1, &["confirmed without skipping"]);
     Jobs::new("sleep=180 dedupe=inf", &[UNIQUE]).run(ERROR_AFTER, 0, &["looked 24 h ahead"]);
 }
@@ -161,6 +162,7 @@ fn a_visibility_timeout_meets_a_goal_unless_there_is_a_limit() {
 
 #[test]
 fn a_plan_of_an_earlier_release_gets_no_late_recovery() {
+    require_python!();
     let jobs = Jobs::new("lease=3600", &[EVENTUALLY]);
     let plan = jobs.save(LOST_CLAIM, 0);
     jobs.edit(&plan, "late_recovery = true", "");
@@ -180,6 +182,7 @@ fn a_sweep_says_how_far_it_looked() {
 /// The retry is due after 20 minutes, and a run that skips meets it after 33.
 #[test]
 fn damage_that_expires_is_confirmed_after_its_cause() {
+    require_python!();
     for rule in [NO_BANNER, SAME_BANNER] {
         let found = ["FAILED rule-1", "to 34 min, and confirmed without skipping"];
         Jobs::new("sleep=1200 banner=120", &[rule]).run(ERROR_AFTER, 1, &found);
@@ -190,6 +193,7 @@ fn damage_that_expires_is_confirmed_after_its_cause() {
 
 #[test]
 fn a_late_duplicate_counts_unless_it_is_refunded_within_the_settle_timeout() {
+    require_python!();
     Jobs::biller("job", "retry=1200 refund=600").run(ERROR_AT_STAND_IN, 1, &["FAILED effect-once"]);
     let doubt = ["effect-once broke when time skipped to 34 min, but held"];
     Jobs::biller("job", "retry=1200 refund=120").run(ERROR_AT_STAND_IN, 0, &doubt);
@@ -197,6 +201,7 @@ fn a_late_duplicate_counts_unless_it_is_refunded_within_the_settle_timeout() {
 
 #[test]
 fn the_rules_of_mcp_agents_see_a_late_retry() {
+    require_python!();
     let found = ["FAILED done-once", "2 times instead of 1", "found by skipping"];
     Jobs::biller("adapter", "retry=1200").run(ERROR_AT_STAND_IN, 1, &found);
     Jobs::biller("adapter", "retry=1200 keyed=1").run(ERROR_AT_STAND_IN, 0, &["looked 24 h ahead"]);
@@ -204,6 +209,7 @@ fn the_rules_of_mcp_agents_see_a_late_retry() {
 
 #[test]
 fn a_periodic_request_to_a_stand_in_hides_no_late_retry() {
+    require_python!();
     for path in ["/reports", "/charges"] {
         let settings = format!("retry=21600 hourly={path}");
         Jobs::biller("job", &settings).run(
@@ -221,6 +227,7 @@ fn a_periodic_request_to_a_stand_in_hides_no_late_retry() {
 
 #[test]
 fn a_periodic_request_that_differs_only_in_a_number_hides_no_late_retry() {
+    require_python!();
     for (settings, code, verdict) in [("", 1, "order=1017"), (" keyed=1", 0, "looked 24 h ahead")] {
         let biller = Jobs::biller("job", &format!("retry=21600 hourly=/charges{settings}"));
         biller.edit("biller.py", "\"book\"", "1017");
@@ -231,6 +238,7 @@ fn a_periodic_request_that_differs_only_in_a_number_hides_no_late_retry() {
 
 #[test]
 fn a_periodic_request_hides_no_late_retry_with_a_new_nonce() {
+    require_python!();
     let biller = Jobs::biller("job", "retry=21600 hourly=/charges");
     biller.edit("biller.py", "\"book\"", "1017");
     biller.edit("biller.py", "\"subscription\"", "2044");
@@ -245,6 +253,7 @@ fn a_periodic_request_hides_no_late_retry_with_a_new_nonce() {
 
 #[test]
 fn the_events_and_rows_of_a_periodic_job_hide_no_late_retry() {
+    require_python!();
     for (rule, damage) in [(UNIQUE_BY_JOB, "job=1 occurred"), (SAME_WITH_REPORTS, "+ charges: 2")] {
         Jobs::new("sleep=16000 reports=1", &[rule]).run(ERROR_AFTER, 1, &["FAILED rule-1", damage]);
     }
@@ -258,6 +267,7 @@ fn the_events_and_rows_of_a_periodic_job_hide_no_late_retry() {
 
 #[test]
 fn expired_evidence_is_no_recovery() {
+    require_python!();
     Jobs::new("sleep=1 ttl=600", &[AT_MOST_ONE]).run(ERROR_AFTER, 1, &["FAILED rule-1"]);
 }
 
@@ -283,6 +293,7 @@ fn a_fix_that_recovers_late_says_so() {
 
 #[test]
 fn random_seeds_vary_a_clients_random_numbers() {
+    require_python!();
     let jobs = Jobs::new("dedupe=inf", &["never = { event = 'drew' }"]);
     jobs.edit("holdover.toml", "'submit'", "'draw'");
     // Faults that delay the client's start would also change its numbers.

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::folder;
 use super::lost_work::assert_output;
-use super::store_errors::is_installed;
+use super::tools::is_installed;
 
 const SERVICES: [(&str, &str); 4] = [
     ("pay", "service = 'http'\nidempotency.header = 'Key'"),
@@ -81,6 +81,7 @@ fn replace_in_system(folder: &TempDir, old: &str, new: &str) {
 
 #[test]
 fn a_guess_about_test_data_is_named_and_a_key_replaces_it() {
+    require_python!();
     let client = python(&["pay POST /customers", "web POST /orders"]);
     let pay = || Some("pay".to_owned());
     for (key, expected) in [
@@ -96,6 +97,7 @@ fn a_guess_about_test_data_is_named_and_a_key_replaces_it() {
 
 #[test]
 fn a_webhook_to_a_server_does_not_explain_a_charge() {
+    require_python!();
     let webhooks = "service = 'http'\nwebhooks.url = 'http://web/hooks'\n\
                     routes = [{ request = 'POST /charges', webhook = { type = 'paid' } }]";
     for (steps, is_own_work) in
@@ -110,6 +112,7 @@ fn a_webhook_to_a_server_does_not_explain_a_charge() {
 
 #[test]
 fn a_host_with_an_unknown_protocol_may_be_a_broker() {
+    require_python!();
     let client = python(&["pay POST /charges", "web binary"]);
     let server = python(&["pay GET /balance", "serve"]);
     assert_eq!(own_work(&client, &server).as_deref(), Some("pay"));
@@ -117,6 +120,7 @@ fn a_host_with_an_unknown_protocol_may_be_a_broker() {
 
 #[test]
 fn a_charge_from_the_tests_own_process_does_not_hold_and_keeps_its_exit_code() {
+    require_python!();
     let folder = shop(&python(&["pay POST /charges"]), "");
     let sweep = ["sweep", "--seeds", "8", "-j1", "--junit", "junit.xml"];
     let parts = [
@@ -131,6 +135,7 @@ fn a_charge_from_the_tests_own_process_does_not_hold_and_keeps_its_exit_code() {
 
 #[test]
 fn a_single_run_names_a_charge_from_the_tests_own_process() {
+    require_python!();
     let folder = shop(&python(&["pay POST /charges"]), "");
     let note = "note: the client tests writes to pay itself";
     assert_output(folder.path(), &["run"], 0, &[note, "no other run was tried"]);
@@ -141,6 +146,7 @@ fn a_single_run_names_a_charge_from_the_tests_own_process() {
 
 #[test]
 fn a_client_may_prepare_or_read_a_stand_in_that_a_server_uses() {
+    require_python!();
     let server = python(&["pay GET /customers", "serve"]);
     for (steps, expected) in [
         (&["pay POST /customers", "web POST /orders"][..], None),

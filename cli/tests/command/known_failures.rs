@@ -47,6 +47,7 @@ fn each_offending_request_has_one_report_and_plan() {
 
 #[test]
 fn a_known_failure_is_listed_and_its_saved_plan_no_longer_fails() {
+    require_python!();
     let folder = calling("'email', 'charge'", "");
     let (path, file) = (folder.path(), folder.path().join("holdover.toml"));
     assert_eq!(output(path, "sweep --seeds 4 --no-shrink", 1).matches("FAILED once").count(), 2);
@@ -63,6 +64,7 @@ fn a_known_failure_is_listed_and_its_saved_plan_no_longer_fails() {
 
 #[test]
 fn a_known_failure_hides_no_other_in_its_run() {
+    require_python!();
     let email = known("once", "POST /email");
     assert!(
         output(calling("'email', 'email'", &email).path(), "run", 0).contains("It is harmless.")
@@ -98,6 +100,7 @@ fn an_entry_that_cannot_work_is_refused() {
 
 #[test]
 fn an_explanation_follows_the_fault_next_to_the_evidence() {
+    require_python!();
     let delay = "--fault=delay app -> api by 60ms for 30s before POST /charge";
     let loss = "--fault=lose a response api -> app after POST /refund";
     let output = holdover(calling("'email', 'charge', 'refund'", "").path(), &["run", delay, loss]);
@@ -127,6 +130,7 @@ fn outside(jobs: &str, rest: &str) -> TempDir {
 
 #[test]
 fn an_entry_that_accepts_two_bugs_is_told_the_exact_ones() {
+    require_python!();
     for (jobs, sites) in [
         (
             "'mail/rpc?op=email', 'mail/rpc?op=payout'",
@@ -151,6 +155,7 @@ fn an_entry_that_accepts_two_bugs_is_told_the_exact_ones() {
 
 #[test]
 fn an_open_goal_has_the_site_of_its_missing_work() {
+    require_python!();
     let system = |entry: &str| {
         let rule = "settle-timeout = '20s'\nclients.app.env.GIVES_UP = '1'\nfaults.only = ['lose-request']\n\
                     [[rules]]\nname = 'done'\neventually = { event = 'queued', then = 'done', by = 'job' }\n";
@@ -172,6 +177,7 @@ fn an_open_goal_has_the_site_of_its_missing_work() {
 
 #[test]
 fn a_fault_accepts_each_listed_site_and_then_its_own_line() {
+    require_python!();
     let folder = with_file(
         "name = 'shop'\n[hosts.store-1]\ncommand = ['python3', '-S', 'sites.py', 'store']\nready.port = 80\n\
          [clients.app]\ncommand = ['python3', '-S', 'sites.py', 'client']\nafter = 'store-1'\n\

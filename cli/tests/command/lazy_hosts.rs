@@ -32,6 +32,7 @@ fn counts(report: &str, host: &str) -> [u64; 3] {
 
 #[test]
 fn a_checkpoint_continues_with_its_sockets_timers_files_and_epoll_events() {
+    require_python!();
     let system = "hosts.web = { command = ['python3', 'server.py'], ready = { port = 8000 } }
         clients.tests = { command = ['python3', 'client.py'], after = ['web'], may-fail = true }
         faults.only = ['freeze']
@@ -112,6 +113,7 @@ fn a_host_that_runs_in_the_root_directory_does_not_prevent_the_cache() {
 #[test]
 #[cfg(target_arch = "x86_64")]
 fn a_program_that_does_not_repeat_its_recording_runs_again_for_real() {
+    require_python!();
     // No simulation reaches an `rdrand` that a program writes into its own memory.
     let dice = r#"import ctypes, mmap, time
 code = mmap.mmap(-1, 4096, prot=7)

@@ -60,6 +60,7 @@ pub(super) fn assert_output(
 
 #[test]
 fn a_swallowed_error_loses_work() {
+    require_python!();
     let parts = [
         "FAILS shop: work-finishes",
         "1. tests sent `POST /orders` to shop, which acknowledged it with `200`",
@@ -73,6 +74,7 @@ fn a_swallowed_error_loses_work() {
 
 #[test]
 fn an_error_that_is_returned_or_recorded_loses_nothing() {
+    require_python!();
     let holds = "rule work-finishes: holds";
     assert_run(shop("returns", "order", "").path(), REJECTED, 0, &[holds]);
     let response = "takes the unusual response to `POST /orders` for the report";
@@ -83,6 +85,7 @@ fn an_error_that_is_returned_or_recorded_loses_nothing() {
 
 #[test]
 fn a_host_or_a_known_failure_accepts_the_loss() {
+    require_python!();
     let known = "[[known]]\nrule = 'work-finishes'\nsite = 'POST /charges'\nreason = 'It is rare.'";
     for tables in ["work-finishes = false", known] {
         assert_run(shop("swallows", "order", tables).path(), REJECTED, 0, &[]);
@@ -91,6 +94,7 @@ fn a_host_or_a_known_failure_accepts_the_loss() {
 
 #[test]
 fn a_later_request_may_cancel_work_that_is_still_due() {
+    require_python!();
     let rejected = "reject a request shop -> pay with HTTP 503 at POST /charges";
     let note = "never took effect, because the later `POST /cancellations` came first";
     assert_run(shop("later", "cancel", "").path(), rejected, 0, &[note]);
@@ -100,6 +104,7 @@ fn a_later_request_may_cancel_work_that_is_still_due() {
 
 #[test]
 fn same_result_judges_the_requests_that_a_failed_test_has_sent() {
+    require_python!();
     let rule = "[[rules]]\nname = 'orders'\nsame-result = ['python3', '-S', 'shop.py', 'dump']";
     assert_run(shop("returns", "order", rule).path(), REJECTED, 0, &["rule orders: holds"]);
     assert_run(shop("forgets", "order", rule).path(), REJECTED, 1, &["- ann placed"]);
@@ -107,6 +112,7 @@ fn same_result_judges_the_requests_that_a_failed_test_has_sent() {
 
 #[test]
 fn each_answer_to_a_question_settles_it() {
+    require_python!();
     let folder = folder();
     let file = "name = 'cars'
         [hosts.api]

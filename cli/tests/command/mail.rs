@@ -36,6 +36,7 @@ fn shop(mode: &str, port: u16, tables: &str) -> TempDir {
 
 #[test]
 fn a_retry_after_a_lost_reply_sends_a_second_mail_also_behind_starttls() {
+    require_python!();
     let parts = [
         "FAILS shop: effect-once",
         "both: MESSAGE from=shop@a.example subject=Receipt text=Thanks to=ann@b.example (from shop)",
@@ -47,6 +48,7 @@ fn a_retry_after_a_lost_reply_sends_a_second_mail_also_behind_starttls() {
 
 #[test]
 fn a_swallowed_error_loses_a_mail() {
+    require_python!();
     let parts = ["FAILS shop: work-finishes", "the next step, shop's `MESSAGE` to mail, never"];
     assert_run(shop("swallows", 25, "").path(), LOST_MESSAGE, 1, &parts);
     assert_run(shop("returns", 25, "").path(), LOST_MESSAGE, 0, &["rule work-finishes: holds"]);
@@ -54,12 +56,14 @@ fn a_swallowed_error_loses_a_mail() {
 
 #[test]
 fn a_route_accepts_a_second_copy() {
+    require_python!();
     let route = "routes = [{ request = 'MESSAGE', repeatable = true }]";
     assert_run(shop("retries", 25, route).path(), LOST_REPLY, 0, &["rule work-finishes: holds"]);
 }
 
 #[test]
 fn implicit_tls_works_and_no_login_is_shown() {
+    require_python!();
     let folder = shop("returns", 465, "routes = [{ request = 'MESSAGE', event = 'mailed' }]");
     let report = output(folder.path(), "run", 0);
     assert!(report.contains("mailed from=\"shop@a.example\""), "{report}");

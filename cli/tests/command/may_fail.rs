@@ -28,6 +28,7 @@ fn shop(on_error: &str, rest: &str, is_fixed: bool) -> TempDir {
 
 #[test]
 fn the_rules_decide_after_a_test_fails_or_hangs() {
+    require_python!();
     for (on_error, restart) in [("exit", "never"), ("hang", "never"), ("exit", "on-failure")] {
         let rest = format!("may-fail = true\nrestart = '{restart}'\n{RULE}");
         for (is_fixed, verdict) in [(false, "once is broken"), (true, "hung in 1 of 1 run")] {
@@ -41,12 +42,14 @@ fn the_rules_decide_after_a_test_fails_or_hangs() {
 
 #[test]
 fn a_test_must_pass_without_faults() {
+    require_python!();
     let folder = shop("always", &format!("may-fail = true\n{RULE}"), true);
     assert!(output(folder.path(), "sweep", 1).contains("FAILS shop: client-succeeds"));
 }
 
 #[test]
 fn a_run_that_a_client_ends_is_no_evidence() {
+    require_python!();
     let report = output(shop("exit", RULE, false).path(), "sweep --seeds 1 --no-shrink", 1);
     assert!(report.contains("use `may-fail = true`"), "{report}");
     assert!(report.contains("ended 1 of 1 run early"), "{report}");
@@ -55,6 +58,7 @@ fn a_run_that_a_client_ends_is_no_evidence() {
 
 #[test]
 fn a_sweep_with_nothing_else_to_check_does_not_pass() {
+    require_python!();
     let folder = shop("exit", "may-fail = true", true);
     let report = json(&holdover(folder.path(), &["sweep", "--seeds", "1", "--json"]));
     assert_eq!(report["holds"], false);
@@ -64,6 +68,7 @@ fn a_sweep_with_nothing_else_to_check_does_not_pass() {
 
 #[test]
 fn a_sweep_with_nothing_to_check_stops_at_once_and_says_what_to_add() {
+    require_python!();
     let folder = shop("exit", "may-fail = true", true);
     for length in ["-j 1", "--seeds 120 -j 2", "--depth effects --duration 10m"] {
         let report = output(folder.path(), &format!("sweep {length}"), 1);
@@ -89,6 +94,7 @@ fn with_error_path(on_error: &str, rest: &str) -> TempDir {
 
 #[test]
 fn a_rule_that_only_a_fault_exercises_keeps_the_sweep_going() {
+    require_python!();
     let rule = "[[rules]]\nname = 'calm'\nnever.event = 'alarm'\nallow-absent = true";
     let folder = with_error_path("print('event=alarm', flush=True)", rule);
     let report = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
@@ -98,6 +104,7 @@ fn a_rule_that_only_a_fault_exercises_keeps_the_sweep_going() {
 
 #[test]
 fn a_stand_in_that_only_a_fault_reaches_keeps_the_sweep_going() {
+    require_python!();
     let page = "import urllib.request; urllib.request.urlopen('http://pager/alerts', b'{}')";
     let folder = with_error_path(page, "[hosts.pager]\nservice = 'http'");
     let report = output(folder.path(), "sweep --seeds 2", 0);
@@ -107,6 +114,7 @@ fn a_stand_in_that_only_a_fault_reaches_keeps_the_sweep_going() {
 
 #[test]
 fn a_stand_in_without_a_request_is_a_blind_spot() {
+    require_python!();
     for (stand_in, verdict) in
         [("", "HOLDS shop"), ("[hosts.desk]\nservice = 'http'", "PARTIAL shop")]
     {

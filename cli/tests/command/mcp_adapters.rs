@@ -44,6 +44,7 @@ fn assert_run(mode: &str, fault: &str, code: i32, expected: &str) {
 
 #[test]
 fn a_tool_is_judged_by_its_writes_to_an_added_stand_in() {
+    require_python!();
     let report = output(adapter().path(), &command("--seeds 1 --no-shrink", "plain"), 1);
     for part in [
         "the server calls api.pay.example",
@@ -74,6 +75,7 @@ fn each_way_to_repeat_or_lose_a_write_is_explained() {
 
 #[test]
 fn a_retry_that_rewords_the_calls_string_is_a_repetition() {
+    require_python!();
     assert_run("rewords", LOST_RESPONSE, 1, "and then POST /charges currency=eur");
 }
 
@@ -133,6 +135,7 @@ fn a_write_that_lands_after_a_later_calls_is_found() {
 
 #[test]
 fn a_stand_in_learns_the_field_that_an_adapter_misses() {
+    require_python!();
     let system = fs::read_to_string(printed("", "curious").path().join("holdover.toml")).unwrap();
     assert_has(&system, "request = \"POST /charges\"");
     assert_has(&system, "receipt_url = ");
@@ -148,6 +151,7 @@ fn many_tools_are_surveyed_in_batches() {
 
 #[test]
 fn a_run_without_the_stand_in_is_not_a_pass() {
+    require_python!();
     let report = output(printed("--no-stand-ins", "plain").path(), "run", 1);
     assert_has(&report, "INCOMPLETE mcp-adapter: the rule done-once was not checked");
     assert_has(&report, "the server looked up api.pay.example");

@@ -38,6 +38,7 @@ fn run(folder: &TempDir, fault: &str, code: i32) -> String {
 
 #[test]
 fn a_job_that_lands_after_a_later_one_is_found_unless_a_fence_refuses_it() {
+    require_python!();
     let report = run(&routing("careful", ""), PAUSE, 1);
     assert_has(&report, "set_route writes in the background with PUT /rules/{id}");
     assert_has(&report, "no-stale-overwrite");

@@ -3,7 +3,6 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
-use std::io::Write as _;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::{Command, Output};
@@ -13,6 +12,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::host_keys::assert_has;
+use super::tools::is_installed;
 use super::{folder, text};
 
 /// Records a retried payment again, and exits without its key.
@@ -256,10 +256,8 @@ fn a_database_replaces_the_configured_one() {
 
 #[test]
 fn a_server_finds_its_database_at_localhost() {
-    if let Err(reason) = Redis::new().locate() {
-        assert!(std::env::var_os("CI").is_none(), "{reason}");
-        // `eprintln!` would be captured.
-        return writeln!(std::io::stderr(), "SKIPPED --with redis: {reason}").unwrap();
+    if !is_installed(Redis::new().locate()) {
+        return;
     }
     let script = r#"for address in "-h 127.0.0.1" "-h ::1" "-u $REDIS_URL"; do printf "$(redis-cli $address ping) " >&2; done; echo >&2"#;
     let folder = project(&[("ping.sh", script)]);

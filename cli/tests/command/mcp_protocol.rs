@@ -65,17 +65,20 @@ fn an_effect_can_follow_its_cancellation() {
 
 #[test]
 fn an_agent_may_disconnect_without_cancelling() {
+    require_python!();
     expect_with("on_timeout = 'disconnect'", "stdio cancel buggy", 0, "Unanswered {");
 }
 
 #[test]
 fn a_stateless_retry_has_a_new_id() {
+    require_python!();
     expect("stateless ids buggy", 1, "done-once");
     expect("stateless ids", 0, "Unanswered {");
 }
 
 #[test]
 fn an_unknown_method_is_a_final_error() {
+    require_python!();
     expect("stateless missing", 0, "pay is switched off");
 }
 

@@ -78,6 +78,7 @@ fn only_a_credit_without_a_key_fails(traits: &str) {
 
 #[test]
 fn a_double_credit_is_found_in_a_list() {
+    require_python!();
     only_a_credit_without_a_key_fails("list");
 }
 

@@ -2,6 +2,9 @@
 //!
 //! They are in this package because Cargo gives a binary's path only to its own package's tests.
 
+#[macro_use]
+mod tools;
+
 mod ablation;
 mod acceptance;
 mod acknowledgements;

@@ -35,6 +35,7 @@ fn agent(function: &str, version: &str, tables: &str) -> TempDir {
 
 #[test]
 fn a_key_from_the_id_of_a_call_repeats_its_tool() {
+    require_python!();
     let replies =
         "replies = [{ user = 'refund', call = [{ tool = 'refund', arguments = { order = 9 } }] }]";
     let parts = ["FAILS agent: effect-once", "POST /credits order=9"];
@@ -43,6 +44,7 @@ fn a_key_from_the_id_of_a_call_repeats_its_tool() {
 
 #[test]
 fn a_key_from_reworded_text_repeats_a_tool_and_a_stable_key_does_not() {
+    require_python!();
     let parts = ["FAILS agent: effect-once", "POST /credits order=7"];
     assert_run(agent("key_from_text", "buggy", "").path(), REJECTED, 1, &parts);
     let parts = ["rule effect-once: holds", "as no effect: `POST /v1/chat/completions`"];
@@ -51,6 +53,7 @@ fn a_key_from_reworded_text_repeats_a_tool_and_a_stable_key_does_not() {
 
 #[test]
 fn half_an_answer_is_other_data_but_another_wording_is_not() {
+    require_python!();
     let fault = "limit a stream model -> agent to 3 events at POST /v1/chat/completions";
     assert_run(agent("stream", "buggy", "").path(), fault, 1, &["FAILS agent: same-data"]);
     assert_run(agent("stream", "fixed", "").path(), fault, 0, &["rule same-data: holds"]);
@@ -78,6 +81,7 @@ fn bad_replies_are_refused_at_their_line() {
 
 #[test]
 fn a_built_in_name_has_one_host() {
+    require_python!();
     let other = "[hosts.other]\nservice = 'http'\naliases = 'api.anthropic.com'";
     let folder = system(&format!("{MODEL}{other}"), "paid");
     is_refused(folder.path(), &["run"], &["`api.anthropic.com`, and so has `other`"]);
@@ -87,6 +91,7 @@ fn a_built_in_name_has_one_host() {
 
 #[test]
 fn a_consumer_of_a_stand_in_is_a_blind_spot() {
+    require_python!();
     let folder = agent("receive", "fixed", "");
     let report = output(folder.path(), "sweep --seeds 1 -j1", 0);
     assert!(report.contains("asks the stand-in pay for messages"), "{report}");

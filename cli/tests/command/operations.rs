@@ -46,6 +46,7 @@ fn each_operation_of_each_host_gets_its_faults() {
 
 #[test]
 fn words_find_an_operation_whose_duplicate_is_attributed_to_the_proxy() {
+    require_python!();
     let folder = system("pay");
     let report = duplicate(&folder, "POST /graphql pay (occurrence 3)", 1);
     for part in [
@@ -61,6 +62,7 @@ fn words_find_an_operation_whose_duplicate_is_attributed_to_the_proxy() {
 
 #[test]
 fn the_exit_of_a_client_is_not_a_fault() {
+    require_python!();
     let folder = system("");
     duplicate(&folder, "POST /graphql refund", 0);
     let trace: Value =

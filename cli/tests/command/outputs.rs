@@ -96,6 +96,7 @@ fn credentials_in_connection_strings_are_masked() {
 
 #[test]
 fn authorization_headers_are_masked_without_any_secret() {
+    require_python!();
     let server = "import socket; print('{\"event\": \"got\", \"headers\": {\"authorization\": [\"Bearer fake1\"]}}')
 server = socket.create_server(('', 80)); peer = server.accept()[0]; peer.recv(999)
 peer.send(b'HTTP/1.1 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n'); server.accept()";
@@ -137,6 +138,7 @@ fn sweep_with_edit(command: &str, file: &str, content: &'static str) -> Results 
 
 #[test]
 fn a_source_that_changes_during_a_sweep_prevents_a_pass() {
+    require_python!();
     for (command, file) in
         [(". ./part.sh", "part.sh"), ("/usr/bin/python3 -Sc 'import part'", "part.py")]
     {

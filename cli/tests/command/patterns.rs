@@ -131,6 +131,7 @@ fn a_condition_is_as_true_as_in_its_language() {
 
 #[test]
 fn a_buffered_assertion_is_delivered_or_reported_as_not_checked() {
+    require_python!();
     let stdio = "c = ctypes.CDLL(None); c.fopen.restype = ctypes.c_void_p
 file = ctypes.c_void_p(c.fopen(path.encode(), b'w')); c.fputs(line.encode(), file)";
     let python = "file = open(path, 'w'); file.write(line)";

@@ -7,6 +7,7 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::host_keys::assert_has;
+use super::lost_work::assert_run;
 use super::{folder, holdover, is_refused, text};
 
 const CREATE: &str = r#"import http.client
@@ -33,6 +34,7 @@ fn system(route: &str) -> TempDir {
 
 #[test]
 fn a_report_offers_the_key_with_which_a_repetition_is_refused() {
+    require_python!();
     let run = |route, code| {
         let fault = "lose a response git -> app after POST /repos";
         let run = holdover(system(route).path(), &["run", "--fault", fault]);
@@ -42,6 +44,28 @@ fn a_report_offers_the_key_with_which_a_repetition_is_refused() {
     };
     assert_has(&run("", 1), "give its route `unique = [\"name\"]`");
     run("unique = ['name']", 0);
+}
+
+#[test]
+fn a_report_offers_both_keys_that_would_refuse_an_older_version() {
+    const RENAME: &str = r#"import contextlib, http.client
+for rev, name in [(1, "draft"), (2, "final")]:
+    while True:
+        connection = http.client.HTTPConnection("git", timeout=2)
+        with contextlib.suppress(OSError):
+            connection.request("PUT", "/repos/7", f'{{"name": "{name}", "rev": {rev}}}')
+            connection.getresponse()
+            break
+"#;
+    require_python!();
+    let run = |key, code, parts: &[&str]| {
+        let folder = system(&format!("[[hosts.git.routes]]\nrequest = 'PUT /repos/{{id}}'\n{key}"));
+        fs::write(folder.path().join("app.py"), RENAME).unwrap();
+        let fault = "delay the next data app -> git by 5s at PUT /repos/{id}";
+        assert_run(folder.path(), fault, code, parts);
+    };
+    run("", 1, &["`version = \"rev\"`", "`fence = { field = \"rev\" }`"]);
+    run("fence = { field = 'rev' }", 0, &[]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use holdover::process::Postgres;
 use tempfile::TempDir;
 
 use super::lost_work::assert_run;
-use super::store_errors::is_installed;
+use super::tools::is_installed;
 use super::{folder, holdover, text};
 
 const SCHEMA: &str = "CREATE DATABASE club;\n\\c club
@@ -62,6 +62,7 @@ fn assert_sweep(folder: &Path, code: i32, parts: &[&str]) {
 
 #[test]
 fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
+    require_python!();
     let parts = ["`POST /deposit` (A) and `POST /rename` (B) raced", "this run | 7 | Ann | 0 "];
     let broken = club("sqlite saves-all", "deposit rename");
     assert_sweep(broken.path(), 1, &parts);
@@ -72,6 +73,7 @@ fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
 
 #[test]
 fn one_ticket_may_not_be_accepted_twice() {
+    require_python!();
     let parts = ["both succeeded, although `", "admits only one of them in sequence"];
     assert_sweep(club("sqlite checks-early", "admit admit").path(), 1, &parts);
     assert_sweep(club("sqlite", "admit admit").path(), 0, &["HOLDS club"]);
@@ -79,6 +81,7 @@ fn one_ticket_may_not_be_accepted_twice() {
 
 #[test]
 fn a_race_with_no_such_rival_says_so() {
+    require_python!();
     let fault = "race user -> web with rival 9 at POST /deposit";
     let parts =
         ["was not judged, because the workload has no other request or job with that number"];

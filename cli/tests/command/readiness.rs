@@ -60,6 +60,7 @@ fn dependents_wait_for_a_probe_which_is_no_site_and_prints_no_events() {
 
 #[test]
 fn a_probe_that_never_passes_reports_its_last_result() {
+    require_python!();
     for (ready, expected) in [
         ("{ port = 80, http = '/wrong' }", "the last attempt ended with: status 503"),
         ("{ command = ['sh', '-c', 'exit 7'] }", "the last attempt ended with: exit status 7"),

@@ -5,7 +5,6 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
-use std::io::Write;
 use std::process::Command;
 
 use holdover::plan::SavedPlan;
@@ -13,6 +12,7 @@ use holdover::process::{Postgres, Redis};
 use serde_json::{Value, json};
 
 use super::released::{assert_keeps, assert_prints_keys, read, sample};
+use super::tools::is_installed;
 use super::{folder, holdover, json as json_of, text};
 
 /// Copies directories of samples into one, because commands write beside them.
@@ -52,6 +52,7 @@ fn plans_with_each_trigger_still_fail() {
 
 #[test]
 fn a_harmless_plan_still_passes() {
+    require_python!();
     assert_replays("81bfbd7/programs", "short-pause", None);
 }
 
@@ -71,11 +72,7 @@ fn system_files_keep_their_keys() {
 }
 
 fn has_services() -> bool {
-    let Err(reason) = Postgres::new().locate().and(Redis::new().locate()) else { return true };
-    assert!(std::env::var_os("CI").is_none(), "{reason}");
-    // `eprintln!` would be captured.
-    let _ = writeln!(std::io::stderr(), "SKIPPED released services: {reason}");
-    false
+    is_installed(Postgres::new().locate().and(Redis::new().locate()))
 }
 
 #[test]
@@ -96,11 +93,13 @@ fn json_keys_of_programs_shards_and_analyses_are_printed() {
 
 #[test]
 fn site_labels_find_their_requests() {
+    require_python!();
     assert_each_fault_finds_its_site("84503030/sites");
 }
 
 #[test]
 fn labels_that_were_refined_since_find_their_requests() {
+    require_python!();
     assert_each_fault_finds_its_site("84503030/operations");
 }
 
@@ -117,6 +116,7 @@ fn assert_each_fault_finds_its_site(directory: &str) {
 
 #[test]
 fn plans_with_proxy_faults_keep_their_verdicts() {
+    require_python!();
     assert_replays("84503030/proxy", "http-error-before", None);
     for plan in ["http-error-after", "duplicate-request", "forget-connection", "unshrunk"] {
         assert_eq!(assert_replays("84503030/proxy", plan, Some("one-charge"))["nearby_runs"], 0);
@@ -126,6 +126,7 @@ fn plans_with_proxy_faults_keep_their_verdicts() {
 /// The plans have different seeds, and the explanation has a value that a server drew at start-up.
 #[test]
 fn plans_with_one_boot_seed_share_their_start_up() {
+    require_python!();
     let [first, second] = ["duplicate-request", "boot-seed"].map(|plan| {
         assert_replays("84503030/proxy", plan, Some("one-charge"))["explanation"].take()
     });
@@ -157,6 +158,7 @@ fn json_keys_of_core_faults_saved_plans_and_a_calls_file_are_printed() {
 
 #[test]
 fn labels_of_further_protocols_and_operations_find_their_packets() {
+    require_python!();
     let report = assert_replays("4821824c/labels", "anchored", Some("anchored-fault-misses"));
     assert_eq!(report["nearby_runs"], 0);
 }
@@ -173,6 +175,7 @@ fn names_of_further_protocols_and_operations_find_their_packets() {
 
 #[test]
 fn outages_incomplete_responses_and_faults_of_timing_keep_their_effects() {
+    require_python!();
     let report = assert_replays("4821824c/faults", "anchored", Some("a-fault-misses"));
     assert_eq!(report["nearby_runs"], 0);
 }
@@ -188,12 +191,14 @@ fn errors_of_stores_keep_their_effects() {
 /// The client checks the responses. Without a fault it must succeed, in spite of `may-fail`.
 #[test]
 fn system_files_keep_the_keys_of_stand_ins_and_routes() {
+    require_python!();
     assert_replays("4821824c/stand-ins", "holds", None);
 }
 
 /// The run breaks the rule of each entry, so it passes only if all of them match.
 #[test]
 fn known_failures_of_each_kind_of_rule_keep_their_sites() {
+    require_python!();
     let output = holdover(copy_of(&["4821824c/known"]).path(), &["run", "events.toml"]);
     let all = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{all}");
@@ -206,6 +211,7 @@ fn known_failures_of_each_kind_of_rule_keep_their_sites() {
 
 #[test]
 fn failures_at_stand_ins_keep_their_verdicts_and_sites() {
+    require_python!();
     let folder = copy_of(&["4821824c/known"]);
     let replay_all = || json_of(&holdover(folder.path(), &["replay", "--all", "--json"]));
     let known = json!({ "status": "known" });
@@ -226,6 +232,7 @@ fn a_plan_of_an_mcp_adapter_keeps_its_stand_in() {
 
 #[test]
 fn json_keys_of_sites_depths_and_known_failures_are_printed() {
+    require_python!();
     let folder = copy_of(&["4821824c/known", "4821824c/shards"]);
     assert_prints_keys(folder.path(), "4821824c/json-keys.txt");
 }

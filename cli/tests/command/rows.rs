@@ -9,7 +9,7 @@ use holdover::process::{MySql, Postgres};
 use tempfile::TempDir;
 
 use super::lost_work::assert_run;
-use super::store_errors::is_installed;
+use super::tools::is_installed;
 use super::{folder, holdover, text};
 
 const RETRY: &str = "lose a response shop -> user at POST /orders";
@@ -40,6 +40,7 @@ fn shop(mode: &str, keys: &str) -> TempDir {
 
 #[test]
 fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
+    require_python!();
     let folder = shop("", "");
     let parts = [
         "FAILS shop: same-data",
@@ -58,6 +59,7 @@ fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
 
 #[test]
 fn settings_accept_rows_and_a_misspelt_one_gets_a_warning() {
+    require_python!();
     let parts = ["the settings of shop name `ordres`, but it has no such table"];
     assert_run(shop("charges", "ignore = ['orders', 'ordres']").path(), RETRY, 0, &parts);
     let known = "[[known]]\nrule = 'same-data'\nsite = 'table orders'\nreason = 'Soon.'";
@@ -83,6 +85,7 @@ fn a_bad_setting_says_what_is_accepted() {
 
 #[test]
 fn an_order_may_not_say_failed_once_its_charge_has_landed() {
+    require_python!();
     let line = "needs-operator = { \"orders.state\" = [\"failed\"] }";
     let parts = ["FAILS shop: effect-recorded", "this run | 1", "failed", "reference | 1", line];
     assert_run(shop("charges", "").path(), ERROR_AFTER_CHARGE, 1, &parts);
@@ -94,6 +97,7 @@ fn an_order_may_not_say_failed_once_its_charge_has_landed() {
 
 #[test]
 fn work_that_a_crash_interrupts_is_unfinished() {
+    require_python!();
     let parts = ["FAILS shop: work-finishes", "the work on `orders` on shop stopped"];
     assert_run(shop("ships", "").path(), "kill shop, restart after 1s at 1.2s", 1, &parts);
     assert_run(
@@ -106,6 +110,7 @@ fn work_that_a_crash_interrupts_is_unfinished() {
 
 #[test]
 fn neither_a_log_line_nor_a_new_file_hides_what_a_crash_has_lost() {
+    require_python!();
     let kill = "kill shop, restart after 1s at 1.2s";
     assert_run(shop("ships logs", "").path(), kill, 1, &["FAILS shop: work-finishes"]);
     assert_run(
@@ -118,6 +123,7 @@ fn neither_a_log_line_nor_a_new_file_hides_what_a_crash_has_lost() {
 
 #[test]
 fn a_saved_plan_still_tests_its_rule_after_the_fix() {
+    require_python!();
     let broken = shop("", "");
     holdover(broken.path(), &["run", "--fault", RETRY, "--save", "seeds"]);
     fs::copy(shop("once", "").path().join("holdover.toml"), broken.path().join("holdover.toml"))
@@ -129,6 +135,7 @@ fn a_saved_plan_still_tests_its_rule_after_the_fix() {
 
 #[test]
 fn a_late_retry_doubles_an_amount() {
+    require_python!();
     let fault = "replace a response pay -> shop with HTTP 500 at POST /reports";
     let parts = ["FAILS shop: same-data", "this run | 200 reference | 100", "found by skipping"];
     assert_run(shop("rewards", "").path(), fault, 1, &parts);
@@ -137,6 +144,7 @@ fn a_late_retry_doubles_an_amount() {
 
 #[test]
 fn a_prepared_file_is_read_although_only_its_log_changes() {
+    require_python!();
     let folder = shop("", "");
     let script = "import sqlite3; sqlite3.connect('shop.db').executescript('PRAGMA journal_mode = WAL; CREATE TABLE old (a)')";
     assert!(

@@ -66,6 +66,7 @@ pub(super) fn has(report: &str, parts: &[&str]) {
 
 #[test]
 fn a_run_shows_output_faults_exits_and_restarts() {
+    require_python!();
     let faults = [
         "kill store, restart after 100ms at 500ms",
         "freeze anna for 2m before GET /prices (occurrence 2)",
@@ -106,6 +107,7 @@ fn a_failure_is_reported_and_saved_and_its_fault_line_can_be_pasted() {
 
 #[test]
 fn a_passing_plan_is_stale_once_its_site_has_gone() {
+    require_python!();
     let folder = shop();
     let path = folder.path();
     let fault = "freeze anna for 1s before `GET /prices` (packet 9 anna -> store)";
@@ -119,6 +121,7 @@ fn a_passing_plan_is_stale_once_its_site_has_gone() {
 
 #[test]
 fn a_site_that_only_another_fault_causes_is_found_in_either_order() {
+    require_python!();
     let (folder, lookup) = (shop(), "freeze anna for 1s before GET /status");
     is_refused(
         folder.path(),
@@ -141,6 +144,7 @@ fn faults_heal_only_after_a_moment_that_an_earlier_fault_postpones() {
 
 #[test]
 fn a_fault_that_cannot_be_placed_is_refused() {
+    require_python!();
     let folder = shop();
     for (fault, advice) in [
         ("kill store before GET /prices", "ambiguous; write `GET /prices` (anna -> store) or"),
@@ -162,6 +166,7 @@ fn a_fault_that_cannot_be_placed_is_refused() {
 
 #[test]
 fn a_fault_without_an_effect_prevents_a_pass() {
+    require_python!();
     let folder = shop();
     let faults = [
         "kill anna before PUT /seat (occurrence 2)",
@@ -187,6 +192,7 @@ fn a_fault_without_an_effect_prevents_a_pass() {
 
 #[test]
 fn a_fault_that_meets_nothing_to_act_on_prevents_a_pass() {
+    require_python!();
     let faults = [
         "abort a transaction anna -> store with a deadlock at 0s",
         "lose a request store -> anna at 0s",

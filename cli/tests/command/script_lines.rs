@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::folder;
 use super::lost_work::assert_output;
-use super::store_errors::is_installed;
+use super::tools::is_installed;
 
 const PAUSE: &str = "freeze worker for 10ms before GET /customers/{id}";
 const KILL: &str = "kill worker after POST /charges";

@@ -105,6 +105,7 @@ fn without_an_effect_only_another_rule_or_a_declaration_can_pass() {
 
 #[test]
 fn a_failure_after_a_guess_names_the_route_and_a_description_mends_it() {
+    require_python!();
     let script = format!("json.loads({CHARGE})['status']");
     let parts = [
         "guessed response",

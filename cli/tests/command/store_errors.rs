@@ -2,12 +2,12 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
-use std::io::Write as _;
 use std::process::Command;
 use std::{env, fs};
 
 use holdover::process::{Postgres, Redis};
 
+use super::tools::is_installed;
 use super::{folder, holdover, text};
 
 const POSTGRES: &str = "service = 'postgres'";
@@ -25,14 +25,6 @@ const MARIADB: &str = concat!(
 const DEADLOCK: &str = "abort a transaction app -> db with a deadlock";
 const CONFLICT: &str = "abort a transaction app -> db with a serialization failure";
 const TIMEOUT: &str = "refuse a statement app -> db with a lock timeout";
-
-pub(super) fn is_installed<T>(server: Result<T, impl std::fmt::Display>) -> bool {
-    let Err(reason) = server else { return true };
-    assert!(env::var_os("CI").is_none(), "{reason}");
-    // `eprintln!` would be captured.
-    let _ = writeln!(std::io::stderr(), "SKIPPED a test of a store: {reason}");
-    false
-}
 
 /// Runs `refusals.py` with the real events, and with the faults. Each case has a scenario, a fault and an error.
 #[track_caller]

@@ -45,6 +45,7 @@ fn assert_holds(report: &str) {
 #[test]
 fn a_second_intent_is_a_duplicate_only_if_it_is_paid() {
     const CONFIRM: &str = "POST /v1/payment_intents/{id}/confirm";
+    require_python!();
     let buggy = "retry(lambda: confirm(prepare()))";
     let failure = report(buggy, CONFIRM);
     assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
@@ -54,6 +55,7 @@ fn a_second_intent_is_a_duplicate_only_if_it_is_paid() {
 
 #[test]
 fn a_whole_refund_makes_up_for_a_duplicate() {
+    require_python!();
     let script = |refund: &str| {
         format!(
             "intents = []\nretry(lambda: intents.append(prepare()) or confirm(intents[-1]))\n\
@@ -68,6 +70,7 @@ fn a_whole_refund_makes_up_for_a_duplicate() {
 
 #[test]
 fn a_saved_error_makes_an_endless_retry_charge_again() {
+    require_python!();
     let run = |attempts: u32| {
         let script = format!(
             "import time\nfor _ in range({attempts}):\n  \
@@ -102,6 +105,7 @@ if sys.argv[1:]:
     HTTPServer(("0.0.0.0", 80), Shop).serve_forever()
 retry(lambda: urllib.request.urlopen("http://web/checkout", b"{}").read())
 "#;
+    require_python!();
     let run = |field: &str, arguments: &[&str]| {
         let file = format!(
             "name = 'shop'

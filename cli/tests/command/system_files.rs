@@ -248,6 +248,7 @@ fn init_writes_a_schema_and_replaces_no_system_file() {
 
 #[test]
 fn the_system_of_init_charges_twice_without_its_key() {
+    require_python!();
     let folder = folder();
     output(folder.path(), "init", 0);
     let run = || holdover(folder.path(), &["run", "--fault", "kill worker after POST /charges"]);

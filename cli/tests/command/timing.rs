@@ -6,7 +6,7 @@ use std::fs;
 
 use holdover::process::Redis;
 
-use super::store_errors::is_installed;
+use super::tools::is_installed;
 use super::{folder, holdover, text};
 
 const SWEEP: &[&str] = &["sweep", "holdover.toml", "--depth", "workload", "-j1", "--fail-fast"];
@@ -39,6 +39,7 @@ fn seats(mode: &str, faults: &str) -> String {
 
 #[test]
 fn a_copy_goes_to_another_replica() {
+    require_python!();
     let [one, other] =
         [1, 2].map(|n| format!("send a request buyer -> web-{n} twice at once at POST /buy"));
     let folder = folder();

@@ -34,6 +34,7 @@ fn create_certificate(directory: &Path) {
 
 #[test]
 fn request_faults_labels_and_source_lines_apply() {
+    require_python!();
     let sweep = "sweep --seeds 6 --fail-fast --no-shrink -j1";
     let report = output(shop("serve", "command = [PAY, 'pay']").path(), sweep, 1);
     for part in ["FAILS shop: once", "POST /charges", "api.request(\"POST\", \"/charges\""] {
@@ -45,6 +46,7 @@ fn request_faults_labels_and_source_lines_apply() {
 
 #[test]
 fn both_versions_plaintext_and_large_bodies_work() {
+    require_python!();
     assert_has(
         &output(shop("serve", "command = [PAY, 'variants']").path(), "run", 0),
         "once: holds",
@@ -53,6 +55,7 @@ fn both_versions_plaintext_and_large_bodies_work() {
 
 #[test]
 fn the_server_may_speak_before_the_handshake() {
+    require_python!();
     assert_has(
         &output(shop("greet", "command = [PAY, 'await_greeting']").path(), "run", 0),
         "once: holds",
@@ -61,6 +64,7 @@ fn the_server_may_speak_before_the_handshake() {
 
 #[test]
 fn a_ca_file_is_extended_and_a_pinned_certificate_is_a_finding() {
+    require_python!();
     let rejection = "certificate of api (UnknownCA); give it /etc/holdover-ca.pem";
     for (file, code, expected) in [("server-ca.pem", 0, "once: holds"), ("cert.pem", 1, rejection)]
     {

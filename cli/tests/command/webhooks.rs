@@ -83,6 +83,7 @@ fn assert_twins([bug, twin]: [TempDir; 2], fault: &str, parts: &[&str]) {
 
 #[test]
 fn an_early_webhook_is_among_the_first_faults() {
+    require_python!();
     let parts =
         ["FAILED work-finishes", "as far as api's `POST /billing", "never repeats a webhook"];
     assert_found(&provided("early", ""), &parts);
@@ -110,12 +111,29 @@ fn a_correct_handler_passes_every_core_fault() {
 
 #[test]
 fn a_lost_response_makes_the_provider_repeat_its_event() {
+    require_python!();
     let fault = "lose a response web -> api at POST /billing";
-    assert_twins([provided("twice", ""), provided("", "")], fault, &["same-data"]);
+    let parts = ["same-data", "api sent `POST /billing type=started` to web again"];
+    assert_twins([provided("twice", ""), provided("", "")], fault, &parts);
+}
+
+#[test]
+fn a_copy_of_a_tests_unsigned_webhook_is_the_same_event_or_gets_a_note() {
+    require_python!();
+    let fault = "duplicate a request test -> web at POST /billing type=started (occurrence 2)";
+    let systems = ["twice", ""].map(|bug| played(bug, "Webhook-Id", "API"));
+    assert_twins(systems, fault, &["FAILED same-data", "credits"]);
+
+    let run = ["run", "--fault", fault];
+    let note = "a copy of `POST /billing` to web changed rows again";
+    assert_output(played("twice", "X-Trace", "API").path(), &run, 0, &[note, "`webhooks`"]);
+    let report = assert_output(played("", "X-Trace", "API").path(), &run, 0, &[]);
+    assert!(!report.contains("a copy of"), "{report}");
 }
 
 #[test]
 fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
+    require_python!();
     let system = provided("twice", ", style = 'github', secret = 'dummy'");
     let repeated = ["run", "--fault", "duplicate a request api -> web at POST /billing"];
     assert_output(system.path(), &repeated, 2, &["api delivers each webhook once"]);
@@ -126,6 +144,7 @@ fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
 
 #[test]
 fn a_row_that_waits_for_a_person_excuses_its_missing_effect() {
+    require_python!();
     let systems = [provided("once", ""), provided("once", "")];
     let path = systems[1].path().join("holdover.toml");
     let declared = "ready.port = 80\nneeds-operator = { 'mails.state' = ['unconfirmed'] }";
@@ -136,6 +155,7 @@ fn a_row_that_waits_for_a_person_excuses_its_missing_effect() {
 
 #[test]
 fn an_endpoint_that_accepts_nothing_is_reported() {
+    require_python!();
     let system = billing("", "", &format!("API webhooks.url = 'http://web/hooks'{ROUTES}"));
     assert_output(system.path(), &["run"], 0, &["the webhook `started` of api got the status 404"]);
     let unsubscribed = provided("", ", events = ['begun']");
@@ -149,6 +169,7 @@ fn an_endpoint_that_accepts_nothing_is_reported() {
 
 #[test]
 fn a_tests_failed_webhook_is_delivered_again_if_it_is_signed_or_listed() {
+    require_python!();
     let fault = "lose a request web -> mail at POST /v1/mails";
     for (header, rest) in
         [("Svix-Signature", "API"), ("X-Trace", "webhooks = ['POST /billing']\nAPI")]
@@ -161,6 +182,7 @@ fn a_tests_failed_webhook_is_delivered_again_if_it_is_signed_or_listed() {
 
 #[test]
 fn a_webhook_is_sent_for_a_test_that_has_given_up() {
+    require_python!();
     let fault = ["run", "--fault", "lose a response web -> test at POST /subscribe"];
     assert_output(
         played("", "Stripe-Signature", &format!("API{MAILED}")).path(),
@@ -173,6 +195,7 @@ fn a_webhook_is_sent_for_a_test_that_has_given_up() {
 
 #[test]
 fn a_tests_webhooks_change_places() {
+    require_python!();
     let rest = "API [faults]\nonly = ['race']";
     let sweep = ["sweep", "--depth", "workload", "-j1", "--no-shrink"];
     let late = ["FAILED same-data", "arrived after the later `POST /billing"];

@@ -45,6 +45,7 @@ fn between<'a>(report: &'a str, start: &str, end: &str) -> &'a str {
 
 #[test]
 fn the_consequence_comes_first_and_each_step_once() {
+    require_python!();
     let folder = app(API, "retry('pay', 'POST', '/charges', {'order': 7})");
     let run =
         ["run", "--fault", "lose a response pay -> app after POST /charges", "--save", "lost.toml"];
@@ -77,6 +78,7 @@ fn the_consequence_comes_first_and_each_step_once() {
 
 #[test]
 fn an_error_after_an_effect_shares_its_step() {
+    require_python!();
     let folder =
         app(API, "while b'order' not in call('pay', 'POST', '/charges', {'order': 7}): pass");
     let run = ["run", "--fault", "replace a response pay -> app with HTTP 500 at POST /charges"];
@@ -91,6 +93,7 @@ const UNIQUE: &str = "rules = [{ name = 'once', unique = { event = 'done', by = 
 
 #[test]
 fn a_request_that_was_retried_is_not_said_to_be_missing() {
+    require_python!();
     let script =
         "print('event=done job=1'); retry('pay', 'PUT', '/state', 1); print('event=done job=1')";
     let fault = ["run", "--fault", "lose a request app -> pay at PUT /state"];
@@ -105,6 +108,7 @@ fn a_request_that_was_retried_is_not_said_to_be_missing() {
 
 #[test]
 fn the_request_of_another_job_is_no_retry_and_heartbeats_do_not_open_the_timeline() {
+    require_python!();
     let script = "
 def beat():
     for count in range(1000):
@@ -131,6 +135,7 @@ for job in 1, 2:
 
 #[test]
 fn an_error_of_a_stand_in_has_its_reason() {
+    require_python!();
     let script = "sys.exit('error' in json.loads(call('api.stripe.com', 'POST', '/v1/payment_intents', {'currency': 'usd'})))";
     let reason = r#"POST /v1/payment_intents => 400 ("Missing required param: amount.")"#;
     assert_output(app("hosts.stripe.service = 'stripe'", script).path(), &["run"], 1, &[reason]);
@@ -138,6 +143,7 @@ fn an_error_of_a_stand_in_has_its_reason() {
 
 #[test]
 fn a_guess_is_blamed_only_for_the_failure_of_its_recipient() {
+    require_python!();
     let tables =
         format!("{API}\n[hosts.other]\nPYTHON 'other.py']\n[clients.app]\nPYTHON 'app.py']");
     let read = "json.loads(call('pay', 'GET', '/rates/eur') or '{}')";

@@ -54,11 +54,13 @@ fn an_outage_over_tls_ends_for_a_new_key_and_shrinks_to_the_attempts_of_one_try(
 
 #[test]
 fn a_stream_ends_between_two_events() {
+    require_python!();
     finds("stream", FAKE, "'end-stream', 'cut-response'", 2, "--no-shrink");
 }
 
 #[test]
 fn the_middle_of_a_series_has_faults_too() {
+    require_python!();
     finds("pages", FAKE, "'http-error-before'", 4, "--no-shrink");
 }
 
@@ -70,6 +72,7 @@ fn a_status_is_tried_although_two_others_had_the_same_result() {
 
 #[test]
 fn a_termination_is_skipped_only_where_it_repeats_a_kill() {
+    require_python!();
     let [_, fix] = finds("stop", FAKE, "'kill', 'terminate'", 10, "--no-shrink");
     assert!(fix.contains("(1 more skipped as equivalent)"), "{fix}");
     let without_kills = system("stop", FAKE, "only = ['terminate']", true);
