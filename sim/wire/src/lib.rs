@@ -24,6 +24,7 @@ mod length_prefixed;
 mod names;
 mod outage;
 mod protocols;
+mod redelivery;
 mod request;
 mod response;
 mod retries;
@@ -46,9 +47,10 @@ pub use self::{
     interceptor_detector::InterceptorDetector,
     names::{Names, SHAPE_MARK},
     protocols::{Protocol, http1, postgres, redis, smtp},
+    redelivery::expects_redelivery,
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},
-    retries::{Attempt, RequestReader, Retries, expects_redelivery},
+    retries::{Attempt, RequestReader, Retries},
     store_error::StoreError,
     transaction::TransactionFacts,
     transcript::{Answer, Segment, Transcript, Turn},

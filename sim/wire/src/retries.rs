@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use crate::buffer::Buffer;
 use crate::codec::StreamId;
-use crate::field_name;
 use crate::http::RequestPart;
 use crate::protocols::{http1, http2};
 
@@ -41,34 +40,6 @@ impl RequestReader {
         }
         parts
     }
-}
-
-/// Whether the HTTP/1 request in these packets has an idempotency key, or the signature or the path of a webhook.
-/// Its server then has to expect a second delivery.
-pub fn expects_redelivery<'a>(packets: impl IntoIterator<Item = &'a [u8]>) -> bool {
-    let is_marker = |word: &String| matches!(&**word, "signature" | "hmac" | "idempotency");
-    let mut reader = http1::Reader::default();
-    for mut bytes in packets {
-        while !bytes.is_empty() {
-            if let http1::Piece::Head(head) = reader.read(&mut bytes, http1::Message::Request) {
-                let mut names = head.headers.iter().map(|(name, _)| field_name::split(name));
-                return names.any(|words| words.iter().any(is_marker))
-                    || is_webhook_path(&head.target);
-            }
-        }
-    }
-    false
-}
-
-/// Whether a path is like `/webhook` or `/webhooks/stripe`. One that only ends in the plural manages subscriptions.
-fn is_webhook_path(target: &str) -> bool {
-    let path = target.split('?').next().unwrap_or_default().trim_end_matches('/');
-    let mut segments = path.rsplit('/');
-    let last = segments.next().unwrap_or_default();
-    let is_provider =
-        last.chars().all(|letter| letter.is_ascii_lowercase() || "-_".contains(letter));
-    field_name::split(last).last().is_some_and(|word| word == "webhook")
-        || is_provider && matches!(segments.next(), Some("webhook" | "webhooks"))
 }
 
 /// The relation of a new request to the attempts so far.
@@ -154,32 +125,6 @@ mod tests {
             assert_eq!(retries.start(&lookup), Attempt::Unrelated);
             attempt == Attempt::MovedOn
         })
-    }
-
-    #[test]
-    fn a_path_marks_a_webhook_but_not_its_subscription() {
-        for path in ["/webhook", "/api/stripe-webhook/?v=2", "/webhooks/stripe"] {
-            assert!(is_webhook_path(path), "{path}");
-        }
-        for path in ["/webhooks", "/webhooks/17", "/webhook_rotations", "/orders?next=/webhook"] {
-            assert!(!is_webhook_path(path), "{path}");
-        }
-    }
-
-    #[test]
-    fn a_signature_or_a_key_marks_a_request_that_may_come_again() {
-        let is_marked = |header: &str| {
-            let rest = format!("{header}: signature\r\nContent-Length: 4\r\n\r\nhmac");
-            expects_redelivery([&b"POST /signature HTTP/1.1\r\n"[..], rest.as_bytes()])
-        };
-        for header in
-            ["Stripe-Signature", "X-Hub-Signature-256", "X-Shopify-Hmac-SHA256", "Idempotency-Key"]
-        {
-            assert!(is_marked(header), "{header}");
-        }
-        for header in ["Authorization", "X-Request-Id", "X-Api-Key", "X-Signatures-Count"] {
-            assert!(!is_marked(header), "{header}");
-        }
     }
 
     #[test]

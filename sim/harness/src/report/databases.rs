@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use holdover_history::rows::ROWS_MAX;
 
+use crate::interface::Interface;
 use crate::stand_in::facts::Fact;
 use crate::sweep::Results;
 
@@ -22,13 +23,13 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
             if let more @ 1.. = names.len().saturating_sub(TABLES_MAX) {
                 names.splice(TABLES_MAX.., [format!("and {more} more")]);
             }
-            lines.extend(line(kind, host, &names.join(", ")));
+            lines.extend(line(kind, host, &names.join(", "), results.definition.interface));
         }
     }
     lines
 }
 
-fn line(fact: &Fact, host: &str, tables: &str) -> Option<String> {
+fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<String> {
     let skipped = |reason: &str| format!("did not compare {tables} on {host}, because {reason}");
     Some(match fact {
         Fact::ComparedTable => {
@@ -56,6 +57,17 @@ fn line(fact: &Fact, host: &str, tables: &str) -> Option<String> {
         Fact::OvertakenRow { request } => format!(
             "note: after some faults, the work on {tables} never finished, because the later `{request}` came first"
         ),
+        Fact::SecondRequest => {
+            let remedy = if interface.is_file() {
+                "list it in its client's `webhooks`"
+            } else {
+                "use `Environment::with_webhook`"
+            };
+            format!(
+                "note: a copy of {tables} to {host} changed rows again. same-data takes it for a second \
+                 request, because it has no idempotency key. If it is a webhook, {remedy}"
+            )
+        }
         Fact::UnknownColumn => format!(
             "warning: the settings of {host} name {tables}, but it has no such table or column"
         ),

@@ -111,6 +111,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::RecordedRow
         | Fact::WaitingRow
         | Fact::OvertakenRow { .. }
+        | Fact::SecondRequest
         | Fact::UnknownColumn
         | Fact::UnreadRows { .. }
         | Fact::UnjudgedRace { .. }

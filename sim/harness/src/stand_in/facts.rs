@@ -118,6 +118,8 @@ pub(crate) enum Fact {
     },
     /// The workload writes to a store whose data is never read.
     UnreadStore,
+    /// A copy of this request to a server changed rows again, and counted as a request of its own.
+    SecondRequest,
     /// A race could not be arranged, or compared with its serial orders.
     UnjudgedRace {
         reason: String,

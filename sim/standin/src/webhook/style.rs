@@ -109,16 +109,16 @@ impl WebhookStyle {
         !matches!(self, Self::GitHub | Self::Twilio)
     }
 
-    /// The style whose signature a header has.
+    /// The style whose signature a header has, or the id of whose repeatable event.
     #[doc(hidden)]
     pub fn of_header(name: &str) -> Option<Self> {
         Some(match &*name.to_ascii_lowercase() {
             "stripe-signature" => Self::Stripe,
             "x-hub-signature" | "x-hub-signature-256" => Self::GitHub,
-            "x-shopify-hmac-sha256" => Self::Shopify,
+            "x-shopify-hmac-sha256" | "x-shopify-webhook-id" => Self::Shopify,
             "x-slack-signature" => Self::Slack,
             "x-twilio-signature" => Self::Twilio,
-            "webhook-signature" | "svix-signature" => Self::Standard,
+            "webhook-signature" | "svix-signature" | "webhook-id" | "svix-id" => Self::Standard,
             _ => return None,
         })
     }

@@ -19,6 +19,8 @@ pub(super) struct RowReferences {
     pub(super) most: Matched,
     pub(super) least: Option<Matched>,
     pub(super) copy: CopyOutcome,
+    /// The index of a client's call whose copy changes rows even in sequence.
+    pub(super) repeated_call: Option<usize>,
 }
 
 /// What the servers do with the run's second request.
@@ -46,7 +48,7 @@ impl RowReferences {
             rows::differing_tables(run, reference, baseline).is_some_and(|tables| tables.is_empty())
         };
         let is_uncertain = Alignment::of(run, &most.history, baseline).uncertain_count() > 0;
-        let mut found = Self { most, least: None, copy: CopyOutcome::Absent };
+        let mut found = Self { most, least: None, copy: CopyOutcome::Absent, repeated_call: None };
         match copies::second_requests(run)[..] {
             [] if is_uncertain && !is_equal(&found.most.history) => {
                 found.least = Some(references.matched(whole, run, baseline, Bound::Least)?);
@@ -61,6 +63,11 @@ impl RowReferences {
                         && !is_equal(&serial.history)
                     {
                         return None;
+                    }
+                    let changed =
+                        rows::differing_tables(&serial.history, &found.most.history, baseline);
+                    if second.is_of_client && changed.is_some_and(|tables| !tables.is_empty()) {
+                        found.repeated_call = second.original;
                     }
                     found.most = serial;
                     found.copy = CopyOutcome::InSequence;

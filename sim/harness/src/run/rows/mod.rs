@@ -173,6 +173,11 @@ impl Course {
             compared: &compared,
         };
         let mut facts = Facts::new();
+        if let Some(call) = compared.repeated_call.map(|index| &history.operations[index])
+            && let Some(server) = &call.peer
+        {
+            facts.insert((server.role.to_string(), call.label().into(), Fact::SecondRequest));
+        }
         let progress = verdict.progress(judgement, deadline, &mut facts);
         self.rows.facts = facts;
         if !self.is_looking_ahead() {
