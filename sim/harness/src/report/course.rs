@@ -21,7 +21,7 @@ use crate::run::{Finding, Run};
 use crate::stand_in::DefaultRule;
 use crate::trace::conversation::{Conversation, EPISODES_MAX, duration, nearest_faults};
 use crate::world::guest::SourceLine;
-use crate::world::{FiredFault, Record};
+use crate::world::{FiredFault, Record, SYNC};
 
 /// The most events described: the first and the last ones.
 const EVENTS_MAX: usize = 5;
@@ -277,6 +277,10 @@ impl<'a> Course<'a> {
         } else {
             clauses.extend(race::clauses(conversation));
         }
+        // The writes to a host's own file are no calls, so nothing leads from them to their request.
+        if clauses.is_empty() && told.is_empty() && episode.is_some() {
+            clauses.extend(race::redelivery(conversation));
+        }
         // A call that the fault found in progress is described after the fault.
         let (start_ns, after_events) =
             fired.map_or((0, 0), |fired| (fired.at_ns, fired.after_events));
@@ -328,6 +332,9 @@ impl<'a> Course<'a> {
             Some(Trigger::Point { host, name, .. }) => {
                 // The trigger is usually on the faulty host.
                 let actor = if targets == [host] { "it" } else { host };
+                if name == SYNC {
+                    return format!("; {actor} was about to sync a file to its disk");
+                }
                 format!("; {actor} had reached `{name}`")
             }
             Some(Trigger::BeforePacket { from, to, .. }) => {

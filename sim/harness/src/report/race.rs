@@ -146,15 +146,33 @@ pub(super) fn repeated_requests(
         })
     };
     let requests: BTreeSet<_> = told.iter().filter_map(|index| handled(&calls[*index])).collect();
-    let clause = |index: &usize| {
-        let call = &calls[*index];
-        let text = match call.packets {
-            Some(_) => format!("{} sent {} to {} again", call.client, quoted(call), call.server),
-            None => format!("a proxy repeated {}'s {}", call.client, quoted(call)),
-        };
-        Clause { at_ns: call.arrived_ns, text }
+    requests.difference(told).map(|index| repetition(&calls[*index])).collect()
+}
+
+/// The first write that reached its server again, after its sender had missed the response.
+pub(super) fn redelivery(conversation: &Conversation) -> Option<Clause> {
+    let calls = &conversation.calls;
+    let is_unanswered = |call: &Call| {
+        call.request.writes
+            && call.expects_response
+            && call.arrived_ns.is_some()
+            && call.received.is_none()
     };
-    requests.difference(told).map(clause).collect()
+    let mut unanswered = (0..calls.len()).filter(|index| is_unanswered(&calls[*index]));
+    let again = unanswered.find_map(|first| {
+        (first + 1..calls.len()).find(|later| {
+            calls[*later].arrived_ns.is_some() && conversation.is_same_request(first, *later)
+        })
+    })?;
+    Some(repetition(&calls[again]))
+}
+
+fn repetition(call: &Call) -> Clause {
+    let text = match call.packets {
+        Some(_) => format!("{} sent {} to {} again", call.client, quoted(call), call.server),
+        None => format!("a proxy repeated {}'s {}", call.client, quoted(call)),
+    };
+    Clause { at_ns: call.arrived_ns, text }
 }
 
 /// The time and a clause for each of some calls with one label, in the order of their effects.

@@ -1,5 +1,7 @@
 //! Offers the key of a route with which a stand-in would refuse a write, as the real API may.
 
+use std::cmp::Ordering;
+
 use holdover_standin::words::{is_among, split};
 use holdover_standin::{Counter, Write};
 
@@ -13,6 +15,8 @@ const NAMES: &str = "name slug login username handle reference sku";
 pub enum Offer {
     Fence(String),
     Version(String),
+    /// A version that has fallen, which a fence would refuse too.
+    VersionOrFence(String),
     Unique(String),
 }
 
@@ -27,9 +31,10 @@ impl Offer {
         let [newer, older] = [&newer.preconditions, &older.preconditions];
         let fence = unchecked(&newer.epoch, &older.epoch).filter(|(_, order)| order.is_lt());
         let version = unchecked(&newer.version, &older.version).filter(|(_, order)| order.is_le());
-        fence
-            .map(|(field, _)| Self::Fence(field))
-            .or(version.map(|(field, _)| Self::Version(field)))
+        let of_version = |(field, order): (String, Ordering)| {
+            if order.is_lt() { Self::VersionOrFence(field) } else { Self::Version(field) }
+        };
+        fence.map(|(field, _)| Self::Fence(field)).or(version.map(of_version))
     }
 
     /// The condition that would have refused the second of two effects.
@@ -44,9 +49,16 @@ impl Offer {
 
     /// The sentence for a write to a host, with the keys of a system file or else in Rust.
     pub fn sentence(&self, host: &str, write: &Write, is_file: bool) -> String {
-        let (Self::Fence(field) | Self::Version(field) | Self::Unique(field)) = self;
+        let (Self::Fence(field)
+        | Self::Version(field)
+        | Self::VersionOrFence(field)
+        | Self::Unique(field)) = self;
         let quoted = toml::Value::from(&**field);
         let (refused, key, method) = match self {
+            Self::VersionOrFence(_) => {
+                let offers = [Self::Version(field.clone()), Self::Fence(field.clone())];
+                return offers.map(|offer| offer.sentence(host, write, is_file)).join(" ");
+            }
             Self::Fence(_) => (
                 "below the highest that it has seen",
                 format!("fence = {{ field = {quoted} }}"),
