@@ -4,10 +4,15 @@ import os
 from typing import Any
 from unittest.mock import patch
 
-import httpx
+from starlette.testclient import TestClient
+
+# It comes from httpx or from httpx2, whichever Starlette has found.
+HttpClient: Any = TestClient.__bases__[0]
 
 
-class RemoteClient(httpx.Client):
+class RemoteClient(HttpClient):  # type: ignore[misc]
+    __test__ = False  # pytest would collect it under the name `TestClient`.
+
     def __init__(self, app: object, *_arguments: object, **options: Any) -> None:
         self.app = app
         super().__init__(
