@@ -12,7 +12,7 @@ jobs:
       fail-fast: false
       matrix:
         # ci.yml runs `release` and `slurm` for every change.
-        suite: [wheel, arm64, macos, field, long, user, examples, edits, sweeps, known-bugs, servers, images, mcp-servers, sdks, providers, applications, fuzz, turmoil, licenses, advisories]
+        suite: [bare, wheel, arm64, macos, field, long, user, examples, edits, sweeps, known-bugs, servers, images, mcp-servers, sdks, providers, applications, fuzz, turmoil, licenses, advisories]
     container:
       image: rust:1.95-bookworm
       options: --privileged

@@ -132,6 +132,14 @@ fn a_copy_of_a_tests_unsigned_webhook_is_the_same_event_or_gets_a_note() {
 }
 
 #[test]
+fn events_that_differ_only_in_their_ids_are_told_apart() {
+    require_python!();
+    let systems = ["twice", ""].map(|bug| billing(bug, "'Webhook-Id', 'equal'", "API"));
+    let fault = "lose a response web -> test at POST /billing";
+    assert_twins(systems, fault, &["FAILED same-data", "credits"]);
+}
+
+#[test]
 fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
     require_python!();
     let system = provided("twice", ", style = 'github', secret = 'dummy'");

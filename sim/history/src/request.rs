@@ -17,7 +17,9 @@ pub(crate) struct ClientRequest {
 impl ClientRequest {
     pub(crate) fn of(call: usize, operation: &Operation, is_substitute: bool) -> Self {
         let is_copy = operation.delivery.packet.is_none() && !is_substitute;
-        Self { call, sending: Sending::of(operation), tokens: words_of(&operation.sent), is_copy }
+        let mut tokens = words_of(&operation.sent);
+        tokens.extend(operation.event_id());
+        Self { call, sending: Sending::of(operation), tokens, is_copy }
     }
 
     pub(crate) fn repeats(&self, other: &Self) -> bool {

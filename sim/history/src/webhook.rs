@@ -140,10 +140,11 @@ fn is_of_test(call: &Operation) -> bool {
     call.host.kind == HostKind::Client && call.webhook.is_some_and(WebhookStyle::repeats)
 }
 
-/// Each attempt has a signature of its own, so only their bodies are equal.
+/// Each attempt has a signature of its own, so only their ids and bodies are equal.
 fn is_same_event(one: &Operation, other: &Operation) -> bool {
     one.host.name == other.host.name
         && one.site == other.site
+        && one.event_id() == other.event_id()
         && body_of(&one.sent) == body_of(&other.sent)
 }
 
@@ -251,7 +252,7 @@ pub fn unsent(run: &History, twin: &History) -> Vec<usize> {
             let alike = history.operations.iter().filter(|call| {
                 is_of_test(call) && call.at_ns <= until_ns && numbers_of(call).is_superset(&issued)
             });
-            alike.map(|call| body_of(&call.sent)).collect::<BTreeSet<_>>().len()
+            alike.map(|call| (call.event_id(), body_of(&call.sent))).collect::<BTreeSet<_>>().len()
         };
         !issued.is_empty()
             && causes.iter().all(|cause| has_landed(cause) && !awaits_person(cause))

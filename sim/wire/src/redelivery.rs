@@ -27,7 +27,8 @@ pub fn expects_redelivery<'a>(packets: impl IntoIterator<Item = &'a [u8]>) -> bo
             }
         }
     }
-    serde_json::from_slice(&body).is_ok_and(|fields| is_event(&fields))
+    serde_json::from_slice(&body)
+        .is_ok_and(|fields| is_event(&fields) || has_idempotency_key(&fields))
 }
 
 /// Whether a path is like `/webhook` or `/hooks/stripe`. One that only ends in the plural manages subscriptions.
@@ -37,20 +38,24 @@ fn is_webhook_path(target: &str) -> bool {
     let last = segments.next().unwrap_or_default();
     let is_provider =
         last.chars().all(|letter| letter.is_ascii_lowercase() || "-_".contains(letter));
-    field_name::split(last).last().is_some_and(|word| matches!(&**word, "webhook" | "hook"))
-        || is_provider && matches!(segments.next(), Some("webhook" | "webhooks" | "hook" | "hooks"))
+    field_name::split(last).last().is_some_and(|word| word == "webhook")
+        || is_provider && matches!(segments.next(), Some("webhook" | "webhooks" | "hooks"))
 }
 
-/// Whether a body has an id and a type such as `payment.succeeded`. An id alone may be that of a concert to book.
+/// Whether a body has an `id` and a `type` such as `payment.succeeded`. Looser names also fit bookings and subscriptions.
 fn is_event(fields: &Map<String, Value>) -> bool {
     let is_word = |word: &str| {
         !word.is_empty() && word.chars().all(|letter| letter.is_ascii_alphabetic() || letter == '_')
     };
-    let is_dotted = |kind: &str| kind.contains('.') && kind.split('.').all(is_word);
-    let field = |name: &&str| fields.get(*name);
-    let mut ids = ["id", "event_id", "eventId"].iter().filter_map(field);
-    let kinds = ["type", "event", "event_type", "eventType"].iter().filter_map(field);
-    ids.any(|id| id.is_string() || id.is_number()) && kinds.filter_map(Value::as_str).any(is_dotted)
+    let text = |name: &str| fields.get(name).and_then(Value::as_str);
+    text("id").is_some()
+        && text("type").is_some_and(|kind| kind.contains('.') && kind.split('.').all(is_word))
+}
+
+fn has_idempotency_key(fields: &Map<String, Value>) -> bool {
+    fields.iter().any(|(name, value)| {
+        value.is_string() && field_name::split(name).iter().any(|word| word == "idempotency")
+    })
 }
 
 #[cfg(test)]
@@ -59,9 +64,7 @@ mod tests {
 
     #[test]
     fn a_path_marks_a_webhook_but_not_its_subscription() {
-        for path in
-            ["/webhook", "/api/stripe-webhook/?v=2", "/webhooks/stripe", "/hooks/pay", "/pay-hook"]
-        {
+        for path in ["/webhook", "/api/stripe-webhook/?v=2", "/webhooks/stripe", "/hooks/pay"] {
             assert!(is_webhook_path(path), "{path}");
         }
         for path in [
@@ -71,6 +74,8 @@ mod tests {
             "/orders?next=/webhook",
             "/repos/shop/hooks",
             "/hooks/17",
+            "/api/hook",
+            "/cart/coat-hook",
         ] {
             assert!(!is_webhook_path(path), "{path}");
         }
@@ -93,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_and_a_dotted_type_mark_an_event() {
+    fn a_body_may_have_an_event_or_a_key() {
         let is_marked = |body: &str| {
             let head = format!("POST /pay HTTP/1.1\r\nContent-Length: {}\r\n\r\n", body.len());
             let (start, rest) = body.as_bytes().split_at(3);
@@ -101,16 +106,16 @@ mod tests {
         };
         for body in [
             r#"{"id": "evt_1", "type": "payment.succeeded"}"#,
-            r#"{"event_id": 7, "event_type": "PAYMENT.CAPTURE.COMPLETED"}"#,
+            r#"{"idempotencyKey": "k1", "amount": 7}"#,
         ] {
             assert!(is_marked(body), "{body}");
         }
         for body in [
-            r#"{"event_id": 7, "type": "standing"}"#,
+            r#"{"event_id": 7, "type": "adult.standing"}"#,
             r#"{"id": null, "type": "payment.succeeded"}"#,
-            r#"{"id": 7, "type": "application/vnd.api"}"#,
-            r#"{"id": 7, "type": "1.5"}"#,
-            r#"{"url": "http://web", "event": "payment.succeeded"}"#,
+            r#"{"id": "a", "type": "application/vnd.api"}"#,
+            r#"{"id": "a", "type": "1.5"}"#,
+            r#"{"id": "acme", "url": "http://web", "event": "payment.succeeded"}"#,
             "id=7&type=payment.succeeded",
         ] {
             assert!(!is_marked(body), "{body}");

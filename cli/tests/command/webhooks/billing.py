@@ -118,7 +118,15 @@ def test(header=None):
     await_event("ended", 2)
 
 
-if sys.argv[1] == "test":
+def test_equal_events(header):
+    event = {"type": "started", "step": 1, "name": "ann", **send("web", "POST", "/subscribe", {"name": "ann"})}
+    for event_id in ["e1", "e2"]:
+        send("web", "POST", "/billing", event, {header: event_id})
+
+
+if sys.argv[3:] == ["equal"]:
+    test_equal_events(sys.argv[2])
+elif sys.argv[1] == "test":
     test(*sys.argv[2:])
 else:
     with closing(sqlite3.connect("billing.db")) as database:

@@ -278,8 +278,8 @@ impl<'a> Course<'a> {
             clauses.extend(race::clauses(conversation));
         }
         // The writes to a host's own file are no calls, so nothing leads from them to their request.
-        if clauses.is_empty() && told.is_empty() && episode.is_some() {
-            clauses.extend(race::redelivery(conversation));
+        if clauses.is_empty() && told.is_empty() {
+            clauses.extend(episode.and_then(|episode| race::redelivery(conversation, episode)));
         }
         // A call that the fault found in progress is described after the fault.
         let (start_ns, after_events) =

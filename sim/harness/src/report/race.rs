@@ -149,22 +149,24 @@ pub(super) fn repeated_requests(
     requests.difference(told).map(|index| repetition(&calls[*index])).collect()
 }
 
-/// The first write that reached its server again, after its sender had missed the response.
-pub(super) fn redelivery(conversation: &Conversation) -> Option<Clause> {
+/// The next delivery of the write whose response a fault has prevented.
+pub(super) fn redelivery(conversation: &Conversation, episode: &Episode) -> Option<Clause> {
     let calls = &conversation.calls;
-    let is_unanswered = |call: &Call| {
+    let fault_ns = *episode.period_ns.start();
+    let is_unanswered = |index: &usize| {
+        let call = &calls[*index];
+        let has_arrived = |arrived_ns| arrived_ns <= fault_ns || episode.call == Some(*index);
         call.request.writes
             && call.expects_response
-            && call.arrived_ns.is_some()
             && call.received.is_none()
+            && call.arrived_ns.is_some_and(has_arrived)
     };
-    let mut unanswered = (0..calls.len()).filter(|index| is_unanswered(&calls[*index]));
-    let again = unanswered.find_map(|first| {
-        (first + 1..calls.len()).find(|later| {
-            calls[*later].arrived_ns.is_some() && conversation.is_same_request(first, *later)
-        })
+    let first = (0..calls.len()).rfind(is_unanswered)?;
+    let again = (first + 1..calls.len()).find(|later| {
+        calls[*later].arrived_ns.is_some() && conversation.is_same_request(first, *later)
     })?;
-    Some(repetition(&calls[again]))
+    // An earlier retry followed another fault.
+    (calls[again].sent_ns >= fault_ns).then(|| repetition(&calls[again]))
 }
 
 fn repetition(call: &Call) -> Clause {

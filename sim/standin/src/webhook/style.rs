@@ -123,6 +123,18 @@ impl WebhookStyle {
         })
     }
 
+    /// The headers that may have an event's id, in lower case.
+    #[doc(hidden)]
+    pub fn id_headers(self) -> &'static [&'static str] {
+        match self {
+            Self::Stripe | Self::Slack => &[],
+            Self::GitHub => &["x-github-delivery"],
+            Self::Shopify => &["x-shopify-webhook-id"],
+            Self::Twilio => &["i-twilio-idempotency-token"],
+            Self::Standard => &["webhook-id", "svix-id"],
+        }
+    }
+
     /// The content type and the body. An event gets its id where the provider has it in the body.
     pub(super) fn body(self, event: &WebhookEvent) -> (&'static str, String) {
         let mut body = event.body.clone();
