@@ -196,8 +196,10 @@ fn format_1_traces_lose_nothing() {
 
 #[test]
 fn faults_and_triggers_in_words_keep_their_meaning() {
-    let lines = read(sample("84503030/words.jsonl")) + &read(sample("4821824c/words.jsonl"));
-    assert_eq!(lines.lines().count(), 87 + 15);
+    let lines = ["84503030", "4821824c", "25949c7b"]
+        .map(|name| read(sample(name).join("words.jsonl")))
+        .concat();
+    assert_eq!(lines.lines().count(), 87 + 15 + 5);
     for line in lines.lines() {
         let old: Value = line.parse().unwrap();
         let text = old["words"].as_str().unwrap();
@@ -217,6 +219,8 @@ fn shard_results_merge_to_the_same_report() {
         ("84503030/shards/failing", Some("one-charge")),
         ("4821824c/shards/passing", None),
         ("4821824c/shards/failing", Some("no-stale-overwrite")),
+        ("25949c7b/shards/question", None),
+        ("25949c7b/shards/rows", Some("same-data")),
     ] {
         let folder = folder();
         let output = merge(folder.path(), name);
@@ -228,7 +232,7 @@ fn shard_results_merge_to_the_same_report() {
         for key in ["holds", "runs", "events", "core_faults", "rules", "corpus", "saved_plans"] {
             assert_keeps(&new[key], &old[key], key);
         }
-        for key in ["known", "horizon", "tolerated_client_failures"] {
+        for key in ["known", "horizon", "tolerated_client_failures", "verdict"] {
             old.get(key).inspect(|old| assert_keeps(&new[key], old, key));
         }
         let failures = |report: &Value| -> Vec<Value> {
@@ -292,8 +296,8 @@ fn released_json_keys_are_printed() {
 #[test]
 fn released_flags_are_accepted() {
     let folder = folder();
-    let lists =
-        ["81bfbd7", "84503030", "4821824c"].map(|name| read(sample(name).join("flags.txt")));
+    let lists = ["81bfbd7", "84503030", "4821824c", "25949c7b"]
+        .map(|name| read(sample(name).join("flags.txt")));
     for entry in lists.iter().flat_map(|list| list.split("\n\n")) {
         let (command, flags) = entry.split_once('\n').unwrap();
         let help = holdover(folder.path(), &[command, "-h"]);

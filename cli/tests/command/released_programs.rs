@@ -8,7 +8,7 @@ use std::fs;
 use std::process::Command;
 
 use holdover::plan::SavedPlan;
-use holdover::process::{Postgres, Redis};
+use holdover::process::{MySql, Postgres, Redis};
 use serde_json::{Value, json};
 
 use super::released::{assert_keeps, assert_prints_keys, read, sample};
@@ -235,4 +235,64 @@ fn json_keys_of_sites_depths_and_known_failures_are_printed() {
     require_python!();
     let folder = copy_of(&["4821824c/known", "4821824c/shards"]);
     assert_prints_keys(folder.path(), "4821824c/json-keys.txt");
+}
+
+/// Asserts that a plan of release 25949c7b breaks `rule` as it was saved, without a search near it.
+#[track_caller]
+fn assert_still_breaks(directory: &str, plan: &str, rule: &str) {
+    let report = assert_replays(&format!("25949c7b/{directory}"), plan, Some(rule));
+    assert_eq!(report["nearby_runs"], 0, "{plan}");
+}
+
+#[test]
+fn rows_and_races_of_a_file_keep_their_verdicts() {
+    require_python!();
+    assert_still_breaks("rows", "doubled", "same-data");
+    assert_still_breaks("rows", "unrecorded", "effect-recorded");
+    assert_still_breaks("races", "sqlite", "same-data");
+}
+
+#[test]
+fn settings_and_known_failures_still_accept_rows() {
+    require_python!();
+    for plan in ["ignored", "waiting", "known"] {
+        assert_replays("25949c7b/rows", plan, None);
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn rows_races_and_lock_timeouts_of_servers_keep_their_verdicts() {
+    if is_installed(Postgres::new().locate().and(MySql::new().locate())) {
+        assert_still_breaks("races", "postgres", "same-data");
+        assert_still_breaks("races", "retry", "same-data");
+        assert_still_breaks("mysql", "lock-timeout", "no-lock-timeout");
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn webhooks_of_stand_ins_and_tests_keep_their_verdicts() {
+    assert_still_breaks("webhooks", "repeated", "same-data");
+    assert_still_breaks("webhooks", "redelivered", "work-finishes");
+    assert_still_breaks("webhooks", "retry-request", "work-finishes");
+}
+
+/// The client checks the model's replies and the conditions of routes in each run.
+#[test]
+fn providers_and_conditions_keep_their_keys_and_verdicts() {
+    require_python!();
+    for plan in ["repeatable", "silence"] {
+        assert_replays("25949c7b/providers", plan, None);
+    }
+    for plan in ["saved-error", "mail"] {
+        assert_still_breaks("providers", plan, "effect-once");
+    }
+}
+
+#[test]
+fn json_keys_of_questions_and_checklists_are_printed() {
+    require_python!();
+    let folder = copy_of(&["25949c7b/providers", "25949c7b/shards"]);
+    assert_prints_keys(folder.path(), "25949c7b/json-keys.txt");
 }
