@@ -66,6 +66,7 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, Subcommand};
+use holdover::evidence::conceal_urls;
 use holdover::plan::SavedPlan;
 use holdover::sweep::Sweep;
 use holdover::system::AnySystem;
@@ -156,7 +157,7 @@ fn refuse(error: &clap::Error) -> ! {
     let text = error.to_string();
     let problem = text.split("\nUsage:").next().unwrap_or_default();
     let problem = problem.split("\nFor more information").next().unwrap_or_default();
-    output::error(&format!("holdover: {}", one_line(problem.trim_start_matches("error: "))));
+    print_problem(problem.trim_start_matches("error: "));
     std::process::exit(2)
 }
 
@@ -170,10 +171,15 @@ fn exit_code(result: Result<Verdict, Problem>) -> u8 {
     match output::all_written([result.map(drop), output::check_printed()]) {
         Ok(()) => is_found.into(),
         Err(problem) => {
-            output::error(&format!("holdover: {}", one_line(&problem.to_string())));
+            print_problem(&problem.to_string());
             2
         }
     }
+}
+
+/// Any error may quote a URL that the user has pasted.
+fn print_problem(problem: &str) {
+    output::error(&format!("holdover: {}", conceal_urls(&one_line(problem))));
 }
 
 fn one_line(text: &str) -> String {

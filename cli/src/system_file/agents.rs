@@ -345,7 +345,8 @@ fn connect(
         (None, Some(url)) => (
             "url",
             Transport::from_url(url).ok_or_else(|| {
-                Invalid::at("url", format!("invalid URL `{url}`; expected http://HOST:PORT/PATH"))
+                // It may have a password, and no scheme by which to find that.
+                Invalid::at("url", "invalid URL; expected http://HOST:PORT/PATH")
             })?,
         ),
         _ => return Err(Invalid::at("stdio", "expected either `stdio` or `url`")),

@@ -4,6 +4,7 @@ use std::fmt;
 use std::fmt::Display;
 use std::path::Path;
 
+use holdover::evidence::conceal_urls;
 use toml::de::{DeTable, DeValue};
 
 use crate::near;
@@ -86,6 +87,7 @@ pub(super) fn describe_syntax(file: &Path, text: &str, error: &toml::de::Error) 
 
 fn locate(file: &Path, text: &str, offset: usize, message: &str) -> String {
     let line = text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1;
+    let message = conceal_urls(message);
     format!("{}:{line}: {message:.MESSAGE_CHARS_MAX$}", file.display())
 }
 

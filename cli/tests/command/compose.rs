@@ -198,7 +198,7 @@ services:
       API_TOKEN:
       URL: postgres://me:${Y}@db:${PORT}/$${literal}
       Y: another value
-    command: [sh, -c, 'echo "$$A_COPY $$DB_PASSWORD $$API_TOKEN $$URL $$Y $$ONE_KEY $$TWO_KEY $$MODE $$1" | tr - _', --token, $Z]
+    command: [sh, -c, 'echo "$$A_COPY $$DB_PASSWORD $$API_TOKEN $$URL $$Y $$ONE_KEY $$TWO_KEY $$MODE $$1" | tr @- +_', --token, $Z]
 "#;
     let folder = project(&[
         ("compose.yaml", compose),
@@ -221,7 +221,7 @@ services:
     let exports = [("X", "x"), ("Y_2", "y"), ("Z", "z"), ("API_TOKEN", "t"), ("ONE_KEY", "1")];
     assert_has(
         &run(folder.path(), "run holdover.toml", &exports),
-        "x x t postgres://me:y@db:5432/${literal} another value 1 hidden_2 two words z",
+        "x x t postgres://me:y+db:5432/${literal} another value 1 hidden_2 two words z",
     );
 }
 

@@ -4,14 +4,16 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
-use holdover::process::OutputLine;
+use holdover::process::{MySql, OutputLine, Postgres, Redis};
 use holdover::random::Seed;
 use holdover::world::Sight;
 
 use super::host_keys::{assert_has, project};
 use super::system_files::output;
-use super::{holdover, text};
+use super::tools::is_installed;
+use super::{assert_exits, folder, holdover, text};
 
 const SYSTEM: &str =
     "hosts.api = { service = 'http', routes = [{ request = 'POST /users', event = 'joined' }] }
@@ -32,9 +34,11 @@ fn shop(pins: &str) -> tempfile::TempDir {
     project(SYSTEM, &[("app.sh", &script)])
 }
 
-fn files_in(directory: &Path) -> Vec<(String, String)> {
-    let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    paths.map(|path| (path.display().to_string(), fs::read_to_string(path).unwrap())).collect()
+fn files_in(path: &Path) -> Vec<(String, String)> {
+    if path.is_file() {
+        return vec![(path.display().to_string(), fs::read_to_string(path).unwrap())];
+    }
+    fs::read_dir(path).unwrap().flat_map(|entry| files_in(&entry.unwrap().path())).collect()
 }
 
 #[test]
@@ -61,6 +65,111 @@ fn no_output_has_a_credential_or_a_bidirectional_control() {
     for (name, text) in outputs {
         let leak = text.lines().find(|line| line.contains("dummy-") || line.contains('\u{202e}'));
         assert_eq!(leak, None, "{name}");
+    }
+}
+
+/// The start of each planted credential, also in Base64.
+const PLANTED: [&str; 2] = ["dummy", "ZHVtbX"];
+
+#[track_caller]
+fn assert_nothing_planted(name: &str, output: &str) {
+    let starts = PLANTED.iter().flat_map(|start| output.match_indices(start));
+    let leaks: Vec<_> = starts.map(|(index, _)| format!("{:.40}", &output[index..])).collect();
+    assert!(leaks.is_empty(), "{name} shows {leaks:?}");
+}
+
+/// Fails the system in `credentials/`, and searches all that each command prints and writes. `service` is its
+/// store. With Redis, the rows are in SQLite.
+fn assert_no_output_leaks(service: &str) {
+    let mut system = include_str!("credentials/holdover.toml").to_owned();
+    let init = if service == "redis" { "" } else { "init = 'schema.sql'" };
+    system
+        .extend([format!("after = '{service}'\n[hosts.{service}]\nservice = '{service}'\n{init}")]);
+    let project = project(
+        "",
+        &[
+            ("holdover.toml", &system),
+            ("store", service),
+            ("schema.sql", include_str!("credentials/schema.sql")),
+            ("shop.py", include_str!("credentials/shop.py")),
+        ],
+    );
+    let out = folder();
+    let run = |command: &str, rest: &[&str]| {
+        let output = Command::new(env!("CARGO_BIN_EXE_holdover"))
+            .args(command.split(' ').map(|word| word.replace("OUT", out.path().to_str().unwrap())))
+            .args(rest)
+            .env("PATH", format!("/usr/bin:{}", std::env::var("PATH").unwrap_or_default()))
+            .envs([("LICENCE", "dummySecret"), ("GITHUB_ACTIONS", "true")])
+            .env("GITHUB_STEP_SUMMARY", out.path().join("summary.md"))
+            .current_dir(&project)
+            .output()
+            .unwrap();
+        assert_exits(&output, 1, command);
+        assert_nothing_planted(command, &(text(&output.stdout) + &text(&output.stderr)));
+    };
+    run("run --save OUT/plan.toml --fault", &["lose a response shop -> user at POST /orders"]);
+    run(
+        "replay OUT/plan.toml --json --html OUT/run.html --trace OUT/trace.json --perfetto OUT/perfetto.json",
+        &[],
+    );
+    run(
+        "sweep --focus /orders --seeds 3 -j1 --fail-fast --no-shrink --save OUT/seeds --store OUT --json --html OUT/sweep.html \
+         --junit OUT/junit.xml --jsonl OUT/results.jsonl",
+        &[],
+    );
+    for (name, content) in files_in(out.path()) {
+        assert_nothing_planted(&name, &content);
+    }
+    // The search proves something only if the outputs have the row.
+    for name in "plan.toml run.html trace.json perfetto.json sweep.html junit.xml summary.md shard-1-of-1.json".split(' ') {
+        let content = fs::read_to_string(out.path().join(name)).unwrap();
+        assert!(content.contains("smtp_password"), "{name}: {content:.2000}");
+    }
+}
+
+#[test]
+fn no_output_has_a_credential_from_any_source() {
+    require_python!();
+    if is_installed(Redis::new().locate()) {
+        assert_no_output_leaks("redis");
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn no_output_has_a_credential_from_an_sql_server() {
+    if is_installed(MySql::new().locate().and(Postgres::new().locate())) {
+        assert_no_output_leaks("mysql");
+        assert_no_output_leaks("postgres");
+    }
+}
+
+#[test]
+fn no_error_quotes_the_credentials_of_a_url() {
+    let web = "hosts.web.command = ['true']\nclients.app.command = ['true']";
+    for url in ["https://ann:dummy@web/?code=dummy", "x://ann:a/dummy@web/dummyABC12345"] {
+        for line in [
+            "hosts.api = { service = 'http', webhooks.url = 'URL' }",
+            "hosts.api = { service = 'http', webhooks = 'URL' }",
+            "hosts.api = { service = 'http', openapi = 'URL' }",
+            "hosts.api = { service = 'http', aliases = ['URL'] }",
+            "hosts.api = { service = 'http', routes = [{ request = 'POST URL' }] }",
+            "hosts.db.service = 'URL'",
+            "hosts.web.ready.http = 'URL'",
+            "hosts.web.after = 'URL'",
+            "clients.app.webhooks = ['URL']",
+            "clients.agent.mcp.url = 'URL'",
+        ] {
+            let folder = project(&format!("{web}\n{}", line.replace("URL", url)), &[]);
+            assert_nothing_planted(line, &output(folder.path(), "run", 2));
+        }
+        let folder = project(web, &[]);
+        for command in
+            ["run", "run --seed", "run --fault", "replay", "merge", "audit", "init --from"]
+        {
+            assert_nothing_planted(command, &output(folder.path(), &format!("{command} {url}"), 2));
+        }
     }
 }
 

@@ -32,7 +32,9 @@ use holdover_events::event::{Event, EventKind};
 use serde::{Deserialize, Serialize, Serializer};
 
 #[doc(hidden)]
-pub use field::conceal;
+pub use credential::conceal_urls;
+#[doc(hidden)]
+pub use field::{announces_credential, conceal, is_setting_value};
 #[doc(hidden)]
 pub use secret::Secrets;
 pub(crate) use transfer::Decoders;

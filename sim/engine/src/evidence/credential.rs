@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use holdover_wire::field_name::is_credential_setting;
 
+use super::marker::CREDENTIAL as MARKER;
+
 /// Payment systems also log an `authorization`, so text counts only with one of these schemes.
 const SCHEMES: [&str; 7] = ["apikey ", "basic ", "bearer ", "bot ", "key ", "negotiate ", "token "];
 
@@ -14,6 +16,53 @@ const TOKEN_CHARS_MIN: usize = 12;
 
 pub(super) fn user_info(url: &str) -> Option<&str> {
     Some(url.split_once("://")?.1.split(['/', '?']).next()?.rsplit_once('@')?.0)
+}
+
+/// The password of the URL whose `://` is at `separator`, or else a user that is a token.
+pub(super) fn in_url(bytes: &[u8], separator: usize) -> Option<Range<usize>> {
+    let rest = bytes[separator..].strip_prefix(b"://")?;
+    let start = bytes.len() - rest.len();
+    let authority = rest.split(|byte| *byte <= b' ' || b"/?\"'`<>\\".contains(byte)).next()?;
+    let user = &authority[..authority.iter().rposition(|byte| *byte == b'@')?];
+    let end = start + user.len();
+    match user.iter().position(|byte| *byte == b':') {
+        Some(colon) => Some(start + colon + 1..end).filter(|password| !password.is_empty()),
+        None => is_token(&String::from_utf8_lossy(user)).then_some(start..end),
+    }
+}
+
+/// Removes the login, the query and any token in the path from each URL that an error quotes. The URL may be
+/// malformed, so everything up to its last `@` counts as the login.
+pub fn conceal_urls(message: &str) -> String {
+    let mut concealed = String::new();
+    let mut rest = message;
+    while let Some((before, after)) = rest.split_once("://") {
+        let word = after.split(char::is_whitespace).next().unwrap_or_default();
+        let url = word.trim_end_matches(['`', '"', '\'', ',', ';', ':', '.', ')', ']']);
+        concealed.extend([before, "://", &concealed_url(url)]);
+        rest = &after[url.len()..];
+    }
+    concealed + rest
+}
+
+/// `url` lacks its scheme.
+fn concealed_url(url: &str) -> String {
+    let (login, address) = url.split_at(url.rfind('@').unwrap_or(0));
+    if login.contains('?') {
+        // Either the password has a `?`, or the query has an `@`.
+        return MARKER.into();
+    }
+    let (location, query) = address.split_at(address.find('?').map_or(address.len(), |at| at + 1));
+    let mut parts: Vec<_> = location.split('/').collect();
+    for segment in &mut parts[1..] {
+        let mut runs = segment.split(|letter: char| !letter.is_ascii_alphanumeric());
+        // A commit's hash, as in the prefix of a store, has no capitals.
+        if runs.any(|run| is_token(run) && run.contains(char::is_uppercase)) {
+            *segment = MARKER;
+        }
+    }
+    let hidden = |part: &str| if part.is_empty() { "" } else { MARKER };
+    [hidden(login), &parts.join("/"), hidden(query)].concat()
 }
 
 /// The credentials within the value of the variable `name`.
@@ -97,4 +146,24 @@ fn scheme_length(value: &[u8]) -> Option<usize> {
         value.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme.as_bytes()))
     };
     SCHEMES.into_iter().find(is_used).map(str::len)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quoted_url_keeps_only_its_location() {
+        for (url, shown) in [
+            ("http://ann:a/b#c@d@web:80/hooks?code=7", "http://#@web:80/hooks?#"),
+            ("http://web/?to=a@b&code=7", "http://#"),
+            ("https://chat/services/dummyABC12345/x", "https://chat/services/#/x"),
+            ("s3://sweeps/25949c7b25949c7b", "s3://sweeps/25949c7b25949c7b"),
+        ] {
+            let message = |url: &str| format!("bad URL `{url}`; expected `http://`, or s3://");
+            let concealed = message(&shown.replace('#', MARKER));
+            assert_eq!(conceal_urls(&message(url)), concealed);
+            assert_eq!(conceal_urls(&concealed), concealed);
+        }
+    }
 }

@@ -2,14 +2,16 @@
 //!
 //! Text has no fixed syntax, so this reads the common ones at once: `pin=1`, `"pin": "1"`, `'pin' => '1'`,
 //! `pin: Some("1")` and the header `Pin: 1`. Prose such as `password: rejected` is left alone. A field is
-//! named together with the one that encloses it, as in `card.number`.
+//! named together with the one that encloses it, as in `card.number`. The value of a setting, as in
+//! `name=pin value=1`, has the setting's name, and a URL's password needs none.
 
 use std::borrow::Cow;
 use std::ops::Range;
 
-use holdover_wire::field_name::{is_credential, suggests_credential};
+use holdover_wire::field_name::{self, is_credential, is_credential_setting, suggests_credential};
 use serde_json::Value;
 
+use super::credential;
 use super::marker::{CREDENTIAL as MARKER, VARIABLE_START, replace};
 
 /// These keep the search linear in the length of the text.
@@ -34,10 +36,41 @@ pub(super) fn conceal_json(parent: &str, name: &str, value: &Value) -> Value {
         Value::String(text) => conceal(text).into(),
         Value::Array(items) => items.iter().map(|item| conceal_json(parent, name, item)).collect(),
         Value::Object(fields) => {
-            fields.iter().map(|(key, field)| (key, conceal_json(name, key, field))).collect()
+            let names = fields.iter().filter(|(key, _)| is_setting_name(key));
+            let setting = names
+                .filter_map(|(_, field)| field.as_str())
+                .find(|text| suggests_credential(text));
+            let concealed = |key: &str, field: &Value| match setting {
+                Some(setting) if is_setting_value(key) => conceal_json(name, setting, field),
+                _ => conceal_json(name, key, field),
+            };
+            fields.iter().map(|(key, field)| (key, concealed(key, field))).collect()
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
     }
+}
+
+/// Whether a word within data, such as `smtp_password` in a row of settings, says that a credential is beside it.
+pub fn announces_credential(word: &str) -> bool {
+    suggests_credential(word) && (is_credential_setting(word) || is_credential(word, "any"))
+}
+
+/// Whether a field, such as `option_value`, leaves it to another one to say what it holds.
+pub fn is_setting_value(field: &str) -> bool {
+    field_name::split(field).iter().any(|word| matches!(word.as_str(), "value" | "val" | "v"))
+}
+
+/// Whether a field, such as `option_name`, may hold the name of a setting.
+fn is_setting_name(field: &str) -> bool {
+    let field = field.to_ascii_lowercase();
+    ["name", "key", "setting"].iter().any(|word| field.trim_end_matches(']').ends_with(word))
+}
+
+/// The value after a separator, if it is the name of a credential.
+fn credential_named_after(bytes: &[u8], separator: usize) -> Option<String> {
+    let near = &bytes[..bytes.len().min(separator + NAME_BYTES_MAX)];
+    let name = String::from_utf8_lossy(&near[values_after(near, separator).pop()?]);
+    (name != MARKER && suggests_credential(&name)).then(|| name.into_owned())
 }
 
 fn must_hide(parent: &str, name: &str, value: &str) -> bool {
@@ -52,14 +85,29 @@ pub(super) fn in_text(bytes: &[u8]) -> Vec<Range<usize>> {
     let mut parents = Vec::new();
     // The name of the last field, until its value turns out not to be an object.
     let mut opening = String::new();
+    // The name of a setting that is a credential, until its value follows.
+    let mut setting = None;
     let mut index = 0;
     while let Some(byte) = bytes.get(index) {
+        if let Some(password) = credential::in_url(bytes, index) {
+            index = password.end;
+            found.push(password);
+            continue;
+        }
         match byte {
             b'{' => parents.push(std::mem::take(&mut opening)),
-            b'}' => _ = parents.pop(),
+            b'}' => {
+                parents.pop();
+                setting = None;
+            }
             b',' | b'\n' | b'"' | b'\'' => opening.clear(),
             b'=' | b':' => {
                 opening = name_before(bytes, index);
+                if is_setting_name(&opening) {
+                    setting = credential_named_after(bytes, index);
+                } else if let Some(name) = setting.take_if(|_| is_setting_value(&opening)) {
+                    opening = name;
+                }
                 let parent = parents.last().map_or("", String::as_str);
                 let is_named = opening.contains(|letter: char| letter.is_ascii_alphabetic());
                 if is_named && suggests_credential(&format!("{parent}.{opening}")) {
@@ -171,6 +219,9 @@ mod tests {
     fn credentials_are_concealed_in_each_syntax() {
         for text in [
             "a=1 password=# b=2",
+            "cannot reach redis://:#@cache, or 'amqp://ann:#@queue/'",
+            "name=smtp_password&value=#&name=theme&value=dark",
+            r##"[{"Key": "api_key", "Value": "#"}, {"name": "pin"}, {"value": "7"}]"##,
             "GET /a?access_token=#&b=2 HTTP/1.1",
             "card%5Bnumber%5D=#&amount=5",
             "`login` for pin=#, user=7",
@@ -197,6 +248,8 @@ mod tests {
     fn prose_code_and_other_fields_stay() {
         for text in [
             "password: authentication failed for vault-secrets:8200",
+            r#"postgres://ann@db http://web:80/a@b ["http://web:80","a@b"] redis://:<env:A>@cache"#,
+            "key=token value=33",
             "if password == other or pin==7: token = response.json()",
             r#"token=33 key="order-7" has_password=true password="" pin=... pwd=<env:PWD>"#,
             r#"{"pin": {}, "user": "ann"} pin="#,
@@ -210,11 +263,14 @@ mod tests {
         let event = |hidden: Value, url: &str| json!({ "users": [{ "pin": hidden, "id": 7 }], "card": { "number": hidden }, "url": url });
         let concealed = conceal_json("", "", &event(4711.into(), "/a?pwd=dummy"));
         assert_eq!(concealed, event(MARKER.into(), "/a?pwd=<credential>"));
+        let settings =
+            |pin: &str| json!([{ "name": "pin", "value": pin }, { "name": "size", "value": "7" }]);
+        assert_eq!(conceal_json("", "", &settings("4711")), settings(MARKER));
     }
 
     proptest::proptest! {
         #[test]
-        fn no_text_causes_a_panic(text in r#"(pin|b|é|Some\(|[=:>{}\[\],'"\\ \r\n7]){0,24}"#) {
+        fn no_text_causes_a_panic(text in r#"(pin|name|value|b|é|Some\(|[=:>{}\[\],'"\\ \r\n7]){0,24}"#) {
             proptest::prop_assert!(text.contains("pin") || conceal(&text) == text);
             conceal(&text);
         }

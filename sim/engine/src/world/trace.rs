@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Secrets};
 use crate::fault::Fault;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
 
@@ -66,7 +66,10 @@ impl Moment {
             && a != b
         {
             let equal = a.iter().zip(b).take_while(|(a, b)| a == b).count();
-            let excerpt = |payload: &[u8]| {
+            let excerpt = |payload: &Bytes| {
+                // The excerpt may lack the name that identifies a credential.
+                let mut payload = payload.clone();
+                Secrets::default().mask_displayed_streams(std::iter::once(((), &mut payload)));
                 let start = equal.saturating_sub(EXCERPT / 2);
                 let end = payload.len().min(equal + EXCERPT / 2);
                 payload[start..end].escape_ascii().to_string()

@@ -15,6 +15,7 @@
 //! ```
 
 mod contrast;
+mod credential;
 mod definition;
 mod mysql;
 mod postgres;

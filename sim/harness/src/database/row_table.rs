@@ -2,9 +2,9 @@
 
 use holdover_events::text::one_line;
 use holdover_history::rows::{Column, RowDifference, TableDifference, date_of};
-use holdover_wire::field_name;
 
 use super::contrast::Contrast;
+use super::credential;
 use crate::evidence::Secrets;
 
 /// The bounds of the table. The columns that differ come first.
@@ -19,20 +19,26 @@ const WIDTH_CHARS_MAX: usize = 80;
 const TOKEN_CHARS_MIN: usize = 16;
 const TOKEN_CHARS_SHOWN: usize = 4;
 
+const MASKED: &str = "<masked>";
+
 pub(super) fn rows(table: &TableDifference, secrets: &Secrets) -> String {
     let shown = &table.rows[..table.rows.len().min(ROWS_SHOWN_MAX)];
+    let cells_of = |row: &RowDifference, name: &str| {
+        let values = row.values_of(name);
+        if credential::is_in_cell(&table.name, row, name) {
+            values.map(|value| value.map_or("NULL", |_| MASKED).to_owned())
+        } else {
+            cells(name, values, secrets)
+        }
+    };
     let columns = shown_columns(shown, |name| {
-        let values = shown.iter().flat_map(|row| cells(name, row.values_of(name), secrets));
+        let values = shown.iter().flat_map(|row| cells_of(row, name));
         values.chain([cut(name)]).map(|cell| cell.chars().count()).max().unwrap_or(0)
     });
     let mut lines = vec![("", columns.iter().map(|name| cut(name)).collect::<Vec<_>>())];
     for row in shown {
-        let values = |side: usize| {
-            columns
-                .iter()
-                .map(|name| cells(name, row.values_of(name), secrets)[side].clone())
-                .collect()
-        };
+        let values =
+            |side: usize| columns.iter().map(|name| cells_of(row, name)[side].clone()).collect();
         match (&row.own, &row.usual) {
             (Some(_), Some(_)) => {
                 lines.extend([("this run", values(0)), ("reference", values(1))]);
@@ -62,7 +68,7 @@ fn cells(column: &str, values: [Option<&str>; 2], secrets: &Secrets) -> [String;
     let whole = values.map(|value| shown_value(column, value, secrets));
     let [Some(own), Some(usual)] = values else { return whole };
     let is_cut = whole.iter().any(|cell| cell.ends_with("..."));
-    if !is_cut || has_credential(column, own) || has_credential(column, usual) {
+    if !is_cut {
         return whole;
     }
     let contrast = Contrast::of([&secrets.mask(own), &secrets.mask(usual)], may_be_token);
@@ -85,21 +91,12 @@ fn cells(column: &str, values: [Option<&str>; 2], secrets: &Secrets) -> [String;
 fn shown_value(column: &str, value: Option<&str>, secrets: &Secrets) -> String {
     match value {
         None => "NULL".into(),
-        Some(value) if has_credential(column, value) => "<masked>".into(),
+        Some(value) if credential::is_in_value(column, value) => MASKED.into(),
         Some(value) if may_be_token(value) => {
             cut(&format!("{:.TOKEN_CHARS_SHOWN$}...", secrets.mask(value)))
         }
         Some(value) => cut(&secrets.mask(value)),
     }
-}
-
-/// Whether a value is a credential, or is a document or a URL with one.
-fn has_credential(column: &str, value: &str) -> bool {
-    let mut names = value.split(['"', '&', '?', '=']).take_while(|_| value.contains([':', '=']));
-    field_name::is_credential(column, value)
-        || field_name::is_within_credential(column) && value.len() >= VALUE_CHARS_MAX
-        || Secrets::password_in(value).is_some()
-        || names.any(field_name::is_credential_setting)
 }
 
 fn may_be_token(value: &str) -> bool {

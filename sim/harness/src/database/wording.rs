@@ -3,8 +3,8 @@
 use holdover_events::text::one_line;
 use holdover_history::rows::{RowWrite, TableDifference};
 use holdover_history::rules::rows::{RowBreach, RowViolation};
-use holdover_wire::field_name;
 
+use super::credential;
 use super::row_table::{self, VALUE_CHARS_MAX};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
@@ -120,14 +120,16 @@ impl RowWording<'_> {
             return None;
         }
         let mut values = table.rows.iter().flat_map(|row| {
-            row.columns.iter().filter_map(|column| Some((column, row.values_of(column)[0]?)))
+            let shown = row
+                .columns
+                .iter()
+                .filter(|column| !credential::is_in_cell(&table.name, row, column));
+            shown.filter_map(|column| Some((column, row.values_of(column)[0]?)))
         });
-        let (column, state) = values.find(|(column, value)| {
+        let (column, state) = values.find(|(_, value)| {
             let is_word =
                 value.chars().all(|letter| letter.is_ascii_alphabetic() || "_-".contains(letter));
-            is_word
-                && (2..=VALUE_CHARS_MAX).contains(&value.len())
-                && !field_name::is_credential(column, value)
+            is_word && (2..=VALUE_CHARS_MAX).contains(&value.len())
         })?;
         let column = format!("{}.{column}", table.name);
         Some(if self.interface.is_file() {

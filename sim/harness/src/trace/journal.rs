@@ -7,6 +7,7 @@ use bytes::Bytes;
 use super::conversation::Recorder;
 use super::output::PrintedLine;
 use crate::fault::Fault;
+use crate::wire::ROW_READER;
 use crate::world::{ProcessExit, Record, Sight, World};
 
 /// One observation.
@@ -124,7 +125,9 @@ fn note(sight: &Sight<'_>, succeeded: &mut Option<String>) -> Option<(u64, Note)
         Sight::Held { at_ns, host, point, is_alone: true } => {
             (at_ns, Note::Stalls { host: owned(host), point: owned(point) })
         }
-        Sight::Leaves { at_ns, host, to, is_datagram, data } => {
+        Sight::Leaves { at_ns, host, to, is_datagram, data }
+            if !host.starts_with(ROW_READER) && !to.starts_with(ROW_READER) =>
+        {
             let (from, to, data) = (owned(host), owned(to), data.clone());
             (at_ns, Note::Leaves { from, to, data, is_datagram })
         }

@@ -3,7 +3,7 @@
 //! Handshakes, acknowledgements and window updates are omitted. A payload that spans several
 //! packets is one message.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,7 @@ pub struct Message {
     pub cause: Option<String>,
     /// The payload size.
     pub bytes: usize,
-    /// The readable start of the payload; empty if the label already shows it.
+    /// The readable start of the payload; empty if the label already shows it, or if it may have a login or rows.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub data: String,
     /// The operation ids found in the payload.
@@ -263,6 +263,8 @@ pub(super) struct Circumstances<'a> {
     pub(super) latency_ns_max: u64,
     pub(super) ends_ns: u64,
     pub(super) finder: Finder,
+    /// The packets whose payloads are not shown.
+    pub(super) withheld: BTreeSet<PacketId>,
 }
 
 impl Circumstances<'_> {
@@ -275,7 +277,8 @@ impl Circumstances<'_> {
         let first = in_time.len().saturating_sub(if fate == Fate::Doubled { 2 } else { 1 });
         // The sender's label is more useful than text fragments of a binary payload.
         let is_named = draft.label.is_some() && !is_text(&draft.data);
-        let data = if is_named { String::new() } else { readable(&draft.data) };
+        let is_withheld = draft.packet().is_some_and(|packet| self.withheld.contains(&packet));
+        let data = if is_named || is_withheld { String::new() } else { readable(&draft.data) };
         let label = draft.label.unwrap_or_else(|| match &draft.decoded {
             Some((name, false)) => name.clone(),
             Some((name, true)) if !data.starts_with("HTTP/1.") => format!("response to {name}"),

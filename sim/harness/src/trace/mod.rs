@@ -35,6 +35,7 @@ pub(crate) mod output;
 mod recorded;
 mod run;
 mod tenure;
+mod withheld;
 
 use holdover_events::text::printable_json;
 use serde::{Deserialize, Serialize};

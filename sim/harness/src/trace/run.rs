@@ -13,10 +13,11 @@ use super::journal::{Journal, Note};
 use super::log::{self, Log};
 use super::message::{Circumstances, Draft, drafts};
 use super::tenure::tenures;
-use super::{Clock, Found, Place, Trace, VERSION};
+use super::{Clock, Found, Place, Trace, VERSION, withheld};
 use crate::plan::{Plan, PlanError};
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
+use crate::wire::ROW_READER;
 use crate::world::{World, nanoseconds};
 
 impl Trace {
@@ -91,6 +92,7 @@ impl Trace {
             latency_ns_max: plan.link.latency_us_max.saturating_mul(1_000),
             ends_ns,
             finder: Finder::new(ids, &intents),
+            withheld: withheld::packets(&recording.calls),
         };
         let messages = drafts.into_iter().map(|draft| {
             let sent = order.place(note_key(draft.sent_ns, draft.note));
@@ -135,9 +137,9 @@ fn log((place, note): (Place, Note)) -> Option<Log> {
     }
 }
 
-/// The hosts, without those that never started.
+/// The hosts, without those that never started and the readers of rows.
 fn hosts(run: &Run, events: &[Event]) -> Vec<String> {
-    let there = run.hosts.iter().filter(|host| !host.is_off);
+    let there = run.hosts.iter().filter(|host| !host.is_off && !host.name.starts_with(ROW_READER));
     let mut hosts: Vec<_> = there.map(|host| host.name.clone()).collect();
     for event in events {
         if !hosts.contains(&event.host) {

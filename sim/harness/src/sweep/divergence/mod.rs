@@ -17,6 +17,7 @@ use crate::random::Seed;
 use crate::run::{Run, run_with};
 use crate::system::AnySystem;
 use crate::system::lazy_hosts::Laziness;
+use crate::wire::ROW_READER;
 use crate::world::{Moment, What, World, machine};
 pub(crate) use cause::Clues;
 use origin::{DifferingLine, Recorder, Recording};
@@ -180,6 +181,10 @@ impl fmt::Display for Divergence {
     }
 }
 
+fn has_rows(moment: &Moment) -> bool {
+    matches!(&moment.what, What::Packet { to, .. } if to.starts_with(ROW_READER))
+}
+
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(printed) = self.printed() {
@@ -192,6 +197,9 @@ impl fmt::Display for Difference {
         }
         write!(f, "the first difference, after {} equal moments, is at ", self.same_before)?;
         match (&self.one, &self.other) {
+            (Some(one), Some(other)) if has_rows(one) || has_rows(other) => {
+                write!(f, "{one}; in the other run: {other}; a database's rows are not shown")
+            }
             (Some(one), Some(other)) => f.write_str(&one.difference(other)),
             (Some(only), None) | (None, Some(only)) => {
                 write!(f, "{only}; the other run had ended")
