@@ -69,7 +69,8 @@ fn checked(
 ) -> Result<Webhooks, Invalid> {
     let at = |key| move |error| Invalid::at(key, error);
     let mut endpoint = Webhooks::new(&table.url).map_err(at("url"))?;
-    check_recipient(file, endpoint.host()).map_err(|message| Invalid::at("url", message))?;
+    check_recipient(file, endpoint.host(), &table.url)
+        .map_err(|message| Invalid::at("url", message))?;
     let style = table.style.as_deref().map(str::parse).transpose().map_err(at("style"))?;
     if let Some(style) = style.or(is_stripe.then_some(WebhookStyle::Stripe)) {
         endpoint = endpoint.style(style);
@@ -81,7 +82,7 @@ fn checked(
 }
 
 /// Fails unless a program of the file has this name.
-fn check_recipient(file: &SystemFile, recipient: &str) -> Result<(), String> {
+fn check_recipient(file: &SystemFile, recipient: &str, url: &str) -> Result<(), String> {
     let programs = || file.host_tables().filter(|(.., host)| !host.is_stand_in() && !host.prepare);
     let is_recipient = |(_, name, host): (_, &str, &Host)| {
         let number = recipient.strip_prefix(name).and_then(|rest| rest.strip_prefix('-'));
@@ -99,8 +100,8 @@ fn check_recipient(file: &SystemFile, recipient: &str) -> Result<(), String> {
         .collect();
     let expected =
         if names.is_empty() { "a host with a `command`".into() } else { names.join(", ") };
-    Err(format!(
-        "the URL's host `{}` is no program of this file; expected {expected}",
-        recipient.escape_debug()
-    ))
+    // A `/` in a credential ends the authority, and makes the start of that credential the host.
+    let quoted =
+        if url.contains('@') { String::new() } else { format!(" `{}`", recipient.escape_debug()) };
+    Err(format!("the URL's host{quoted} is no program of this file; expected {expected}"))
 }

@@ -62,8 +62,8 @@ impl Webhooks {
     ///
     /// Fails unless it is an `http` URL with a host.
     pub fn new(url: &str) -> Result<Self, DefinitionError> {
-        let fail =
-            |problem: &str| DefinitionError(format!("the URL `{}` {problem}", url.escape_debug()));
+        // Any part of a URL may be a credential, and a malformed one cannot be masked, so none is quoted.
+        let fail = |problem: &str| DefinitionError(format!("the endpoint's URL {problem}"));
         if url.len() > PATH_BYTES_MAX {
             return Err(DefinitionError(format!("a URL has at most {PATH_BYTES_MAX} bytes")));
         }

@@ -67,3 +67,16 @@ fn each_provider_retries_for_as_long_as_it_says() {
     assert_eq!(retries(WebhookStyle::Shopify, Miss::Dropped), (8, 4 * 60));
     assert_eq!(retries(WebhookStyle::Stripe, Miss::Status(404)).1 / 60, 71);
 }
+
+#[test]
+fn an_error_quotes_no_part_of_the_url() {
+    for url in [
+        "https://ann:dummy@web/hooks?token=dummy",
+        "http://ann:dummy@web:8000/hooks",
+        "http://web:99999/hooks/dummy",
+        "http://ann:dummy word@web/",
+    ] {
+        let error = Webhooks::new(url).unwrap_err().to_string();
+        assert!(error.contains("URL") && !error.contains("dummy"), "{error}");
+    }
+}
