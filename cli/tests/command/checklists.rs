@@ -211,7 +211,7 @@ fn an_epoch_must_survive_a_restart() {
 #[test]
 fn a_row_without_a_takeover_says_what_would_exercise_it() {
     let review = assert_rows(Checklist::Takeover, routing(Design::Irreplaceable), "p-----");
-    assert!(review.observations[2].summary.contains("replicas = 2"));
+    assert!(review.observations[2].summary.contains("Add a second worker"));
 }
 
 #[test]
@@ -260,9 +260,7 @@ fn payments(ids: Ids) -> Closure {
         });
     });
     let api = StandIn::new("api").idempotency(Idempotency::field("operation_id"));
-    system
-        .stand_in(api)
-        .environment(Environment::default().with_proxy_faults([ProxyFaultKind::ConcurrentRequest]))
+    system.stand_in(api)
 }
 
 #[test]
@@ -274,6 +272,45 @@ fn an_id_must_name_one_intent_and_an_intent_have_one_id() {
         assert!(
             failing.iter().all(|row| review.table.rows[*row].status == Status::Fail),
             "{report}"
+        );
+    }
+}
+
+#[test]
+fn a_copy_of_a_request_needs_no_setting_but_respects_an_exclusion() {
+    let review = assert_rows(Checklist::Identity, payments(Ids::Bound), "pppp");
+    let example = review.table.rows[1].example.clone().unwrap().saved;
+    assert!(
+        holdover::sweep::replay(&payments(Ids::Bound).into(), example).unwrap().has_same_digest()
+    );
+
+    let faults = Environment::default().without_proxy_faults([ProxyFaultKind::ConcurrentRequest]);
+    let review = assert_rows(Checklist::Identity, payments(Ids::Bound).environment(faults), "p-pp");
+    assert!(review.observations[1].summary.contains("faults exclude concurrent-request"));
+}
+
+#[test]
+fn clients_that_take_their_ids_from_the_clock_collide_whatever_their_stagger() {
+    for starts_ms in [[0, 1], [0, 7_000], [300, 305]] {
+        let system = holdover::system("payments", move |world| {
+            world.host_with("server", OPTIONS, || {
+                serve(|_, body| insist("api", "POST /charges", body))
+            });
+            for (order, start_ms) in ["mug", "pen"].into_iter().zip(starts_ms) {
+                world.client_with(order, OPTIONS, move || async move {
+                    sleep(Duration::from_millis(start_ms)).await;
+                    let id = format!("run-{}", since_start().unwrap().as_millis());
+                    insist("server", "POST /pay", json!({ "operation_id": id, "order": order }))
+                        .await;
+                });
+            }
+        });
+        let api = StandIn::new("api").idempotency(Idempotency::field("operation_id"));
+        let review = Checklist::Identity.of(system.stand_in(api)).run().unwrap();
+        let report = terminal(&review, &Saved::new());
+        assert!(
+            review.observations[0].summary.contains("are both sent with the id"),
+            "{starts_ms:?}: {report}"
         );
     }
 }

@@ -369,7 +369,16 @@ impl Environment {
         Fault::Disk(DiskFault::Slow { host: host.into(), by_us: 5_000, for_us: 10_000_000 })
     }
 
-    /// Checks a plan's faults against the fault model.
+    /// Enables the proxy faults that checklists need. Every assumption still applies to them.
+    pub(crate) fn with_checklist_faults(self) -> Self {
+        if self.promises.iter().any(|promise| matches!(promise, Promise::Only(_))) {
+            return self;
+        }
+        self.with_proxy_faults([ProxyFaultKind::ConcurrentRequest])
+    }
+
+    /// Checks a plan's faults against the fault model. The proxy faults of checklists need not be
+    /// enabled, so that their runs can be replayed.
     ///
     /// # Errors
     ///
@@ -378,7 +387,9 @@ impl Environment {
         for PlannedFault { fault, .. } in faults {
             if !matches!(fault, Fault::Disk(DiskFault::Slow { host, .. }) if *fault == Self::ordinary_write_time(host))
             {
-                self.admits_one(fault).map_err(|promise| (fault.to_string(), promise))?;
+                self.admits_one(fault)
+                    .or_else(|_| self.clone().with_checklist_faults().admits_one(fault))
+                    .map_err(|promise| (fault.to_string(), promise))?;
             }
         }
         let gone: BTreeSet<_> = faults.iter().filter_map(|one| one.fault.takes_away()).collect();

@@ -1,26 +1,19 @@
 //! The identity checklist.
-//!
-//! A client's request has an intent: its tool or route, and its arguments. Its *dispatches* are the attempts that have
-//! those arguments. The id of a dispatch is its idempotency key, the id in its receipts, or the client's own if a server
-//! has stored that.
 
-use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
-use std::rc::Rc;
+use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_events::event::{Event, OperationStatus};
-use holdover_history::{HostKind, Operation};
 use holdover_standin::words::{contains_whole, has_any};
 use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Submission};
-use super::runs::{Moment, Runs, Trial};
+use super::barrier::{Barrier, NOT_TOGETHER, Pair};
+use super::dispatch::{Dispatch, ID_BYTES_MIN, View, is_stored_write};
+use super::runs::{Moment, RECOVERY_US, Runs, Unexercised};
 use super::verdict::{RowResult, RowText};
 use crate::accept::Status;
 use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::plan::{PlanError, role_of};
-use crate::wire::ResponseClass;
-use crate::world::HostFacts;
 
 pub(super) const ROWS: [RowText; 4] = [
     RowText {
@@ -45,35 +38,24 @@ pub(super) const ROWS: [RowText; 4] = [
     },
 ];
 
-/// The pause of the servers during which concurrent requests queue up.
-const BARRIER_US: u64 = 250_000;
+/// The most pairs of one workload that go through a barrier.
+const PAIRS_MAX: usize = 3;
 
 /// The time in which the copy of a request overtakes the original. It is within most timeouts.
 const OVERTAKING_US: u64 = 900_000;
 
-/// The time after a fault in which a system can retry.
-const RECOVERY_US: u64 = 60_000_000;
-
-/// A shorter argument occurs in a generated id by chance.
-const ID_BYTES_MIN: usize = 6;
-
-const NO_DISPATCH: &str = "No request of a client leads to a write without faults. Let that write go to a stand-in \
-    (service = \"http\"), or log the receipt `effect-committed`.";
-
 const NO_ID: &str = "The ids of the operations are not visible. Send them as idempotency keys, or log the receipt \
     `dispatched`.";
 
-const NO_OVERLAP: &str =
-    "No two different requests were in progress at once. Let a client send two at the same time.";
+const NO_RIVALS: &str = "The workload has no two different requests that each lead to a write. Let two clients send one each.";
 
-const NO_COPY: &str = "No request was in progress twice at once. Allow `concurrent-request` in the fault model, or let \
-    a client send two equal requests at the same time.";
+const NO_COPY: &str = "No request was in progress twice at once, and holdover can copy only those of HTTP/1. Let two \
+    clients send the same request at the same time.";
+
+const NO_CAUSE: &str = "No write to a destination has a value or an id of a client's request. Log the receipt `dispatched`.";
 
 const NO_CHANGE: &str = "No request changed the payload of an earlier one. Let a client send one id with two payloads \
     or, if only the server assigns ids, two payloads to one route.";
-
-const NO_CRASH: &str = "The host that dispatches could not be killed. Allow `kill` for it: it must not be a client, or \
-    in `never-crash`.";
 
 const NO_JOURNAL: &str = "Nothing was stored before the dispatch. Write the operation to a database first, or log the \
     receipt `operation-claimed`.";
@@ -91,14 +73,21 @@ pub(super) fn results(
     }
     let views: Vec<_> = bases.iter().map(View::of).collect();
     if views.iter().all(|view| view.dispatches.is_empty()) {
-        return Ok(vec![RowResult::unexercised(NO_DISPATCH); ROWS.len()]);
+        let has_write = bases.iter().any(|base| !base.attempts.is_empty());
+        let reason = if has_write { NO_CAUSE.into() } else { runs.no_write() };
+        let mut rows = vec![RowResult::from(reason); ROWS.len()];
+        if let Some(collision) = views.iter().find_map(View::collision) {
+            rows[0] = collision;
+        }
+        return Ok(rows);
     }
     let mut different = Vec::new();
+    let mut identical = Vec::new();
     for view in &views {
-        different.extend(view.different_intents());
-        different.extend(view.races(runs)?);
+        different.extend(view.different_intents(runs));
+        identical.extend(view.copies_at_barrier(runs));
+        identical.extend(view.identical_retries());
     }
-    let mut identical: Vec<_> = views.iter().filter_map(View::identical_retries).collect();
     let changed = views.iter().filter_map(View::changed_payload);
     let mut crashes = Vec::new();
     let mut routes = BTreeSet::new();
@@ -108,46 +97,20 @@ pub(super) fn results(
                 continue;
             }
             if !views.iter().any(|other| other.has_overlapping_copies(&dispatch.attempt.route)) {
-                identical.extend(view.double_clicks(runs, dispatch)?);
+                identical.extend(view.double_clicks(runs, dispatch));
             }
-            crashes.push(view.crash(runs, dispatch)?);
+            crashes.push(view.crash(runs, dispatch).unwrap_or_else(Into::into));
         }
     }
     let or = |result: Option<RowResult>, advice| {
-        result.unwrap_or_else(|| RowResult::unexercised(advice))
+        result.unwrap_or_else(|| bases[0].lacks("the requests of this row", advice).into())
     };
     Ok(vec![
-        or(RowResult::any(different), NO_OVERLAP),
+        or(RowResult::any(different), NO_RIVALS),
         or(RowResult::any(identical), NO_COPY),
         or(RowResult::any(changed), NO_CHANGE),
-        or(RowResult::all(crashes), NO_CRASH),
+        or(RowResult::all(crashes), NO_CAUSE),
     ])
-}
-
-struct Dispatch<'a> {
-    attempt: &'a Attempt,
-    cause: &'a Submission,
-    id: Option<&'a str>,
-}
-
-/// The dispatches of one run.
-struct View<'a> {
-    trial: &'a Rc<Trial>,
-    dispatches: Vec<Dispatch<'a>>,
-}
-
-fn mentions(call: &Operation, text: &str) -> bool {
-    let data = call.sent.concat();
-    let sent = String::from_utf8_lossy(&data);
-    // A binary protocol may put a printable length before a value.
-    if text.len() < ID_BYTES_MIN { contains_whole(&sent, text) } else { sent.contains(text) }
-}
-
-fn is_stored_write(call: &Operation) -> bool {
-    call.host.kind == HostKind::Server
-        && call.is_write()
-        && call.delivery.store.is_some()
-        && !call.is_idle
 }
 
 /// Whether two requests have the same value in a field such as `payment_id`, by which a server may tell a retry.
@@ -157,87 +120,91 @@ fn shares_id_field(one: &Submission, other: &Submission) -> bool {
     })
 }
 
-fn overlap(one: &RangeInclusive<u64>, other: &RangeInclusive<u64>) -> bool {
-    one.start() <= other.end() && other.start() <= one.end()
-}
-
 fn name(request: &Submission) -> String {
     format!("`{}`", request.payload.action())
 }
 
+/// Releases two different requests in the same clock tick.
+fn race(runs: &mut Runs<'_>, pair: &Pair) -> Result<RowResult, Unexercised> {
+    let aligned = pair.aligned(runs, ROWS[0].name)?;
+    let [usual, together] =
+        [pair, &aligned].map(|pair| pair.requests().map(|request| &request.payload.id));
+    if let [Some(id), Some(other)] = together
+        && id == other
+        && usual[0] != usual[1]
+    {
+        let summary = format!(
+            "Two different requests that start in the same clock tick are both sent with the id `{id}`."
+        );
+        return Ok(RowResult::fail(&aligned.trial, summary));
+    }
+    let unhindered = View::of(&aligned.trial);
+    if let Some(failure) = unhindered.refutation() {
+        return Ok(failure);
+    }
+    let release = aligned.release(runs, ROWS[0].name)?;
+    let view = View::of(&release.trial);
+    if let Some(failure) =
+        view.refutation().or_else(|| unhindered.disturb_dispatches(runs, aligned.requests()))
+    {
+        return Ok(failure);
+    }
+    let released = aligned.in_run(&release.trial).ok_or(NOT_TOGETHER)?;
+    let [first, later] = released.requests();
+    if !release.has_released(first)
+        || !release.has_released(later)
+        || first.payload.has_intent_of(&later.payload)
+    {
+        return Err(NOT_TOGETHER.into());
+    }
+    let requests =
+        format!("{} and {} were released in the same clock tick", name(first), name(later));
+    if !view.is_dispatched(first) || !view.is_dispatched(later) {
+        let summary =
+            format!("{requests}, and one was never dispatched. Without the barrier, both are.");
+        // The later of two updates of one resource may replace the other, and a client may give up after an error.
+        let usual = View::of(&pair.trial);
+        let [own, other] = pair
+            .requests()
+            .map(|request| usual.of_intent(request).next().map(|dispatch| dispatch.attempt));
+        let is_independent = own.zip(other).is_some_and(|(own, other)| {
+            own.purpose == Purpose::Addition || own.resource != other.resource
+        });
+        if is_independent && view.has_succeeded(first) && view.has_succeeded(later) {
+            return Ok(RowResult::fail(
+                &release.trial,
+                summary + " Both were reported as a success.",
+            ));
+        }
+        return Err(release.trial.lacks(
+            "a dispatch",
+            &(summary + " Let them change different resources, and retry after an error."),
+        ));
+    }
+    let [own, other] = [first, later].map(|request| view.ids(request));
+    let (own, other) = own.first().zip(other.first()).ok_or(NO_ID)?;
+    Ok(RowResult::pass(
+        &release.trial,
+        format!("{requests}, and have the ids `{own}` and `{other}`."),
+    ))
+}
+
 impl<'a> View<'a> {
-    fn of(trial: &'a Rc<Trial>) -> Self {
-        let dispatch = |attempt: &'a Attempt| {
-            let sent_ns = trial.operation(attempt.call).at_ns;
-            let earlier =
-                trial.submissions.iter().filter(|one| trial.operation(one.call).at_ns <= sent_ns);
-            let likeness = |request: &&Submission| {
-                let has_id = attempt.id.is_some() && request.payload.id == attempt.id;
-                let values = request.payload.values();
-                let shared = values.iter().filter(|value| attempt.values.contains(**value)).count();
-                (shared, has_id, request.payload.tool.is_some())
-            };
-            let cause = earlier.max_by_key(likeness)?;
-            let (shared, has_id, _) = likeness(&cause);
-            let is_pending = trial.operation(cause.call).end_ns() >= sent_ns;
-            // No request causes a heartbeat.
-            if shared == 0 && !has_id && !is_pending && attempt.id.is_none() {
-                return None;
-            }
-            let is_stored = |id: &&str| {
-                trial
-                    .history
-                    .operations
-                    .iter()
-                    .any(|call| is_stored_write(call) && mentions(call, id))
-            };
-            let id =
-                attempt.id.as_deref().or_else(|| cause.payload.id.as_deref().filter(is_stored));
-            Some(Dispatch { attempt, cause, id })
-        };
-        let attempts =
-            trial.attempts.iter().filter(|attempt| attempt.purpose != Purpose::Announcement);
-        Self { trial, dispatches: attempts.filter_map(dispatch).collect() }
-    }
-
-    fn of_intent(&self, request: &'a Submission) -> impl Iterator<Item = &Dispatch<'a>> {
-        self.dispatches.iter().filter(|one| one.cause.payload.has_intent_of(&request.payload))
-    }
-
-    fn ids(&self, request: &'a Submission) -> BTreeSet<&'a str> {
-        self.of_intent(request).filter_map(|dispatch| dispatch.id).collect()
-    }
-
-    /// The time from a request to its response or, if a job does its work, to its first dispatch.
-    fn span_ns(&self, request: &'a Submission) -> RangeInclusive<u64> {
-        let call = self.trial.operation(request.call);
-        let dispatched_ns = self.of_intent(request).next().map_or(0, |first| first.attempt.at_ns);
-        call.at_ns..=call.end_ns().max(dispatched_ns)
-    }
-
-    /// Each request whose intent is dispatched, with each later one.
-    fn pairs(&self) -> impl Iterator<Item = [&'a Submission; 2]> {
-        let all = &self.trial.submissions;
-        let firsts =
-            all.iter().enumerate().filter(|(_, first)| self.of_intent(first).next().is_some());
-        firsts.flat_map(|(index, first)| all[index + 1..].iter().map(move |later| [first, later]))
-    }
-
-    fn concurrent_pairs(&self) -> impl Iterator<Item = [&'a Submission; 2]> {
-        self.pairs().filter(|[first, later]| overlap(&self.span_ns(first), &self.span_ns(later)))
-    }
-
-    /// Two different requests that are in progress at once. Those that only a job makes overlap may reuse an id on
-    /// purpose, which is the matter of another row.
+    /// Two different requests that should be two operations. A client that sends an id again after its response does so
+    /// on purpose, which is the matter of another row.
     fn rivals(&self) -> impl Iterator<Item = [&'a Submission; 2]> {
-        self.concurrent_pairs().filter(|[first, later]| {
-            let is_reuse = first.payload.id.is_some()
-                && first.payload.id == later.payload.id
+        self.all_pairs().filter(|&[first, later]| {
+            let has_one_id = first.payload.id.is_some() && first.payload.id == later.payload.id;
+            let is_reuse = has_one_id
                 && self.trial.operation(first.call).end_ns()
                     < self.trial.operation(later.call).at_ns;
+            let is_sequence = Pair::of(self.trial, [first, later]).is_sequence();
             !first.payload.has_intent_of(&later.payload)
                 && !is_reuse
-                && self.of_intent(later).next().is_some()
+                && (self.is_dispatched(first) && self.is_dispatched(later)
+                    || !has_one_id
+                        && !is_sequence
+                        && self.shared_acknowledgement([first, later]).is_some())
         })
     }
 
@@ -250,67 +217,119 @@ impl<'a> View<'a> {
         }
     }
 
-    fn different_intents(&self) -> Option<RowResult> {
-        let results = self.rivals().map(|[first, later]| {
-            let [own, other] = [first, later].map(|request| self.ids(request));
-            let requests = format!("{} and {}", name(first), name(later));
-            match (own.intersection(&other).next(), own.first().zip(other.first())) {
-                (Some(id), _) => RowResult::fail(
-                    self.trial,
-                    format!("Two different requests, {requests}, both have the id `{id}`."),
-                ),
-                (None, Some((own, other))) => RowResult::pass(
-                    self.trial,
-                    format!("{requests} ran at once, with the ids `{own}` and `{other}`."),
-                ),
-                (None, None) => RowResult::unexercised(NO_ID),
+    /// The failure of a run in which two intents have one id.
+    fn collision(&self) -> Option<RowResult> {
+        let mut concurrent = self.rivals().filter(|pair| self.are_concurrent(*pair));
+        let of_requests = concurrent.find_map(|[first, later]| {
+            let requests = format!("Two different requests, {} and {},", name(first), name(later));
+            if let Some(id) = self.ids(first).intersection(&self.ids(later)).next() {
+                return Some(format!("{requests} both have the id `{id}`."));
             }
+            let id = self.shared_acknowledgement([first, later])?;
+            Some(format!("{requests} both got the id `{id}`, and only one was dispatched."))
         });
-        Some(self.unless_broken(RowResult::any(results)?.in_one_run()))
+        let is_of_client = |id| {
+            self.trial
+                .submissions
+                .iter()
+                .any(|request| request.payload.entries().any(|(_, value)| value == id))
+        };
+        let mut intents = BTreeMap::new();
+        let of_receipts = self.trial.receipts().find_map(|(_, event)| {
+            let Event::OperationClaimed { operation_id, intent_hash, .. } = event else {
+                return None;
+            };
+            let id = operation_id.as_str();
+            (*intents.entry(id).or_insert(intent_hash) != intent_hash && !is_of_client(id))
+                .then(|| format!("Two different intents both claimed the id `{id}`."))
+        });
+        Some(RowResult::fail(self.trial, of_requests.or(of_receipts)?))
     }
 
-    /// Releases two different requests together, and loses the dispatch of each in turn. Its recovery then looks up an id
-    /// that the other may have completed.
-    fn races(&self, runs: &mut Runs<'_>) -> Result<Vec<RowResult>, PlanError> {
-        let trial = self.trial;
-        let Some(pair) = self.rivals().next() else { return Ok(Vec::new()) };
-        let environment = runs.environment(trial);
-        let mut plans = Vec::new();
-        if let Some(Moment { trigger, at_us }) = trial.request(pair[0].call) {
-            let server = trial.operation(pair[0].call).peer_name().unwrap_or_default();
-            let replicas =
-                trial.run.hosts.iter().filter(|host| role_of(&host.name) == role_of(server));
-            let pause = |host: &HostFacts| {
-                let fault = Fault::Freeze { host: host.name.clone(), for_us: BARRIER_US };
-                environment.fit(PlannedFault { trigger: trigger.clone(), fault })
-            };
-            plans.extend(
-                replicas.map(pause).collect::<Option<Vec<_>>>().map(|faults| (faults, at_us)),
-            );
+    /// What a run has against the first row.
+    fn refutation(&self) -> Option<RowResult> {
+        self.collision().or_else(|| RowResult::of_finding(self.trial))
+    }
+
+    /// The first row. Any run can refute it, but only a barrier shows it, with the closest pair for each two routes.
+    fn different_intents(&self, runs: &mut Runs<'_>) -> Vec<RowResult> {
+        if let Some(collision) = self.collision() {
+            return vec![collision];
         }
-        for Dispatch { attempt, .. } in
-            pair.iter().filter_map(|request| self.of_intent(request).next())
-        {
-            let Some(Moment { trigger, at_us }) = trial.request(attempt.call) else { continue };
-            let fault = Fault::LoseRequest {
-                from: attempt.sender.to_string(),
-                to: attempt.destination.to_string(),
-            };
-            plans.extend(
-                environment.fit(PlannedFault { trigger, fault }).map(|loss| (vec![loss], at_us)),
-            );
+        let mut pairs: Vec<_> =
+            self.rivals().map(|requests| Pair::of(self.trial, requests)).collect();
+        if !pairs.iter().all(Pair::is_sequence) {
+            pairs.retain(|pair| !pair.is_sequence());
         }
-        let mut results = Vec::new();
-        for (faults, at_us) in plans {
-            if let Some(trial) =
-                runs.with_faults(ROWS[0].name, trial, &faults, [at_us, at_us + RECOVERY_US])?
-            {
-                results.extend(
-                    View::of(&trial).different_intents().or_else(|| RowResult::of_finding(&trial)),
-                );
+        pairs.sort_by_key(Pair::gap_us);
+        let route = |request: &Submission| {
+            (self.trial.operation(request.call).label(), request.payload.tool.clone())
+        };
+        let mut routes = BTreeSet::new();
+        pairs.retain(|pair| routes.insert(BTreeSet::from(pair.requests().map(route))));
+        if pairs.len() > PAIRS_MAX {
+            runs.notes.insert(format!(
+                "Only {PAIRS_MAX} of {} pairs of routes were released through a barrier.",
+                pairs.len()
+            ));
+        }
+        let results: Vec<_> = pairs
+            .iter()
+            .take(PAIRS_MAX)
+            .map(|pair| race(runs, pair).unwrap_or_else(Into::into))
+            .collect();
+        if results.iter().any(|result| result.status == Status::Pass) {
+            for result in results.iter().filter(|result| result.status == Status::NotExercised) {
+                runs.notes.insert(format!(
+                    "Row 1 was not exercised for one pair of routes. {}",
+                    result.observation().summary
+                ));
             }
         }
-        Ok(results)
+        results
+    }
+
+    /// Lets the workers start on two requests at once, because they may be the ones that make the ids. Then loses the
+    /// dispatch of each in turn, whose recovery looks up an id that the other may have completed.
+    fn disturb_dispatches(
+        &self,
+        runs: &mut Runs<'_>,
+        pair: [&'a Submission; 2],
+    ) -> Option<RowResult> {
+        let trial = self.trial;
+        let attempts: Vec<_> = pair
+            .iter()
+            .filter_map(|request| Some(self.of_intent(request).next()?.attempt))
+            .collect();
+        let is_answered = |request: &&Submission| {
+            let call = trial.operation(request.call);
+            attempts.iter().all(|attempt| {
+                call.end_ns() < attempt.at_ns
+                    && call.peer_name().map(role_of) != Some(role_of(&attempt.sender))
+            })
+        };
+        let mut trials = Vec::new();
+        if pair.iter().all(is_answered) {
+            let barrier = Barrier {
+                hosts: attempts.iter().map(|attempt| &*attempt.sender).collect(),
+                start: trial.request(pair[0].call).ok()?,
+                last_us: attempts.iter().map(|attempt| attempt.at_ns / 1_000).max()?,
+            };
+            trials
+                .extend(barrier.run(runs, ROWS[0].name, trial, None).map(|release| release.trial));
+        }
+        for Attempt { call, sender, destination, .. } in attempts {
+            let Ok(Moment { trigger, at_us }) = trial.request(*call) else { continue };
+            let fault =
+                Fault::LoseRequest { from: sender.to_string(), to: destination.to_string() };
+            trials.extend(runs.with_faults(
+                ROWS[0].name,
+                trial,
+                &[PlannedFault { trigger, fault }],
+                [at_us, at_us + RECOVERY_US],
+            ));
+        }
+        trials.iter().find_map(|trial| View::of(trial).refutation())
     }
 
     /// Two equal requests that their server has in hand at once.
@@ -328,6 +347,13 @@ impl<'a> View<'a> {
         self.copies().any(|[first, _]| self.of_intent(first).any(|one| one.attempt.route == route))
     }
 
+    /// Releases two equal requests of the workload in the same clock tick.
+    fn copies_at_barrier(&self, runs: &mut Runs<'_>) -> Option<RowResult> {
+        let pair = Pair::of(self.trial, self.copies().next()?);
+        let release = pair.aligned(runs, ROWS[1].name).ok()?.release(runs, ROWS[1].name).ok()?;
+        View::of(&release.trial).identical_retries()
+    }
+
     fn identical_retries(&self) -> Option<RowResult> {
         let results = self.copies().map(|[first, _]| {
             let request = name(first);
@@ -340,8 +366,10 @@ impl<'a> View<'a> {
                 let alike: Vec<_> =
                     alike.into_iter().filter(|one| one.attempt.resource == lead.resource).collect();
                 let ids: Vec<_> = alike.iter().filter_map(|one| one.id).collect();
-                let landed =
-                    alike.iter().filter(|one| one.attempt.outcome == Outcome::Landed).count();
+                let mut landed = alike
+                    .iter()
+                    .map(|one| one.attempt)
+                    .filter(|attempt| attempt.outcome == Outcome::Landed);
                 if let Some(other) = ids.iter().find(|id| **id != ids[0]) {
                     return RowResult::fail(
                         self.trial,
@@ -350,7 +378,12 @@ impl<'a> View<'a> {
                             ids[0]
                         ),
                     );
-                } else if landed > 1 && lead.purpose == Purpose::Addition {
+                } else if let Some(extra) = landed.nth(1)
+                    && lead.purpose == Purpose::Addition
+                {
+                    if extra.may_be_replay {
+                        return self.trial.lacks("a receipt", &extra.unknown_effect()).into();
+                    }
                     return RowResult::fail(
                         self.trial,
                         format!("Two equal requests {request} each made `{route}` take effect."),
@@ -374,20 +407,16 @@ impl<'a> View<'a> {
         Some(self.unless_broken(RowResult::any(results)?.in_one_run()))
     }
 
-    /// Sends the request of a dispatch twice at once. The copy overtakes the first write of its handler, which may claim
-    /// the id, and in another run the dispatch.
-    fn double_clicks(
-        &self,
-        runs: &mut Runs<'_>,
-        dispatch: &Dispatch<'_>,
-    ) -> Result<Vec<RowResult>, PlanError> {
+    /// Sends the request of a dispatch twice: through a barrier, and a little apart. The copy then overtakes the first
+    /// write of its handler, which may claim the id, and in another run the dispatch.
+    fn double_clicks(&self, runs: &mut Runs<'_>, dispatch: &Dispatch<'_>) -> Vec<RowResult> {
         let trial = self.trial;
         let request = trial.operation(dispatch.cause.call);
-        let Some(server) = request.peer_name().filter(|_| dispatch.cause.payload.line.is_some())
-        else {
-            return Ok(Vec::new());
-        };
-        let environment = runs.environment(trial);
+        let payload = &dispatch.cause.payload;
+        if payload.line.is_none() || payload.is_opaque {
+            return Vec::new();
+        }
+        let server = request.peer_name().unwrap_or_default();
         let copy = Fault::from(ProxyFault::new(
             &*request.host.name,
             server,
@@ -407,20 +436,27 @@ impl<'a> View<'a> {
             plans.push((trial.request(write), vec![copy.clone(), late]));
         }
         if plans.is_empty() {
-            plans.push((trial.request(dispatch.cause.call), vec![copy]));
+            plans.push((trial.request(dispatch.cause.call), vec![copy.clone()]));
         }
-        let mut results = Vec::new();
-        for (moment, faults) in plans {
-            let Some(Moment { trigger, at_us }) = moment else { continue };
-            let fit = |fault| environment.fit(PlannedFault { trigger: trigger.clone(), fault });
-            let Some(faults) = faults.into_iter().map(fit).collect::<Option<Vec<_>>>() else {
-                continue;
-            };
-            let trial =
-                runs.with_faults(ROWS[1].name, trial, &faults, [at_us, at_us + RECOVERY_US])?;
-            results.extend(trial.and_then(|trial| View::of(&trial).identical_retries()));
-        }
-        Ok(results)
+        let released = trial.request(dispatch.cause.call).and_then(|start| {
+            let barrier = Barrier { hosts: vec![server], last_us: start.at_us, start };
+            Ok(barrier.run(runs, ROWS[1].name, trial, Some(copy))?.trial)
+        });
+        let apart = plans.into_iter().map(|(moment, faults)| {
+            let Moment { trigger, at_us } = moment?;
+            let faults: Vec<_> = faults
+                .into_iter()
+                .map(|fault| PlannedFault { trigger: trigger.clone(), fault })
+                .collect();
+            runs.with_faults(ROWS[1].name, trial, &faults, [at_us, at_us + RECOVERY_US])
+        });
+        let results = [released].into_iter().chain(apart).map(|trial| match trial {
+            Ok(trial) => View::of(&trial).identical_retries().or_else(|| RowResult::of_finding(&trial)).unwrap_or_else(|| {
+                RowResult::unexercised("A request was sent twice, but the copy did not arrive, or neither was dispatched.")
+            }),
+            Err(reason) => reason.into(),
+        });
+        results.collect()
     }
 
     /// The id that a client has chosen: a field with such a name, or an argument that the dispatch has in its id.
@@ -432,17 +468,6 @@ impl<'a> View<'a> {
                 value.len() >= ID_BYTES_MIN && ids.iter().any(|id| contains_whole(id, value))
             })
         })
-    }
-
-    fn has_succeeded(&self, request: &Submission) -> bool {
-        let call = self.trial.operation(request.call);
-        let text: String =
-            String::from_utf8_lossy(&call.returned.concat()).split_whitespace().collect();
-        call.delivery
-            .reply
-            .as_ref()
-            .is_some_and(|reply| !matches!(reply.class, ResponseClass::Error(_)))
-            && !["\"isError\":true", "\"error\":{"].iter().any(|sign| text.contains(sign))
     }
 
     fn changed_payload(&self) -> Option<RowResult> {
@@ -462,8 +487,18 @@ impl<'a> View<'a> {
                 ),
                 None => format!("A second {} with another payload", name(changed)),
             };
+            if !self.is_dispatched(first) {
+                let reason = format!(
+                    "{request} could not be judged, because the earlier request was never dispatched."
+                );
+                return presented.map(|_| {
+                    self.trial.lacks("the dispatch of the first payload", &reason).into()
+                });
+            }
+            let is_retry = shares_id_field(first, changed)
+                || self.shared_acknowledgement([first, changed]).is_some();
             let [old, new] = [first, changed].map(|request| self.ids(request));
-            let is_dispatched = self.of_intent(changed).next().is_some();
+            let is_dispatched = self.is_dispatched(changed);
             Some(if let Some(id) = old.intersection(&new).next() {
                 RowResult::fail(
                     self.trial,
@@ -478,8 +513,7 @@ impl<'a> View<'a> {
                 )
             } else if is_dispatched {
                 RowResult::unexercised(NO_ID)
-            } else if presented.is_none()
-                && !(shares_id_field(first, changed) && self.has_succeeded(changed))
+            } else if presented.is_none() && !(is_retry && self.has_succeeded(changed))
                 || self.trial.operation(changed.call).delivery.reply.is_none()
             {
                 return None;
@@ -499,23 +533,20 @@ impl<'a> View<'a> {
                 return None;
             })
         };
-        Some(self.unless_broken(RowResult::any(self.pairs().filter_map(result))?.in_one_run()))
+        Some(self.unless_broken(RowResult::any(self.all_pairs().filter_map(result))?.in_one_run()))
     }
 
     /// Kills the sender of a dispatch just before it.
-    fn crash(&self, runs: &mut Runs<'_>, dispatch: &Dispatch<'a>) -> Result<RowResult, PlanError> {
+    fn crash(
+        &self,
+        runs: &mut Runs<'_>,
+        dispatch: &Dispatch<'a>,
+    ) -> Result<RowResult, Unexercised> {
         let attempt = dispatch.attempt;
-        let Some(Moment { trigger, at_us }) = self.trial.request(attempt.call) else {
-            return Ok(RowResult::unexercised(NO_CRASH));
-        };
-        let Some(crash) = runs.restart(self.trial, &attempt.sender, &trigger) else {
-            return Ok(RowResult::unexercised(NO_CRASH));
-        };
-        let Some(trial) =
-            runs.with_faults(ROWS[3].name, self.trial, &[crash], [at_us, at_us + RECOVERY_US])?
-        else {
-            return Ok(RowResult::unexercised(NO_CRASH));
-        };
+        let Moment { trigger, at_us } = self.trial.request(attempt.call)?;
+        let crash = runs.restart(self.trial, &attempt.sender, trigger);
+        let trial =
+            runs.with_faults(ROWS[3].name, self.trial, &[crash], [at_us, at_us + RECOVERY_US])?;
         let view = View::of(&trial);
         let result = match dispatch.id {
             _ if !self.is_prepared(dispatch) => RowResult::unexercised(NO_JOURNAL),

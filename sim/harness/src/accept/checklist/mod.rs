@@ -4,6 +4,11 @@
 //! destinations have received, as stand-ins, receipts or HTTP statuses show them.
 
 mod attempt;
+mod authority;
+mod barrier;
+mod dispatch;
+mod grpc;
+mod hold;
 mod identity;
 mod payload;
 mod runs;
@@ -31,9 +36,7 @@ use verdict::{RowResult, RowText};
 /// use holdover::accept::Checklist;
 ///
 /// # let system = holdover::system("routing", |_| ());
-/// let review = Checklist::Takeover.of(system.background_jobs()).run()?;
-/// assert!(review.is_accepted(), "{}", holdover::report::checklist::terminal(&review, &Default::default()));
-/// # Ok::<(), holdover::plan::PlanError>(())
+/// Checklist::Takeover.of(system).assert_accepted();
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -81,7 +84,7 @@ impl FromStr for Checklist {
 #[must_use]
 pub struct Reviewer {
     checklist: Checklist,
-    sweep: Sweep,
+    pub(crate) sweep: Sweep,
     workloads: Vec<Value>,
 }
 

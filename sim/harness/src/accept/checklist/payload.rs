@@ -2,8 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_history::Operation;
+use holdover_standin::is_epoch_name;
 use holdover_standin::words::{leaves, split};
 use serde_json::{Deserializer, Value};
+
+use super::grpc;
 
 /// The words by which a header or a field carries the id of an operation.
 const ID_NAMES: [&str; 4] = ["idempoten", "operationid", "clienttoken", "dedup"];
@@ -15,12 +19,14 @@ const ID_FIELD: &str = "requestid";
 pub(super) struct Payload {
     /// The method and the path of an HTTP request.
     pub(super) line: Option<(String, String)>,
-    /// The tool of an MCP call.
+    /// The tool of an MCP call, or the method of a gRPC call.
     pub(super) tool: Option<String>,
     pub(super) headers: BTreeMap<String, String>,
     /// The arguments, without the id. Outside JSON, each word is one.
     pub(super) fields: BTreeMap<String, String>,
     pub(super) id: Option<String>,
+    /// Whether it may have an id or an epoch that cannot be recognised: in a header of HTTP/2, or a numbered field.
+    pub(super) is_opaque: bool,
 }
 
 fn joined(name: &str) -> String {
@@ -33,22 +39,52 @@ fn is_id_name(name: &str) -> bool {
 }
 
 impl Payload {
-    pub(super) fn of(data: &[u8]) -> Self {
+    pub(super) fn of_request(call: &Operation) -> Self {
+        let data = call.sent.concat();
+        let Some(stream) = grpc::stream(&data) else { return Self::of(&data) };
+        let mut payload = Self::of_stream(&data, stream);
+        match call.label().split_once(" /") {
+            Some((method, path)) => payload.line = Some((method.into(), format!("/{path}"))),
+            None => payload.tool = Some(call.label().into()),
+        }
+        payload
+    }
+
+    pub(super) fn of_response(call: &Operation) -> Self {
+        let data = call.returned.concat();
+        match grpc::stream(&call.sent.concat()) {
+            Some(stream) => Self::of_stream(&data, stream),
+            None => Self::of(&data),
+        }
+    }
+
+    fn of_stream(data: &[u8], stream: u32) -> Self {
+        let body = grpc::body(data, stream);
+        let message = grpc::message(&body);
+        match message.and_then(grpc::fields) {
+            Some(fields) => Self { fields, is_opaque: true, ..Self::default() },
+            None => Self { is_opaque: true, ..Self::of(message.unwrap_or(&body)) },
+        }
+    }
+
+    fn of(data: &[u8]) -> Self {
         let text = String::from_utf8_lossy(data);
         let mut payload = Self::default();
         let mut body = &*text;
+        let mut is_http = false;
         if let Some((head, rest)) = text.split_once("\r\n\r\n")
-            && let Some((line, headers)) = head.split_once(" HTTP/1.")
-            && let Some((method, path)) = line.split_once(' ')
+            && let Some((line, headers)) = head.split_once("HTTP/1.")
         {
-            payload.line = Some((method.into(), path.into()));
+            is_http = true;
+            payload.line =
+                line.trim_end().split_once(' ').map(|(method, path)| (method.into(), path.into()));
             let headers = headers.lines().filter_map(|header| header.split_once(':'));
             payload.headers =
                 headers.map(|(name, value)| (name.into(), value.trim().into())).collect();
             body = rest;
         }
         // A chunked body starts with its length, and a script in another protocol may have braces.
-        let start = body.find('{').filter(|start| payload.line.is_some() || *start == 0);
+        let start = body.find('{').filter(|start| is_http || *start == 0);
         let json =
             start.and_then(|start| Deserializer::from_str(&body[start..]).into_iter().next()?.ok());
         let mut envelope = BTreeMap::new();
@@ -72,6 +108,18 @@ impl Payload {
         payload
     }
 
+    pub(super) fn epoch(&self) -> Option<i128> {
+        let named = self.fields.iter().chain(&self.headers).filter(|(name, _)| is_epoch_name(name));
+        named.map(|(_, value)| value).find_map(|value| value.parse().ok())
+    }
+
+    /// The id, and each field and header, by name.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
+        let named =
+            self.fields.iter().chain(&self.headers).map(|(name, value)| (&**name, &**value));
+        named.chain(self.id.as_deref().map(|id| ("", id)))
+    }
+
     /// The tool or route.
     pub(super) fn action(&self) -> String {
         let line = self.line.as_ref().map(|(method, path)| format!("{method} {path}"));
@@ -93,6 +141,13 @@ impl Payload {
             .filter(|it| !it.is_empty())
             .collect()
     }
+}
+
+/// A request as a text in which to search for values. A binary message may have a printable byte next to each.
+pub(super) fn searchable(call: &Operation) -> String {
+    let data = call.sent.concat();
+    let Some(stream) = grpc::stream(&data) else { return String::from_utf8_lossy(&data).into() };
+    Payload::of_stream(&data, stream).entries().flat_map(|(_, value)| [value, "\n"]).collect()
 }
 
 fn words(text: &str) -> BTreeMap<String, String> {

@@ -12,8 +12,9 @@ use super::attempt::{self, Attempt, Submission};
 use crate::accept::Origin;
 use crate::evidence::Secrets;
 use crate::fault::{Fault, Microseconds, PlannedFault, Trigger};
+use crate::interface::{Interface, Setting};
 use crate::plan::{Plan, PlanError};
-use crate::run::witness::Witnessed;
+use crate::run::witness::{JOBS_SEED, Witnessed};
 use crate::run::{Finding, Run};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet, with_faults};
 use crate::sweep::Sweep;
@@ -24,6 +25,22 @@ const RESTART_US: u64 = 1_000_000;
 
 /// The most lines of a timeline.
 const LINES_MAX: usize = 24;
+
+/// The time after a fault in which a system can reconnect and retry.
+pub(super) const RECOVERY_US: u64 = 60_000_000;
+
+const STOPPED: &str =
+    "The checklist stopped before this row's run, after an interrupt or a run that hung.";
+
+/// The reason why a step could not be taken.
+#[derive(Clone)]
+pub(super) struct Unexercised(pub(super) String);
+
+impl From<&str> for Unexercised {
+    fn from(reason: &str) -> Self {
+        Self(reason.into())
+    }
+}
 
 /// One run with its evidence.
 pub(super) struct Trial {
@@ -50,22 +67,25 @@ impl Trial {
     }
 
     /// The moment at which a call is sent.
-    pub(super) fn request(&self, call: usize) -> Option<Moment> {
+    pub(super) fn request(&self, call: usize) -> Result<Moment, Unexercised> {
         let Call { client, server, packets, sent_ns, .. } = &self.calls[call];
-        let nth = *packets.as_ref()?.start();
+        let nth = *packets
+            .as_ref()
+            .ok_or("A proxy sends the request, so no fault can be aimed at it.")?
+            .start();
         let trigger =
             Trigger::BeforePacket { from: client.to_string(), to: server.to_string(), nth };
-        Some(Moment { trigger, at_us: sent_ns / 1_000 })
+        Ok(Moment { trigger, at_us: sent_ns / 1_000 })
     }
 
     /// The moment at which it is answered.
-    pub(super) fn response(&self, call: usize) -> Option<Moment> {
+    pub(super) fn response(&self, call: usize) -> Result<Moment, Unexercised> {
         let Call { client, server, response, .. } = &self.calls[call];
-        let response = response.as_ref()?;
+        let response = response.as_ref().ok_or("The write gets no response.")?;
         let nth = *response.packets.start();
         let trigger =
             Trigger::BeforePacket { from: server.to_string(), to: client.to_string(), nth };
-        Some(Moment { trigger, at_us: response.at_ns / 1_000 })
+        Ok(Moment { trigger, at_us: response.at_ns / 1_000 })
     }
 
     /// The built-in events, with their times.
@@ -73,11 +93,28 @@ impl Trial {
         self.run.records.iter().filter_map(|record| Some((record.at_ns, record.event.known()?)))
     }
 
-    /// Whether every fault of the plan was injected.
-    pub(super) fn has_all_faults(&self) -> bool {
-        let fired = &self.run.faults_fired;
-        (0..self.plan.faults.len())
-            .all(|index| fired.iter().any(|one| one.plan_index == Some(index)))
+    /// The rule that the run breaks, with the start of its explanation.
+    pub(super) fn broken_rule(&self) -> Option<String> {
+        let finding = self.run.finding.as_ref()?;
+        let explanation = finding.explanation();
+        let problem = explanation.lines().next().unwrap_or_default().trim_end_matches([':', '.']);
+        Some(format!("{}: {problem}", finding.class()))
+    }
+
+    /// Explains why a step is missing from this run. A broken rule has ended the run, and takes precedence.
+    pub(super) fn lacks(&self, step: &str, reason: &str) -> Unexercised {
+        Unexercised(self.secrets.mask_displayed(&match self.broken_rule() {
+            Some(rule) => format!("The run ended without {step}. It breaks {rule}."),
+            None => reason.into(),
+        }))
+    }
+
+    /// A fault of the plan that was not injected.
+    fn unused_fault(&self) -> Option<&Fault> {
+        let is_fired =
+            |index| self.run.faults_fired.iter().any(|fired| fired.plan_index == Some(index));
+        let unused = self.plan.faults.iter().enumerate().find(|(index, _)| !is_fired(*index));
+        unused.map(|(_, planned)| &planned.fault)
     }
 
     /// The faults, and the attempts from the first fault on.
@@ -121,7 +158,7 @@ impl<'a> Runs<'a> {
     pub(super) fn new(sweep: &'a Sweep, progress: &'a dyn Fn(&str)) -> Self {
         Self {
             sweep,
-            system: sweep.system.cached(),
+            system: sweep.system.cached_for_one_seed(),
             progress,
             trials: Vec::new(),
             left_out: 0,
@@ -133,25 +170,21 @@ impl<'a> Runs<'a> {
         let clients = trial.run.hosts.iter().filter(|host| host.is_client);
         self.system
             .environment()
+            .with_checklist_faults()
             .sparing(&clients.map(|host| host.name.clone()).collect::<Vec<_>>())
     }
 
-    /// The most severe restart of a host that the fault model allows.
-    pub(super) fn restart(
-        &self,
-        trial: &Trial,
-        host: &str,
-        trigger: &Trigger,
-    ) -> Option<PlannedFault> {
-        let host = || host.to_owned();
-        let faults = [
-            Fault::Crash { host: host(), restart_after_us: RESTART_US },
-            Fault::Kill { host: host(), restart_after_us: RESTART_US },
-        ];
-        let environment = self.environment(trial);
-        faults
-            .into_iter()
-            .find_map(|fault| environment.fit(PlannedFault { trigger: trigger.clone(), fault }))
+    pub(super) fn interface(&self) -> Interface {
+        self.system.interface()
+    }
+
+    /// A power loss of a host or, if the fault model excludes that, a kill.
+    pub(super) fn restart(&self, trial: &Trial, host: &str, trigger: Trigger) -> PlannedFault {
+        let crash = Fault::Crash { host: host.into(), restart_after_us: RESTART_US };
+        let kill = Fault::Kill { host: host.into(), restart_after_us: RESTART_US };
+        let crash =
+            self.environment(trial).fit(PlannedFault { trigger: trigger.clone(), fault: crash });
+        crash.unwrap_or(PlannedFault { trigger, fault: kill })
     }
 
     /// Runs a workload without faults. `None` if the checklist has been stopped.
@@ -160,21 +193,66 @@ impl<'a> Runs<'a> {
         row: &str,
         work: &Value,
     ) -> Result<Option<Rc<Trial>>, PlanError> {
-        self.run(row, Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(work.clone()) })
+        let mut plan = Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(work.clone()) };
+        if !self.interface().is_file() && !self.system.has_background_jobs(work) {
+            plan.seed = JOBS_SEED;
+        }
+        self.run(row, plan)
     }
 
-    /// Repeats a fault-free run with faults that start by `at_us`, and heals it no earlier than `until_us`.
-    /// `None` if one of them was not injected.
+    /// Explains why the runs without faults show no write to a destination.
+    pub(super) fn no_write(&self) -> Unexercised {
+        let Some(base) = self.trials.first() else { return STOPPED.into() };
+        let own = if self.interface().is_file() {
+            ""
+        } else {
+            " If it is an HTTP or gRPC service, you can instead name it with `destination`."
+        };
+        let stand_in =
+            if self.interface().is_file() { "`service = \"http\"`" } else { "a `StandIn`" };
+        let reason = if base.submissions.is_empty() {
+            "No client sends a write to a server. Add one that submits a job.".into()
+        } else {
+            format!(
+                "No accepted write to a destination was recognised in the run without faults. For your own destination, log the receipts `effect-committed` and `effect-rejected`.{own} For an outside API, use {stand_in}."
+            )
+        };
+        base.lacks("a write to a destination", &reason)
+    }
+
+    /// Repeats a run with more faults, which start by `at_us`, and heals it no earlier than `until_us`.
     pub(super) fn with_faults(
         &mut self,
         row: &str,
         base: &Trial,
         faults: &[PlannedFault],
         [at_us, until_us]: [u64; 2],
-    ) -> Result<Option<Rc<Trial>>, PlanError> {
-        let mut plan = with_faults(&base.plan, faults, at_us);
+    ) -> Result<Rc<Trial>, Unexercised> {
+        let environment = self.environment(base);
+        let excluded = |fault: &str, assumption: &str| {
+            let model = self.interface().name_of(Setting::FaultModel);
+            Unexercised(format!(
+                "This row needs the fault `{fault}`, which {model} excludes: {assumption}."
+            ))
+        };
+        environment.admits(faults).map_err(|(fault, assumption)| excluded(&fault, &assumption))?;
+        let fit = |planned: &PlannedFault| {
+            environment
+                .fit(planned.clone())
+                .ok_or_else(|| excluded(&planned.fault.to_string(), "it is too long"))
+        };
+        let faults = faults.iter().map(fit).collect::<Result<Vec<_>, _>>()?;
+        let mut plan = with_faults(&base.plan, &faults, at_us);
         plan.heal_at_us = plan.heal_at_us.max(until_us).min(crate::plan::DAY_US);
-        Ok(self.run(row, plan)?.filter(|trial| trial.has_all_faults()))
+        let trial =
+            self.run(row, plan).map_err(|error| Unexercised(error.to_string()))?.ok_or(STOPPED)?;
+        match trial.unused_fault() {
+            Some(fault) => Err(trial.lacks(
+                &format!("the fault `{fault}`"),
+                &format!("The run did not reach the moment of the fault `{fault}`. Check that the system is deterministic."),
+            )),
+            None => Ok(trial),
+        }
     }
 
     fn run(&mut self, row: &str, plan: Plan) -> Result<Option<Rc<Trial>>, PlanError> {
@@ -190,7 +268,7 @@ impl<'a> Runs<'a> {
         let Witnessed { run, history, calls, secrets } =
             Witnessed::of(&self.system, &plan, self.sweep.hang_after)?;
         let submissions = attempt::submissions(&history);
-        let attempts = attempt::all(&history, &run.records, &submissions);
+        let attempts = attempt::all(&history, &run.records, &submissions, &[]);
         let origin = Origin::Planned(self.trials.len(), row.into());
         let trial =
             Rc::new(Trial { origin, plan, run, history, calls, secrets, submissions, attempts });

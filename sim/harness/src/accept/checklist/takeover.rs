@@ -4,20 +4,22 @@
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use std::sync::Arc;
 
 use holdover_events::event::Event;
-use holdover_history::cause::{self, Job};
-use holdover_history::{HostKind, Kind};
+use holdover_history::cause;
+use holdover_history::{HostKind, Kind, Operation};
 use serde_json::Value;
 
-use super::attempt::{Attempt, Outcome, Purpose};
-use super::runs::{Moment, Runs, Trial};
+use super::attempt::{Attempt, Outcome, Purpose, Source};
+use super::authority::Authority;
+use super::hold::{Way, has_replica};
+use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
 use super::verdict::{RowResult, RowText};
 use crate::accept::Status;
-use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::fault::{Fault, Microseconds, PlannedFault, Trigger};
+use crate::interface::Setting;
 use crate::plan::{PlanError, role_of};
-use crate::search::takeover::{Hold, Takeover};
+use crate::search::takeover::Takeover;
 
 pub(super) const ROWS: [RowText; 6] = [
     RowText {
@@ -58,28 +60,11 @@ const HOLDS_US: [u64; 2] = [45_000_000, 400_000_000];
 /// The time from the start of a hold to the restart of the ownership service, within which few stores save a snapshot.
 const RESTART_AFTER_US: u64 = 100_000;
 
-/// The time that a restart adds to a takeover, for reconnections and their backoff.
-const RECOVERY_US: u64 = 60_000_000;
+const NO_AUTHORITY: &str = "No host was seen to grant the job, apart from the workers and stand-ins. Keep leases on a \
+    host of the system, and let it log the receipt `lease-granted`.";
 
-const NO_WRITE: &str = "No worker writes to a destination without faults. Add a client that submits a job, and let \
-    its write go to a stand-in (service = \"http\"), or log the receipts `effect-committed` and `effect-rejected`. In \
-    Rust, also call `background_jobs`.";
-
-const NO_HOLD: &str = "The worker could not be held at its write. Allow `freeze` or `late` for it in the fault model.";
-
-const NO_TAKEOVER: &str = "No other worker took over the job of the held one. Give the worker `replicas = 2` and a \
-    lease that expires. If the lease is longer than six minutes, set `faults.longest` above it.";
-
-const NO_STALE_WRITE: &str = "The old worker's write was not seen at the destination after the takeover. Let the \
-    destination log `effect-rejected`, and keep idle connections open for longer than the lease.";
-
-const NO_RESTART: &str = "The ownership service could not be restarted. Keep leases on another host than the workers, \
-    and allow `kill` for it: it must not be in `never-crash`.";
-
-const NO_RECOVERY: &str = "No worker took over after the restart of the ownership service. Its jobs must be durable, \
-    and workers must reconnect.";
-
-const NO_LOSS: &str = "The response could not be lost. Allow `lose-response` in the fault model.";
+const NO_WINDOW: &str =
+    "The old worker could not be released between the takeover and its successor's first write.";
 
 const NO_RECONCILIATION: &str = "After the lost response, nothing asked the destination or sent the write again. Read \
     the resource, or log the receipt `reconciled`.";
@@ -90,17 +75,18 @@ pub(super) fn results(
 ) -> Result<Vec<RowResult>, PlanError> {
     let mut tested = BTreeSet::new();
     let mut sites = Vec::new();
+    let mut proven = None;
     for work in workloads {
         let Some(base) = runs.quiet(ROWS[0].name, work)? else { continue };
         for write in mutations(&base, &mut runs.notes) {
             if tested.insert(kind_of(write)) {
-                sites.push(Site { base: &base, write }.results(runs)?);
+                sites.push(Site { base: &base, write }.results(runs, &mut proven));
             }
         }
     }
     let row = |index: usize| {
         let results = sites.iter().map(|rows: &Vec<RowResult>| rows[index].clone());
-        RowResult::all(results).unwrap_or_else(|| RowResult::unexercised(NO_WRITE))
+        RowResult::all(results).unwrap_or_else(|| runs.no_write().into())
     };
     Ok((0..ROWS.len()).map(row).collect())
 }
@@ -139,6 +125,9 @@ fn mutations<'a>(base: &'a Trial, notes: &mut BTreeSet<String>) -> Vec<&'a Attem
             "`{route}` from {role} to {destination} was not tested, because it is no job's update and has no epoch. A sweep checks it."
         )));
     }
+    for Attempt { destination, .. } in kept.iter().filter(|write| write.source == Source::Status) {
+        notes.insert(format!("{destination} logs no receipts, so the status of each response tells whether it accepted a write."));
+    }
     kept
 }
 
@@ -163,6 +152,10 @@ fn unclaimed_retry<'a>(trial: &'a Trial, refused: &Attempt) -> Option<&'a Attemp
     })
 }
 
+fn unknown_effect(trial: &Trial, repeated: &Attempt) -> Unexercised {
+    Unexercised(trial.secrets.mask_displayed(&repeated.unknown_effect()))
+}
+
 /// One write of a fault-free run.
 struct Site<'a> {
     base: &'a Rc<Trial>,
@@ -172,8 +165,7 @@ struct Site<'a> {
 /// The run with a long hold that has led to a takeover.
 struct Rehearsal {
     trial: Rc<Trial>,
-    hold: Hold,
-    fault: PlannedFault,
+    way: Way,
     for_us: u64,
 }
 
@@ -186,79 +178,176 @@ struct Handover {
 }
 
 impl Site<'_> {
-    fn results(&self, runs: &mut Runs<'_>) -> Result<Vec<RowResult>, PlanError> {
-        let mut paused = RowResult::unexercised(NO_HOLD);
-        let Some(start) = self.base.request(self.write.call) else {
-            return Ok(vec![paused; ROWS.len()]);
+    /// `proven` is the way that has exercised the rows of an earlier write.
+    fn results(&self, runs: &mut Runs<'_>, proven: &mut Option<Way>) -> Vec<RowResult> {
+        let start = match self.base.request(self.write.call) {
+            Ok(start) => start,
+            Err(reason) => return vec![reason.into(); ROWS.len()],
         };
-        let rehearsal = self.rehearse(runs, &start, &mut paused)?;
-        let mut rows = vec![paused];
-        match &rehearsal {
-            Some(rehearsal) => {
-                rows.extend(self.windows(runs, &start, rehearsal)?);
-                rows.push(self.restart(runs, &start, rehearsal)?);
-            }
-            None => rows.resize(ROWS.len() - 1, RowResult::unexercised(NO_TAKEOVER)),
-        }
-        rows.push(self.lost_response(runs, rehearsal.map_or(HOLDS_US[0], |one| one.for_us))?);
-        Ok(rows)
+        let (mut rows, for_us) = self.takeovers(runs, &start, proven);
+        let is_guarded = self.checks_authority(&rows[3]);
+        rows.push(self.lost_response(runs, for_us, is_guarded).unwrap_or_else(Into::into));
+        rows
     }
 
-    /// Holds the write in each way until one leads to a takeover. Sets the result of the first row.
-    fn rehearse(
+    /// Holds the write in each way, until the destination has judged it in every window. Returns the first five rows,
+    /// and the length of a hold that outlasts the lease.
+    fn takeovers(
         &self,
         runs: &mut Runs<'_>,
         start: &Moment,
-        paused: &mut RowResult,
-    ) -> Result<Option<Rehearsal>, PlanError> {
-        let Attempt { sender, destination, route, .. } = self.write;
-        let environment = runs.environment(self.base);
-        let replicas =
-            self.base.run.hosts.iter().filter(|host| role_of(&host.name) == role_of(sender));
-        let holds: &[_] = if replicas.count() > 1 {
-            &[Hold::Host, Hold::Request]
-        } else {
-            &[Hold::Request, Hold::Thread, Hold::Host]
-        };
-        for for_us in environment.longest_us().map_or(HOLDS_US.into(), |us| vec![us]) {
-            for &hold in holds {
-                let fault = hold.fault(sender, destination, for_us);
-                let Some(fault) =
-                    environment.fit(PlannedFault { trigger: start.trigger.clone(), fault })
-                else {
-                    continue;
-                };
-                let faults = std::slice::from_ref(&fault);
-                let Some(trial) =
-                    runs.with_faults(ROWS[0].name, self.base, faults, [start.at_us, 0])?
-                else {
-                    continue;
-                };
-                let is_held =
-                    |write: &Attempt| write.at_ns > self.write.at_ns + RESTART_AFTER_US * 1_000;
-                if !self.held(&trial).is_none_or(is_held) {
+        proven: &mut Option<Way>,
+    ) -> (Vec<RowResult>, u64) {
+        let mut ways = Way::all(self.base, self.write);
+        ways.sort_by_key(|way| Some(*way) != *proven);
+        let mut pauses = Vec::new();
+        let mut later_rows: [Vec<RowResult>; 4] = Default::default();
+        let mut obstacle = None;
+        let mut lease_us = None;
+        for for_us in
+            runs.environment(self.base).longest_us().map_or(HOLDS_US.into(), |us| vec![us])
+        {
+            let mut is_host_replaced = None;
+            for &way in &ways {
+                if is_host_replaced.is_some_and(|is_replaced| is_replaced != way.stops_host()) {
                     continue;
                 }
-                let summary = format!(
-                    "{} was held at `{route}`, which {destination} had not received. Without the hold, it accepts that write.",
-                    self.write.holder()
-                );
-                *paused = RowResult::pass(&trial, summary);
-                if self.successor(&trial).is_some() {
-                    return Ok(Some(Rehearsal { trial, hold, fault, for_us }));
+                let pause = self.pause(runs, start, way, for_us).unwrap_or_else(Into::into);
+                pauses.push(pause.clone());
+                let Some(trial) = pause.trial else { continue };
+                let has_takeover = self.successor(&trial).is_some();
+                if way.stops_host() {
+                    is_host_replaced.get_or_insert(has_takeover);
+                }
+                if !has_takeover {
+                    if lease_us.is_none() {
+                        obstacle = Some(self.no_takeover(runs, &trial, for_us));
+                    }
+                    continue;
+                }
+                lease_us = Some(for_us);
+                if self.held(&trial).is_none() && trial.run.finding.is_none() {
+                    obstacle = Some(self.no_stale_write(&trial));
+                    continue;
+                }
+                let rehearsal = Rehearsal { trial, way, for_us };
+                let [advance, early, late] = self.windows(runs, start, &rehearsal);
+                let restart = self.restart(runs, start, &rehearsal, self.checks_authority(&late));
+                for (row, result) in later_rows.iter_mut().zip([advance, early, late, restart]) {
+                    row.push(result);
+                }
+                if later_rows
+                    .iter()
+                    .all(|row| row.iter().any(|result| result.status != Status::NotExercised))
+                {
+                    *proven = Some(way);
+                    break;
                 }
             }
+            if lease_us.is_some() {
+                break;
+            }
         }
-        Ok(None)
+        // The last hold has shown the most, and the first obstacle is the plainest.
+        let last = pauses.iter().rfind(|pause| pause.status == Status::Pass);
+        let pause = last.unwrap_or(&pauses[0]).clone();
+        let unexercised = obstacle.map_or_else(|| pause.clone(), Into::into);
+        let later_rows =
+            later_rows.map(|row| RowResult::any(row).unwrap_or_else(|| unexercised.clone()));
+        ([pause].into_iter().chain(later_rows).collect(), lease_us.unwrap_or(HOLDS_US[0]))
     }
 
-    /// A's write in a run that repeats the fault-free one until the hold.
+    /// Whether the destination checks the write's authority. A stand-in declares that, and for any other the fourth
+    /// row tells.
+    fn checks_authority(&self, late: &RowResult) -> bool {
+        if self.write.source == Source::StandIn || late.status == Status::NotExercised {
+            self.write.is_guarded
+        } else {
+            late.status == Status::Pass
+        }
+    }
+
+    /// The first row.
+    fn pause(
+        &self,
+        runs: &mut Runs<'_>,
+        start: &Moment,
+        way: Way,
+        for_us: u64,
+    ) -> Result<RowResult, Unexercised> {
+        let Attempt { destination, route, .. } = self.write;
+        let faults = way.faults(self.write, &start.trigger, for_us);
+        let trial = runs.with_faults(ROWS[0].name, self.base, &faults, [start.at_us, 0])?;
+        if self
+            .held(&trial)
+            .is_some_and(|held| held.at_ns <= self.write.at_ns + RESTART_AFTER_US * 1_000)
+        {
+            return Err(Unexercised(format!(
+                "The fault `{}` did not keep the write from {destination}.",
+                faults[0].fault
+            )));
+        }
+        let summary = format!(
+            "{} was held at `{route}`, which {destination} had not received. Without the hold, it accepts that write.",
+            self.write.holder()
+        );
+        Ok(RowResult::pass(&trial, summary))
+    }
+
+    fn no_takeover(&self, runs: &Runs<'_>, trial: &Trial, for_us: u64) -> Unexercised {
+        let Attempt { sender, route, .. } = self.write;
+        let replica = match (has_replica(self.base, sender), runs.interface().is_file()) {
+            (true, _) => "",
+            (false, true) => " Give the worker `replicas = 2`.",
+            (false, false) => " Add a second worker.",
+        };
+        let reason = format!(
+            "No successor sent `{route}` while {sender} was held for {}.{replica} The lease must expire, and its job be offered again. If that takes longer, raise {}.",
+            Microseconds(for_us),
+            runs.interface().name_of(Setting::LongestFault)
+        );
+        trial.lacks("a takeover", &reason)
+    }
+
+    /// Says how far A's write has got, in a run that shows no outcome for it.
+    fn no_stale_write(&self, trial: &Trial) -> Unexercised {
+        let Attempt { sender, destination, route, .. } = self.write;
+        let call = self.held_call(trial).map(|call| &trial.operation(call).delivery);
+        let fate = match call {
+            Some(call) if call.served.is_some() => format!(
+                "{destination} responded, but no receipt tells the outcome. Log `effect-committed`, `effect-rejected` or `effect-replayed` for every write"
+            ),
+            Some(call) if call.arrived_ns.is_some() => format!(
+                "{destination} never responded, as happens if either end has closed the connection"
+            ),
+            _ => format!("the request never reached {destination}"),
+        };
+        trial.lacks(
+            "an outcome of the old write",
+            &format!("{sender} was held at `{route}` until after the takeover. Then {fate}."),
+        )
+    }
+
+    /// A's call in a run that repeats the fault-free one until the hold.
+    fn held_call(&self, trial: &Trial) -> Option<usize> {
+        let own = self.base.operation(self.write.call);
+        let is_in_packet = |call: &Operation| {
+            (&call.host.name, call.peer_name(), call.delivery.packet)
+                == (&own.host.name, own.peer_name(), own.delivery.packet)
+                && call.kind == own.kind
+        };
+        let place = self.base.history.operations[..self.write.call]
+            .iter()
+            .filter(|call| is_in_packet(call))
+            .count();
+        let mut calls =
+            trial.history.operations.iter().enumerate().filter(|(_, call)| is_in_packet(call));
+        calls.nth(place).map(|(index, _)| index)
+    }
+
     fn held<'t>(&self, trial: &'t Trial) -> Option<&'t Attempt> {
-        let packet = self.base.operation(self.write.call).delivery.packet;
-        trial.attempts.iter().find(|attempt| {
-            (&attempt.sender, &attempt.destination) == (&self.write.sender, &self.write.destination)
-                && trial.operation(attempt.call).delivery.packet == packet
-        })
+        let call = self.held_call(trial)?;
+        trial.attempts.iter().find(|attempt| attempt.call == call)
     }
 
     /// B's first write while A is held: the same job's or, if the destination checks epochs, any with a higher one.
@@ -266,12 +355,18 @@ impl Site<'_> {
         let old = self.write;
         let held_ns = self.base.operation(old.call).at_ns
             ..self.held(trial).map_or(u64::MAX, |held| held.at_ns);
+        // A status does not rule out an epoch under another name, with which this would be a mere retry.
+        let may_succeed_itself = old.epoch.is_none()
+            && (old.source == Source::StandIn
+                || !old.is_opaque && !has_replica(self.base, &old.sender));
         let mut rivals = trial.attempts.iter().filter(|attempt| {
             held_ns.contains(&attempt.at_ns)
                 && (&attempt.route, &attempt.resource) == (&old.route, &old.resource)
                 && (attempt.sender != old.sender
                     || attempt.epoch != old.epoch
-                    || old.epoch.is_none())
+                    || may_succeed_itself)
+// One path may serve all resources.
+&& (old.source != Source::Status || !attempt.values.is_disjoint(&old.values))
         });
         let same_job = rivals.clone().find(|attempt| attempt.has_intent_of(old));
         same_job.or_else(|| rivals.find(|attempt| old.is_guarded && attempt.epoch > old.epoch))
@@ -314,35 +409,44 @@ impl Site<'_> {
         runs: &mut Runs<'_>,
         start: &Moment,
         rehearsal: &Rehearsal,
-    ) -> Result<[RowResult; 3], PlanError> {
+    ) -> [RowResult; 3] {
         let long = &rehearsal.trial;
         let successor = self.successor(long).expect("a rehearsal has a takeover");
         let handover = self.handover(long, successor);
+        let Rehearsal { way, for_us, .. } = *rehearsal;
+        let mut holds = way.faults(self.write, &start.trigger, for_us);
         let takeover = Takeover {
-            hold: rehearsal.fault.clone(),
+            hold: holds.remove(0),
             held_at_us: start.at_us,
-            stop: rehearsal.hold.fault(&successor.sender, &successor.destination, 0),
+            stop: way.fault(successor, 0),
         };
-        let mut release = |row: usize, moment: Option<&Moment>| {
+        let mut release = |row: usize, Moment { trigger, at_us }| {
             let environment = runs.environment(self.base);
-            let Some(Moment { trigger, at_us }) = moment else { return Ok(None) };
-            let Some(faults) = takeover.released_at(trigger.clone(), *at_us, &environment) else {
-                return Ok(None);
-            };
-            let until_us = at_us + rehearsal.for_us.min(RECOVERY_US);
-            runs.with_faults(ROWS[row].name, self.base, &faults, [start.at_us, until_us])
+            let mut faults =
+                takeover.released_at(trigger, at_us, &environment).ok_or_else(|| {
+                    Unexercised(format!(
+                        "The fault model does not allow holding the successor, {}.",
+                        successor.sender
+                    ))
+                })?;
+            faults.extend(holds.clone());
+            runs.with_faults(
+                ROWS[row].name,
+                self.base,
+                &faults,
+                [start.at_us, at_us + for_us.min(RECOVERY_US)],
+            )
         };
-        let before_write = release(2, long.request(successor.call).as_ref())?;
-        let at_declaration = release(1, handover.declared.as_ref())?;
-        let after_write = release(3, long.response(successor.last_call).as_ref())?;
+        let before_write = long.request(successor.call).and_then(|moment| release(2, moment));
+        let at_declaration = handover.declared.clone().map(|moment| release(1, moment));
+        let after_write = long.response(successor.last_call).and_then(|moment| release(3, moment));
 
         let new = successor.holder();
-        let early = format!("after {new} had the job, and before its first write");
-        let early = before_write
-            .iter()
-            .chain(&at_declaration)
-            .map(|trial| self.stale_write(trial, &early, false));
-        let early = RowResult::all(early).unwrap_or_else(|| RowResult::unexercised(NO_HOLD));
+        let early = [before_write].into_iter().chain(at_declaration).map(|trial| match trial {
+            Ok(trial) => self.early_write(&trial, &new),
+            Err(reason) => reason.into(),
+        });
+        let early = RowResult::all(early).expect("the release before the write is among them");
         let is_fenced = early.status == Status::Pass;
         let late = format!("after the write of {new}");
         let late = [long]
@@ -350,12 +454,24 @@ impl Site<'_> {
             .chain(&after_write)
             .map(|trial| self.stale_write(trial, &late, is_fenced));
         let late = RowResult::any(late).expect("the long hold is among them");
-        Ok([self.fence_advance(long, successor, &handover, &early), early, late])
+        [self.fence_advance(long, successor, &handover, &early), early, late]
+    }
+
+    /// Judges a run in which A's write should precede B's. B's own write would have told the destination its epoch.
+    fn early_write(&self, trial: &Rc<Trial>, new: &str) -> RowResult {
+        if self.held(trial).is_some() && self.successor(trial).is_some() {
+            return RowResult::unexercised(NO_WINDOW);
+        }
+        self.stale_write(
+            trial,
+            &format!("after {new} had the job, and before its first write"),
+            false,
+        )
     }
 
     /// Judges A's write, which has arrived `when`. A stored result is enough only if the fence is known to work.
     fn stale_write(&self, trial: &Rc<Trial>, when: &str, is_fenced: bool) -> RowResult {
-        let Some(held) = self.held(trial) else { return RowResult::unexercised(NO_STALE_WRITE) };
+        let Some(held) = self.held(trial) else { return self.no_stale_write(trial).into() };
         let Attempt { destination, text, .. } = held;
         let summary = format!(
             "{destination} received `{text}` from {} {when}. It was {}.",
@@ -373,6 +489,9 @@ impl Site<'_> {
         }
         match held.outcome {
             Outcome::Rejected => RowResult::pass(trial, summary),
+            Outcome::Landed if is_fenced && held.may_be_replay => {
+                unknown_effect(trial, held).into()
+            }
             Outcome::Replayed if is_fenced => RowResult::pass(trial, summary),
             Outcome::Landed if held.epoch.is_some() && !held.is_guarded => RowResult::fail(
                 trial,
@@ -423,67 +542,51 @@ impl Site<'_> {
         }
     }
 
-    /// The hosts that grant leases or, without receipts, those to which the job has written before its mutation.
-    fn ownership_services(&self) -> BTreeSet<Arc<str>> {
-        let operations = &self.base.history.operations;
-        let grants = self.base.run.records.iter().filter(|record| {
-            matches!(record.event.known(), Some(Event::LeaseGranted { .. }))
-                && record.host != self.write.sender
-        });
-        let mut hosts: BTreeSet<_> = grants.map(|record| Arc::clone(&record.host)).collect();
-        if hosts.is_empty() {
-            let steps = cause::steps(operations, operations.last().map_or(0, |last| last.at_ns));
-            let job = Job::around(&steps, self.write.call);
-            let writes = job.before.iter().filter(|index| operations[**index].is_write());
-            let peers =
-                job.claim.iter().chain(writes).filter_map(|index| operations[*index].peer.as_ref());
-            hosts = peers
-                .filter(|peer| peer.kind == HostKind::Server)
-                .map(|peer| Arc::clone(&peer.name))
-                .collect();
-        }
-        // A restart of the destination would reset the connection that has the old write.
-        if hosts.len() > 1 {
-            hosts.remove(&self.write.destination);
-        }
-        hosts
-    }
-
+    /// The fifth row. `is_fenced` if the destination rejects A without a restart.
     fn restart(
         &self,
         runs: &mut Runs<'_>,
         start: &Moment,
         rehearsal: &Rehearsal,
-    ) -> Result<RowResult, PlanError> {
-        let Attempt { sender, destination, .. } = self.write;
-        let fault = rehearsal.hold.fault(sender, destination, rehearsal.for_us + RECOVERY_US);
-        let hold =
-            runs.environment(self.base).fit(PlannedFault { trigger: start.trigger.clone(), fault });
+        is_fenced: bool,
+    ) -> RowResult {
+        let Rehearsal { trial: long, way, for_us } = rehearsal;
+        let successor = self.successor(long).expect("a rehearsal has a takeover");
+        let Authority { services, stores } =
+            Authority::find(self.base, self.write, long, successor);
+        let held_us = (for_us + RECOVERY_US)
+            .min(runs.environment(self.base).longest_us().unwrap_or(u64::MAX));
         let mut results = Vec::new();
-        for service in self.ownership_services() {
-            let trigger = Trigger::At { at_us: start.at_us + RESTART_AFTER_US };
-            let faults = hold.clone().zip(runs.restart(self.base, &service, &trigger));
-            let trial = match faults {
-                Some(faults) => runs.with_faults(
-                    ROWS[4].name,
-                    self.base,
-                    &<[_; 2]>::from(faults),
-                    [start.at_us, 0],
-                )?,
-                None => None,
-            };
-            results.push(trial.map_or_else(
-                || RowResult::unexercised(NO_RESTART),
-                |trial| self.after_restart(&trial, &service),
+        for host in services.iter().chain(&stores) {
+            let mut faults = way.faults(self.write, &start.trigger, held_us);
+            faults.push(runs.restart(
+                self.base,
+                host,
+                Trigger::At { at_us: start.at_us + RESTART_AFTER_US },
             ));
+            let result = match runs.with_faults(ROWS[4].name, self.base, &faults, [start.at_us, 0])
+            {
+                Ok(trial) => self.after_restart(&trial, host, is_fenced),
+                Err(reason) => reason.into(),
+            };
+            if result.status == Status::NotExercised && stores.contains(host) {
+                let reason = result.observation().summary;
+                runs.notes.insert(format!("{host} may also keep leases or epochs, and its restart was not judged. {reason}"));
+            } else {
+                results.push(result);
+            }
         }
-        Ok(RowResult::all(results).unwrap_or_else(|| RowResult::unexercised(NO_RESTART)))
+        RowResult::all(results).unwrap_or_else(|| RowResult::unexercised(NO_AUTHORITY))
     }
 
-    fn after_restart(&self, trial: &Rc<Trial>, service: &str) -> RowResult {
+    fn after_restart(&self, trial: &Rc<Trial>, service: &str, is_fenced: bool) -> RowResult {
+        let broken = trial.broken_rule().map(|rule| {
+            RowResult::fail(trial, format!("After {service} has restarted, the run breaks {rule}."))
+        });
         let Some(successor) = self.successor(trial) else {
-            return RowResult::of_finding(trial)
-                .unwrap_or_else(|| RowResult::unexercised(NO_RECOVERY));
+            return broken.unwrap_or_else(|| RowResult::unexercised(format!(
+                "No worker took over after the restart of {service}. Its jobs must be durable, and workers must reconnect."
+            )));
         };
         let new = successor.holder();
         if self.write.epoch.is_some() && successor.epoch <= self.write.epoch {
@@ -502,60 +605,68 @@ impl Site<'_> {
             let summary = format!(
                 "{service} restarted, which discarded the old write, and then granted {new} a higher epoch."
             );
-            return RowResult::of_finding(trial).unwrap_or_else(|| RowResult::pass(trial, summary));
+            return broken.unwrap_or_else(|| RowResult::pass(trial, summary));
         }
-        let has_higher_epoch = successor.epoch > self.write.epoch && self.write.is_guarded;
         let result = self.stale_write(
             trial,
             &format!("after {service} had restarted and {new} had written"),
-            has_higher_epoch,
+            is_fenced && successor.epoch > self.write.epoch,
         );
-        if result.status == Status::Fail {
-            result
+        if result.status == Status::Fail { result } else { broken.unwrap_or(result) }
+    }
+
+    fn lost_response(
+        &self,
+        runs: &mut Runs<'_>,
+        recovery_us: u64,
+        is_guarded: bool,
+    ) -> Result<RowResult, Unexercised> {
+        let Attempt { sender, destination, .. } = self.write;
+        let Moment { trigger, at_us } = self.base.response(self.write.last_call)?;
+        let fault = Fault::LoseResponse { from: sender.to_string(), to: destination.to_string() };
+        let loss = PlannedFault { trigger, fault };
+        let trial =
+            runs.with_faults(ROWS[5].name, self.base, &[loss], [at_us, at_us + recovery_us])?;
+        Ok(self
+            .repeated_effect(&trial)
+            .unwrap_or_else(|| self.reconciliation(&trial, at_us * 1_000, is_guarded)))
+    }
+
+    /// The attempts of a run that ask for the same as the write.
+    fn copies<'t>(&self, trial: &'t Trial) -> impl Iterator<Item = &'t Attempt> {
+        trial.attempts.iter().filter(|attempt| {
+            attempt.has_intent_of(self.write) && attempt.resource == self.write.resource
+        })
+    }
+
+    /// The result of a run in which the write has landed too often, unless that only sets the same state again.
+    fn repeated_effect(&self, trial: &Rc<Trial>) -> Option<RowResult> {
+        let write = self.write;
+        let has_landed = |attempt: &&Attempt| attempt.outcome == Outcome::Landed;
+        let extra = self
+            .copies(trial)
+            .filter(has_landed)
+            .nth(self.copies(self.base).filter(has_landed).count())?;
+        let is_new_operation = write.source == Source::Receipt && extra.id != write.id;
+        if extra.is_opaque || write.purpose == Purpose::Addition && extra.may_be_replay {
+            Some(
+                RowResult::of_finding(trial).unwrap_or_else(|| unknown_effect(trial, extra).into()),
+            )
+        } else if write.purpose == Purpose::Addition || is_new_operation {
+            let summary = format!(
+                "`{}` had taken effect when its response was lost, and took effect again.",
+                write.route
+            );
+            Some(RowResult::fail(trial, summary))
         } else {
-            RowResult::of_finding(trial).unwrap_or(result)
+            None
         }
     }
 
-    fn lost_response(&self, runs: &mut Runs<'_>, recovery_us: u64) -> Result<RowResult, PlanError> {
-        let Attempt { sender, destination, .. } = self.write;
-        let Some(Moment { trigger, at_us }) = self.base.response(self.write.last_call) else {
-            return Ok(RowResult::unexercised(NO_LOSS));
-        };
-        let fault = Fault::LoseResponse { from: sender.to_string(), to: destination.to_string() };
-        let trial = match runs.environment(self.base).fit(PlannedFault { trigger, fault }) {
-            Some(loss) => {
-                runs.with_faults(ROWS[5].name, self.base, &[loss], [at_us, at_us + recovery_us])?
-            }
-            None => None,
-        };
-        Ok(trial.map_or_else(
-            || RowResult::unexercised(NO_LOSS),
-            |trial| self.reconciliation(&trial, at_us * 1_000),
-        ))
-    }
-
-    fn reconciliation(&self, trial: &Rc<Trial>, lost_ns: u64) -> RowResult {
+    fn reconciliation(&self, trial: &Rc<Trial>, lost_ns: u64, is_guarded: bool) -> RowResult {
         let write = self.write;
         let Attempt { destination, route, .. } = write;
-        let is_copy =
-            |attempt: &&Attempt| attempt.has_intent_of(write) && attempt.resource == write.resource;
-        let effects = |run: &Trial| {
-            run.attempts.iter().filter(is_copy).filter(|one| one.outcome == Outcome::Landed).count()
-        };
-        if write.purpose == Purpose::Addition && effects(trial) > effects(self.base) {
-            return RowResult::fail(
-                trial,
-                format!(
-                    "`{route}` had taken effect when its response was lost, and took effect again."
-                ),
-            );
-        }
-        let retry = trial
-            .attempts
-            .iter()
-            .filter(is_copy)
-            .find(|one| trial.operation(one.call).at_ns > lost_ns);
+        let retry = self.copies(trial).find(|one| trial.operation(one.call).at_ns > lost_ns);
         let unknown_ns = lost_ns..retry.map_or(u64::MAX, |retry| trial.operation(retry.call).at_ns);
         let read = trial.history.operations.iter().find(|call| {
             call.kind == Kind::Call
@@ -588,14 +699,17 @@ impl Site<'_> {
                     retry.outcome_in_words()
                 )
             }
-            (None, Some(retry)) if retry.is_guarded => {
+            (None, Some(retry)) if retry.may_be_replay => {
+                "The retry had the same key, and got the same response.".into()
+            }
+            (None, Some(retry)) if is_guarded && (retry.is_guarded || !write.is_guarded) => {
                 format!(
                     "The retry set the same state again, and {destination} checked its authority. Nothing read the resource first."
                 )
             }
             (None, Some(retry)) => {
                 let summary = format!(
-                    "{} sent `{route}` again without reading the resource, and without a key or a condition.",
+                    "{} sent `{route}` again without reading the resource, and without a key or a condition that {destination} checks.",
                     retry.sender
                 );
                 return RowResult::fail(trial, summary);

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::Observation;
-use super::runs::Trial;
+use super::runs::{Trial, Unexercised};
 use crate::accept::Status;
 
 /// The fixed words of a row.
@@ -22,6 +22,12 @@ pub(super) struct RowResult {
     pub(super) runs: u64,
 }
 
+impl From<Unexercised> for RowResult {
+    fn from(Unexercised(reason): Unexercised) -> Self {
+        Self::unexercised(reason)
+    }
+}
+
 impl RowResult {
     pub(super) fn pass(trial: &Rc<Trial>, summary: String) -> Self {
         Self { status: Status::Pass, summary, trial: Some(Rc::clone(trial)), runs: 1 }
@@ -38,10 +44,7 @@ impl RowResult {
 
     /// The failure of a run that has broken a rule.
     pub(super) fn of_finding(trial: &Rc<Trial>) -> Option<Self> {
-        let finding = trial.run.finding.as_ref()?;
-        let explanation = finding.explanation();
-        let problem = explanation.lines().next().unwrap_or_default().trim_end_matches([':', '.']);
-        Some(Self::fail(trial, format!("The run breaks {}: {problem}.", finding.class())))
+        Some(Self::fail(trial, format!("The run breaks {}.", trial.broken_rule()?)))
     }
 
     /// A row that must be shown at each of several places.

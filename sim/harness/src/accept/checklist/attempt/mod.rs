@@ -1,19 +1,21 @@
 //! Attempts: the writes that destinations have received, with their authority, identity and outcome.
 //!
 //! A stand-in reports its own. Receipts show those of any other destination. Without either, the updates between the
-//! system's own HTTP services count, and their statuses say what became of them.
+//! system's own services count, and their statuses say what became of them.
+
+mod status;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover_events::event::{Event, Rejection};
-use holdover_history::cause::{self, AFTER_RESPONSE_NS, Job};
+use holdover_history::cause::AFTER_RESPONSE_NS;
 use holdover_history::{History, HostKind, Kind, Operation, OutsideWrite};
 use holdover_standin::words::{contains_whole, has_any};
-use holdover_standin::{Change, Fate, Unmet, is_epoch_name};
+use holdover_standin::{Change, Fate, Unmet};
 
-use super::payload::Payload;
-use crate::wire::{Boundary, ResponseClass};
+use super::payload::{Payload, searchable};
+use crate::wire::Boundary;
 use crate::world::Record;
 
 /// A shorter value of a client occurs anywhere by chance, unless its field has the same name.
@@ -28,8 +30,13 @@ const JOB_FIELDS: &str = "job operation";
 /// The words in a route that only advances a fence, whatever its fields.
 const FENCE_ROUTES: &str = "fence fences epoch epochs lease leases";
 
-/// The statuses with which a service refuses a write for its authority or its version.
-const REJECTIONS: [&str; 5] = ["403", "409", "410", "412", "423"];
+/// What shows an attempt.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    StandIn,
+    Receipt,
+    Status,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
@@ -75,6 +82,11 @@ pub(super) struct Attempt {
     pub(super) is_guarded: bool,
     pub(super) purpose: Purpose,
     pub(super) outcome: Outcome,
+    pub(super) source: Source,
+    /// Whether it counts as landed, although its success may have been the stored result of an earlier attempt.
+    pub(super) may_be_replay: bool,
+    /// Whether it may have an id or an epoch that is not known.
+    pub(super) is_opaque: bool,
     /// The request with its values, for reports.
     pub(super) text: String,
 }
@@ -83,6 +95,7 @@ pub(super) struct Attempt {
 pub(super) struct Submission {
     pub(super) call: usize,
     pub(super) payload: Payload,
+    pub(super) response: Payload,
 }
 
 pub(super) fn submissions(history: &History) -> Vec<Submission> {
@@ -93,7 +106,11 @@ pub(super) fn submissions(history: &History) -> Vec<Submission> {
             && call.peer.as_ref().is_some_and(|peer| peer.kind == HostKind::Server)
     });
     calls
-        .map(|(index, call)| Submission { call: index, payload: Payload::of(&call.sent.concat()) })
+        .map(|(index, call)| Submission {
+            call: index,
+            payload: Payload::of_request(call),
+            response: Payload::of_response(call),
+        })
         .collect()
 }
 
@@ -102,6 +119,7 @@ pub(super) fn all(
     history: &History,
     records: &[Record],
     submissions: &[Submission],
+    destinations: &[String],
 ) -> Vec<Attempt> {
     let reader = Reader { history, submissions };
     let mut all: Vec<_> =
@@ -109,8 +127,11 @@ pub(super) fn all(
     let to_stand_ins: BTreeSet<_> = all.iter().map(|attempt| attempt.call).collect();
     let receipts = records.iter().filter_map(|record| reader.of_receipt(record));
     all.extend(receipts.filter(|attempt| !to_stand_ins.contains(&attempt.call)));
-    if all.is_empty() {
-        all = reader.of_services();
+    if all.is_empty() || !destinations.is_empty() {
+        let mut by_status = reader.of_services(destinations);
+        by_status
+            .retain(|attempt| all.iter().all(|known| known.destination != attempt.destination));
+        all.extend(by_status);
     }
     all.sort_by_key(|attempt| attempt.at_ns);
     add_dispatched_ids(&mut all, history, records);
@@ -149,10 +170,27 @@ impl Attempt {
 
     /// Whether a request names its resource or its id.
     pub(super) fn is_named_by(&self, request: &Operation) -> bool {
-        let data = request.sent.concat();
-        let text = String::from_utf8_lossy(&data);
+        let text = searchable(request);
         let name = self.resource.rsplit('/').next().unwrap_or_default();
-        self.id.as_deref().into_iter().chain([name]).any(|name| contains_whole(&text, name))
+        let mut names: Vec<_> = self.id.as_deref().into_iter().chain([name]).collect();
+        if self.source == Source::Status {
+            // Its resource may be in its body.
+            names.extend(
+                self.values
+                    .iter()
+                    .map(String::as_str)
+                    .filter(|value| value.len() >= VALUE_BYTES_MIN && !self.route.contains(value)),
+            );
+        }
+        names.into_iter().any(|name| contains_whole(&text, name))
+    }
+
+    /// Says why a repeated write cannot be judged.
+    pub(super) fn unknown_effect(&self) -> String {
+        format!(
+            "`{}` was sent again and succeeded, but its status does not tell whether it took effect again. Let {} log the receipts `effect-committed`, `effect-rejected` and `effect-replayed`.",
+            self.route, self.destination
+        )
     }
 
     /// The sender with its epoch.
@@ -183,10 +221,14 @@ impl Reader<'_> {
     /// An attempt that has landed, of which only the call is known.
     fn of_call(&self, call: usize, at_ns: u64) -> Option<Attempt> {
         let operation = &self.history.operations[call];
-        let data = operation.sent.concat();
-        let payload = Payload::of(&data);
-        let text = String::from_utf8_lossy(&data);
-        let fields = payload.fields.iter().map(|(name, value)| (&**name, &**value));
+        let payload = Payload::of_request(operation);
+        let text = searchable(operation);
+        // The numbers of fields in different messages are unrelated.
+        let named = payload
+            .fields
+            .iter()
+            .filter(|(name, _)| !payload.is_opaque || !name.starts_with(char::is_numeric));
+        let fields = named.map(|(name, value)| (&**name, &**value));
         Some(Attempt {
             call,
             last_call: call,
@@ -198,8 +240,10 @@ impl Reader<'_> {
             values: self.client_values(&text, &fields.collect::<Vec<_>>()),
             hash: None,
             id: payload.id.clone(),
-            epoch: (payload.fields.iter().chain(&payload.headers))
-                .find_map(|(name, value)| value.parse().ok().filter(|_| is_epoch_name(name))),
+            epoch: payload.epoch(),
+            source: Source::Status,
+            may_be_replay: false,
+            is_opaque: payload.is_opaque,
             is_guarded: false,
             purpose: Purpose::Update,
             outcome: Outcome::Landed,
@@ -268,6 +312,8 @@ impl Reader<'_> {
                 (Fate::Refused, _) => Outcome::Refused,
             },
             text: write.request(),
+            source: Source::StandIn,
+            is_opaque: false,
             resource,
             ..base
         })
@@ -327,7 +373,13 @@ impl Reader<'_> {
             resource: resource.as_str().into(),
             hash: Some(hash.to_string()),
             id: Some(id.as_str().into()),
-            epoch: Some(holder.epoch.0.into()),
+            // A stored receipt has the epoch of the attempt that made it.
+            epoch: match (outcome, base.epoch) {
+                (Outcome::Replayed, Some(sent)) => Some(sent),
+                _ => Some(holder.epoch.0.into()),
+            },
+            source: Source::Receipt,
+            is_opaque: false,
             is_guarded: true,
             outcome,
             ..base
@@ -380,47 +432,6 @@ impl Reader<'_> {
             }
         }
         start
-    }
-
-    /// The updates with a client's data that a job sends to another service than its queue.
-    fn of_services(&self) -> Vec<Attempt> {
-        let operations = &self.history.operations;
-        let end_ns = operations.last().map_or(0, Operation::end_ns);
-        let steps = cause::steps(operations, end_ns);
-        let attempt = |(call, operation): (usize, &Operation)| {
-            if operation.host.kind != HostKind::Server
-                || !operation.is_write()
-                || operation.delivery.store.is_some()
-            {
-                return None;
-            }
-            let payload = Payload::of(&operation.sent.concat());
-            let base = self.of_call(call, operation.answered_ns?)?;
-            let is_update = matches!(&*payload.line.as_ref()?.0, "PUT" | "PATCH");
-            let has_data = payload
-                .fields
-                .iter()
-                .any(|(name, value)| base.values.contains(value) && !has_any(name, HOLDER_FIELDS));
-            if !has_data || !is_update && base.epoch.is_none() {
-                return None;
-            }
-            let queue =
-                Job::around(&steps, call).claim.and_then(|claim| operations[claim].peer_name());
-            let outcome = match operation.delivery.served.as_ref()? {
-                ResponseClass::Error(status) if REJECTIONS.contains(&&**status) => {
-                    Outcome::Rejected
-                }
-                ResponseClass::Error(_) => Outcome::Refused,
-                ResponseClass::Success | ResponseClass::Empty => Outcome::Landed,
-            };
-            (queue != operation.peer_name()).then_some(Attempt {
-                outcome,
-                is_guarded: base.epoch.is_some(),
-                purpose: if is_update { Purpose::Update } else { Purpose::Addition },
-                ..base
-            })
-        };
-        operations.iter().enumerate().filter_map(attempt).collect()
     }
 }
 

@@ -1,0 +1,68 @@
+//! The ways to hold a worker at its write, so that the write still reaches the destination after a takeover.
+//!
+//! A frozen worker wakes up with its timeout overdue and hangs up, and many servers then discard its request. That
+//! says nothing about their fence, so the checklist goes on to a way in which the connection stays open.
+
+use std::collections::BTreeSet;
+
+use holdover_history::HostKind;
+
+use super::attempt::Attempt;
+use super::runs::Trial;
+use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::plan::role_of;
+use crate::search::takeover::Hold;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Way {
+    Plain(Hold),
+    /// The worker's timeouts stand still with it, as if it had stalled before it started them.
+    Suspended,
+}
+
+impl Way {
+    /// The ways to try for a write, in order.
+    pub(super) fn all(base: &Trial, write: &Attempt) -> Vec<Self> {
+        let of_host = [Self::Plain(Hold::Host), Self::Suspended];
+        if has_replica(base, &write.sender) {
+            [&of_host[..], &[Self::Plain(Hold::Request)]].concat()
+        } else {
+            [&[Hold::Request, Hold::Thread].map(Self::Plain)[..], &of_host].concat()
+        }
+    }
+
+    pub(super) fn stops_host(self) -> bool {
+        matches!(self, Self::Plain(Hold::Host) | Self::Suspended)
+    }
+
+    /// The fault that keeps a write from its destination.
+    pub(super) fn fault(self, write: &Attempt, for_us: u64) -> Fault {
+        match self {
+            Self::Plain(hold) => hold.fault(&write.sender, &write.destination, for_us),
+            Self::Suspended => Fault::Suspend { host: write.sender.to_string(), for_us },
+        }
+    }
+
+    pub(super) fn faults(
+        self,
+        write: &Attempt,
+        trigger: &Trigger,
+        for_us: u64,
+    ) -> Vec<PlannedFault> {
+        vec![PlannedFault { trigger: trigger.clone(), fault: self.fault(write, for_us) }]
+    }
+}
+
+/// Whether another server has the worker's role, or makes one of its requests, as `standby` does for `primary`.
+pub(super) fn has_replica(base: &Trial, worker: &str) -> bool {
+    let requests = |is_own: bool| -> BTreeSet<_> {
+        let calls = base.history.operations.iter().filter(|call| {
+            call.host.kind == HostKind::Server
+                && call.is_work
+                && (*call.host.name == *worker) == is_own
+        });
+        calls.filter_map(|call| Some((call.peer_name()?, call.request.as_ref()?))).collect()
+    };
+    base.run.hosts.iter().any(|host| host.name != worker && role_of(&host.name) == role_of(worker))
+        || !requests(true).is_disjoint(&requests(false))
+}
