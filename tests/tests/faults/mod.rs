@@ -5,6 +5,7 @@ mod chaos;
 mod clock;
 mod data;
 mod gone;
+mod hold;
 mod http2;
 mod message;
 mod network;

@@ -147,6 +147,7 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::ReplicaLag(_) => REPLICA_LAG,
         ProxyFaultKind::Race(_) => RACE,
         ProxyFaultKind::SavedError => SAVED_ERROR,
+        ProxyFaultKind::HoldRequest(_) => HOLD_REQUEST,
     }
 }
 
@@ -164,7 +165,7 @@ pub fn to_markdown() -> String {
          may remove at most\none host, and only one that the environment declares expendable.\n\n\
          The faults from `http-error-before` on are those of [proxies and NATs](faults.md#proxies-and-nats),\n\
          [databases](faults.md#errors-of-databases) and [timing](faults.md#unusual-timing). System \
-         files enable them\nby default, and a Rust system with `Environment::with_proxy_faults`.\n\n\
+         files enable them\nby default, and a Rust system with `Environment::with_proxy_faults`. Both allow `hold-request` by default.\n\n\
          This page is generated from `sim/engine/src/fault/catalogue.rs`: `HOLDOVER_RENDER=1 cargo test -p \
          holdover-tests\n--test world faults::data`.\n",
     );
@@ -611,6 +612,14 @@ const SAVED_ERROR: Entry = Entry {
               [Stripe](../application/providers.md#stripe).",
     ranges: &[],
     real_case: "Stripe stores the first response to a key, even if that is a 500.",
+};
+
+const HOLD_REQUEST: Entry = Entry {
+    meaning: "A proxy keeps the next request, and delivers it later even if its sender has given \
+              up. See [late writes](faults.md#late-writes).",
+    ranges: &[],
+    real_case: "A gateway or a sidecar queues a write. The worker times out and is replaced, and \
+                the write still lands.",
 };
 
 const OUTAGE: Entry = Entry {

@@ -8,9 +8,11 @@ use std::time::Duration;
 
 use holdover_wire::{Harm, Outage, OutageKind, RequestFault, StoreError};
 
-use super::{DiskFault, Fault, FaultKind, Microseconds};
+use super::{DiskFault, FOR_EVER_US, Fault, FaultKind, Microseconds};
 
 const PREFIX: &str = "proxy: ";
+
+const HOLD_REQUEST: &str = "hold-request";
 
 const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
 
@@ -89,6 +91,9 @@ pub enum ProxyFaultKind {
     /// A stand-in carries out the next write, but answers with a 500 of its own. It saves that under the request's
     /// idempotency key, so a retry gets it too.
     SavedError,
+    /// A proxy keeps the request for a number of microseconds. It then delivers it, and lets the server handle it even
+    /// if the client has given up. Unlike the other kinds, this one is allowed by default.
+    HoldRequest(u64),
 }
 
 /// A [`ProxyFaultKind`] in which the faults of one request are one variant, because their table describes them.
@@ -100,6 +105,7 @@ enum Mechanism {
     RetryRequest,
     Race(u16),
     SavedError,
+    HoldRequest(u64),
     QuietPeriod(u16),
     ReplicaLag(u16),
 }
@@ -127,6 +133,7 @@ impl ProxyFaultKind {
         Self::RetryRequest,
         Self::Race(1),
         Self::SavedError,
+        Self::HoldRequest(45_000_000),
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -163,6 +170,7 @@ impl ProxyFaultKind {
             Self::RetryRequest => Mechanism::RetryRequest,
             Self::Race(rival) => Mechanism::Race(rival),
             Self::SavedError => Mechanism::SavedError,
+            Self::HoldRequest(for_us) => Mechanism::HoldRequest(for_us),
             Self::QuietPeriod(minutes) => Mechanism::QuietPeriod(minutes),
             Self::ReplicaLag(seconds) => Mechanism::ReplicaLag(seconds),
         }
@@ -212,7 +220,7 @@ impl ProxyFaultKind {
             },
             Mechanism::ForgetConnection => &[FaultKind::Reset, FaultKind::Partition],
             Mechanism::ConcurrentRequest | Mechanism::RetryRequest => &[FaultKind::Redeliver],
-            Mechanism::Race(_) => &[FaultKind::Late],
+            Mechanism::Race(_) | Mechanism::HoldRequest(_) => &[FaultKind::Late],
             Mechanism::SavedError => &[FaultKind::LoseResponse],
             Mechanism::QuietPeriod(_) => &[FaultKind::Freeze],
             Mechanism::ReplicaLag(_) => &[FaultKind::Delay],
@@ -228,6 +236,7 @@ impl ProxyFaultKind {
             Mechanism::RetryRequest => "retry-request",
             Mechanism::Race(_) => "race",
             Mechanism::SavedError => "saved-error",
+            Mechanism::HoldRequest(_) => HOLD_REQUEST,
             Mechanism::QuietPeriod(_) => "quiet-period",
             Mechanism::ReplicaLag(_) => "replica-lag",
         }
@@ -329,6 +338,12 @@ impl ProxyFault {
                     "{to} processed the request from {from}, but responded with HTTP 500 and saved that under its key"
                 )
             }
+            Mechanism::HoldRequest(FOR_EVER_US) => {
+                format!("a proxy held the request from {from} to {to} until everything healed")
+            }
+            Mechanism::HoldRequest(for_us) => {
+                format!("a proxy held the request from {from} to {to} for {}", Microseconds(for_us))
+            }
             Mechanism::QuietPeriod(minutes) => {
                 format!("{from} fell quiet for {minutes} min")
             }
@@ -360,6 +375,9 @@ impl fmt::Display for ProxyFault {
             Mechanism::SavedError => {
                 write!(f, "save an error for a request {from} -> {to}")
             }
+            Mechanism::HoldRequest(for_us) => {
+                write!(f, "hold a request {from} -> {to} for {}", Microseconds(for_us))
+            }
             Mechanism::QuietPeriod(minutes) => {
                 write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
             }
@@ -375,6 +393,7 @@ impl From<ProxyFault> for Fault {
     fn from(ProxyFault { from, to, kind }: ProxyFault) -> Self {
         let kind = match (kind, kind.number()) {
             (ProxyFaultKind::Outage(outage), _) => format!("{PREFIX}{}", outage.stored()),
+            (ProxyFaultKind::HoldRequest(for_us), _) => format!("{PREFIX}{HOLD_REQUEST} {for_us}"),
             (_, Some(number)) => format!("{PREFIX}{} {number}", kind.name()),
             (_, None) => format!("{PREFIX}{}", kind.name()),
         };
@@ -391,6 +410,8 @@ impl Fault {
             return Some(ProxyFault::new(from, to, ProxyFaultKind::Outage(outage)));
         }
         let kind = match text.split_once(' ') {
+            Some((HOLD_REQUEST, for_us)) => ProxyFaultKind::HoldRequest(for_us.parse().ok()?),
+            None if text == HOLD_REQUEST => return None,
             Some((name, number)) => {
                 ProxyFaultKind::named(name)?.with_number(number.parse().ok()?)?
             }
@@ -403,6 +424,12 @@ impl Fault {
     #[doc(hidden)]
     pub fn as_outage(&self) -> Option<Outage> {
         if let ProxyFaultKind::Outage(outage) = self.as_proxy()?.kind { Some(outage) } else { None }
+    }
+
+    /// Returns the duration of the [hold of a request](ProxyFaultKind::HoldRequest) that this fault stands for, if any.
+    #[doc(hidden)]
+    pub fn request_hold_us(&self) -> Option<u64> {
+        if let ProxyFaultKind::HoldRequest(us) = self.as_proxy()?.kind { Some(us) } else { None }
     }
 
     /// Like [`as_proxy`](Self::as_proxy), but fails if a reserved message kind is invalid.
@@ -423,6 +450,9 @@ impl Fault {
             }
             if let ProxyFaultKind::Race(_) = kind {
                 return format!("`{} RIVAL`", kind.name());
+            }
+            if let ProxyFaultKind::HoldRequest(_) = kind {
+                return format!("`{HOLD_REQUEST} MICROSECONDS`");
             }
             let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
             format!("`{}{}`", kind.name(), number.unwrap_or_default())

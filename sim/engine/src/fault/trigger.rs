@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::describe::Microseconds;
 use crate::evidence::EventName;
 
+/// The start of the reserved kind of a [blocking](Trigger::blocking) trigger.
+const BLOCKING: &str = "blocking: ";
+
 /// The moment at which a planned fault is injected. Counts start at 1.
 ///
 /// ```
@@ -70,7 +73,7 @@ pub enum Trigger {
     ///
     /// The emitting task runs on to its next `await`. If its host freezes or crashes, it sends
     /// nothing; after a crash, its writes do not reach the disk either. Use a failpoint to stop a
-    /// task immediately.
+    /// task immediately, or see [`blocking`](Self::blocking).
     Event {
         /// The kind.
         kind: EventName,
@@ -91,6 +94,36 @@ pub enum Trigger {
 }
 
 impl Trigger {
+    /// Makes a freeze at an event block the code that emits it, as it would a process of its own. A timeout that
+    /// this code starts next then counts from the end of the freeze. Other triggers stay as they are.
+    ///
+    /// It matters only to in-process hosts with `holdover-unchanged`. Such a freeze does not end when the clients do.
+    #[must_use]
+    pub fn blocking(self) -> Self {
+        match self.without_blocking() {
+            Self::Event { kind, nth, host } => {
+                Self::Event { kind: format!("{BLOCKING}{kind}").as_str().into(), nth, host }
+            }
+            other => other,
+        }
+    }
+
+    /// The trigger from which a [blocking](Self::blocking) one was made. It fires at the same moment.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_blocking(&self) -> Self {
+        if let Self::Event { kind, nth, host } = self
+            && let Some(kind) = kind.as_str().strip_prefix(BLOCKING)
+        {
+            return Self::Event { kind: kind.into(), nth: *nth, host: host.clone() };
+        }
+        self.clone()
+    }
+
+    pub(crate) fn blocks(&self) -> bool {
+        matches!(self, Self::Event { kind, .. } if kind.as_str().starts_with(BLOCKING))
+    }
+
     /// Every host that this trigger names.
     pub fn hosts(&self) -> Vec<&str> {
         match self {
@@ -103,7 +136,7 @@ impl Trigger {
 
 impl fmt::Display for Trigger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        match &self.without_blocking() {
             Self::At { at_us } => write!(f, "at {}", Microseconds(*at_us)),
             Self::After { at_us: Some(at_us) } => write!(f, "after {}", Microseconds(*at_us)),
             Self::After { at_us: None } => write!(f, "before the start"),

@@ -127,6 +127,7 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::ReplicaLag(COUNT),
         ProxyFaultKind::Race(COUNT),
         ProxyFaultKind::SavedError,
+        ProxyFaultKind::HoldRequest(for_us),
     ];
     samples
         .extend(of_stores_and_timing.map(|kind| Fault::from(ProxyFault::new(from(), to(), kind))));

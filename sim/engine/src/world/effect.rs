@@ -3,10 +3,12 @@
 //! A new kind of fault needs an arm in [`Core::begin`] and one in [`Core::end`]. Faults of one kind
 //! may overlap, so active faults are counted rather than flagged.
 
+mod blocking_freeze;
 mod by_hand;
 mod copy;
 mod crash_loop;
 mod freeze_one;
+mod hold;
 mod message;
 mod network;
 mod proxy;
@@ -175,7 +177,7 @@ impl Core {
     fn outlasts_healing(&self, active: &Active) -> bool {
         match &active.fault {
             Fault::Gone(_) => true,
-            // The process's clock already shows the end of its slow disk call.
+            // The process's clock already shows the end of its slow disk call or blocking freeze.
             Fault::Freeze { host, .. } if active.cause == Cause::Other => {
                 self.hosts[self.host_of(host)].slow_call_ends_ns > self.now_ns
             }
@@ -186,7 +188,13 @@ impl Core {
     /// Applies a fault. Returns `false` if it had no target.
     fn begin(&mut self, fault: &Fault, cause: Cause) -> bool {
         match fault {
-            Fault::Freeze { host, .. } => return self.freeze(self.host_of(host)),
+            Fault::Freeze { host, for_us } => {
+                let host = self.host_of(host);
+                if !self.freeze(host) {
+                    return false;
+                }
+                self.block_until_thaw(host, *for_us, cause);
+            }
             Fault::Crash { host, .. } => self.crash(self.host_of(host)),
             Fault::Partition { a, b, .. } => {
                 for (from, to) in self.pairs(a, b) {
@@ -297,7 +305,10 @@ impl Core {
             }
             Fault::Disk(fault) => self.end_disk(fault),
             Fault::Stall { .. } => self.end_stall(&active.state),
-            Fault::LoseMessage { .. } => self.end_outage(active.id),
+            Fault::LoseMessage { .. } => {
+                self.end_outage(active.id);
+                self.end_hold(active.id);
+            }
             Fault::CrashLoop { host, .. } => {
                 if !matches!(active.state, State::BetweenCrashes) {
                     self.restart(self.host_of(host));

@@ -46,6 +46,8 @@ pub(super) enum ScheduledEvent {
     Planned { plan_index: usize },
     /// An active fault has lasted for its duration.
     FaultEnds { id: u64 },
+    /// The server has had its time for the request that this fault held.
+    HeldCancellation { id: u64 },
     /// A heal that was scheduled for this time.
     Heal,
 }
@@ -160,6 +162,7 @@ impl Core {
                 }
             }
             ScheduledEvent::FaultEnds { id } => self.end_fault(id),
+            ScheduledEvent::HeldCancellation { id } => self.deliver_cancellation(id),
             ScheduledEvent::Heal => self.heal(),
         }
         true

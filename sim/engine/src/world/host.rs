@@ -85,7 +85,7 @@ pub(super) struct Host {
     pub(super) has_dialled_loopback: bool,
     /// The world time until which its process is in a blocking sleep.
     pub(super) blocked_until_ns: u64,
-    /// The end of the last call that `disk.latency` has delayed.
+    /// The end of the last call that `disk.latency` or a blocking freeze has delayed.
     pub(super) slow_call_ends_ns: u64,
     /// The operating system's random streams for this boot, by label.
     pub(super) random: BTreeMap<&'static str, Box<ChaCha8Rng>>,

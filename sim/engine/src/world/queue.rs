@@ -79,6 +79,14 @@ impl<T> Queue<T> {
         self.slots.iter().flatten()
     }
 
+    /// The time of the first matching event.
+    pub(super) fn earliest_ns(&self, is_match: impl Fn(&T) -> bool) -> Option<u64> {
+        let entries = self.heap.iter().map(|Reverse(entry)| entry);
+        let matching =
+            entries.filter(|entry| self.slots[entry.slot].as_ref().is_some_and(&is_match));
+        matching.map(|entry| entry.at_ns).min()
+    }
+
     /// Takes the next event of `batch`.
     pub(super) fn pop(&mut self, batch: Batch) -> Option<T> {
         if self.next() != Some(batch) {

@@ -144,6 +144,7 @@ impl Core {
             for plan_index in due {
                 self.inject_unflushed(plan_index);
             }
+            self.take_for_hold((from, to), &packet);
         } else if from == to
             && self.hosts[from].lifecycle.is_program
             && packet.has_data()

@@ -42,7 +42,7 @@ impl Plans {
     /// Adds a fault and returns its index. The caller schedules time triggers.
     pub(super) fn add(&mut self, planned: PlannedFault, host_of: impl Fn(&str) -> usize) -> usize {
         let plan_index = self.planned.len();
-        let waits_for = match &planned.trigger {
+        let waits_for = match &planned.trigger.without_blocking() {
             Trigger::At { .. } | Trigger::After { .. } => None,
             Trigger::Point { host, name, nth } => {
                 Some((Action::Point { host: host_of(host), name: name.as_str().into() }, *nth))

@@ -63,7 +63,7 @@ impl Core {
         replicas?.iter().copied().find(is_other)
     }
 
-    fn send_copy(&mut self, original: Original, (client, to): (usize, usize)) {
+    pub(super) fn send_copy(&mut self, original: Original, (client, to): (usize, usize)) {
         let proxies = &mut self.network.proxies;
         let [open, reset] = proxies.copies.open(original, self.hosts[to].sockets.addresses());
         proxies.acted_ns = self.now_ns;

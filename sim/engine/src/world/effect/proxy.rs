@@ -87,7 +87,13 @@ impl Core {
     }
 
     /// Sends a packet that has left its host, or the packets with which a proxy replaces it.
-    pub(in crate::world) fn pass_proxies(&mut self, (from, to): (usize, usize), packet: Packet) {
+    pub(in crate::world) fn pass_proxies(&mut self, ends: (usize, usize), packet: Packet) {
+        if let Some(packet) = self.network.proxies.holds.pass(packet) {
+            self.pass_outages(ends, packet);
+        }
+    }
+
+    pub(super) fn pass_outages(&mut self, (from, to): (usize, usize), packet: Packet) {
         if !self.network.proxies.outages.start_packet((from, to), &packet) {
             self.pass_relays((from, to), packet);
         } else if let Some((to_server, to_client)) = packet.resets() {

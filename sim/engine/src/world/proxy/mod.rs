@@ -6,6 +6,7 @@
 mod copies;
 mod drain;
 mod flow;
+mod holds;
 mod nat;
 mod outages;
 mod relay;
@@ -19,6 +20,8 @@ use self::copies::Copies;
 pub(super) use self::copies::Original;
 pub(super) use self::drain::DRAIN_NS;
 pub(super) use self::flow::Flow;
+use self::holds::Holds;
+pub(super) use self::holds::{HANDLING_NS, Release};
 use self::nat::{Nat, Verdict};
 use self::outages::Outages;
 use self::relay::Relay;
@@ -49,6 +52,7 @@ pub(super) struct Proxies {
     nat: Nat,
     pub(super) outages: Outages,
     pub(super) copies: Copies,
+    pub(super) holds: Holds,
     /// The last time at which a fault took a request or reset a connection.
     pub(super) acted_ns: u64,
 }
@@ -84,6 +88,7 @@ impl Proxies {
     /// Whether a relay, and not the peer, has the other end of a host's connection.
     pub(super) fn ends(&self, flow: Flow, is_client: bool) -> bool {
         self.is_side_connection(flow)
+            || self.holds.contains(flow)
             || self.relays.get(&self.client_flow(flow)).is_some_and(|relay| {
                 relay.terminates(flow, is_client) || relay.upstream() != self.client_flow(flow)
             })
@@ -245,6 +250,7 @@ impl Proxies {
         }
         let signal = segment.signal.clone();
         match self.relays.get(&client_flow) {
+            _ if self.holds.contains(flow) => Probe::Answered,
             None if self.is_side_connection(flow) => Probe::Answered,
             None => Probe::Forwarded(probe.clone()),
             Some(relay) if relay.terminates(flow, segment.is_from_opener) => Probe::Answered,

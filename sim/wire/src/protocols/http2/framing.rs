@@ -106,6 +106,21 @@ impl Header {
     }
 }
 
+/// Whether a client's write is a series of frames that gives up a request before it sends a part of any.
+pub fn cancels_stream(mut bytes: &[u8]) -> bool {
+    let mut has_cancellation = false;
+    while let Some(header) = Header::of(bytes) {
+        if matches!(header.kind, DATA | HEADERS | CONTINUATION) {
+            // A retry may share the write.
+            return has_cancellation;
+        }
+        let Some(rest) = bytes.get(header.frame_bytes..) else { return false };
+        has_cancellation |= matches!(header.kind, RST_STREAM | GOAWAY);
+        bytes = rest;
+    }
+    has_cancellation
+}
+
 fn take_31_bits(bytes: &mut &[u8]) -> Option<u32> {
     Some(bytes.try_get_u32().ok()? & (u32::MAX >> 1))
 }

@@ -7,6 +7,7 @@ mod proxy;
 mod requests;
 mod stream;
 
+pub use self::framing::cancels_stream;
 use self::framing::{Kind, Malformed, PREFACE, Reader, Unit};
 use self::proxy::StreamProxy;
 pub(crate) use self::requests::Requests;
