@@ -58,8 +58,11 @@ impl SiteChoice {
     }
 
     pub(crate) fn apply(&self, mut sweep: Sweep) -> Result<Sweep, Problem> {
-        if self.is_given() && !sweep.has_programs() {
-            return Err("--depth and --focus apply only to a system with programs".into());
+        if self.is_given() && !sweep.has_sites() {
+            return Err(
+                "--depth and --focus apply only to a system with programs or decoded traffic"
+                    .into(),
+            );
         }
         let has_sites = sweep.site_count() > 0;
         let mut flags = Vec::new();
@@ -83,10 +86,10 @@ impl SiteChoice {
 ///
 /// # Errors
 ///
-/// Returns an error if an argument is invalid, or the system has no programs.
+/// Returns an error if an argument is invalid, or the system has neither programs nor decoded traffic.
 pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
-    if !sweep.has_programs() {
-        return Err("only a system with programs has sites".into());
+    if !sweep.has_sites() {
+        return Err("only a system with programs or decoded traffic has sites".into());
     }
     let sweep = arguments.choice.apply(sweep)?.jobs(arguments.job_count()?);
     crate::say(&if arguments.json { sites::json(&sweep) } else { sites::text(&sweep) });

@@ -19,8 +19,9 @@ pub(crate) struct Policy {
     pub(crate) blames_open_goals: bool,
     /// Whether work may continue after the clients have exited, so that a run may last until the heal.
     pub(crate) outlasts_clients: bool,
-    /// Whether the search ranks decoded requests, and starts with their core faults.
-    pub(crate) has_core_faults: bool,
+    /// Whether the search has core faults whatever the traffic, and arranges its other plans around them. Rust
+    /// hosts have them only if their traffic is decoded, and in addition to their usual plans.
+    pub(crate) centres_on_core_faults: bool,
     /// Whether to omit runs that rarely add anything. A run of programs costs about a thousand others.
     pub(crate) saves_runs: bool,
     /// Whether to assume a lease even if no wait reveals one.
@@ -42,7 +43,7 @@ impl Policy {
         looks_ahead: false,
         blames_open_goals: false,
         outlasts_clients: false,
-        has_core_faults: false,
+        centres_on_core_faults: false,
         saves_runs: false,
         assumes_lease: false,
         probes_max: 6,
@@ -56,7 +57,7 @@ impl Policy {
         looks_ahead: true,
         blames_open_goals: true,
         outlasts_clients: true,
-        has_core_faults: true,
+        centres_on_core_faults: true,
         saves_runs: true,
         assumes_lease: true,
         probes_max: 3,

@@ -3,8 +3,9 @@
 use holdover_wire::RequestFault;
 use serde_json::Value;
 
-use crate::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
+use crate::fault::{FOR_EVER_US, Fault, PlannedFault, ProxyFaultKind, Trigger};
 use crate::wire::Site;
+use crate::world::machine;
 
 /// Renames the hosts of a fault and its trigger.
 pub(crate) fn rename_hosts(planned: &mut PlannedFault, rename: &dyn Fn(&mut String)) {
@@ -22,6 +23,14 @@ pub(crate) fn rename_hosts(planned: &mut PlannedFault, rename: &dyn Fn(&mut Stri
     }
 }
 
+/// Makes a freeze at an event stop an in-process host where it would stop a process. Saved plans and random seeds
+/// keep the freeze at the next `await`, so that their runs stay the same.
+pub(crate) fn freeze_at_once(planned: &mut PlannedFault) {
+    if machine::is_interposed() && matches!(planned.fault, Fault::Freeze { .. }) {
+        planned.trigger = planned.trigger.clone().blocking();
+    }
+}
+
 /// Whether a fault has a duration, and that is infinite.
 pub(crate) fn lasts_for_ever(fault: &Fault) -> bool {
     fn visit(fields: &Value) -> bool {
@@ -30,7 +39,7 @@ pub(crate) fn lasts_for_ever(fault: &Fault) -> bool {
     }
     match fault.as_proxy().and_then(|proxy| proxy.kind.request_fault()) {
         Some(RequestFault::Outage(outage)) => outage.for_us == FOR_EVER_US,
-        _ => visit(&serde_json::json!(fault)),
+        _ => fault.request_hold_us() == Some(FOR_EVER_US) || visit(&serde_json::json!(fault)),
     }
 }
 
@@ -45,6 +54,14 @@ pub(crate) fn change_durations(fault: &mut Fault, change: &dyn Fn(&str, u64) -> 
                 _ => visit(value, change),
             }
         }
+    }
+    if let Some(mut proxy) = fault.as_proxy()
+        && let ProxyFaultKind::HoldRequest(for_us) = &mut proxy.kind
+        && *for_us != FOR_EVER_US
+    {
+        *for_us = change("for_us", *for_us);
+        *fault = proxy.into();
+        return;
     }
     let mut fields = serde_json::json!(fault);
     visit(&mut fields, change);

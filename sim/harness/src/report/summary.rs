@@ -140,7 +140,7 @@ fn warnings(results: &Results) -> String {
 
 /// The rules that were checked and held.
 fn rules(results: &Results) -> String {
-    if results.own_rules().is_empty() && results.holds() {
+    if results.own_rules().is_empty() && results.holds() && !results.lacks_rule() {
         return "no rule was declared, so only assertions, the clients' results and the built-in checks \
                 could fail\n"
             .into();
@@ -272,6 +272,14 @@ fn verdict(results: &Results) -> String {
 /// A line for each part of the application that the sweep could not test.
 pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
     let mut lines = Vec::new();
+    if results.lacks_rule() {
+        lines.push(
+            "NOT CHECKED: stale, repeated or lost writes, because no rule was declared. The sweep checked only \
+             that every client finished without an error, and that no host panicked or hung. Add `.rule(..)` \
+             or `ensure!`"
+                .into(),
+        );
+    }
     let unreached = results.unreached_stand_ins();
     if !unreached.is_empty() {
         let hosts = one_line(&unreached.join(", "));

@@ -422,7 +422,8 @@ impl Course {
         let observer = Rc::clone(&runner);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
-        let policy = Policy::of(&world);
+        let mut policy = Policy::of(&world);
+        policy.looks_ahead |= system.looks_ahead();
         let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let stand_ins = StandIns::attach(system, &mut world);
         let databases = Databases::new(system.databases(&plan.work)).map(Rc::new);

@@ -48,6 +48,10 @@ pub(crate) enum BlindSpot {
         client: String,
         hosts: Vec<String>,
     },
+    /// This destination accepted no write in the fault-free runs.
+    UnwrittenDestination {
+        host: String,
+    },
     /// No run of the sweep sent this stand-in a request.
     Unreached {
         stand_in: String,
@@ -79,6 +83,7 @@ impl BlindSpot {
             | Self::Unmodelled { .. }
             | Self::InProcess { .. }
             | Self::TestData { .. }
+            | Self::UnwrittenDestination { .. }
             | Self::Unreached { .. }
             | Self::NeedsServer { .. } => None,
         }
@@ -94,6 +99,7 @@ impl BlindSpot {
             Self::Unmodelled { role, feature, .. } => format!("{feature} on {role}"),
             Self::InProcess { client, .. } => format!("in-process work of {client}"),
             Self::TestData { client, .. } => format!("own writes of {client}"),
+            Self::UnwrittenDestination { host } => format!("no write to {host}"),
             Self::Unreached { stand_in } => format!("no request to {stand_in}"),
             Self::NeedsServer { stand_in, needs: Shortfall::Queue } => {
                 format!("queue at {stand_in}")
@@ -177,6 +183,10 @@ impl BlindSpot {
                  Otherwise give it {}.",
                 hosts.join(" and "),
                 interface.name_of(Setting::NotInProcess)
+            ),
+            Self::UnwrittenDestination { host } => format!(
+                "the destination {host} accepted no write while the workload ran, so no fault was aimed at \
+                 one. Let a client wait for its work, or declare `background_jobs`."
             ),
             Self::Unreached { stand_in } => format!(
                 "the stand-in {stand_in} never got a request, so the code that calls it was not checked. \

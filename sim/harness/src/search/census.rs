@@ -215,7 +215,7 @@ pub struct Census {
     pub(super) threaded: BTreeSet<String>,
     /// The programs that have had several processes.
     pub(super) forking: BTreeSet<String>,
-    /// The programs that have written a SQLite file.
+    /// The hosts that have written a SQLite file.
     pub(super) sqlite_owners: BTreeSet<String>,
     /// The clients that may fail.
     pub(super) fallible: BTreeSet<String>,
@@ -225,7 +225,7 @@ pub struct Census {
     pub(super) threads: BTreeMap<Moment, u64>,
     /// The packets whose recipient had no handler for its stop signal.
     pub(super) to_unhandled_stop: BTreeSet<Moment>,
-    /// The events of a run with programs. They never change, so the census stays unwind-safe.
+    /// The events. They never change, so the census stays unwind-safe.
     pub(super) records: BTreeMap<Moment, Arc<AssertUnwindSafe<Record>>>,
     /// The roles that sent requests to their own host once they were ready, with the ports.
     pub(super) local_ports: BTreeSet<(String, u16)>,
@@ -340,10 +340,8 @@ impl Recorder {
         world.watch(move |sight| watcher.sees(sight));
         let tap = recorder.clone();
         world.tap(move |tapped| tap.recording().census.note_wait(tapped));
-        if !world.programs().is_empty() {
-            let tap = recorder.clone();
-            world.tap_disks(move |host, _, disk| tap.recording().census.note_files(host, disk));
-        }
+        let tap = recorder.clone();
+        world.tap_disks(move |host, _, disk| tap.recording().census.note_files(host, disk));
         recorder
     }
 
@@ -429,6 +427,11 @@ impl Census {
 
     pub(super) fn policy(&self) -> Policy {
         Policy::for_program_count(self.programs.len())
+    }
+
+    /// Whether any request is in a protocol that holdover decodes.
+    pub(super) fn has_decoded_request(&self) -> bool {
+        self.moments.iter().any(|moment| self.label(moment).is_some())
     }
 
     pub(super) fn is_booting(&self, moment: &Moment) -> bool {
@@ -537,9 +540,7 @@ impl Recording {
             self.census.booting.insert(moment.clone());
         }
         self.census.times_us.insert(moment.clone(), at_ns / 1_000);
-        if self.census.policy().has_core_faults
-            && let Some(thread) = self.running_threads.get(moment.host())
-        {
+        if let Some(thread) = self.running_threads.get(moment.host()) {
             self.census.threads.insert(moment.clone(), *thread);
         }
         if moment.ends().is_some_and(|(_, to)| self.stops_at_once.get(to) == Some(&true)) {
@@ -575,11 +576,9 @@ impl Recording {
                 let (host, kind) = (record.host.to_string(), record.event.kind());
                 let nth = self.count(&host, kind.as_str());
                 let moment = Moment::Event { host, kind, nth };
-                if self.census.policy().has_core_faults {
-                    self.census
-                        .records
-                        .insert(moment.clone(), Arc::new(AssertUnwindSafe(record.clone())));
-                }
+                self.census
+                    .records
+                    .insert(moment.clone(), Arc::new(AssertUnwindSafe(record.clone())));
                 self.add(record.at_ns, moment);
             }
             Sight::Leaves { at_ns, host, to, is_datagram, .. } if host != to => {

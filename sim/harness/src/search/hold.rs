@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::census::{Census, Moment};
-use crate::fault::{Fault, PlannedFault};
+use crate::fault::{Fault, PlannedFault, ProxyFaultKind};
 use crate::plan::Plan;
 
 /// Reactions at most this far apart form a burst.
@@ -24,14 +24,47 @@ const REQUESTS_MAX: usize = 2;
 /// The most releases derived from one hold.
 const RELEASES_MAX: usize = 8;
 
-/// The duration of a plan's only fault, if that is a hold.
-pub(super) fn duration_us(plan: &mut Plan) -> Option<&mut u64> {
-    let [PlannedFault { fault, .. }] = &mut plan.faults[..] else { return None };
-    held_us(fault)
+/// The duration of a plan's faults, if they are one hold. A worker and its request may be held together.
+pub(super) fn duration_us(plan: &Plan) -> Option<u64> {
+    let (first, others) = plan.faults.split_first()?;
+    if others.iter().all(|other| is_part_of(first, other)) { held_us(&first.fault) } else { None }
+}
+
+/// Whether a fault holds the request at which `first` has paused its sender.
+pub(super) fn is_part_of(first: &PlannedFault, other: &PlannedFault) -> bool {
+    other.trigger == first.trigger && other.fault.request_hold_us().is_some()
 }
 
 /// The duration of a fault, if it is a hold.
-pub(super) fn held_us(fault: &mut Fault) -> Option<&mut u64> {
+pub(super) fn held_us(fault: &Fault) -> Option<u64> {
+    duration_field(&mut fault.clone()).copied().or_else(|| fault.request_hold_us())
+}
+
+/// A hold with another duration. `None` for any other fault.
+pub(super) fn lasting(fault: &Fault, for_us: u64) -> Option<Fault> {
+    if fault.request_hold_us().is_some() {
+        let mut proxy = fault.as_proxy()?;
+        proxy.kind = ProxyFaultKind::HoldRequest(for_us);
+        return Some(proxy.into());
+    }
+    let mut fault = fault.clone();
+    *duration_field(&mut fault)? = for_us;
+    Some(fault)
+}
+
+/// A copy of a plan whose first fault, a hold, has another duration.
+pub(super) fn released_after(plan: &Plan, for_us: u64) -> Option<Plan> {
+    let first = plan.faults.first()?;
+    let mut released = plan.clone();
+    for planned in &mut released.faults {
+        if planned == first || is_part_of(first, planned) {
+            planned.fault = lasting(&planned.fault, for_us)?;
+        }
+    }
+    Some(released)
+}
+
+fn duration_field(fault: &mut Fault) -> Option<&mut u64> {
     match fault {
         Fault::Freeze { for_us, .. }
         | Fault::FreezeOne { for_us, .. }
@@ -132,11 +165,7 @@ impl Reactions {
             previous_us = last_us;
         }
         ranked.sort_unstable();
-        let release = |(_, _, for_us)| {
-            let mut plan = plan.clone();
-            *held_us(&mut plan.faults.first_mut()?.fault)? = for_us;
-            Some(plan)
-        };
+        let release = |(_, _, for_us)| released_after(plan, for_us);
         ranked.into_iter().take(RELEASES_MAX).filter_map(release).collect()
     }
 }

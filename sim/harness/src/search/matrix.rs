@@ -10,7 +10,7 @@
 //! Pairs of early cells also come early. Scenarios share most triggers, so one leads and the others
 //! advance more slowly.
 //!
-//! In a sweep of programs, the [core faults](super::core_faults) come first.
+//! If the system has [core faults](super::core_faults), they come first.
 
 mod block;
 mod observed;

@@ -8,7 +8,7 @@
 //! * Mutation changes plans that reached new [coverage](novelty). It works in rounds, so the plans
 //!   do not depend on the number of jobs.
 //!
-//! With programs, the matrix starts with the core faults, nearest to the effects first, and most
+//! With programs or decoded traffic, the matrix starts with the core faults, nearest to the effects first, and most
 //! mutations are follow-ups that repeat an earlier run up to a second fault.
 //!
 //! Fault targets are [`Observed`] in a few fault-free runs. Implement [`Guide`] to supply them
@@ -445,14 +445,17 @@ impl Search {
         }
     }
 
-    /// The survey, if the system has programs and the search uses feedback.
-    fn programs(&self) -> Option<&Survey> {
-        self.guide.survey().filter(|survey| survey.policy().has_core_faults && self.is_learning())
+    /// The survey, if the search derives plans from the traffic of its runs.
+    fn learning_survey(&self) -> Option<&Survey> {
+        let survey = self.guide.survey()?;
+        let has_sites = survey.policy().centres_on_core_faults || survey.catalogue.is_some();
+        (has_sites && self.is_learning()).then_some(survey)
     }
 
     /// The number of runs in the round that starts at this run. It is 0 once no plan is left.
     pub(crate) fn round_length(&self, first_run: u64) -> u64 {
-        let usual = self.programs().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND));
+        let usual =
+            self.learning_survey().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND));
         match self.scoped_runs {
             Some(cells) if first_run < cells => usual.min(cells - first_run),
             Some(_) => usual.min(self.learned.follow_ups.len()),
@@ -461,8 +464,19 @@ impl Search {
     }
 
     /// Records a run's traffic, if [`feedback`](Self::feedback) uses it.
-    pub(crate) fn observe(&self, world: &mut World) -> Option<Recording> {
-        self.programs().map(|_| Recording(Recorder::attach(world)))
+    pub(crate) fn observe(
+        &self,
+        number: u64,
+        origin: Origin,
+        world: &mut World,
+    ) -> Option<Recording> {
+        let is_core_fault =
+            matches!(origin, Origin::Matrix { cell } if self.matrix.core_fault(cell).is_some());
+        // Decoding would slow down the other runs of Rust hosts.
+        let is_used = self.learning_survey()?.policy().centres_on_core_faults
+            || is_core_fault
+            || self.follow_up(number).is_some();
+        is_used.then(|| Recording(Recorder::attach(world)))
     }
 
     /// Examines the finished run with this number.
@@ -484,7 +498,7 @@ impl Search {
             is_follow_up: self.follow_up(number).is_some(),
             ..Feedback::default()
         };
-        let Some((survey, Recording(recorder))) = self.programs().zip(recording) else {
+        let Some((survey, Recording(recorder))) = self.learning_survey().zip(recording) else {
             return feedback;
         };
         let mut census = recorder.finish();

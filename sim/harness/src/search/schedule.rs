@@ -1,5 +1,5 @@
-//! The source of each run's plan. It follows the [`Mix`], except while a sweep of programs works on its
-//! first depth.
+//! The source of each run's plan. It follows the [`Mix`], except while a sweep works on its first
+//! core faults.
 
 use super::mix::{Mix, Slot};
 use super::shard::Shard;

@@ -61,13 +61,22 @@ impl RankedMoment<'_> {
 
 /// The sites of a run in the order of their moments, without the later of many similar ones.
 pub(super) fn of(census: &Census) -> Vec<RankedMoment<'_>> {
-    let mut sites = all(census);
+    let mut sites =
+        if census.policy().centres_on_core_faults { all(census) } else { by_repeats(census) };
     sites.retain(|site| site.repeats < REPEATS_MAX);
     sites
 }
 
-/// Every occurrence of every site.
+/// Every occurrence of every site, ranked by its place in the work.
 pub(super) fn all(census: &Census) -> Vec<RankedMoment<'_>> {
+    let mut sites = by_repeats(census);
+    sites.retain(|site| census.label(site.moment).is_none_or(|label| !label.is_continuation));
+    rank_by_context(&mut sites, census);
+    sites
+}
+
+/// Every moment, ranked by the number of similar ones before it.
+fn by_repeats(census: &Census) -> Vec<RankedMoment<'_>> {
     let mut counts = BTreeMap::new();
     let mut sites = Vec::new();
     for (scene, (moment, at_us)) in census.timeline().enumerate() {
@@ -86,15 +95,11 @@ pub(super) fn all(census: &Census) -> Vec<RankedMoment<'_>> {
         });
         *count += 1;
     }
-    if census.policy().has_core_faults {
-        sites.retain(|site| census.label(site.moment).is_none_or(|label| !label.is_continuation));
-        rank_for_programs(&mut sites, census);
-    }
     sites
 }
 
 /// Real programs send hundreds of requests, mostly setup and polls, and a sweep has few runs.
-fn rank_for_programs<'a>(sites: &mut [RankedMoment<'a>], census: &'a Census) {
+fn rank_by_context<'a>(sites: &mut [RankedMoment<'a>], census: &'a Census) {
     let contexts = contexts(sites, census);
     let is_client = |site: &RankedMoment<'_>| census.clients.contains(site.moment.host());
     let has_workers = sites.iter().any(|site| site.is_request && !is_client(site));

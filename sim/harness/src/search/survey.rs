@@ -22,11 +22,12 @@ use super::targets::{Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
-use crate::plan::{Plan, PlanError};
+use crate::plan::{Plan, PlanError, role_of};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
 use crate::system::{AnySystem, Scope};
+use crate::wire::is_named;
 use crate::world::machine;
 
 /// A timer counts only if waiting for it takes at most this many steps, far below a run's limit.
@@ -37,6 +38,9 @@ const UNAIMED_ONE_IN: u64 = 16;
 
 /// One random freeze in this many affects a single thread, on hosts that have several.
 const PARTIAL_ONE_IN: u64 = 3;
+
+/// A sweep without programs runs at most this many core faults before its other plans get their share.
+const RUST_OPENING_CELLS: u64 = 32;
 
 /// The results of a system's fault-free runs and probes.
 #[doc(hidden)]
@@ -56,7 +60,7 @@ pub struct Survey {
     pub(super) releases: Vec<Plan>,
     /// The number of probes.
     pub(super) probes: u64,
-    /// Both exist if the system has programs and passes without faults.
+    /// Both exist if the system has programs or decoded traffic, and passes without faults.
     pub(super) catalogue: Option<Catalogue>,
     pub(super) core: Arc<CoreFaults>,
     /// The moments during a program's workload.
@@ -76,16 +80,28 @@ impl Survey {
         first: Option<FirstRun>,
     ) -> Result<Self, PlanError> {
         let (observed, mut drawn, hung) = Observed::within(&system.cached(), hang_after, first)?;
+        check_destinations(&observed)?;
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
         // With programs, another workload that fails is reported from the first cells of the matrix.
-        let is_healthy = if drawn[0].1.policy().has_core_faults {
+        let is_healthy = if drawn[0].1.policy().centres_on_core_faults {
             drawn[0].1.has_passed && hung.is_none()
         } else {
             censuses().all(|census| census.has_passed)
         };
         let last_change_us = censuses().map(last_change_us).max();
+        let is_decoded = censuses().any(Census::has_decoded_request);
         let (_, baseline) = drawn.remove(0);
+        let mut has_core_faults = is_healthy;
+        let mut varied = Vec::new();
+        if !baseline.policy().centres_on_core_faults {
+            has_core_faults &=
+                system.has_core_faults() && (is_decoded || !system.destinations().is_empty());
+            // A strategy's simplest workload often lacks most requests.
+            let simplest = system.simplest();
+            let others = drawn.extract_if(.., |(work, _)| has_core_faults && *work != simplest);
+            varied.extend(others.map(|(work, census)| (quiet(work), census)));
+        }
         drawn.retain(|(_, census)| {
             is_healthy && (system.interface().is_file() || !census.has_passed)
         });
@@ -108,14 +124,13 @@ impl Survey {
         };
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
-        if needs_timeout && (machine::is_interposed() || !survey.baseline.guests.is_empty()) {
+        if needs_timeout && survey.has_unmodified_code() {
             recovery_us = survey.probe(hang_after);
             timeout_us = timeout_us.max(recovery_us);
         }
-        let mut varied = Vec::new();
-        if survey.policy().has_core_faults && is_healthy && survey.hung.is_none() {
+        if has_core_faults && survey.hung.is_none() {
             match scenarios::run(&survey.observed.system, &survey.baseline, hang_after) {
-                Ok(scenarios) => varied = scenarios,
+                Ok(scenarios) => varied.extend(scenarios),
                 Err(hung) => survey.hung = Some(*hung),
             }
         }
@@ -142,7 +157,7 @@ impl Survey {
             plan.heal_at_us = heal_at_us;
             system.set_quiet_us(&mut plan.work, survey.quiet_us);
         }
-        if survey.policy().has_core_faults && is_healthy {
+        if has_core_faults {
             survey.list_core_faults(&varied, recovery_us, &Rehearser::new(&cached, hang_after));
         }
         Ok(survey)
@@ -159,7 +174,8 @@ impl Survey {
         recovery_us: Option<u64>,
         rehearser: &Rehearser,
     ) {
-        let (system, heal_at_us) = (&self.observed.system, self.profile().heal_at_us());
+        let system = &self.observed.system;
+        let heal_at_us = self.profile().heal_at_us() + self.backoff_us();
         let scenario = |mut plan: Plan, census: &Census| {
             if census.has_passed {
                 plan.heal_at_us = heal_at_us;
@@ -174,7 +190,7 @@ impl Survey {
         let all = all.chain(varied.iter().map(|(plan, census)| (plan.clone(), census)));
         let all: Vec<_> = all.map(|(plan, census)| (scenario(plan, census), census)).collect();
 
-        let long_us = self.hold_us().unwrap_or(ASSUMED_LEASE_US);
+        let long_us = self.long_pause_us(recovery_us);
         let measured_us = self.lease_us(recovery_us).unwrap_or(u64::MAX);
         let short_us = (measured_us.min(ASSUMED_LEASE_US).min(long_us) / 4).next_multiple_of(1_000);
         let waits_us = relevant_us(&self.baseline, &self.baseline.timeouts_us);
@@ -186,6 +202,9 @@ impl Survey {
             grace_us: self.grace_us(),
         };
         let mut core = CoreFaults::new(system, &catalogue, &all, rehearser);
+        if !self.policy().centres_on_core_faults {
+            core.uninterrupted = core.uninterrupted.min(RUST_OPENING_CELLS);
+        }
         self.probes += rehearser.runs();
         core.first.extend(system.first_plans().map(|plan| Plan { heal_at_us, ..plan.clone() }));
         // The first run also fills the caches.
@@ -194,8 +213,30 @@ impl Survey {
         self.blind_spots
             .extend(super::in_process::blind_spots(&self.baseline, &system.stand_ins()));
         self.may_miss_timeout = measured_us >= long_us && self.has_rivals();
+        let unwritten = core.unwritten_destinations.iter().cloned();
+        self.blind_spots.extend(unwritten.map(|host| BlindSpot::UnwrittenDestination { host }));
         self.core = Arc::new(core);
         self.catalogue = Some(catalogue);
+    }
+
+    fn has_unmodified_code(&self) -> bool {
+        machine::is_interposed() || !self.baseline.guests.is_empty()
+    }
+
+    /// The length of the core faults that outlast every timeout. Replicas of unmodified Rust are assumed to have a
+    /// lease, as programs are. That does not enter `hold_us`, on which the plans of their seeds depend.
+    fn long_pause_us(&self, recovery_us: Option<u64>) -> u64 {
+        let known_us = self.hold_us().unwrap_or(self.observed.ways().long_us);
+        let hosts = self.observed.targets.hosts.iter();
+        let mut servers = hosts.filter(|host| !self.observed.clients.contains(host));
+        let mut roles = BTreeSet::new();
+        let has_replicas = servers.any(|host| !roles.insert(role_of(host)));
+        let is_lease_unknown = self.longest_us.is_none() && self.lease_us(recovery_us).is_none();
+        if has_replicas && is_lease_unknown && self.has_unmodified_code() {
+            known_us.max(ASSUMED_LEASE_US + ASSUMED_LEASE_US / 2)
+        } else {
+            known_us
+        }
     }
 
     /// Whether two hosts or processes use one server, so that one could take over the other's work.
@@ -236,7 +277,7 @@ impl Survey {
         if scope.is_limited() {
             return self.core.first.len() as u64 + count;
         }
-        let mix = if mix.matrix > 0 { mix } else { Mix::PROGRAMS };
+        let mix = if mix.matrix > 0 { mix } else { self.default_mix() };
         self.schedule(mix).runs_with_cells(self.core.matrix_cells(count))
     }
 
@@ -253,11 +294,19 @@ impl Survey {
 
     /// A mix that the user has chosen applies from the first run.
     pub(super) fn schedule(&self, mix: Mix) -> Schedule {
-        if mix != Mix::PROGRAMS {
+        if mix != self.default_mix() {
             return Schedule::plain(mix);
         }
-        let cells = self.core.matrix_cells(self.core.count_at_effects());
-        Schedule::opening_with(mix, cells, self.releases.len() as u64)
+        let count = if self.policy().centres_on_core_faults {
+            self.core.count_at_effects()
+        } else {
+            self.core.uninterrupted
+        };
+        Schedule::opening_with(mix, self.core.matrix_cells(count), self.releases.len() as u64)
+    }
+
+    fn default_mix(&self) -> Mix {
+        if self.policy().centres_on_core_faults { Mix::PROGRAMS } else { Mix::default() }
     }
 
     /// Returns the time that the system takes to replace a host, if a probe reveals it.
@@ -355,6 +404,21 @@ impl Survey {
             _ => false,
         };
         (is_alike && original.hosts() == trigger.hosts()).then_some(trigger)
+    }
+}
+
+fn check_destinations(observed: &Observed) -> Result<(), PlanError> {
+    let hosts = &observed.targets.hosts;
+    // A run that has hung shows no hosts.
+    let is_unknown =
+        |name: &String| !hosts.is_empty() && !hosts.iter().any(|host| is_named(host, name));
+    match observed.system.destinations().into_iter().find(is_unknown) {
+        // `PlanError` cannot gain a variant, and this one prints a subject with its problem.
+        Some(name) => Err(PlanError::Promised {
+            fault: format!("destination `{name}`"),
+            promise: format!("no such host; expected one of: {}", hosts.join(", ")),
+        }),
+        None => Ok(()),
     }
 }
 

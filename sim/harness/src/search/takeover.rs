@@ -4,8 +4,8 @@
 //! hold shows when the successor acts. The same plan then stops the successor there, and releases the old worker
 //! meanwhile.
 
-use super::hold::held_us;
-use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
+use super::hold::{held_us, lasting};
+use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::system::Environment;
 
 /// The successor stands still for this long, which is within most timeouts.
@@ -23,6 +23,8 @@ pub(crate) enum Hold {
     Thread,
     /// The request stays in the network, and its sender gives up.
     Request,
+    /// A proxy keeps the request. The destination handles it although its sender has given up.
+    Proxy,
 }
 
 impl Hold {
@@ -34,7 +36,24 @@ impl Hold {
                 Fault::FreezeOne { host, unit: ExecutionUnit::Thread, nth: None, for_us }
             }
             Self::Request => Fault::Late { from: host, to: to.into(), extra_us: for_us },
+            Self::Proxy => ProxyFault::new(from, to, ProxyFaultKind::HoldRequest(for_us)).into(),
         }
+    }
+}
+
+/// Makes the write land at which the first of `faults` pauses its sender, if the fault model allows that.
+///
+/// The sender has already started its timeout there, so it cancels the write as soon as it resumes. A proxy that
+/// holds the request for the same time gives the result of a pause just before the timeout starts.
+pub(crate) fn outlast_timeout(faults: &mut Vec<PlannedFault>, environment: &Environment) {
+    if let Some(PlannedFault { trigger, fault }) = faults.first()
+        && let Trigger::BeforePacket { from, to, .. } = trigger
+        && matches!(fault, Fault::Freeze { .. } | Fault::FreezeOne { .. })
+        && let Some(for_us) = held_us(fault)
+    {
+        let fault = Hold::Proxy.fault(from, to, for_us);
+        let hold = environment.fit(PlannedFault { trigger: trigger.clone(), fault });
+        faults.extend(hold);
     }
 }
 
@@ -58,9 +77,8 @@ impl Takeover {
     ) -> Option<Vec<PlannedFault>> {
         let mut hold = self.hold.clone();
         let until_us = at_us.checked_sub(self.held_at_us)? + RELEASE_AFTER_US;
-        *held_us(&mut hold.fault)? = until_us.next_multiple_of(1_000);
-        let mut fault = self.stop.clone();
-        *held_us(&mut fault)? = WINDOW_US;
+        hold.fault = lasting(&hold.fault, until_us.next_multiple_of(1_000))?;
+        let fault = lasting(&self.stop, WINDOW_US)?;
         Some(vec![environment.fit(hold)?, environment.fit(PlannedFault { trigger, fault })?])
     }
 }

@@ -156,6 +156,7 @@ fn visit_proxy(kind: &mut ProxyFaultKind, each: Visit<'_>) {
             amount(&mut outage.attempts, 1, each);
             unsigned(&mut outage.for_us, Meaning::Size, each);
         }
+        ProxyFaultKind::HoldRequest(for_us) => unsigned(for_us, Meaning::Size, each),
         ProxyFaultKind::EndStream(events) => amount(events, 0, each),
         _ => {
             if let Some(length) = kind.length_mut() {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Install;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::interface::Setting;
-use crate::plan::edit::change_durations;
+use crate::plan::edit::{change_durations, freeze_at_once};
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{DAY_US, Plan, PlanError};
 use crate::policy::Policy;
@@ -103,6 +103,7 @@ impl Completer<'_> {
             let place = resolved.partition_point(|earlier| *earlier < index);
             resolved.insert(place, index);
             plan.faults.insert(place, PlannedFault { trigger, fault: fault.clone() });
+            freeze_at_once(&mut plan.faults[place]);
             pending.remove(next);
             (next, first_problem) = (0, None);
         }

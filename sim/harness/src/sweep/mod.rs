@@ -180,8 +180,8 @@ pub struct Progress {
 
 impl Sweep {
     /// Creates a sweep of 1,000 runs with the default [`Mix`] on all cores. The system is run a few
-    /// times without faults to discover fault targets. With programs, the default is enough runs to try
-    /// every core fault, and at least 300.
+    /// times without faults to discover fault targets. With programs, the default is 300 runs. Either
+    /// number is raised until every core fault is tried.
     ///
     /// # Panics
     ///
@@ -194,7 +194,8 @@ impl Sweep {
     ///
     /// # Errors
     ///
-    /// Fails if the system has no client or rejects a workload from its own strategy.
+    /// Fails if the system has no client, names an unknown destination, or rejects a workload from its own
+    /// strategy.
     pub fn try_new(system: impl Into<AnySystem>) -> Result<Self, PlanError> {
         Self::try_after(system.into(), None)
     }
@@ -204,15 +205,15 @@ impl Sweep {
     pub fn try_after(system: AnySystem, first: Option<FirstRun>) -> Result<Self, PlanError> {
         let (guide, profile) = observe(&system, watchdog::HANG_AFTER, first)?;
         let sweep = Self::guided(system, guide, profile);
-        Ok(if sweep.policy().has_core_faults {
+        Ok(if sweep.policy().centres_on_core_faults {
             sweep.mix(Mix::PROGRAMS).runs(PROGRAM_RUNS).all_core_faults()
         } else {
-            sweep
+            sweep.all_core_faults()
         })
     }
 
     /// Raises the number of runs until the current mix tries every core fault. Only systems with
-    /// programs have core faults, and only a mix with a share of the matrix tries them.
+    /// programs or decoded traffic have core faults, and only a mix with a share of the matrix tries them.
     #[must_use]
     pub fn all_core_faults(self) -> Self {
         let needed = self.core_size().filter(|_| self.mix.matrix > 0).map_or(0, |core| core.runs);
@@ -222,6 +223,12 @@ impl Sweep {
 
     fn core_size(&self) -> Option<CoreSize> {
         self.guide.survey()?.core_size(self.mix, &self.system.scope)
+    }
+
+    /// Whether the search tells the system's requests apart, so that it has depths and can be focused.
+    #[doc(hidden)]
+    pub fn has_sites(&self) -> bool {
+        self.has_programs() || self.core_size().is_some()
     }
 
     /// Whether any host is a separate program. Such runs are expensive, so sweeps make fewer of them.

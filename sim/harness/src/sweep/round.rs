@@ -171,7 +171,7 @@ impl Shared {
                 let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
                     lazy.attach(world);
                     busy.begin(number, world.pulse());
-                    recording = self.search.observe(world);
+                    recording = self.search.observe(number, origin, world);
                     remarks.attach(world);
                     remarks.attach_to_stand_ins(&system.stand_ins(), world);
                     if let Some(capture) = capture {

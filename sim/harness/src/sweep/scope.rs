@@ -8,7 +8,7 @@ impl Sweep {
     /// [hold](super::Outcome::holds) if any of those core faults is left.
     ///
     /// This sets the number of runs, which [`runs`](Self::runs) can change afterwards, and replaces the
-    /// mix. It has no effect on a system without programs, which has no core faults.
+    /// mix. It has no effect on a system without core faults.
     #[must_use]
     pub fn depth(mut self, depth: Depth) -> Self {
         self.system.scope.depth = Some(depth);

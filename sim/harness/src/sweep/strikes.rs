@@ -106,7 +106,7 @@ impl Strikes {
 
 /// Describes a trigger without its occurrence number.
 fn moment(trigger: &Trigger) -> String {
-    match trigger {
+    match trigger.without_blocking() {
         Trigger::At { .. } | Trigger::After { .. } => "at some time".into(),
         Trigger::Point { host, name, .. } => format!("at point {name} of {host}"),
         Trigger::BeforePacket { from, to, .. } => format!("before data {from} -> {to}"),

@@ -301,12 +301,19 @@ impl Results {
     /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
     pub(crate) fn has_gap(&self) -> bool {
         self.untried() > 0
+            || self.lacks_rule()
             || !self.late_blind_spots().is_empty()
             || !self.in_process_clients().is_empty()
             || !self.questions().is_empty()
             || self
                 .stand_in_facts()
                 .any(|(.., fact)| matches!(fact, Fact::NoHandledWebhook | Fact::WaitingBuyer))
+    }
+
+    /// Whether a Rust system has stated nothing that must hold. In a system file, the clients are the user's tests.
+    pub(crate) fn lacks_rule(&self) -> bool {
+        let has_assertion = self.counts.situations.activity().is_some_and(|all| all.has_assertion);
+        !self.definition.interface.is_file() && !has_assertion && self.own_rules().is_empty()
     }
 
     /// Whether only a guess keeps a rule from being broken.

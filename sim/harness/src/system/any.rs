@@ -70,6 +70,9 @@ trait Erased: Send + Sync {
     fn fixed(&self) -> Vec<String>;
     fn stand_ins(&self) -> Vec<StandIn>;
     fn databases(&self, work: &Value) -> Vec<Database>;
+    fn destinations(&self) -> Vec<String>;
+    fn has_core_faults(&self) -> bool;
+    fn looks_ahead(&self) -> bool;
     fn known_failures(&self) -> Vec<KnownFailure>;
     fn situations(&self) -> Vec<Situation>;
     fn environment(&self) -> Environment;
@@ -135,6 +138,18 @@ impl<S: System> Erased for S {
 
     fn databases(&self, work: &Value) -> Vec<Database> {
         S::Work::deserialize(work).map(|work| System::databases(self, &work)).unwrap_or_default()
+    }
+
+    fn destinations(&self) -> Vec<String> {
+        System::destinations(self)
+    }
+
+    fn has_core_faults(&self) -> bool {
+        System::has_core_faults(self)
+    }
+
+    fn looks_ahead(&self) -> bool {
+        System::looks_ahead(self)
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
@@ -281,6 +296,21 @@ impl AnySystem {
     /// See [`System::databases`].
     pub(crate) fn databases(&self, work: &Value) -> Vec<Database> {
         self.erased.databases(work)
+    }
+
+    /// See [`System::destinations`].
+    pub(crate) fn destinations(&self) -> Vec<String> {
+        self.erased.destinations()
+    }
+
+    /// See [`System::has_core_faults`].
+    pub(crate) fn has_core_faults(&self) -> bool {
+        self.erased.has_core_faults()
+    }
+
+    /// See [`System::looks_ahead`].
+    pub(crate) fn looks_ahead(&self) -> bool {
+        self.erased.looks_ahead()
     }
 
     /// See [`System::known_failures`].

@@ -38,6 +38,9 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
         environment: Environment::default(),
         settles_within: None,
         has_background_jobs: false,
+        destinations: Vec::new(),
+        has_core_faults: true,
+        looks_ahead: false,
     }
 }
 
@@ -59,6 +62,9 @@ pub struct Closure {
     environment: Environment,
     settles_within: Option<Duration>,
     has_background_jobs: bool,
+    destinations: Vec<String>,
+    has_core_faults: bool,
+    looks_ahead: bool,
 }
 
 impl Closure {
@@ -117,6 +123,30 @@ impl Closure {
     pub fn database(mut self, database: Database) -> Self {
         self.databases.push(database);
         self
+    }
+
+    /// Names a host that your workers write to, or the role of several, such as `store` for `store-1`.
+    ///
+    /// The writes that it accepts are then the effects at which a sweep injects its first faults, the takeover
+    /// included. This adds no rule.
+    #[must_use]
+    pub fn destination(mut self, host: &str) -> Self {
+        self.destinations.push(host.into());
+        self
+    }
+
+    /// Omits the core faults, with which a sweep otherwise starts if it can decode the traffic. A system with programs
+    /// always has them.
+    #[must_use]
+    pub fn without_core_faults(self) -> Self {
+        Self { has_core_faults: false, ..self }
+    }
+
+    /// Lets each passing run with faults skip through a further day, to find late retries. A system with programs
+    /// always does.
+    #[must_use]
+    pub fn look_ahead(self) -> Self {
+        Self { looks_ahead: true, ..self }
     }
 
     /// Adds a coverage goal.
@@ -193,6 +223,18 @@ impl System for Closure {
 
     fn stand_ins(&self) -> Vec<StandIn> {
         self.stand_ins.clone()
+    }
+
+    fn destinations(&self) -> Vec<String> {
+        self.destinations.clone()
+    }
+
+    fn has_core_faults(&self) -> bool {
+        self.has_core_faults
+    }
+
+    fn looks_ahead(&self) -> bool {
+        self.looks_ahead
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {

@@ -23,7 +23,7 @@ const DURATION_FIELDS: [&str; 4] = ["for_us", "restart_after_us", "down_us", "ex
 /// The fault model of a system.
 ///
 /// By default every fault is allowed except permanent host failures, restores from an old
-/// backup and proxy faults. Enable those with [`one_may_be_gone`](Self::one_may_be_gone),
+/// backup and proxy faults other than `hold-request`. Enable those with [`one_may_be_gone`](Self::one_may_be_gone),
 /// [`may_be_restored`](Self::may_be_restored) and [`with_proxy_faults`](Self::with_proxy_faults).
 ///
 /// ```
@@ -142,7 +142,7 @@ impl Environment {
     /// | `crash` | `disk.power-loss`, `kill`, `terminate`, `redis-readonly` |
     /// | `partition` | `dns-failure`, `forget-connection`, `outage*` |
     /// | `delay` | `dns-delay`, `replica-lag` |
-    /// | `late` | `race` |
+    /// | `late` | `race`, `hold-request` |
     /// | `disk.fail` | `disk.fail-sync`, `disk.fail-metadata` |
     /// | `disk.slow` | `disk.latency` |
     /// | `lose-request` | `http-error-before`, `sql-*`, `redis-*`, `outage*` |
@@ -352,7 +352,13 @@ impl Environment {
 
     /// Whether this kind of proxy fault is allowed on any host.
     pub fn has_proxy_fault(&self, kind: ProxyFaultKind) -> bool {
-        let is_excluded = |promise: &Promise| matches!(promise, Promise::Without(kinds) if excludes_proxy(kinds, kind) || excludes_failover(kinds, kind));
+        let is_excluded = |promise: &Promise| match promise {
+            Promise::Only(_) => !self.proxies.enabled.contains(kind.name()),
+            Promise::Without(kinds) => {
+                excludes_proxy(kinds, kind) || excludes_failover(kinds, kind)
+            }
+            _ => false,
+        };
         self.proxies.has(kind) && !self.promises.iter().any(is_excluded)
     }
 
@@ -406,9 +412,9 @@ impl Environment {
     }
 
     fn admits_proxy(&self, fault: &ProxyFault) -> Result<(), String> {
-        let is_enabled = self.proxies.enabled.contains(fault.kind.name());
+        let is_listed = self.proxies.enabled.contains(fault.kind.name());
         let violated = self.promises.iter().find(|promise| match promise {
-            Promise::Only(_) => !is_enabled,
+            Promise::Only(_) => !is_listed,
             Promise::Without(kinds) => {
                 excludes_proxy(kinds, fault.kind) || excludes_failover(kinds, fault.kind)
             }
@@ -427,7 +433,7 @@ impl Environment {
         let violated = violated.map(|promise| self.describe(promise));
         match violated.or_else(|| self.proxies.violated_by(fault)) {
             Some(assumption) => Err(assumption),
-            None if is_enabled => Ok(()),
+            None if self.proxies.is_enabled(fault.kind) => Ok(()),
             None => Err(format!(
                 "{} is not enabled; see `Environment::with_proxy_faults`",
                 fault.kind.name()

@@ -159,6 +159,21 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The hosts whose accepted writes are the result of the system's work. See [`Closure::destination`].
+    fn destinations(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Whether a sweep starts with the core faults of decoded requests. See [`Closure::without_core_faults`].
+    fn has_core_faults(&self) -> bool {
+        true
+    }
+
+    /// Whether runs without programs also look for late retries. See [`Closure::look_ahead`].
+    fn looks_ahead(&self) -> bool {
+        false
+    }
+
     /// The failures that reports list, but that do not fail a run.
     fn known_failures(&self) -> Vec<KnownFailure> {
         Vec::new()

@@ -62,10 +62,15 @@ impl ProxyModel {
         self.single_senders.contains(host).then(|| format!("{host} delivers each webhook once"))
     }
 
+    /// Whether this kind needs no `with_proxy_faults`, or has had it. A late write is what holdover exists for.
+    pub(super) fn is_enabled(&self, kind: ProxyFaultKind) -> bool {
+        matches!(kind, ProxyFaultKind::HoldRequest(_)) || self.enabled.contains(kind.name())
+    }
+
     /// Whether this kind is allowed on any host.
     pub(super) fn has(&self, kind: ProxyFaultKind) -> bool {
         let mut general = self.exclusions.iter().filter(|exclusion| exclusion.host.is_none());
-        self.enabled.contains(kind.name()) && !general.any(|exclusion| exclusion.covers(kind))
+        self.is_enabled(kind) && !general.any(|exclusion| exclusion.covers(kind))
     }
 
     /// Returns the assumption that a fault violates, other than not being enabled.

@@ -380,7 +380,7 @@ fn is_delay(fault: &Fault) -> bool {
             | Fault::Delay { .. }
             | Fault::SlowLink { .. }
             | Fault::ReorderDatagrams { .. }
-    )
+    ) || fault.request_hold_us().is_some()
 }
 
 fn is_text(data: &[u8]) -> bool {

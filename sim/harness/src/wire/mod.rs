@@ -32,7 +32,7 @@ pub(crate) use call::{Call, ConnectionId};
 pub(crate) use exchange::{Exchange, TlsRecord};
 pub(crate) use lookup::{KnownSites, Miss};
 pub use role::role_of;
-pub(crate) use role::{ROW_READER, site_role};
+pub(crate) use role::{ROW_READER, is_named, site_role};
 pub(crate) use site::Site;
 pub(crate) use words::{When, WrittenFault, WrittenSite};
 

@@ -19,5 +19,10 @@ pub(crate) fn site_role(host: &str) -> &str {
     if role.is_empty() { host } else { role }
 }
 
+/// Whether a user's name for some hosts, such as `store-1` or `store`, includes this one.
+pub(crate) fn is_named(host: &str, name: &str) -> bool {
+    host == name || role_of(host) == name
+}
+
 /// The start of the names of the hosts that read databases. Their traffic has the rows, so it is never captured.
 pub(crate) const ROW_READER: &str = "rule-command-rows-";

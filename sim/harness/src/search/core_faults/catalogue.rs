@@ -10,9 +10,11 @@ use super::site::{Occurrence, Position};
 use crate::fault::{
     ExecutionUnit, Fault, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind, Trigger,
 };
+use crate::plan::edit::freeze_at_once;
 use crate::plan::role_of;
 use crate::search::census::{Moment, TimedMoment};
 use crate::search::sites::OUTSIDE_WORKLOAD;
+use crate::search::takeover::Hold;
 use crate::search::targets::Targets;
 use crate::search::ways::{Ways, freeze};
 use crate::system::{Depth, Environment};
@@ -29,9 +31,11 @@ pub(in crate::search) enum CoreFault {
     /// Later events or requests overtake the webhook.
     LateWebhook(usize),
     LongPause,
-    /// A long pause at the response that precedes an effect. The effect's timeout has not started yet,
+    /// A long pause at the response or event that precedes an effect. The effect's timeout has not started yet,
     /// so it cannot cancel the request.
     PauseAfterCheck,
+    /// A long pause at a write, which lands although the sender's timeout expires meanwhile.
+    StalledWrite,
     /// The host resumes once a replica has its job, and is about to make the same write.
     TakeoverBeforeWrite,
     /// Likewise, once that write has landed.
@@ -104,6 +108,7 @@ impl CoreFault {
             Part::Effect => &[
                 Self::LongPause,
                 Self::PauseAfterCheck,
+                Self::StalledWrite,
                 Self::LoseResponse,
                 Self::ErrorAfter(500),
                 Self::KillAfter,
@@ -131,6 +136,7 @@ impl CoreFault {
             Self::SavedError => "saved error",
             Self::LongPause => "long pause",
             Self::PauseAfterCheck => "pause after the check",
+            Self::StalledWrite => "stalled write",
             Self::TakeoverBeforeWrite | Self::TakeoverAfterWrite => "takeover",
             Self::ShortPause => "short pause",
             Self::ErrorAfter(_) => "error after the work",
@@ -232,7 +238,9 @@ impl Cells<'_> {
     fn add_each(&mut self, kind: CoreFault, rank: usize, faults: Vec<(&TimedMoment, Fault)>) {
         let at_us = faults.iter().map(|(moment, _)| moment.at_us).max();
         let fit = |(moment, fault): (&TimedMoment, _)| {
-            self.environment.fit(PlannedFault { trigger: moment.trigger(), fault })
+            let mut planned = PlannedFault { trigger: moment.trigger(), fault };
+            freeze_at_once(&mut planned);
+            self.environment.fit(planned)
         };
         if let Some((faults, at_us)) =
             faults.into_iter().map(fit).collect::<Option<Vec<_>>>().zip(at_us)
@@ -243,7 +251,8 @@ impl Cells<'_> {
             // Once an effect is recorded, a second delivery of its job is usually harmless. Unless its
             // order matters, a pause at the effect usually shows all that one after the check does.
             let is_minor = part == Part::Acknowledgement
-                || (kind == CoreFault::PauseAfterCheck && !is_superseded);
+                || (matches!(kind, CoreFault::PauseAfterCheck | CoreFault::StalledWrite)
+                    && !is_superseded);
             let rank =
                 if leads { HOP_RANKS * hops + usize::from(is_minor) } else { self.rank + rank };
             // No other host takes over the work of the only client.
@@ -345,7 +354,7 @@ impl Catalogue {
         self.races(cells, occurrence, to);
 
         let late = |extra_us| Fault::Late { from: from.into(), to: to.into(), extra_us };
-        cells.add(CoreFault::LongDelay, effect + 3, request, late(self.pauses.long_us));
+        self.late_arrivals(cells, to, effect + 3);
         cells.add(CoreFault::KillBefore, effect + 3, request, kill(from));
         if let Some(write) = &occurrence.early_write {
             let faults = vec![(request, late(self.pauses.long_us)), (&write.landed, kill(from))];
@@ -393,6 +402,35 @@ impl Catalogue {
                 proxy(ProxyFaultKind::of_request(*fault)),
             );
         }
+    }
+
+    /// Faults after which a request arrives later than every timeout.
+    fn late_arrivals(&self, cells: &mut Cells<'_>, to: &str, rank: usize) {
+        let occurrence = cells.occurrence;
+        let request = &occurrence.site.timed();
+        let fault = |hold: Hold| hold.fault(request.host(), to, self.pauses.long_us);
+        let held = PlannedFault { trigger: request.trigger(), fault: fault(Hold::Proxy) };
+        if !occurrence.is_cancellable || self.environment.fit(held).is_none() {
+            return cells.add(CoreFault::LongDelay, rank, request, fault(Hold::Request));
+        }
+        cells.add(CoreFault::LongDelay, rank, request, fault(Hold::Proxy));
+        if self.has_rival(occurrence) {
+            let faults = vec![fault(Hold::Host), fault(Hold::Proxy)];
+            cells.add_together(CoreFault::StalledWrite, rank, request, faults);
+        }
+    }
+
+    /// Whether another host may take over the work of a write's sender: a server's replica, or any other user of a
+    /// destination.
+    pub(super) fn has_rival(&self, write: &Occurrence<'_>) -> bool {
+        let hosts = write.site.moment.hosts();
+        let has_replica = self.replicas(hosts[0]).count() > 1;
+        if write.is_to_destination {
+            let mut links = self.targets.conversations.iter();
+            return has_replica
+                || links.any(|(client, server)| client != hosts[0] && server == hosts[1]);
+        }
+        has_replica && !write.census.clients.contains(hosts[0])
     }
 
     /// Short pauses before a request, during which another host may change what the sender has read.

@@ -1,5 +1,5 @@
 //! Core faults: the few single faults that any production request meets, at every site of a system
-//! with programs.
+//! with programs or decoded traffic.
 //!
 //! The list is finite, so a verdict can say how much of it was tried. Rainmaker fails each HTTP call in
 //! a few fixed ways too (Chen et al., NSDI 2023).
@@ -34,7 +34,7 @@ use crate::fault::PlannedFault;
 use crate::plan::{DAY_US, Plan};
 use crate::system::webhooks::WebhookSources;
 use crate::system::{AnySystem, Depth, Environment};
-use crate::wire::{Names, site_role};
+use crate::wire::{Names, is_named, site_role};
 use catalogue::{Catalogue, Cell, CoreFault, Place};
 use listing::ListedSite;
 use rehearsal::Rehearser;
@@ -80,6 +80,8 @@ pub(super) struct CoreFaults {
     pub(super) uninterrupted: u64,
     /// The number of first core faults that are each followed by another cell.
     pub(super) alternating: u64,
+    /// The system's destinations that accept no write in any scenario.
+    pub(super) unwritten_destinations: Vec<String>,
     /// The faults that repeat a listed one in every scenario.
     pub(super) equivalent: BTreeSet<(SiteKey, CoreFault)>,
 }
@@ -97,7 +99,8 @@ impl CoreFaults {
         scenarios: &[(Plan, &Census)],
         rehearser: &Rehearser,
     ) -> Self {
-        let mut core = Self::default();
+        let destinations = system.destinations();
+        let mut core = Self { unwritten_destinations: destinations.clone(), ..Self::default() };
         let mut options = BTreeMap::<(SiteKey, CoreFault), Vec<_>>::new();
         let mut places = Places::new();
         let clients: Vec<_> = scenarios.iter().flat_map(|(_, one)| one.clients.clone()).collect();
@@ -112,6 +115,11 @@ impl CoreFaults {
             let mut counts = BTreeMap::new();
             let mut all: Vec<_> = site::occurrences(census).collect();
             site::find_webhooks(&mut all, &webhook_sources);
+            depth::destinations::find(&mut all, &destinations);
+            for write in all.iter().filter(|one| one.is_to_destination) {
+                core.unwritten_destinations.retain(|name| !is_named(timing::link(write).1, name));
+            }
+            site::find_cancellable(&mut all, &system.stand_ins());
             depth::assign(&mut all, census, &system.databases(&plan.work), &|| {
                 system.rules(&plan.work).unwrap_or_default()
             });
@@ -310,15 +318,14 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
 pub(crate) fn with_faults(plan: &Plan, faults: &[PlannedFault], at_us: u64) -> Plan {
     /// The time for which a fault without a duration stays armed.
     const MARGIN_US: u64 = 1_000_000;
-    let mut faults = faults.to_vec();
-    let held_us = faults.iter_mut().filter_map(|one| hold::held_us(&mut one.fault).copied()).max();
+    let held_us = faults.iter().filter_map(|one| hold::held_us(&one.fault)).max();
     let held_us =
         held_us.max(faults.iter().filter_map(|one| one.fault.as_proxy()?.kind.held_us()).max());
     let outages_us = faults.iter().filter_map(|one| Some(one.fault.as_outage()?.for_us));
     let held_us = held_us.max(outages_us.max());
     let ends_us = (at_us + held_us.unwrap_or(0) + MARGIN_US).next_multiple_of(MARGIN_US);
     let mut plan = Plan { heal_at_us: plan.heal_at_us.max(ends_us.min(DAY_US)), ..plan.clone() };
-    plan.faults.extend(faults);
+    plan.faults.extend_from_slice(faults);
     plan
 }
 

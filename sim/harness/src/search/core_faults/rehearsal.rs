@@ -13,7 +13,7 @@ use super::with_faults;
 use crate::fault::PlannedFault;
 use crate::plan::Plan;
 use crate::search::census;
-use crate::search::takeover::{Hold, Takeover};
+use crate::search::takeover::{Hold, Takeover, outlast_timeout};
 use crate::system::{AnySystem, Depth};
 
 /// Each site takes a run before the sweep starts.
@@ -102,10 +102,16 @@ impl Rehearser {
         ];
         let cells = moments.into_iter().filter_map(|(kind, moment)| {
             let moment = moment?;
+            // Only this window shows a destination that learns of a new epoch from its first write.
+            let is_first = effect.is_to_destination && kind == CoreFault::TakeoverBeforeWrite;
+            let mut faults = takeover.released_at(moment.trigger(), moment.at_us, environment)?;
+            if effect.is_cancellable {
+                outlast_timeout(&mut faults, environment);
+            }
             Some(Cell {
                 kind,
-                rank: RANK,
-                faults: takeover.released_at(moment.trigger(), moment.at_us, environment)?,
+                rank: if is_first { 0 } else { RANK },
+                faults,
                 at_us: moment.at_us,
                 depth: Depth::Effects,
                 leads: true,
@@ -116,21 +122,21 @@ impl Rehearser {
     }
 }
 
-/// Whether it is the effect of a server that has a replica, and no transaction locks that replica out.
+/// Whether it is the effect of a host that has a rival, and no transaction locks that rival out.
 fn may_be_taken_over(occurrence: &Occurrence<'_>, catalogue: &Catalogue) -> bool {
     let relation = &occurrence.relation;
-    let host = occurrence.site.moment.host();
     (relation.depth, relation.hops, relation.part) == (Depth::Effects, 0, Part::Effect)
         && occurrence.exchange.is_some_and(|exchange| !exchange.follows_write)
         && occurrence.writes()
         && !occurrence.is_push()
-        && !occurrence.is_in_handler
-        && !occurrence.census.clients.contains(host)
-        && catalogue.replicas(host).count() > 1
+        && (occurrence.is_to_destination || !occurrence.is_in_handler)
+        && catalogue.has_rival(occurrence)
 }
 
 fn is_alike(one: &Occurrence<'_>, effect: &Occurrence<'_>) -> bool {
-    one.key == effect.key && !one.is_idle()
+    // The writers of a destination need not be numbered replicas.
+    let is_same_write = effect.is_to_destination && one.key.is_same_request(&effect.key);
+    (one.key == effect.key || is_same_write) && !one.is_idle()
 }
 
 fn request_words(occurrence: &Occurrence<'_>) -> BTreeSet<Vec<u8>> {

@@ -1,4 +1,4 @@
-//! Further fault-free runs of a system with programs, so that core faults meet several schedules.
+//! Further fault-free runs, so that core faults meet several schedules.
 
 use std::time::Duration;
 

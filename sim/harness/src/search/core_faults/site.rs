@@ -1,4 +1,4 @@
-//! The distinct sites of a run with programs, each with its most promising occurrence.
+//! The distinct sites of a run, each with its most promising occurrence.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +9,7 @@ use holdover_standin::WebhookStyle;
 use super::relation::{EarlyWrite, Part, Relation};
 use crate::search::census::{Census, Likeness, Moment, TimedMoment};
 use crate::search::sites::{self, RankedMoment};
+use crate::stand_in::StandIn;
 use crate::system::Depth;
 use crate::system::webhooks::WebhookSources;
 use crate::wire::listed::{self, COMMITS_MAX, EVENT, POSITION_MAX};
@@ -48,6 +49,11 @@ impl SiteKey {
             Step::Request(request, _) => Some(request),
             Step::Setup | Step::Undecoded { .. } | Step::Sync(_) | Step::Named(_) => None,
         }
+    }
+
+    /// Whether both differ at most in their sender.
+    pub(super) fn is_same_request(&self, other: &Self) -> bool {
+        self.peer == other.peer && self.step == other.step
     }
 
     pub(super) fn is_undecoded(&self) -> bool {
@@ -93,7 +99,7 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) may_block: bool,
     pub(super) relation: Relation,
     pub(super) early_write: Option<EarlyWrite>,
-    /// For an effect, the last response that its sender received before it.
+    /// For an effect, the last response or event of its sender before it.
     pub(super) checked: Option<TimedMoment>,
     /// The packets of the response that precede the request's effect, such as a session ticket.
     pub(super) interim_packets: usize,
@@ -103,6 +109,10 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) overtaken_us: Option<u64>,
     /// Whether its host was handling a request, rather than a job.
     pub(super) is_in_handler: bool,
+    /// Whether it is a write that one of the system's destinations accepts.
+    pub(super) is_to_destination: bool,
+    /// Whether it is a write that its server may drop once its sender has given up.
+    pub(super) is_cancellable: bool,
     /// Its provider's style, if it is a webhook.
     pub(super) webhook: Option<WebhookStyle>,
 }
@@ -149,6 +159,8 @@ impl<'a> Occurrence<'a> {
             series: None,
             overtaken_us: None,
             is_in_handler: false,
+            is_to_destination: false,
+            is_cancellable: false,
             webhook: None,
         })
     }
@@ -284,6 +296,15 @@ pub(super) fn find_webhooks(all: &mut [Occurrence<'_>], sources: &WebhookSources
         let is_client = request.census.clients.contains(sender);
         request.webhook =
             exchange.data.first().and_then(|data| sources.style(sender, is_client, data));
+    }
+}
+
+/// Sets [`Occurrence::is_cancellable`]. Stores and stand-ins carry out every request that they receive.
+pub(super) fn find_cancellable(all: &mut [Occurrence<'_>], stand_ins: &[StandIn]) {
+    for write in all.iter_mut().filter(|one| one.writes() && !one.is_push()) {
+        let hosts = write.site.moment.hosts();
+        write.is_cancellable = write.exchange.is_some_and(|exchange| exchange.store.is_none())
+            && stand_ins.iter().all(|stand_in| !hosts.contains(&stand_in.name()));
     }
 }
 

@@ -51,22 +51,24 @@ pub(super) struct Parent<'a> {
 impl Parent<'_> {
     /// The follow-ups of a long hold: its releases, and restarts during it.
     pub(super) fn of_hold(&self) -> Vec<FollowUp> {
-        let Some(mut first) = self.plan.faults.first().cloned() else { return Vec::new() };
-        let for_us = hold::held_us(&mut first.fault).copied();
+        let Some(first) = self.plan.faults.first() else { return Vec::new() };
+        let for_us = hold::held_us(&first.fault);
         let for_us = for_us.filter(|us| *us >= self.catalogue.pauses.long_us);
         let is_restart =
             |fault: &Fault| matches!(fault, Fault::Kill { .. } | Fault::Terminate { .. });
+        let others =
+            || self.plan.faults[1..].iter().filter(|other| !hold::is_part_of(first, other));
         let Some(reactions) = for_us
-            .filter(|_| self.plan.faults[1..].iter().all(|other| is_restart(&other.fault)))
+            .filter(|_| others().all(|other| is_restart(&other.fault)))
             .and_then(|for_us| Reactions::of(self.census, for_us, self.baseline))
         else {
             return Vec::new();
         };
         let has_takeover = reactions.has_takeover() || self.repeats_held_write(&first.trigger);
         let after = |places: u64| self.run + places * SPACING_RUNS;
-        let (first_rank, spacing) = match (has_takeover, self.plan.faults.len()) {
+        let (first_rank, spacing) = match (has_takeover, others().count()) {
             (false, _) => (after(WITHOUT_TAKEOVER), SPACING_RUNS),
-            (true, 1) => (after(0), SPACING_RUNS),
+            (true, 0) => (after(0), SPACING_RUNS),
             // A takeover that needed a restart has already waited for one follow-up.
             (true, _) => (self.run / 2, SPACING_RUNS / 4),
         };

@@ -115,7 +115,7 @@ struct Maker<'a> {
 impl Maker<'_> {
     /// The survey, if the system has programs.
     fn programs(&self) -> Option<&Survey> {
-        self.survey.filter(|survey| survey.policy().has_core_faults)
+        self.survey.filter(|survey| survey.policy().centres_on_core_faults)
     }
 
     /// The moments of a run, each with its most specific trigger.

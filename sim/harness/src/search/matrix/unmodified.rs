@@ -23,7 +23,7 @@ pub(super) fn faults(
     census: &Census,
 ) -> Vec<(usize, Fault)> {
     let mut faults = if site.is_step() { holds(survey, site) } else { Vec::new() };
-    if survey.policy().has_core_faults {
+    if survey.policy().centres_on_core_faults {
         faults.extend(interruptions(survey, site));
         faults.extend(of_proxy(site, census));
     } else {

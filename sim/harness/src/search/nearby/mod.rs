@@ -105,11 +105,11 @@ impl Neighbourhood<'_> {
     /// If the plan is a single [hold], the durations that end it between the other hosts' reactions.
     fn releases_us(&self, plan: &Plan, baseline: &Census) -> Option<Vec<u64>> {
         let nearby = Nearby::new(plan.clone(), String::new());
-        let mut long = Timing::LONGEST.apply(&nearby, &self.system.environment())?.plan;
-        let for_us = *hold::duration_us(&mut long)?;
+        let long = Timing::LONGEST.apply(&nearby, &self.system.environment())?.plan;
+        let for_us = hold::duration_us(&long)?;
         let census = self.census(&long, &Capture::default())?;
         let releases = Reactions::of(&census, for_us, baseline)?.releases(&long);
-        releases.into_iter().map(|mut plan| hold::duration_us(&mut plan).copied()).collect()
+        releases.iter().map(hold::duration_us).collect()
     }
 }
 

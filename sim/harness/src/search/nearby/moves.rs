@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Nearby, interleave};
 use crate::fault::{PlannedFault, Trigger};
-use crate::plan::edit::rename_hosts;
+use crate::plan::edit::{freeze_at_once, rename_hosts};
 use crate::plan::{Plan, role_of};
 use crate::search::census::{Census, Moment};
 use crate::search::sites;
@@ -95,7 +95,7 @@ struct Saved<'a> {
 impl Saved<'_> {
     /// Whether a moment is of the trigger's kind, on hosts of the same roles.
     fn can_move_to(&self, moment: &Moment) -> bool {
-        let (saved, other) = (&self.planned.trigger, moment.trigger());
+        let (saved, other) = (&self.planned.trigger.without_blocking(), moment.trigger());
         let is_alike = match (saved, &other) {
             (Trigger::After { at_us: None }, _) => return false,
             (Trigger::At { .. } | Trigger::After { .. }, _) => {
@@ -120,7 +120,7 @@ impl Saved<'_> {
     /// Whether a moment to which the fault can move is an occurrence of its site. A time or a packet
     /// number names no site, so any moment will do.
     fn is_at_site(&self, moment: &Moment) -> bool {
-        match (self.site, &self.planned.trigger, moment.trigger()) {
+        match (self.site, &self.planned.trigger.without_blocking(), moment.trigger()) {
             (Some((site, _)), _, other) => {
                 self.anchors.site(&other).is_some_and(|sent| site.has_label_of(sent))
             }
@@ -165,7 +165,9 @@ impl Saved<'_> {
                 swap_hosts(&mut moved, saved, host);
             }
         }
-        PlannedFault { trigger: self.anchors.anchor(&trigger), ..moved }
+        moved.trigger = self.anchors.anchor(&trigger);
+        freeze_at_once(&mut moved);
+        moved
     }
 }
 

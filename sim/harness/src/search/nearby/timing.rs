@@ -62,7 +62,8 @@ impl Timing {
                 }
             }
             Self::Released { for_us } => {
-                let saved_us = std::mem::replace(hold::duration_us(&mut plan)?, for_us);
+                let saved_us = hold::duration_us(&plan)?;
+                plan = hold::released_after(&plan, for_us)?;
                 plan.heal_at_us += for_us.saturating_sub(saved_us);
                 changes.push(format!("a duration of {}", Microseconds(for_us)));
             }

@@ -3,12 +3,17 @@
 //! An effect is an event that a rule watches or, if no server prints one, a write that the clients
 //! cause. From each effect, the search follows the request that its host was handling, the job of the
 //! caller, and the queue from which that job came. A write to a compared table is an effect too.
+//!
+//! If a destination is known, by its name or from its receipts, its writes come first. The other receipts and writes
+//! only coordinate the workers.
 
 mod concurrent;
+pub(super) mod destinations;
 mod operations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_events::event::EventKind;
 use holdover_history::HostKind;
 use holdover_history::cause::{self, Job, Rhythm, Step, series};
 
@@ -49,6 +54,13 @@ pub(super) fn assign(
     for (one, step) in all.iter_mut().zip(&steps) {
         one.is_in_handler = step.parent.is_some();
     }
+    for (index, step) in steps.iter().enumerate() {
+        if let Some(write) = step.parent
+            && receipt_kind(&all[index]) == Some(EventKind::EffectCommitted)
+        {
+            all[write].is_to_destination = true;
+        }
+    }
     let mut marks = Marks {
         steps: &steps,
         all,
@@ -72,6 +84,11 @@ pub(super) fn assign(
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
     concurrent::assign(all, &steps);
+}
+
+/// The kind of a built-in event.
+fn receipt_kind(occurrence: &Occurrence<'_>) -> Option<EventKind> {
+    Some(occurrence.census.records.get(occurrence.site.moment)?.event.known()?.kind())
 }
 
 /// Tells the workload from start-up and housekeeping. A step of unknown cause counts as workload.
@@ -132,15 +149,29 @@ impl Marks<'_> {
         let mut events = printed.clone();
         events.retain(|index| record(index).is_some_and(|record| rules().watch(record)));
         let has_server_event = events.iter().any(|index| !self.is_client(*index));
+        let has_destination = all.iter().any(|one| one.is_to_destination);
+        for write in self.sample(|index| all[index].is_to_destination) {
+            self.is_superseded = destinations::is_overwritten(all, write);
+            let part = if all[write].is_uncommitted() { Part::Other } else { Part::Effect };
+            self.request(write, part, 0);
+        }
         if !has_server_event {
-            self.writes();
+            self.writes(usize::from(has_destination));
         }
         let superseded = self.superseded(rules);
         events.extend(superseded.iter().filter(|index| !printed.contains(index)));
         // The event of a `never` rule is absent, so the others are the only landmarks.
         for event in if events.is_empty() { printed } else { events } {
             self.is_superseded = superseded.contains(&event);
-            self.event(event, usize::from(has_server_event && self.is_client(event)));
+            let kind = receipt_kind(&all[event]);
+            let coordinates =
+                has_destination && kind.is_some_and(|kind| kind != EventKind::EffectCommitted);
+            let is_remote = coordinates || (has_server_event && self.is_client(event));
+            self.event(event, usize::from(is_remote));
+            // An epoch and an id must survive a restart of the host that has given them out.
+            if matches!(kind, Some(EventKind::LeaseGranted | EventKind::OperationClaimed)) {
+                self.mark(event, Part::Event, 0, 0);
+            }
         }
         self.is_superseded = false;
     }
@@ -214,7 +245,7 @@ impl Marks<'_> {
     }
 
     /// Takes the workload's writes for its effects.
-    fn writes(&mut self) {
+    fn writes(&mut self, hops: usize) {
         let steps = self.steps;
         let writes = self.sample(|index| self.is_workload_write(index));
         for index in writes {
@@ -222,19 +253,21 @@ impl Marks<'_> {
             let is_call = self.all[index]
                 .exchange
                 .is_some_and(|one| one.is_service_call || one.tls.is_some());
+            self.is_superseded =
+                !self.is_client(index) && destinations::is_overwritten(self.all, index);
             if is_call && !self.is_client(index) {
                 // No transaction can undo a call to another service.
-                self.request(index, Part::Effect, 0);
+                self.request(index, Part::Effect, hops);
                 continue;
             }
             let part = if self.all[index].is_uncommitted() { Part::Other } else { Part::Effect };
-            self.mark(index, part, 0, 0);
+            self.mark(index, part, hops, 0);
             let job = Job::around(steps, index);
             let mut nearest = job.before.iter().take(NEAR_READS);
             if let Some(check) = nearest.find(|other| steps[**other].shares_target(step)) {
-                self.mark(*check, Part::Other, 0, 1);
+                self.mark(*check, Part::Other, hops, 1);
             }
-            self.read_before(&job, index, 0);
+            self.read_before(&job, index, hops);
         }
     }
 
@@ -403,8 +436,19 @@ impl Marks<'_> {
         job
     }
 
-    /// Notes the last response of the job before the effect was sent.
+    /// Notes the last response of the job before the effect was sent, or an event with which its sender announced it.
     fn check(&mut self, job: &Job, effect: usize) {
+        let write = &self.all[effect];
+        let is_of_sender =
+            |one: &&Occurrence<'_>| one.site.moment.host() == write.site.moment.host();
+        // A pause at a response lets the check's own timeout expire, after which many clients discard it.
+        if let Some(previous) = self.all[..effect].iter().rfind(is_of_sender)
+            && previous.site.is_event()
+            && write.is_to_destination
+        {
+            self.checks.insert(effect, previous.site.timed());
+            return;
+        }
         let is_answered = |index: &&usize| {
             let (step, effect) = (&self.steps[**index], &self.steps[effect]);
             // An undecoded request to the same host may be a part of the effect's.
