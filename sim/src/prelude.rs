@@ -16,13 +16,25 @@
 //! shop.rule(cheap).sweep().runs(10).assert_holds();
 //! ```
 
+// A name that another glob import also has is ambiguous, so common ones such as `Database`, `Event`,
+// `Program` and `Route` stay out.
+pub use crate::accept::Checklist;
 pub use crate::emit;
+pub use crate::events::design::guarantee::{FencedFrom, Guarantee};
 pub use crate::fault::FaultKind;
+#[cfg(feature = "reference")]
+pub use crate::model::design::Design;
+#[cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
+pub use crate::process::{Postgres, Redis};
 pub use crate::random::Seed;
 pub use crate::rule::{Invariants, Rule, Rules, holds};
 pub use crate::situation::Situation;
 pub use crate::sweep::Sweep;
-pub use crate::system::{Environment, System, system};
+pub use crate::system::{Closure, Environment, System, system};
 pub use crate::world::{HostOptions, Sight, World};
 pub use crate::{ensure, point, situation};
 pub use proptest::strategy::{Just, Strategy};
