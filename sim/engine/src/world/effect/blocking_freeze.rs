@@ -6,7 +6,7 @@
 
 use super::{Cause, Core, ScheduledEvent};
 use crate::fault::FOR_EVER_US;
-use crate::world::interposer;
+use crate::world::{context, interposer};
 
 impl Core {
     /// Advances the clocks of a host that has just been frozen, if the fault has a
@@ -26,5 +26,6 @@ impl Core {
         // An earlier heal must not resume a host whose clocks are ahead.
         self.hosts[host].slow_call_ends_ns = thaw_ns;
         self.block_process_until(host, thaw_ns);
+        context::invalidate_cached_uptime();
     }
 }
