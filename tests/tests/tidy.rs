@@ -342,9 +342,7 @@ fn every_select_is_biased() {
 
 #[test]
 fn every_file_has_a_module_comment() {
-    // That file is a copy of the example in docs/other-uses/rust.md.
-    for (file, text) in sources("").iter().filter(|(file, _)| file != "tests/user/tests/leases.rs")
-    {
+    for (file, text) in sources("") {
         assert!(text.starts_with("//! "), "{file} does not begin with its purpose");
     }
 }

@@ -103,5 +103,25 @@ fn the_readme_and_the_tutorial_quote_the_shop() {
     }
     let python = listings(&tutorial, "python");
     assert!(shop("worker.py").contains(python[0]) && shop("test_orders.py").contains(python[1]));
-    assert!(tutorial.contains(listings(&readme, "console")[0]));
+    assert!(tutorial.contains(listings(&readme, "console")[1]));
+}
+
+/// The tests of `examples/relay` check the rest of the page.
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_model_checker_prints_what_the_rust_guide_quotes() {
+    let session = listings(&read("docs/start/rust-service.md"), "console").concat();
+    let steps: Vec<_> =
+        session.split("$ ").filter_map(|step| step.strip_prefix("holdover ")).collect();
+    assert_eq!(steps.len(), 2);
+    for step in steps {
+        let (command, quote) = step.split_once('\n').unwrap();
+        let arguments: Vec<_> = command.split(' ').collect();
+        let output = holdover(&Path::new(ROOT).join("examples/relay"), &arguments);
+        let printed = text(&output.stdout);
+        assert!(output.status.success(), "{command}: {printed}");
+        for part in quote.split("...") {
+            assert!(printed.contains(part.trim()), "{command}: no {part:?} in:\n{printed}");
+        }
+    }
 }

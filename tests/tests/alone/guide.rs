@@ -72,11 +72,3 @@ fn the_fixed_service_fails_when_it_may_crash() {
     let report = failure_report(fixed::crowd_with_crashes::every_seat_is_sold_once);
     assert!(report.contains("FAILED own-seat"), "{report}");
 }
-
-/// `.ci/user` runs that file.
-#[test]
-fn the_rust_page_quotes_its_example_verbatim() {
-    let page = read("docs/other-uses/rust.md");
-    let listing = page.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
-    assert_eq!(listing, read("tests/user/tests/leases.rs"));
-}

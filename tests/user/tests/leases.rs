@@ -1,3 +1,5 @@
+//! Two workers hold consecutive leases, and write to a store that does not check their epochs.
+
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::{io, sync::Arc, time::Duration};
 
