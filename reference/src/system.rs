@@ -77,7 +77,7 @@ impl System for Reference {
     }
 
     fn rules(&self, work: &Work) -> Rules {
-        let invariants = Invariants::claiming(work.design.guarantee);
+        let invariants = Invariants::claiming(work.design.guarantee).with_complete_receipts();
         let of_carrier = self.carrier.as_ref().map(|carrier| carrier.rules(&work.design));
         Rules::none()
             .with(invariants.with_requests(work.tasks.len()))

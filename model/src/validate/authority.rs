@@ -23,6 +23,8 @@ pub(super) struct State {
     before: Option<Tenure>,
     /// The cause of the last lease's end, while the same step's grant is still pending.
     handover: Option<LeaseEnd>,
+    /// The logged end of the last lease's term.
+    expires_at: Timestamp,
 }
 
 type Scenario = (Clock, Vec<Input<Authority>>);
@@ -33,19 +35,47 @@ pub(super) fn explain(
     known: Option<&State>,
     observed: &Event,
 ) -> Option<State> {
-    let event = &normalize(observed);
+    let mut event = normalize(observed);
+    if let Event::LeaseEnded { cause: LeaseEnd::Expired, lapsed_at, .. } = &mut event
+        && search.allows_gap
+    {
+        // The field is optional in a log.
+        *lapsed_at = Some(Timestamp { unix_ns: 1 });
+    }
+    let event = &event;
     let resource = event.resource()?;
     if search.history.is_some() && known.is_some_and(|state| state.is_denied(search, event)) {
         return None;
     }
-    for tenure in starts(search, known, event) {
+    let mut starts = starts(search, known, event);
+    if let Some(state) = known
+        && search.allows_gap
+    {
+        if state.is_past(event) {
+            return explain(search, None, observed).map(|_| state.clone());
+        }
+        search.missing = state.catch_up(&mut starts, observed);
+    }
+    for tenure in starts {
         for (clock, inputs) in scenarios(search, resource, &tenure, observed) {
             let mut role = Authority::new();
             role.load(Record::Tenure(resource.clone(), tenure.clone()));
             if let Some(role) = search.try_inputs(role, clock, inputs, event) {
                 let handover = known.filter(|state| state.handover.is_some());
                 let before = handover.and_then(|state| state.before.clone()).unwrap_or(tenure);
-                return Some(State::after(search, before, role.tenure(resource), observed));
+                let expires_at = match observed {
+                    Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => {
+                        lease.expires_at
+                    }
+                    _ => known.map(|state| state.expires_at).unwrap_or_default(),
+                };
+                return Some(State::after(
+                    search,
+                    before,
+                    role.tenure(resource),
+                    expires_at,
+                    observed,
+                ));
             }
         }
     }
@@ -73,6 +103,7 @@ impl State {
         search: &mut Search<'_>,
         before: Tenure,
         mut tenure: Tenure,
+        expires_at: Timestamp,
         observed: &Event,
     ) -> Self {
         let mut handover = None;
@@ -94,7 +125,32 @@ impl State {
             }
             _ => {}
         }
-        Self { tenure, before: Some(before), handover }
+        Self { tenure, before: Some(before), handover, expires_at }
+    }
+
+    /// Whether the event is a late or repeated receipt. Handlers that run at once log in any order.
+    fn is_past(&self, event: &Event) -> bool {
+        matches!(event, Event::TakeoverComplete { holder, .. } | Event::LeaseEnded { holder, .. }
+            if holder.epoch <= self.tenure.last_epoch
+                && self.tenure.phase.current().is_none_or(|lease| lease.epoch > holder.epoch))
+    }
+
+    /// Advances `starts` by a step that was not logged. Returns the kind of its receipt, unless the
+    /// step is an expiry, which needs none.
+    fn catch_up(&self, starts: &mut Vec<Tenure>, observed: &Event) -> Option<EventKind> {
+        if let Event::LeaseGranted { granted_at, .. } = observed {
+            for tenure in starts {
+                tenure.phase = Phase::Free;
+            }
+            return (*granted_at < self.expires_at).then_some(EventKind::LeaseEnded);
+        }
+        let granted = presumed(&normalize(observed));
+        let is_new = granted.last_epoch > self.tenure.last_epoch;
+        let holder = |tenure: &Tenure| tenure.phase.current().map(Lease::holder);
+        if is_new || holder(&granted) == holder(&self.tenure) {
+            starts.push(granted);
+        }
+        is_new.then_some(EventKind::LeaseGranted)
     }
 
     /// Whether the event grants a lease to its current holder, in a design that refuses to.

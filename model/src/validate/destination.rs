@@ -3,7 +3,7 @@
 //! The events reveal the resource's version, its fence and the closed attempts. They do not reveal
 //! mutations that are admitted but not yet committed or aborted.
 
-use super::normalize::normalize;
+use super::normalize::{normalize, placeholder_receipt};
 use super::play::{Clock, Input};
 use super::search::{Pending, Search};
 use crate::design::destination::{ReceiptKept, RejectedWrite};
@@ -28,6 +28,8 @@ pub(super) struct ResourceState {
     fence: Option<Fence>,
     /// Earlier fences, oldest first.
     earlier: Vec<Fence>,
+    /// Whether a fence's receipt has named a worker. Only then does one without a worker mean a seal.
+    names_workers: bool,
 }
 
 /// The tracked state of an event's resource and operation.
@@ -74,7 +76,7 @@ pub(super) fn explain(
     trace: Option<&Trace>,
     observed: &Event,
 ) -> Option<(ResourceState, Option<Trace>)> {
-    let known = Known {
+    let mut known = Known {
         resource_state: resource_state.cloned().unwrap_or_default(),
         trace: trace.cloned(),
     };
@@ -87,6 +89,12 @@ pub(super) fn explain(
             ResourceState { version: Some(*version), ..known.resource_state },
             known.trace,
         ));
+    }
+    if search.allows_gap {
+        if known.is_repeated_fence(event) {
+            return Some((known.resource_state, known.trace));
+        }
+        search.missing = known.catch_up_with(event);
     }
     let cell = known.cell(search, event);
     search.is_presumed = known.resource_state.version.is_none();
@@ -105,7 +113,10 @@ pub(super) fn explain(
                         .push(Pending::Like(EventKind::EffectCommitted, resource.clone()));
                 }
                 let reached = role.cell(resource);
-                let trace = event.operation_id().and_then(|id| role.remembered(id).cloned());
+                let trace = match &known.trace {
+                    Some(kept) if search.allows_gap && kept.receipt.is_some() => Some(kept.clone()),
+                    _ => event.operation_id().and_then(|id| role.remembered(id).cloned()),
+                };
                 return Some((known.resource_state.after(search, observed, reached), trace));
             }
         }
@@ -132,6 +143,7 @@ impl ResourceState {
         let mut resource_state = self.clone();
         match event {
             Event::FenceAdvanced { admits, epoch, .. } => {
+                resource_state.names_workers |= admits.is_some();
                 let fence = Fence { epoch: *epoch, admits: admits.clone() };
                 if let Some(earlier) = resource_state.fence.replace(fence)
                     && !search.design.fence().drains()
@@ -153,6 +165,46 @@ impl ResourceState {
 }
 
 impl Known {
+    /// Whether a retry has logged the current fence again.
+    fn is_repeated_fence(&self, event: &Event) -> bool {
+        matches!((event, &self.resource_state.fence), (Event::FenceAdvanced { admits, epoch, .. }, Some(fence))
+            if fence.epoch == *epoch && fence.admits == *admits)
+    }
+
+    /// Advances by the unlogged steps that this event shows. Returns the kind of a missing receipt.
+    fn catch_up_with(&mut self, event: &Event) -> Option<EventKind> {
+        let receipt = match event {
+            Event::EffectCommitted { receipt, .. } => {
+                let holder = &receipt.holder;
+                return self.raise(Fence { epoch: holder.epoch, admits: Some(holder.clone()) });
+            }
+            Event::EffectRejected { holder, reason, version, .. } => {
+                let of_fence = self.raise(refusing(holder, *reason));
+                let outdated = self.resource_state.version.take_if(|known| *known < *version);
+                return outdated.map(|_| EventKind::EffectCommitted).or(of_fence);
+            }
+            Event::EffectReplayed { receipt, .. } => receipt.clone(),
+            Event::Reconciled { operation_id, committed: true, .. } => {
+                placeholder_receipt(operation_id.clone(), IntentHash::UNKNOWN)
+            }
+            _ => return None,
+        };
+        self.trace.get_or_insert_default().receipt.get_or_insert(receipt);
+        Some(EventKind::EffectCommitted)
+    }
+
+    /// Moves the fence forward to `needed`. Returns the kind of the receipt that this step lacks.
+    fn raise(&mut self, needed: Fence) -> Option<EventKind> {
+        let ResourceState { fence, names_workers, .. } = &mut self.resource_state;
+        let fence = fence.as_mut()?;
+        let is_behind = !fence.covers(needed.epoch, needed.admits.is_none());
+        let lacks_worker = !*names_workers && fence.admits.is_none() && fence.epoch == needed.epoch;
+        if is_behind || lacks_worker {
+            *fence = needed;
+        }
+        is_behind.then_some(EventKind::FenceAdvanced)
+    }
+
     /// The resource before this event. Unknown parts are inferred from the event.
     fn cell(&self, search: &Search<'_>, event: &Event) -> Cell {
         let design = search.design;
@@ -198,6 +250,10 @@ impl Known {
             };
         };
         let mut traces = vec![Some(trace.clone())];
+        if search.allows_gap && event.kind() == EventKind::EffectRejected {
+            // A destination may check its fence before it looks for a receipt.
+            traces.push(None);
+        }
         match design.identity().retention() {
             Retention::LongerThanRetries => {}
             Retention::ShorterThenNew => traces.push(None),

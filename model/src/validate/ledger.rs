@@ -10,7 +10,7 @@ use super::worker_outputs::Cause;
 use crate::design::fence::Completion;
 use crate::design::identity::{AllocatedBy, Claim, OnMismatch, Retention};
 use crate::design::recovery::{OnTimeout, StoredOutcome};
-use crate::event::{Event, OperationStatus};
+use crate::event::{Event, EventKind, OperationStatus};
 use crate::identity::{ApprovalId, AttemptId, OperationId, WorkerId};
 use crate::intent::{IntentHash, SealedIntent};
 use crate::receipt::Receipt;
@@ -73,6 +73,15 @@ impl State {
         };
         let intent = SealedIntent::known_by(intent_hash);
         Self { intent, status, attempt_id: AttemptId(1), approval: Approval::Unknown }
+    }
+
+    /// The state after the unlogged change that this event continues. No change undoes a commit or
+    /// a dispatch.
+    fn caught_up(&self, event: &Event) -> Option<Self> {
+        let Event::StatusChanged { from, .. } = event else { return None };
+        let is_ahead =
+            self.status != OperationStatus::Committed && *from != OperationStatus::Prepared;
+        is_ahead.then(|| Self { intent: self.intent.clone(), ..Self::presumed(event) })
     }
 
     /// Whether a worker could have reported this status for the latest attempt.
@@ -159,6 +168,17 @@ pub(super) fn explain(
 ) -> Option<Option<State>> {
     let event = &normalize(observed);
     if let Event::OperationClaimed { operation_id, intent_hash, .. } = event {
+        if let Some(state) = known.state
+            && search.allows_gap
+            && known.duplicate.is_none()
+            && [*intent_hash, IntentHash::UNKNOWN].contains(&state.intent_hash())
+        {
+            // A retry has logged the claim again, or for the first time.
+            return Some(Some(State {
+                intent: SealedIntent::known_by(*intent_hash),
+                ..state.clone()
+            }));
+        }
         return claimed(search, known, operation_id, *intent_hash, event).then(|| {
             let state = State::presumed(event);
             let is_remembered = known.state.is_none()
@@ -170,6 +190,11 @@ pub(super) fn explain(
     let operation_id = event.operation_id()?;
     let presumed;
     let state = match known.state {
+        Some(state) if search.allows_gap => {
+            search.missing = Some(EventKind::StatusChanged);
+            presumed = state.caught_up(event)?;
+            &presumed
+        }
         Some(state) => state,
         None if search.history.is_some() => return None,
         None => {

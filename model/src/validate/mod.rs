@@ -55,7 +55,7 @@ pub use wrong::WrongStep;
 
 use crate::design::Design;
 use crate::design::change::{Change, SettingValue};
-use crate::event::Event;
+use crate::event::{Event, EventKind};
 use crate::identity::AttemptId;
 
 /// An incremental validator of a log against a design.
@@ -65,13 +65,20 @@ pub struct Validation {
     memory: Memory,
     exercised: Option<Exercised>,
     unjudged: u64,
+    missing: BTreeSet<EventKind>,
 }
 
 impl Validation {
     /// Creates a validator for a production log. The log can start at any point and omit hosts or
     /// events. Events must be ordered within each host, but not between hosts.
     pub fn of_log(design: &Design) -> Self {
-        Self { model: Model::new(design), memory: Memory::new(false), exercised: None, unjudged: 0 }
+        Self {
+            model: Model::new(design),
+            memory: Memory::new(false),
+            exercised: None,
+            unjudged: 0,
+            missing: BTreeSet::new(),
+        }
     }
 
     /// Creates a validator for a complete, totally ordered run, as the simulator records it. This
@@ -110,9 +117,15 @@ impl Validation {
             return Ok(());
         }
         let mut search = Search::new(&self.model, self.memory.history(), self.exercised.as_mut());
-        let Some(update) = self.memory.explain(&mut search, host, event) else {
-            return Err((host, Box::new(search.unexplained)));
-        };
+        let mut update = self.memory.explain(&mut search, host, event);
+        let unexplained = std::mem::take(&mut search.unexplained);
+        if update.is_none() && search.history.is_none() {
+            search = Search::new(&self.model, None, None);
+            search.allows_gap = true;
+            update = self.memory.explain(&mut search, host, event);
+        }
+        let Some(update) = update else { return Err((host, Box::new(unexplained))) };
+        self.missing.extend(search.missing);
         let pending = std::mem::take(&mut search.pending);
         self.memory.apply(host, event, update, pending);
         Ok(())
@@ -127,6 +140,11 @@ impl Validation {
     /// Returns the number of events skipped because they have no attempt number.
     pub fn unjudged(&self) -> u64 {
         self.unjudged
+    }
+
+    /// Returns the kinds of which a receipt must be missing, for the design to allow the log.
+    pub fn missing(&self) -> impl Iterator<Item = EventKind> {
+        self.missing.iter().copied()
     }
 
     /// Returns the roles that emitted no events. They are not validated, and their absence does not

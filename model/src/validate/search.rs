@@ -55,6 +55,11 @@ pub(super) struct Search<'a> {
     pub(super) is_presumed: bool,
     /// The other events of the step that was found.
     pub(super) pending: Vec<Pending>,
+    /// Whether a receipt may be missing, late or repeated. The role's state may then be ahead of
+    /// the tracked one, but never behind it.
+    pub(super) allows_gap: bool,
+    /// The kind of receipt that the step needs to be missing.
+    pub(super) missing: Option<EventKind>,
 }
 
 impl<'a> Search<'a> {
@@ -75,6 +80,8 @@ impl<'a> Search<'a> {
             unexplained,
             is_presumed,
             pending,
+            allows_gap: false,
+            missing: None,
         }
     }
 

@@ -21,8 +21,8 @@ use crate::search::Shard;
 use crate::shrink::Effort;
 use crate::sweep::shard::{Identity, ShardFile, ShardState};
 use crate::sweep::{
-    ClassRecord, EndsAt, Execution, Results, Shown, Status, Sweep, UnshrunkPlans, from_environment,
-    replay_with,
+    ClassRecord, EndsAt, Example, Execution, Outcome, Results, Shown, Status, Sweep, UnshrunkPlans,
+    from_environment, replay_with,
 };
 
 /// The shrinking budget of a failing test.
@@ -35,6 +35,15 @@ fn shrink_effort(sweep: &Sweep) -> Effort {
     } else {
         SHRINKS_WITH
     }
+}
+
+/// The shrunk failures, whose plans name the current test.
+fn examples(outcome: &Outcome) -> Vec<Example> {
+    let mut examples = outcome.examples(Some(shrink_effort(&outcome.sweep)), &mut |_| ());
+    for example in &mut examples {
+        example.shown.saved.record_test(&test_command());
+    }
+    examples
 }
 
 fn summary(results: &Results) -> String {
@@ -145,8 +154,8 @@ impl Sweep {
         // A nondeterministic run cannot be shrunk.
         let mut failure = results.divergence_report().map(|report| report + "\n");
         if failure.is_none() {
-            let examples = outcome.examples(Some(shrink_effort(&sweep)), &mut |_| ());
-            // A test prints one failure and saves one of each finding and site. A merge reports every class.
+            let examples = examples(&outcome);
+            // A test prints and saves one failure of each finding and site. A merge reports every class.
             let mut findings = BTreeSet::new();
             for example in examples.iter().filter(|one| {
                 findings.insert((&one.class.finding, outcome.tally.offender(one.run)))
@@ -155,13 +164,9 @@ impl Sweep {
                 let saved = &example.shown.saved;
                 let (file, again) = instructions(saved, unshrunk.replace(example, &outcome));
                 let class = ClassRecord::new(&sweep, example, &file, true, shard.is_some());
-                failure.get_or_insert_with(|| {
-                    format!(
-                        "{}\n{}",
-                        results.class_report(&class, &again, Page::default()),
-                        sweep.write_timeline(&example.shown)
-                    )
-                });
+                let report = results.class_report(&class, &again, Page::default());
+                let timeline = sweep.write_timeline(&example.shown);
+                failure.get_or_insert_default().extend([&report, "\n", &timeline]);
                 results.classes.push(class);
             }
         }
@@ -226,9 +231,7 @@ impl Sweep {
         let summary = summary(&Results::of(&outcome));
         outcome.failures.retain(|failure| failure.finding.class() == rule);
         assert!(!outcome.failures.is_empty(), "no run breaks {}\n{summary}", one_line(rule));
-        if let Some(example) =
-            outcome.examples(Some(shrink_effort(&outcome.sweep)), &mut |_| ()).first()
-        {
+        if let Some(example) = examples(&outcome).first() {
             let saved = &example.shown.saved;
             let (_, again) = instructions(saved, saved.save(&plan_directory));
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
@@ -373,6 +376,12 @@ fn instructions(saved: &SavedPlan, file: Result<PathBuf, PlanError>) -> (PathBuf
 
 /// The shell command that replays a saved plan in the current test.
 fn replay_command(file: &Path) -> String {
+    let file = one_line(&shell_word(&file.to_string_lossy()));
+    format!("replay with: {REPLAY}={file} {}", test_command())
+}
+
+/// The shell command that runs the current test, and selects its current sweep for a replay.
+fn test_command() -> String {
     let mut arguments = vec!["cargo".to_owned(), "test".to_owned()];
     arguments.extend(cargo::test_arguments());
     if let Some(test) = test_name() {
@@ -381,12 +390,12 @@ fn replay_command(file: &Path) -> String {
             arguments.push("--include-ignored".into());
         }
     }
-    let mut words = vec![format!("{REPLAY}={}", shell_word(&file.to_string_lossy()))];
+    let mut words = Vec::new();
     if SWEEPS.get() > 1 {
         words.push(format!("{REPLAY_SWEEP}={}", SWEEPS.get()));
     }
     words.extend(arguments.iter().map(|argument| shell_word(argument)));
-    one_line(&format!("replay with: {}", words.join(" ")))
+    one_line(&words.join(" "))
 }
 
 /// The path of the current test, which libtest uses as the name of its thread.

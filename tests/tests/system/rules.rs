@@ -181,7 +181,7 @@ fn applies_twice() -> Closure {
 
 #[test]
 fn built_in_invariants_can_be_selected_for_any_system() {
-    let all = || Invariants::claiming(Guarantee::default());
+    let all = || Invariants::claiming(Guarantee::default()).with_complete_receipts();
     // The first violation is that the lease was never granted.
     assert_finds(applies_twice().rule(all), InvariantId::NoForgedEpoch.as_str(), "worker-A");
     let checking = |invariant| applies_twice().rule(move || all().only(&[invariant]));

@@ -26,6 +26,7 @@ mod effect;
 mod id;
 mod identity;
 mod ownership;
+mod partial;
 mod recovery;
 mod settling;
 mod state;
@@ -34,6 +35,8 @@ mod violation;
 use serde::{Deserialize, Serialize};
 
 pub use id::InvariantId;
+#[doc(hidden)]
+pub use partial::{Doubt, PartialMonitor};
 pub use violation::{Subject, Violation};
 
 use crate::design::guarantee::Guarantee;
@@ -94,7 +97,7 @@ impl Monitor {
     ///
     /// Returns a violation if a request or operation has not settled.
     pub fn finish(&self) -> Result<(), Box<Violation>> {
-        self.settling.finish()
+        self.settling.unsettled().next().map_or(Ok(()), |violation| Err(Box::new(violation)))
     }
 
     /// Returns whether every request has a response and every operation is settled.

@@ -57,27 +57,25 @@ impl Settling {
         self.requests.values().filter(|outcome| outcome.is_some()).count()
     }
 
-    pub(super) fn finish(&self) -> Result<(), Box<Violation>> {
+    /// The open operations, followed by the open requests.
+    pub(super) fn unsettled(&self) -> impl Iterator<Item = Violation> {
         let invariant = InvariantId::EveryOperationSettles;
-        for (operation_id, (intent_hash, status)) in &self.operations {
-            if !status.is_settled() {
-                let subject = Subject {
-                    operations: vec![operation_id.clone()],
-                    intents: vec![*intent_hash],
-                    ..Subject::default()
-                };
-                let explanation = format!("{operation_id} is still {}", status.as_str());
-                return Err(Box::new(Violation { invariant, explanation, subject }));
-            }
-        }
-        for (intent_hash, outcome) in &self.requests {
-            if outcome.is_none() {
-                let subject = Subject { intents: vec![*intent_hash], ..Subject::default() };
-                let explanation =
-                    format!("the request for the intent {intent_hash:?} was never answered");
-                return Err(Box::new(Violation { invariant, explanation, subject }));
-            }
-        }
-        Ok(())
+        let operations = self.operations.iter().filter(|(_, (_, status))| !status.is_settled());
+        let operations = operations.map(move |(operation_id, (intent_hash, status))| {
+            let subject = Subject {
+                operations: vec![operation_id.clone()],
+                intents: vec![*intent_hash],
+                ..Subject::default()
+            };
+            let explanation = format!("{operation_id} is still {}", status.as_str());
+            Violation { invariant, explanation, subject }
+        });
+        let requests = self.requests.iter().filter(|(_, outcome)| outcome.is_none());
+        operations.chain(requests.map(move |(intent_hash, _)| {
+            let subject = Subject { intents: vec![*intent_hash], ..Subject::default() };
+            let explanation =
+                format!("the request for the intent {intent_hash:?} was never answered");
+            Violation { invariant, explanation, subject }
+        }))
     }
 }

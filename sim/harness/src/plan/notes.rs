@@ -6,8 +6,10 @@
 /// A kind of note.
 #[derive(Clone, Copy)]
 pub(crate) enum Note {
-    /// The architecture on which programs or isolated hosts ran. It comes first, because released versions
-    /// read no note before an unknown one.
+    /// The command that runs the test which saved the plan. The newest kind of note comes first, because
+    /// released versions read no note before an unknown one.
+    Test,
+    /// The architecture on which programs or isolated hosts ran.
     Architecture,
     /// The hash of a program with which the plan was saved.
     Program,
@@ -20,7 +22,8 @@ pub(crate) enum Note {
 }
 
 impl Note {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
+        Self::Test,
         Self::Architecture,
         Self::Program,
         Self::NotInjected,
@@ -31,6 +34,7 @@ impl Note {
 
     pub(super) fn prefix(self) -> &'static str {
         match self {
+            Self::Test => "saved by: ",
             Self::Architecture => "architecture: ",
             Self::Program => "program: ",
             Self::NotInjected => "not injected: fault ",
@@ -49,6 +53,14 @@ impl Note {
     /// The notes of this kind in a comment.
     pub(crate) fn read(self, comment: &str) -> impl Iterator<Item = &str> {
         self.lines(comment).map(move |line| &line[self.prefix().len()..])
+    }
+
+    /// Adds a note before all others. It must be a single line.
+    pub(super) fn prepend(self, comment: &mut String, note: &str) {
+        let note = format!("{}{note}", self.prefix());
+        let mut lines: Vec<_> = comment.lines().collect();
+        lines.insert(description_lines(comment), &note);
+        *comment = lines.join("\n");
     }
 
     /// Replaces the notes of this kind. Each must be a single line.

@@ -197,6 +197,15 @@ impl SavedPlan {
         Note::Retimed.lines(&self.told).next().filter(|_| self.is_migrated())
     }
 
+    /// Returns the shell command that runs the test which saved this plan, if the file records it.
+    pub fn test_command(&self) -> Option<&str> {
+        Note::Test.read(&self.told).next()
+    }
+
+    pub(crate) fn record_test(&mut self, command: &str) {
+        Note::Test.prepend(&mut self.told, command);
+    }
+
     /// Returns whether the plan was read from a file of an older format.
     pub(crate) fn is_migrated(&self) -> bool {
         self.format < FORMAT

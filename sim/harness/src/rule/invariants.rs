@@ -2,9 +2,10 @@
 
 use holdover_events::design::guarantee::Guarantee;
 use holdover_events::event::{Event, EventKind};
-use holdover_events::invariant::{InvariantId, Monitor, Subject, Violation};
+use holdover_events::invariant::{Doubt, InvariantId, PartialMonitor, Subject, Violation};
 
-use super::{Absence, Broken, Demand, Judge};
+use super::subscription::missing_receipt;
+use super::{Absence, Broken, Circumstances, Demand, Judge};
 use crate::evidence::{EVIDENCE_IS_WHOLE, Unsaid};
 use crate::world::Record;
 
@@ -13,6 +14,9 @@ use crate::world::Record;
 /// An invariant that never receives its events cannot fail. The sweep's report lists it as not
 /// checked. The sweep fails if that applies to all invariants, or to any that
 /// [`only`](Self::only) selects.
+///
+/// A missing receipt is an unknown outcome. If a fault may have lost it, or the system never logs
+/// its kind, the run passes and the report names the receipt.
 ///
 /// ```
 /// use holdover::rule::{Invariants, Rules};
@@ -28,19 +32,35 @@ use crate::world::Record;
 /// ```
 #[derive(Clone, Debug)]
 pub struct Invariants {
-    monitor: Monitor,
+    monitor: PartialMonitor,
+    has_complete_receipts: bool,
     /// The selected invariants; `None` selects all.
     asked: Option<Vec<InvariantId>>,
     /// The expected number of requests, if known.
     requests: Option<usize>,
     seen: Vec<EventKind>,
+    /// The doubts that remained when the run ended.
+    excused: Vec<Doubt>,
 }
 
 impl Invariants {
     /// Checks the invariants that follow from the system's guarantees.
     pub fn claiming(guarantee: Guarantee) -> Self {
-        let monitor = Monitor::new(guarantee);
-        Self { monitor, asked: None, requests: None, seen: Vec::new() }
+        Self {
+            monitor: PartialMonitor::new(guarantee),
+            has_complete_receipts: false,
+            asked: None,
+            requests: None,
+            seen: Vec::new(),
+            excused: Vec::new(),
+        }
+    }
+
+    /// Declares that no receipt can be missing, as if each is part of its commit. An absent receipt
+    /// then proves that its step did not happen.
+    #[must_use]
+    pub fn with_complete_receipts(self) -> Self {
+        Self { has_complete_receipts: true, ..self }
     }
 
     /// Checks only these invariants.
@@ -70,28 +90,47 @@ impl Invariants {
         Some(format!("{kind} lacks `{field}`, which {invariant} requires ({source})"))
     }
 
-    fn judge(&mut self, event: &Event) -> Result<(), Broken> {
-        if self.asked.is_none() {
-            return self.monitor.observe(event).map_err(|violation| (*violation).into());
-        }
-        let broken = self.monitor.observe_each(event);
-        match broken.into_iter().find(|violation| self.is_asked(violation.invariant)) {
-            Some(violation) => Err(violation.into()),
-            None => Ok(()),
-        }
+    /// The doubts that remained when the run ended.
+    pub(super) fn excused(&self) -> impl Iterator<Item = &Doubt> {
+        self.excused.iter()
     }
 
-    /// The liveness violation at the end of a run, if any.
-    fn unsettled(&self) -> Option<Violation> {
-        if let Err(violation) = self.monitor.finish() {
-            return Some(*violation);
-        }
-        let (answered, requests) = (self.monitor.answered(), self.requests?);
+    fn judge(&mut self, sequence: u64, event: &Event) -> Result<(), Broken> {
+        let violations = if self.has_complete_receipts {
+            self.monitor.observe_complete(event)
+        } else {
+            self.monitor.observe(sequence, event)
+        };
+        self.first_asked(violations)
+    }
+
+    fn first_asked(&self, violations: Vec<Violation>) -> Result<(), Broken> {
+        let first = violations.into_iter().find(|violation| self.is_asked(violation.invariant));
+        first.map_or(Ok(()), |violation| Err(violation.into()))
+    }
+
+    /// The violation at the end of a run that has too few answers.
+    fn unanswered(&self) -> Option<Violation> {
+        let requests = self.requests?;
+        let answered = self.monitor.complete().answered();
         (answered < requests).then(|| Violation {
             invariant: InvariantId::EveryOperationSettles,
             explanation: format!("only {answered} of {requests} tasks were answered"),
             subject: Subject::default(),
         })
+    }
+}
+
+/// The kind of receipt against which an invariant checks its events, if it cannot do without.
+fn counterpart(invariant: InvariantId) -> Option<EventKind> {
+    match invariant {
+        InvariantId::NoForgedEpoch => Some(EventKind::LeaseGranted),
+        InvariantId::SingleHolder => Some(EventKind::LeaseEnded),
+        InvariantId::ReceiptBindsIntent => Some(EventKind::EffectCommitted),
+        InvariantId::ClaimBeforeDispatch => Some(EventKind::OperationClaimed),
+        InvariantId::ApprovalBound => Some(EventKind::ApprovalGranted),
+        InvariantId::EveryOperationSettles => Some(EventKind::StatusChanged),
+        _ => None,
     }
 }
 
@@ -114,17 +153,31 @@ impl Judge for Invariants {
                 subject: Box::default(),
             });
         }
-        self.judge(event)
+        self.judge(record.sequence, event)
     }
 
     fn ends(&mut self) -> Result<(), Broken> {
-        let unsettled = self.unsettled().filter(|violation| self.is_asked(violation.invariant));
-        unsettled.map_or(Ok(()), |violation| Err(violation.into()))
+        let mut violations = Vec::new();
+        self.excused.clear();
+        for doubt in self.monitor.doubts() {
+            if self.has_complete_receipts || !Circumstances::UNKNOWN.excuses(&doubt) {
+                violations.push(doubt.violation);
+            } else if self.is_asked(doubt.violation.invariant) {
+                self.excused.push(doubt);
+            }
+        }
+        violations.extend(self.unanswered());
+        self.first_asked(violations)
+    }
+
+    fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
+        let unexplained = self.excused.iter().find(|doubt| !circumstances.excuses(doubt));
+        unexplained.map_or(Ok(()), |doubt| Err(doubt.violation.clone().into()))
     }
 
     fn is_settled(&self) -> Option<bool> {
-        let is_answered = self.monitor.answered() == self.requests?;
-        Some(is_answered && self.monitor.is_settled())
+        let is_answered = self.monitor.complete().answered() == self.requests?;
+        Some(is_answered && self.monitor.complete().is_settled())
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
@@ -133,9 +186,19 @@ impl Judge for Invariants {
             let needed_kinds = invariant.speaks_of();
             let was_received = needed_kinds.iter().any(|kind| self.seen.contains(kind));
             let names: Vec<_> = needed_kinds.iter().map(|kind| kind.as_str()).collect();
-            (format!("{invariant}: {}", names.join(" or ")), was_received)
+            let mut entry = format!("{invariant}: {}", names.join(" or "));
+            if let Some(kind) = counterpart(*invariant)
+                && !self.has_complete_receipts
+            {
+                entry = format!("{entry} (with {kind})");
+            }
+            let is_in_doubt = self.excused().any(|doubt| doubt.violation.invariant == *invariant);
+            (entry, was_received && !is_in_doubt)
         };
-        asked.map(of_one).collect()
+        let missing = |doubt: &Doubt| {
+            (missing_receipt(doubt.violation.invariant.as_str(), doubt.missing), false)
+        };
+        asked.map(of_one).chain(self.excused().map(missing)).collect()
     }
 
     fn absence(&self) -> Absence {
@@ -209,8 +272,8 @@ mod tests {
             });
         });
         let shop = shop.settles_within(std::time::Duration::from_secs(1));
-        // The shop emits only some events, and never `IntentAnswered`.
-        let all = || Invariants::claiming(Guarantee::default());
+        // The request is never answered.
+        let all = || Invariants::claiming(Guarantee::default()).with_complete_receipts();
         let one = move || all().only(&[InvariantId::AtMostOneEffect]);
         assert!(shop.clone().rule(all).sweep().runs(1).first_failure().is_some());
         assert!(shop.rule(one).sweep().runs(1).first_failure().is_none());

@@ -24,7 +24,10 @@
 
 pub(crate) mod account;
 mod addendum;
+mod circumstances;
 pub(crate) mod clues;
+#[cfg(feature = "model")]
+mod conformance;
 mod evidence;
 mod fields;
 mod invariants;
@@ -43,6 +46,10 @@ use serde::de::DeserializeOwned;
 
 #[doc(hidden)]
 pub use account::with_remedies;
+#[doc(hidden)]
+pub use circumstances::Circumstances;
+#[cfg(feature = "model")]
+pub use conformance::Conformance;
 #[cfg(feature = "model")]
 pub(crate) use evidence::minimize;
 pub use fields::fields_of;
@@ -52,7 +59,7 @@ pub use invariants::Invariants;
 pub use known::KnownFailure;
 pub(crate) use subscription::is_subscription_of;
 #[doc(hidden)]
-pub use subscription::{Subscription, comparable_output};
+pub use subscription::{Subscription, comparable_output, missing_receipt, part_of};
 pub(crate) use term::Closest;
 #[doc(hidden)]
 pub use term::Term;
@@ -125,6 +132,11 @@ pub trait Judge {
 
     /// Checks the final state.
     fn ends(&mut self) -> Result<(), Broken> {
+        Ok(())
+    }
+
+    /// After [`ends`](Self::ends), checks that the run explains each receipt that is absent.
+    fn check_absences(&self, _circumstances: &Circumstances<'_>) -> Result<(), Broken> {
         Ok(())
     }
 
@@ -269,6 +281,10 @@ impl Rules {
 
     pub(crate) fn end(&mut self) -> Result<(), Broken> {
         self.0.iter_mut().try_for_each(|judge| judge.ends())
+    }
+
+    pub(crate) fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
+        self.0.iter().try_for_each(|judge| judge.check_absences(circumstances))
     }
 
     pub(crate) fn want_inspection(&self) -> bool {

@@ -1,5 +1,7 @@
 //! The entries of [`Judge::heard`](super::Judge::heard). Runs and shard results store them as text.
 
+use holdover_events::event::EventKind;
+
 /// Follows the rule's name.
 const SEPARATOR: &str = ": ";
 
@@ -35,6 +37,18 @@ impl<'a> Subscription<'a> {
 #[doc(hidden)]
 pub fn comparable_output(rule: &str) -> String {
     [rule, SEPARATOR, OUTPUT].concat()
+}
+
+/// The entry of a rule that could not judge a run, for lack of a receipt. It is never received.
+#[doc(hidden)]
+pub fn missing_receipt(rule: &str, kind: EventKind) -> String {
+    format!("{rule}{SEPARATOR}{kind} (in the runs that lack this receipt)")
+}
+
+/// The entry for one part of a rule. It does not decide whether the rule was checked.
+#[doc(hidden)]
+pub fn part_of(rule: &str, part: &str) -> String {
+    format!("{rule} ({part})")
 }
 
 /// Whether an entry belongs to a rule, whose name may itself contain the separator.

@@ -14,6 +14,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod absences;
 mod activity;
 pub(crate) mod behind;
 mod connection_advice;
@@ -599,6 +600,7 @@ impl Course {
         self.check_stand_ins(system, plan)?;
         self.inspect_state(has_jobs)?;
         self.runner.rules.borrow_mut().end().map_err(Finding::Broken)?;
+        self.check_absences(system, plan)?;
         self.run_final_programs(programs, settles_within)?;
         if let Purpose::Refer { collected, .. } = purpose {
             return self.collect_results(&commands, &mut collected.outputs);

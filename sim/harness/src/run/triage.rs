@@ -13,7 +13,8 @@ use super::missing_work::MissingWork;
 use super::offender::Offender;
 use crate::plan::Plan;
 use crate::rule::{
-    Absence, AddClient, Broken, Demand, Inspection, Judge, KnownFailure, ResultCommand, Rules, Term,
+    Absence, AddClient, Broken, Circumstances, Demand, Inspection, Judge, KnownFailure,
+    ResultCommand, Rules, Term,
 };
 use crate::system::AnySystem;
 use crate::wire::{Anchors, Call, Capture};
@@ -169,6 +170,10 @@ impl Judge for Lenient {
             let site = records.and_then(|records| self.triage.site_at_end(&broken.rule, records));
             if self.triage.accepts_at(&broken.rule, site.as_ref()) { Ok(()) } else { Err(broken) }
         })
+    }
+
+    fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
+        self.inner.check_absences(circumstances).or_else(|broken| self.sift(broken, None))
     }
 
     fn review(&mut self, world: &World) -> Result<(), Broken> {

@@ -84,6 +84,22 @@ impl Closure {
         self
     }
 
+    /// Checks that the receipts of each run [conform](crate::rule::Conformance) to a design file, so
+    /// that a model check of the file says something about the code.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the file cannot be [loaded](crate::rule::Conformance::load).
+    #[cfg(feature = "model")]
+    #[must_use]
+    #[track_caller]
+    pub fn conforms_to(self, design_file: impl AsRef<std::path::Path>) -> Self {
+        match crate::rule::Conformance::load(design_file) {
+            Ok(conformance) => self.rule(move || conformance.clone()),
+            Err(error) => panic!("conforms_to: {error}"),
+        }
+    }
+
     /// Runs each host in a process of its own, which is fresh after each restart.
     ///
     /// Statics, global initialization, thread pools, signals and `exit` then behave as in production,
