@@ -14,6 +14,7 @@
 //! # Ok::<(), holdover::plan::PlanError>(())
 //! ```
 
+mod absences;
 mod activity;
 pub(crate) mod behind;
 mod connection_advice;
@@ -422,7 +423,8 @@ impl Course {
         let observer = Rc::clone(&runner);
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
-        let policy = Policy::of(&world);
+        let mut policy = Policy::of(&world);
+        policy.looks_ahead |= system.looks_ahead();
         let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let stand_ins = StandIns::attach(system, &mut world);
         let databases = Databases::new(system.databases(&plan.work)).map(Rc::new);
@@ -599,6 +601,7 @@ impl Course {
         self.check_stand_ins(system, plan)?;
         self.inspect_state(has_jobs)?;
         self.runner.rules.borrow_mut().end().map_err(Finding::Broken)?;
+        self.check_absences(system, plan)?;
         self.run_final_programs(programs, settles_within)?;
         if let Purpose::Refer { collected, .. } = purpose {
             return self.collect_results(&commands, &mut collected.outputs);
