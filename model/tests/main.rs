@@ -7,6 +7,7 @@ mod examples;
 mod intent;
 mod invariants;
 mod line;
+mod partial;
 mod repair;
 mod role;
 mod sample;

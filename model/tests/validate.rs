@@ -1,8 +1,8 @@
 //! Validation of production logs, which start anywhere and can omit hosts and lines.
 
 use holdover_model::design::Design;
-use holdover_model::event::Event;
 use holdover_model::event::line::Fields;
+use holdover_model::event::{Event, EventKind};
 use holdover_model::validate::{Role, Validation, WrongStep};
 
 const INTENT: &str = "sha256:0101010101010101010101010101010101010101010101010101010101010101";
@@ -83,7 +83,7 @@ fn a_log_may_begin_anywhere_and_hosts_that_share_a_store_have_no_order() {
         &[("ledger-2", DONE), ("ledger-1", CLAIMED), ("ledger-1", DISPATCHED)],
     )
     .unwrap();
-    let backwards = [("ledger", CLAIMED), ("ledger", DONE)];
+    let backwards = [("ledger", CLAIMED), ("ledger", DONE), ("ledger", DISPATCHED)];
     assert!(validate(&Design::default(), &backwards).is_err(), "one host has an order");
 }
 
@@ -103,4 +103,66 @@ fn absent_roles_and_skipped_events_are_reported() {
         validate(&Design::default(), &[("a", GRANTED), ("w", without_attempt)]).unwrap();
     assert_eq!(validation.unjudged(), 1);
     assert_eq!(validation.unheard(), [Role::Destination, Role::Ledger, Role::Worker, Role::Agent]);
+}
+
+/// The receipts that a log of one host lacks, or `None` if the design does not allow the log.
+fn missing(design: &str, log: &str) -> Option<Vec<EventKind>> {
+    let mut validation = Validation::of_log(&with(design));
+    let is_refused = crate::partial::events(log).any(|event| validation.refuses("host", &event));
+    (!is_refused).then(|| validation.missing().collect())
+}
+
+#[test]
+fn a_worker_may_retake_its_expired_lease() {
+    let design = "authority.reacquire = 'refused'";
+    for first in ["lease-granted", "lease-granted; takeover-complete"] {
+        let again = |fields| missing(design, &format!("{first}; lease-granted {fields}"));
+        assert_eq!(again("epoch=2 granted_at_ns=11"), Some(vec![]));
+        assert_eq!(again("epoch=2 granted_at_ns=9"), Some(vec![EventKind::LeaseEnded]));
+        assert_eq!(again("epoch=1 granted_at_ns=11"), None);
+    }
+}
+
+#[test]
+fn a_lost_receipt_is_named() {
+    use EventKind::{EffectCommitted, FenceAdvanced, LeaseGranted, StatusChanged};
+    for (log, kind) in [
+        ("lease-granted; takeover-complete epoch=2", LeaseGranted),
+        ("operation-claimed; status-changed from=dispatched to=committed", StatusChanged),
+        ("fence-advanced; effect-committed epoch=2", FenceAdvanced),
+        ("fence-advanced; effect-rejected", FenceAdvanced),
+        ("effect-rejected; effect-rejected attempt_id=2 version=1", EffectCommitted),
+        ("effect-rejected; reconciled attempt_id=2 committed=true", EffectCommitted),
+    ] {
+        assert_eq!(missing("", log), Some(vec![kind]), "{log}");
+    }
+}
+
+#[test]
+fn late_and_repeated_receipts_conform() {
+    for log in [
+        "lease-granted; lease-granted worker=B epoch=2; takeover-complete; lease-ended",
+        "lease-granted; takeover-complete; takeover-complete; lease-ended cause=expired",
+        "operation-claimed; operation-claimed",
+        "fence-advanced; fence-advanced",
+        "fence-advanced worker=; effect-committed",
+        "effect-committed; fence-advanced epoch=2; effect-rejected attempt_id=2 version=1",
+    ] {
+        assert_eq!(missing("", log), Some(vec![]), "{log}");
+    }
+}
+
+#[test]
+fn no_missing_receipt_takes_a_role_back() {
+    for log in [
+        "fence-advanced epoch=2; effect-committed",
+        "fence-advanced epoch=2; fence-advanced",
+        "fence-advanced; fence-advanced worker=; effect-committed",
+        "effect-committed; effect-committed attempt_id=2",
+        "effect-committed; reconciled committed=false",
+        "lease-granted; lease-ended; lease-renewed",
+        "operation-claimed; operation-claimed intent_hash=$OTHER",
+    ] {
+        assert_eq!(missing("", log), None, "{log}");
+    }
 }

@@ -113,3 +113,30 @@ fn a_design_that_claims_missing_safeguards_is_rejected() {
         assert_eq!(is_found, !UNOBSERVABLE.contains(&&*design.name), "{}", file.display());
     }
 }
+
+/// A commit that times out but lands logs nothing.
+#[test]
+fn a_run_conforms_without_any_one_receipt() {
+    let design = Design::default();
+    let fresh = Validation::of_log(&design);
+    let requested = std::env::var("HOLDOVER_VALIDATION").ok();
+    let sweep = sweep_of(design);
+    let mut refused = Vec::new();
+    for seed in 0..requested.map_or(3, |runs| runs.parse().unwrap()) {
+        let run = sweep.run_seed(Seed(seed));
+        let mut before = fresh.clone();
+        for (index, (host, lost)) in events(&run).enumerate() {
+            let mut validation = before.clone();
+            let mut later = events(&run).skip(index + 1);
+            if let Some((_, event)) = later.find(|(host, event)| validation.refuses(host, event)) {
+                refused.push(format!(
+                    "seed {seed}: {} without {}: {event}; {lost}",
+                    event.kind(),
+                    lost.kind()
+                ));
+            }
+            before.takes(host, lost).unwrap();
+        }
+    }
+    assert!(refused.is_empty(), "{}", refused.join("\n"));
+}

@@ -6,6 +6,8 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
+use holdover_harness::plan::SavedPlan;
+
 mod fixture {
     use holdover_harness::rule::Rule;
     use holdover_harness::situation::Situation;
@@ -113,6 +115,8 @@ fn the_printed_command_replays_exactly_the_failing_test() {
             command.contains(" cargo test -p holdover-harness --test failing_tests "),
             "{command}"
         );
+        let plan = SavedPlan::load(&directory.path().join(after(&output, "saved as "))).unwrap();
+        assert!(command.ends_with(plan.test_command().unwrap()), "{}", plan.told);
         let replayed = shell(directory.path(), command);
         assert!(replayed.contains("same digest, same verdict"), "{replayed}");
         assert_eq!(replayed.matches("sold out").count(), 1, "{replayed}");

@@ -232,25 +232,33 @@ impl PartialMonitor {
 
     /// Whether an unsettled operation got so far that only the ledger's last step remained.
     fn has_outcome(&self, unsettled: &Violation) -> bool {
-        let mut has_failed = false;
+        let is_own = |id| unsettled.subject.operations.contains(id);
+        let mut has_ended = false;
+        // An answer may be that of another operation for the intent, or a guess.
+        let mut trusts_answer = true;
         for event in self.events.iter().filter(|event| unsettled.subject.concerns(event)) {
             match event {
+                _ if !event.operation_id().is_none_or(is_own) => trusts_answer = false,
                 Event::EffectCommitted { .. }
                 | Event::EffectReplayed { .. }
                 | Event::Reconciled { committed: true, .. }
                 | Event::OperationCompleted { .. }
-                | Event::IdentityCollision { .. }
-                | Event::IntentAnswered { .. } => return true,
+                | Event::IdentityCollision { .. } => return true,
+                Event::IntentAnswered { .. } => has_ended |= trusts_answer,
                 Event::Reconciled { .. }
                 | Event::EffectRejected {
                     reason: Rejection::VersionConflict | Rejection::IdentityCollision,
                     ..
-                } => has_failed = true,
-                Event::Dispatched { .. } | Event::StatusChanged { .. } => has_failed = false,
+                } => has_ended = true,
+                Event::Dispatched { .. } => has_ended = false,
+                Event::StatusChanged { to, .. } => {
+                    has_ended = false;
+                    trusts_answer &= *to != OperationStatus::Unknown;
+                }
                 _ => {}
             }
         }
-        has_failed
+        has_ended
     }
 
     /// The step that would have let `event` keep the invariant, if there is one.
@@ -269,7 +277,13 @@ impl PartialMonitor {
                 Some(Step::Claim { operation_id, is_in_ledger })
             }
             (InvariantId::NoForgedEpoch, Event::EffectCommitted { receipt, .. }) => {
-                Some(Step::Grant(receipt.clone()))
+                let id = &receipt.operation_id;
+                let is_as_sent = self.of_operation(id).any(
+                    |sent| matches!(sent, Event::Dispatched { holder, .. } if *holder == receipt.holder),
+                );
+                let can_compare = self.kinds.contains(&EventKind::LeaseGranted)
+                    && self.has_kind(id, EventKind::Dispatched);
+                (is_as_sent || !can_compare).then(|| Step::Grant(receipt.clone()))
             }
             (InvariantId::SingleHolder, Event::LeaseGranted { lease, .. }) => {
                 self.absent_end(lease)
@@ -317,7 +331,7 @@ impl PartialMonitor {
     /// The end of the lease before `next`, unless the authority has said how that lease ended.
     fn absent_end(&self, next: &Lease) -> Option<Step> {
         let previous = self.of_resource(&next.resource).rev().find_map(|event| match event {
-            Event::LeaseGranted { lease, .. } => Some(lease),
+            Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => Some(lease),
             _ => None,
         })?;
         let has_end = self.of_resource(&next.resource).any(

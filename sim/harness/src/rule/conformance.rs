@@ -139,6 +139,10 @@ impl Judge for Conformance {
         self.guarantees.iter_mut().try_for_each(Judge::ends).map_err(broken_guarantee)
     }
 
+    fn awaits_receipt(&self) -> bool {
+        self.guarantees.as_ref().is_some_and(Judge::awaits_receipt)
+    }
+
     fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
         if let Some(record) = &self.unfenced
             && let Some(event) = record.event.known()

@@ -170,6 +170,18 @@ impl Judge for Invariants {
         self.first_asked(violations)
     }
 
+    fn awaits_receipt(&self) -> bool {
+        let settles = InvariantId::EveryOperationSettles;
+        // In a system that logs no statuses, an operation's outcome is its last receipt.
+        let is_awaited = |doubt: &Doubt| {
+            doubt.violation.invariant == settles && (doubt.is_kind_logged || !doubt.may_be_lost)
+        };
+        // With a number of requests, the run has waited for a liveness goal.
+        self.requests.is_none()
+            && self.is_asked(settles)
+            && self.monitor.doubts().iter().any(is_awaited)
+    }
+
     fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
         let unexplained = self.excused.iter().find(|doubt| !circumstances.excuses(doubt));
         unexplained.map_or(Ok(()), |doubt| Err(doubt.violation.clone().into()))

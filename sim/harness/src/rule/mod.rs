@@ -135,6 +135,12 @@ pub trait Judge {
         Ok(())
     }
 
+    /// Whether an operation still lacks its last receipt. Unlike a liveness goal, this prolongs only a run
+    /// that would otherwise end with that operation open.
+    fn awaits_receipt(&self) -> bool {
+        false
+    }
+
     /// After [`ends`](Self::ends), checks that the run explains each receipt that is absent.
     fn check_absences(&self, _circumstances: &Circumstances<'_>) -> Result<(), Broken> {
         Ok(())
@@ -281,6 +287,10 @@ impl Rules {
 
     pub(crate) fn end(&mut self) -> Result<(), Broken> {
         self.0.iter_mut().try_for_each(|judge| judge.ends())
+    }
+
+    pub(crate) fn await_receipt(&self) -> bool {
+        self.0.iter().any(|judge| judge.awaits_receipt())
     }
 
     pub(crate) fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {

@@ -1,17 +1,26 @@
-//! The last check of receipts: whether anything in the run explains those that are absent.
+//! Receipts that are absent when a run ends: the wait for them, and whether the run explains them.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use holdover_events::event::{Event, EventKind};
 
-use super::{Course, Finding, run_with, watchdog};
+use super::{Course, Finding, WATCH_FOR, run_with, watchdog};
 use crate::plan::Plan;
 use crate::rule::Circumstances;
 use crate::system::AnySystem;
 use crate::world::Pulse;
 
 impl Course {
+    /// Gives the operations for which no client waits the time to settle.
+    pub(super) fn wait_for_receipts(&mut self, deadline: Duration) -> Result<(), Finding> {
+        while self.world.now() < deadline && self.runner.rules.borrow().await_receipt() {
+            self.part(|world| world.wait_for(WATCH_FOR))?;
+        }
+        Ok(())
+    }
+
     pub(super) fn check_absences(&self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
         let usual_kinds = LazyCell::new(|| kinds_without_faults(system, plan, &self.world.pulse()));
         let circumstances = Circumstances {

@@ -597,6 +597,7 @@ impl Course {
         if has_jobs && !system.skips_verdict() {
             self.wait_for_jobs(is_quiet)?;
         }
+        self.wait_for_receipts(deadline)?;
         self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
         self.check_stand_ins(system, plan)?;
         self.inspect_state(has_jobs)?;

@@ -172,6 +172,10 @@ impl Judge for Lenient {
         })
     }
 
+    fn awaits_receipt(&self) -> bool {
+        self.inner.awaits_receipt()
+    }
+
     fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
         self.inner.check_absences(circumstances).or_else(|broken| self.sift(broken, None))
     }

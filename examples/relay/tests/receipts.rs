@@ -1,0 +1,212 @@
+//! Missing receipts raise no false alarm, and only the fixed relay conforms to its design.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+mod system;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::time::Duration;
+
+use holdover::events::event::{Event, EventKind};
+use holdover::plan::SavedPlan;
+use holdover::prelude::*;
+use holdover::report::terminal;
+use holdover::rule::{Broken, Conformance, Judge};
+use holdover::run::{Finding, Run};
+use holdover::world::Record;
+use relay::{Bug, Config};
+
+const KILLED_WORKER: &str = "kill worker-1, restart after 1s before POST /credits";
+
+fn config(bug: Bug) -> Config {
+    Config { bug, ..Config::default() }
+}
+
+fn designed(config: Config) -> Closure {
+    system::relay(config).conforms_to("design.toml")
+}
+
+fn invariants() -> Invariants {
+    Invariants::claiming(Guarantee { expiry: false, revocation: false, ..Guarantee::default() })
+}
+
+fn conformance() -> Conformance {
+    Conformance::load("design.toml").unwrap()
+}
+
+fn run(system: Closure, faults: &[&str]) -> Run {
+    let plan = format!("system = 'relay'\nplan.faults = {faults:?}");
+    let plan = SavedPlan::from_toml("plan", &plan).unwrap();
+    let run = holdover::sweep::replay(&system.into(), plan).unwrap().run;
+    assert_eq!(run.faults_fired.len(), faults.len());
+    run
+}
+
+fn broken_rule(run: &Run) -> Option<&str> {
+    run.finding.as_ref().map(Finding::class)
+}
+
+fn judge<'a>(
+    mut rule: impl Judge,
+    mut log: impl Iterator<Item = &'a Record>,
+) -> Result<(), Broken> {
+    log.try_for_each(|record| rule.sees(record))?;
+    rule.ends()
+}
+
+/// The receipts of a fault-free run of the fix.
+fn receipts() -> Vec<Event> {
+    let records = run(designed(config(Bug::None)), &[]).records;
+    records.iter().filter_map(|record| record.event.known().cloned()).collect()
+}
+
+/// A system whose server logs one of these receipts each second, and does not resume after a crash.
+fn logging(receipts: Vec<Event>) -> Closure {
+    holdover::system("relay", move |world| {
+        let pending = std::sync::Mutex::new(receipts.clone());
+        world.host("server", move || {
+            let receipts = std::mem::take(&mut *pending.lock().unwrap());
+            async move {
+                for receipt in receipts {
+                    holdover::emit(receipt);
+                    holdover::time::sleep(Duration::from_secs(1)).await;
+                }
+            }
+        });
+        world.client("client", || holdover::time::sleep(Duration::from_secs(50)));
+    })
+}
+
+#[test]
+fn any_receipt_and_any_kind_may_be_missing() {
+    // The restarted worker retakes its own expired lease.
+    let run = run(designed(config(Bug::None)), &[KILLED_WORKER]);
+    assert_eq!(run.finding, None);
+    let conformance = conformance();
+    for lost in &run.records {
+        let others = run.records.iter().filter(|record| record.sequence != lost.sequence);
+        let other_kinds = others.clone().filter(|record| record.event.kind() != lost.event.kind());
+        // Conformance includes the invariants.
+        assert_eq!(judge(conformance.clone(), others), Ok(()), "without {lost:?}");
+        assert_eq!(judge(conformance.clone(), other_kinds), Ok(()), "without any {lost:?}");
+    }
+}
+
+#[test]
+fn a_kind_that_is_never_logged_is_named() {
+    let config = Config { statuses: false, ..config(Bug::None) };
+    let outcome = designed(config).without_core_faults().sweep().jobs(1).runs(3).run();
+    let summary = terminal::summary(&outcome);
+    assert!(
+        outcome.holds() && summary.contains("every-operation-settles: status-changed"),
+        "{summary}"
+    );
+}
+
+#[test]
+fn only_a_fault_loses_a_receipt() {
+    let all = receipts();
+    for (kind, rule) in [
+        (EventKind::OperationClaimed, "claim-before-dispatch"),
+        (EventKind::LeaseGranted, "no-forged-epoch"),
+        (EventKind::EffectCommitted, "receipt-binds-intent"),
+        (EventKind::StatusChanged, "every-operation-settles"),
+        (EventKind::FenceAdvanced, "as-designed"),
+    ] {
+        let mut receipts = all.clone();
+        receipts.remove(all.iter().rposition(|receipt| receipt.kind() == kind).unwrap());
+        let system = logging(receipts).rule(invariants).conforms_to("design.toml");
+        assert_eq!(broken_rule(&run(system.clone(), &[])), Some(rule));
+        let disturbed = run(system, &["freeze server for 1s at 500ms"]);
+        assert_eq!(disturbed.finding, None);
+        assert!(disturbed.heard.contains(&(holdover::rule::missing_receipt(rule, kind), false)));
+    }
+}
+
+#[test]
+fn work_that_is_lost_before_its_first_status_is_unsettled() {
+    let crash = ["kill server, restart after 1s at 500ms"];
+    let mut receipts = receipts();
+    let lost = run(logging(receipts.clone()).rule(invariants), &crash);
+    assert_eq!(broken_rule(&lost), Some("every-operation-settles"));
+    receipts.retain(|receipt| receipt.kind() == EventKind::OperationClaimed);
+    assert_eq!(run(logging(receipts).rule(invariants), &crash).finding, None);
+}
+
+#[test]
+fn a_run_waits_for_an_operation_that_no_client_awaits() {
+    let system = designed(Config { waits: false, ..config(Bug::None) });
+    assert_eq!(run(system, &[KILLED_WORKER]).finding, None);
+}
+
+#[test]
+fn a_bug_breaks_its_invariant_and_does_not_conform() {
+    for (bug, faults, rule) in [
+        (Bug::TimestampIds, &[][..], "one-intent-per-operation"),
+        (Bug::NewIdOnRetry, &[KILLED_WORKER], "claim-before-dispatch"),
+        (Bug::MemoryEpoch, &["kill authority, restart after 100ms at 1500ms"], "epoch-monotonic"),
+        (Bug::LostJob, &[KILLED_WORKER], "every-operation-settles"),
+    ] {
+        let config = Config { waits: false, ..config(bug) };
+        let run = run(system::relay(config).background_jobs(), faults);
+        assert_eq!(broken_rule(&run), Some(rule), "{bug:?}");
+        assert_eq!(judge(conformance(), run.records.iter()).unwrap_err().rule, "as-designed");
+    }
+}
+
+#[test]
+fn conformance_needs_receipts_and_the_designs_fence() {
+    let silent = Config { receipts: false, ..config(Bug::None) };
+    for config in [silent, config(Bug::AdapterCheck), config(Bug::HighestSeen)] {
+        let sweep = designed(config)
+            .without_core_faults()
+            .environment(Environment::default().only([]))
+            .sweep();
+        let outcome = sweep.jobs(1).runs(1).run();
+        let summary = terminal::summary(&outcome);
+        assert!(!outcome.holds() && summary.contains("as-designed was not checked"), "{summary}");
+    }
+}
+
+#[test]
+fn a_safe_run_does_not_conform_to_another_design() {
+    let design = holdover::model::design::Design::from_toml("", "fence.advance = 'on-first-write'");
+    let conformance = Conformance::to(&design.unwrap());
+    let run = run(logging(receipts()).rule(move || conformance.clone()), &[]);
+    let explanation = run.finding.unwrap().explanation();
+    assert!(explanation.contains("`fence.advance = \"before-ready\"`"), "{explanation}");
+}
+
+#[test]
+fn a_bad_design_file_is_named() {
+    for (file, expected) in [
+        ("nowhere.toml", "nowhere.toml: No such file"),
+        ("Cargo.toml", "is not a section of a design"),
+        ("/dev/null", "the design is empty"),
+    ] {
+        let error = Conformance::load(file).unwrap_err().to_string();
+        assert!(error.contains(file) && error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn each_distinct_failure_is_reported_in_full() {
+    let system = holdover::system("two-bugs", |world| {
+        world.client("client", || async {
+            let is_even = uuid::Uuid::new_v4().as_u128().is_multiple_of(2);
+            holdover::ensure!("even", is_even, "it is odd");
+            holdover::ensure!("odd", !is_even, "it is even");
+        });
+    });
+    let sweep = system.sweep().jobs(1).seeds(0..16);
+    let panic = catch_unwind(AssertUnwindSafe(|| sweep.assert_holds())).unwrap_err();
+    let report = panic.downcast_ref::<String>().unwrap();
+    assert!(report.contains("FAILED even") && report.contains("FAILED odd"), "{report}");
+    let files: Vec<_> = report.lines().filter_map(|line| line.strip_prefix("saved as ")).collect();
+    assert_eq!(files.len(), 2, "{report}");
+    let plan = SavedPlan::load(Path::new(files[1])).unwrap();
+    assert!(
+        plan.test_command().unwrap().starts_with("cargo test -p example-relay --test receipts")
+    );
+}
