@@ -1,7 +1,8 @@
 //! The lines of one operation or resource, and the certainty of each violation in them.
 //!
-//! A line may be missing because it comes later, because the system does not log it, or because
-//! the log starts in the middle. Its absence only breaks a rule if none of these can be the cause.
+//! A line may be missing because it comes later, because the system does not log it, because its
+//! commit timed out, or because the log starts in the middle. Its absence only breaks a rule if none
+//! of these can be the cause.
 
 use holdover_model::check::is_claimed;
 use holdover_model::event::EventKind;
@@ -108,11 +109,11 @@ impl Case {
                 }
             }
             let is_proven = !is_absence || rest == Rest::Later && support.covers_missing_line();
-            findings.violation(
-                &judged,
-                &self.lines,
-                judged.is_certain && is_proven && excuse.is_none(),
-            );
+            let is_broken = judged.is_certain
+                && is_proven
+                && excuse.is_none()
+                && !judged.may_lack_receipt(&self.lines, findings.claims);
+            findings.violation(&judged, &self.lines, is_broken);
         }
         is_pending
     }

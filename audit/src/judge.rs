@@ -3,7 +3,7 @@
 use holdover_model::design::guarantee::Guarantee;
 use holdover_model::event::EventKind;
 use holdover_model::event::line::Field;
-use holdover_model::invariant::{InvariantId, Monitor, Violation};
+use holdover_model::invariant::{InvariantId, Monitor, PartialMonitor, Violation};
 
 use crate::line::Line;
 use crate::order::{Orders, Waits};
@@ -136,6 +136,22 @@ pub(crate) fn unsettled(lines: &[Line], claims: Claims) -> Option<Violation> {
     monitor.finish().err().map(|violation| *violation)
 }
 
+/// Returns whether all that is unsettled may have settled in a commit that lost its receipt.
+pub(crate) fn may_have_settled(lines: &[Line], claims: Claims) -> bool {
+    let mut doubts = watch(lines, Orders::of(lines, claims.waits).lenient, claims).doubts();
+    doubts.retain(|doubt| doubt.violation.invariant == InvariantId::EveryOperationSettles);
+    !doubts.is_empty() && doubts.iter().all(|doubt| doubt.may_be_lost)
+}
+
+/// Feeds lines to a monitor, with their indices as positions.
+fn watch(lines: &[Line], order: impl IntoIterator<Item = usize>, claims: Claims) -> PartialMonitor {
+    let mut monitor = PartialMonitor::new(claims.guarantee);
+    for index in order {
+        monitor.observe(index as u64, &lines[index].event);
+    }
+    monitor
+}
+
 /// The violating line, the explanation, whether it is certain, and the missing line if any.
 type Signature<'a> = ((usize, u64), &'a str, bool, Option<(EventKind, bool)>);
 
@@ -151,6 +167,21 @@ impl Judged {
             earlier: &self.earlier,
             line: &lines[self.at],
         }
+    }
+
+    /// Returns whether a commit that lost its receipt would explain the violation.
+    pub(crate) fn may_lack_receipt(&self, lines: &[Line], claims: Claims) -> bool {
+        if !self.support(lines).may_follow_lost_line() {
+            return false;
+        }
+        let later =
+            (0..lines.len()).filter(|index| *index != self.at && !self.earlier.contains(index));
+        let order = self.earlier.iter().copied().chain([self.at]).chain(later);
+        watch(lines, order, claims).doubts().iter().any(|doubt| {
+            doubt.may_be_lost
+                && doubt.position == self.at as u64
+                && doubt.violation.invariant == self.invariant()
+        })
     }
 
     /// Returns everything that a subset of the lines has to reproduce.

@@ -17,7 +17,7 @@ use holdover_model::invariant::{InvariantId, Violation};
 
 use crate::case::{Case, Rest};
 use crate::findings::{Findings, as_logged};
-use crate::judge::unsettled;
+use crate::judge::{may_have_settled, unsettled};
 use crate::line::Line;
 use crate::report::{Report, Unfinished, Unknown, Verdict};
 
@@ -402,6 +402,7 @@ fn report_unfinished(operation: &mut Operation, findings: &mut Findings) {
         let is_logged = |kind| findings.inventory.is_reliable((kind, None));
         let is_broken = is_logged(EventKind::StatusChanged)
             || operation.sketch.is_unanswered() && is_logged(EventKind::IntentAnswered);
+        let is_broken = is_broken && !may_have_settled(&operation.case().lines, findings.claims);
         if !is_broken {
             findings.weaken(
                 InvariantId::EveryOperationSettles,

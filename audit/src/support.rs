@@ -160,6 +160,22 @@ impl Support<'_> {
         (!is_there).then_some(kind)
     }
 
+    /// Returns whether a lost line is a likely cause. A sweep tells by the dispatches, which are not
+    /// among a resource's lines.
+    pub(crate) fn may_follow_lost_line(&self) -> bool {
+        match (self.invariant, &self.line.event) {
+            (InvariantId::NoForgedEpoch, Event::EffectCommitted { receipt, .. }) => {
+                self.has(|event| match event {
+                    Event::TakeoverComplete { holder, .. } => *holder == receipt.holder,
+                    Event::LeaseGranted { lease, .. } => lease.epoch > receipt.holder.epoch,
+                    _ => false,
+                })
+            }
+            (InvariantId::RejectionLeavesNoTrace, _) => false,
+            _ => true,
+        }
+    }
+
     /// Returns whether the logs reach back far enough to contain the missing line.
     pub(crate) fn covers_missing_line(&self) -> bool {
         self.has(|event| match (event, &self.line.event) {

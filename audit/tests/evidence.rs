@@ -207,3 +207,17 @@ fn a_line_far_out_of_order_is_disclosed() {
         );
     }
 }
+
+#[test]
+fn a_lost_receipt_proves_no_violation() {
+    let about = "intent_hash=a resource=r";
+    let log = |own_effect: &str| {
+        effect(2, 41, "")
+            + &format!("event=operation-claimed operation_id=op-1 {about}\n")
+            + own_effect
+            + &completed(&format!("{about} receipt_intent_hash=a receipt_version_after=7"))
+    };
+    assert_eq!(verdict(log("")), "undetermined");
+    let other_version = effect(1, 41, "intent_hash=a version_after=6");
+    assert_eq!(verdict(log(&other_version)), "receipt-binds-intent");
+}

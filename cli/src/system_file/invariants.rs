@@ -1,33 +1,42 @@
 //! The built-in invariants over the events that programs print.
 //!
 //! Programs print only some of the built-in events and fields. The audit knows which invariants
-//! such a log can decide, so it checks each run when the run ends.
+//! such a log can decide, so it checks each run when the run ends. A finding that only a missing receipt
+//! supports is then dropped, as it is for a system in Rust.
+
+use std::collections::BTreeSet;
 
 use holdover::events::design::guarantee::Guarantee;
 use holdover::events::event::EventKind;
 use holdover::events::event::line::{Field, Fields};
-use holdover::events::invariant::{InvariantId, Monitor};
-use holdover::rule::{Broken, Demand, Judge};
+use holdover::events::invariant::{Doubt, InvariantId, PartialMonitor};
+use holdover::rule::{Broken, Circumstances, Demand, Judge, missing_receipt, part_of};
 use holdover::world::Record;
-use holdover_audit::{Audit, Next, RuleResult, RuleStatus, Source, Step, Verdict};
+use holdover_audit::{Audit, Finding, Next, RuleResult, RuleStatus, Source, Step, Verdict};
 use holdover_model::design::Design;
 
 pub(super) struct AuditedInvariants {
     guarantee: Guarantee,
     records: Vec<Record>,
-    /// Tracks open operations, so that the run waits for them.
-    monitor: Monitor,
+    /// Tracks open operations, so that the run waits for them, and missing receipts.
+    monitor: PartialMonitor,
+    /// The invariants with a violation that no missing receipt explains.
+    certain: BTreeSet<InvariantId>,
+    /// The dropped findings, each with its doubt.
+    excused: Vec<(Doubt, Broken)>,
     prints_outcomes: bool,
     results: Vec<RuleResult>,
 }
 
 impl AuditedInvariants {
     pub(super) fn new(guarantee: Guarantee) -> Self {
-        let monitor = Monitor::new(guarantee);
+        let monitor = PartialMonitor::new(guarantee);
         Self {
             guarantee,
             records: Vec::new(),
             monitor,
+            certain: BTreeSet::new(),
+            excused: Vec::new(),
             prints_outcomes: false,
             results: Vec::new(),
         }
@@ -37,7 +46,8 @@ impl AuditedInvariants {
 impl Judge for AuditedInvariants {
     fn sees(&mut self, record: &Record) -> Result<(), Broken> {
         if let Some(event) = record.event.known() {
-            self.monitor.observe_each(event);
+            let violations = self.monitor.observe(record.sequence, event);
+            self.certain.extend(violations.iter().map(|violation| violation.invariant));
             self.prints_outcomes |=
                 matches!(event.kind(), EventKind::StatusChanged | EventKind::IntentAnswered);
             self.records.push(record.clone());
@@ -57,37 +67,47 @@ impl Judge for AuditedInvariants {
         while !matches!(audit.step(), Step::Done) {}
         let conclusion = audit.conclude();
         self.results = conclusion.rules;
-        let findings = conclusion.report.findings.into_iter();
-        let first = findings.min_by_key(|finding| {
+        let mut findings = conclusion.report.findings;
+        findings.sort_by_key(|finding| {
             (finding.verdict != Verdict::Broken, finding.rests_on.last().map(|line| line.place))
         });
-        first.map_or(Ok(()), |finding| {
-            let doubt = if finding.verdict == Verdict::Broken {
-                ""
-            } else {
-                ", or an event was not printed"
-            };
-            Err(Broken {
-                rule: finding.invariant.as_str().into(),
-                host: None,
-                explanation: finding.explanation + doubt,
-                subject: Box::new(finding.subject),
-            })
-        })
+        let doubts = self.monitor.doubts();
+        self.excused.clear();
+        for finding in &findings {
+            let own: Vec<_> = doubts.iter().filter(|doubt| is_about(doubt, finding)).collect();
+            let is_excused =
+                !own.is_empty() && own.iter().all(|doubt| Circumstances::UNKNOWN.excuses(doubt));
+            if !is_excused || self.certain.contains(&finding.invariant) {
+                return Err(broken(finding));
+            }
+            self.excused.extend(own.into_iter().map(|doubt| (doubt.clone(), broken(finding))));
+        }
+        Ok(())
+    }
+
+    fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
+        let unexplained = self.excused.iter().find(|(doubt, _)| !circumstances.excuses(doubt));
+        unexplained.map_or(Ok(()), |(_, broken)| Err(broken.clone()))
     }
 
     fn is_settled(&self) -> Option<bool> {
-        self.prints_outcomes.then(|| self.monitor.is_settled())
+        self.prints_outcomes.then(|| self.monitor.complete().is_settled())
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
         let of_rule = |result: &RuleResult| {
             let (name, is_checked) = (result.invariant, result.status() != RuleStatus::NotChecked);
-            let could_fail = is_checked || result.could_fail;
-            let in_part = could_fail.then(|| (format!("{name} (in part)"), is_checked));
+            let is_in_doubt =
+                self.excused.iter().any(|(doubt, _)| doubt.violation.invariant == name);
+            let could_fail = (is_checked || result.could_fail) && !is_in_doubt;
+            let in_part = could_fail.then(|| (part_of(name.as_str(), "in part"), is_checked));
             in_part.into_iter().chain([(name.to_string(), could_fail)])
         };
-        self.results.iter().flat_map(of_rule).collect()
+        let missing = self
+            .excused
+            .iter()
+            .map(|(doubt, broken)| (missing_receipt(&broken.rule, doubt.missing), false));
+        self.results.iter().flat_map(of_rule).chain(missing).collect()
     }
 
     /// None: reports would list an invariant as passed even if no program prints its events.
@@ -97,6 +117,22 @@ impl Judge for AuditedInvariants {
 
     fn can_break(&mut self, rule: &str) -> bool {
         InvariantId::ALL.iter().any(|invariant| invariant.as_str() == rule)
+    }
+}
+
+fn is_about(doubt: &Doubt, finding: &Finding) -> bool {
+    doubt.violation.invariant == finding.invariant
+        && finding.rests_on.iter().any(|line| doubt.violation.subject.concerns(&line.event))
+}
+
+fn broken(finding: &Finding) -> Broken {
+    let doubt =
+        if finding.verdict == Verdict::Broken { "" } else { ", or an event was not printed" };
+    Broken {
+        rule: finding.invariant.as_str().into(),
+        host: None,
+        explanation: format!("{}{doubt}", finding.explanation),
+        subject: Box::new(finding.subject.clone()),
     }
 }
 

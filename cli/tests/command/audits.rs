@@ -269,3 +269,40 @@ fn a_followed_log_is_audited_as_it_grows() {
     assert_eq!(report["broken"]["epoch-monotonic"], 1);
     assert_eq!(child.wait().unwrap().code(), Some(1));
 }
+
+#[test]
+fn a_worker_that_retakes_its_expired_lease_fits_the_design() {
+    let folder = folder();
+    let log = "event=lease-granted resource=r worker=A epoch=1 granted_at_ns=1 expires_at_ns=11\n\
+               event=lease-granted resource=r worker=A epoch=2 granted_at_ns=12 expires_at_ns=22\n";
+    fs::write(folder.path().join("log"), log).unwrap();
+    fs::write(folder.path().join("ours.toml"), "authority.reacquire = 'refused'").unwrap();
+    let audit = ["audit", "log", "--design", "ours.toml", "--against-model", "--json"];
+    assert_eq!(json(&holdover(folder.path(), &audit))["verdict"], "holds");
+}
+
+#[test]
+fn the_plan_of_a_cargo_test_gets_its_command() {
+    let folder = folder();
+    let plan = holdover::search::quiet(Value::Null);
+    for (note, command) in
+        [("", "cargo test TEST"), ("saved by: cargo test -p shop", "cargo test -p shop")]
+    {
+        let saved = holdover::plan::SavedPlan::new(
+            "shop",
+            note,
+            plan.clone(),
+            "paid",
+            String::new(),
+            [0; 32],
+        );
+        saved.save_again(&folder.path().join("plan.toml")).unwrap();
+        let output = holdover(folder.path(), &["replay", "plan.toml", "--receipts", "out"]);
+        let error = text(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{error}");
+        assert!(
+            error.contains("HOLDOVER_REPLAY=/") && error.contains(&format!("/plan.toml {command}")),
+            "{error}"
+        );
+    }
+}

@@ -194,6 +194,24 @@ fn a_design_file_is_read_strictly_and_named_after_itself() {
 }
 
 #[test]
+fn a_check_lists_the_safeguards_that_the_file_omits() {
+    let folder = folder();
+    fs::write(folder.path().join("ours.toml"), "fence.check = 'current-epoch'").unwrap();
+    let check = |more: &[&str]| {
+        holdover(folder.path(), &[&["check", "ours.toml"][..], &ONE_TAKEOVER, more].concat())
+    };
+    let report = text(&check(&[]).stdout);
+    let (_, assumed) = report.split_once("safeguards assumed").unwrap();
+    assert!(
+        assumed.contains("fence.advance = \"before-ready\"") && !assumed.contains("fence.check")
+    );
+    let report = json(&check(&["--json"]));
+    let assumed = report["assumed_safeguards"].as_array().unwrap();
+    let value = |name: &str| assumed.iter().find(|entry| entry["setting"] == name)?["to"].as_str();
+    assert_eq!((value("fence.advance"), value("fence.check")), (Some("before-ready"), None));
+}
+
+#[test]
 fn settings_are_listed_and_explained_and_designs_printed() {
     let folder = folder();
     let run = |arguments: &[&str]| {

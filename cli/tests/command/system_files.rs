@@ -117,6 +117,25 @@ fn built_in_events_activate_the_invariants() {
 }
 
 #[test]
+fn a_receipt_that_a_fault_may_have_lost_is_missing_evidence() {
+    let about = "intent_hash=a resource=r";
+    let folder = system(
+        "",
+        &format!(
+            "effect-committed operation_id=op0 resource=r worker=w epoch=1 version_after=1; \
+             operation-claimed operation_id=op1 {about}; \
+             operation-completed operation_id=op1 {about} receipt_intent_hash=a receipt_version_after=2"
+        ),
+    );
+    assert!(
+        output(folder.path(), "run", 1).contains("a version that the operation had not produced")
+    );
+    let run = holdover(folder.path(), &["run", "--fault", "freeze till for 1s at 0s"]);
+    let report = text(&run.stdout) + &text(&run.stderr);
+    assert!(run.status.success() && report.contains("receipt-binds-intent"), "{report}");
+}
+
+#[test]
 fn a_fault_free_failure_comes_first_with_all_output() {
     let folder = system(
         "[clients.bad]\nafter = 'till'\ncommand = ['sh', '-c', 'echo oops >&2; exit 3']",

@@ -11,6 +11,7 @@ use holdover_model::check::{
     Bounds, Failure, Graph, Judgement, Options, Progress, RuleOptions, check_rules,
 };
 use holdover_model::design::Design;
+use holdover_model::design::change::Change;
 use holdover_reference::directed;
 use holdover_reference::report::{self, InWorld};
 
@@ -73,7 +74,9 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
-    let design = arguments.design.demanded()?;
+    let written = arguments.design.written()?;
+    let assumed = written.assumed();
+    let design = arguments.design.demanding(written.design)?;
     let only = arguments.checker.rules(design.guarantee)?;
     let own = arguments.bounds.own()?.map(|own| own.for_workload(&design));
     let is_default = own.is_none() && !arguments.deep && only.is_empty();
@@ -107,12 +110,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         if arguments.replay_in_world { Some(replay(arguments, &design, verdict)?) } else { None };
     if arguments.json {
         let mut object = serde_json::to_value(&found)?;
+        object["assumed_safeguards"] = serde_json::to_value(&assumed)?;
         if let Some(in_world) = &in_world {
             object["world"] = serde_json::to_value(in_world.data())?;
         }
         crate::say(&serde_json::to_string_pretty(&object)?);
     } else {
-        crate::say(holdover_cli::page().lines(&report::rules::verdicts(&found)).trim_end());
+        let text = report::rules::verdicts(&found) + &assumptions(&assumed);
+        crate::say(holdover_cli::page().lines(&text).trim_end());
         if let Some(in_world) = &in_world {
             crate::say(&in_world.told(holdover_cli::page()));
         }
@@ -138,6 +143,19 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     }
     holdover_cli::output::all_written(writes)?;
     Ok(if verdict.verdict == Judgement::Safe { Verdict::Holds } else { Verdict::Found })
+}
+
+/// Lists the safeguards on which the verdict rests although the file does not state them.
+fn assumptions(assumed: &[Change]) -> String {
+    if assumed.is_empty() {
+        return String::new();
+    }
+    let lines: Vec<_> = assumed.iter().map(Change::to_string).collect();
+    format!(
+        "\nsafeguards assumed, because the file omits them\n  {}\nThe verdict applies to code that \
+         has them. `holdover design --explain SETTING` describes each.\n",
+        lines.join("\n  ")
+    )
 }
 
 /// Searches for a plan that reproduces the counterexample in simulation, and saves it on request.

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use holdover::events::text::{one_line, shell_word};
 use holdover_cli::near;
+use holdover_model::design::change::Change;
+use holdover_model::design::setting::SettingId;
 use holdover_model::design::{Design, NAMED};
 
 use crate::Problem;
@@ -16,6 +18,18 @@ pub(crate) struct Written {
 }
 
 impl Written {
+    /// The safeguards that a file omits, with the safe values that they get. A built-in design
+    /// describes nobody's code, so it assumes nothing.
+    pub(crate) fn assumed(&self) -> Vec<Change> {
+        let Cow::Owned(text) = &self.text else { return Vec::new() };
+        let file: toml::Table = text.parse().unwrap_or_default();
+        let is_omitted = |id: &SettingId| {
+            file.get(id.section().name).and_then(|section| section.get(id.setting().name)).is_none()
+        };
+        let omitted = SettingId::safeguards().filter(is_omitted);
+        omitted.map(|setting| Change { setting, to: self.design.value(setting) }).collect()
+    }
+
     /// Loads a file if `name` ends in `.toml`, and a built-in design otherwise. `argument` labels
     /// errors.
     fn read(argument: &str, name: &str) -> Result<Self, Problem> {

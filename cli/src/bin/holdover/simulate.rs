@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use holdover::accept::{Acceptance, Checklist};
+use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::system::AnySystem;
 use holdover_cli::{accept, replay, run, sites, sweep};
@@ -194,6 +195,9 @@ impl Replay {
         let recorded = saved.plan.work["system_file"].as_str();
         let file = match (&self.system, recorded.or(is_default.then_some(init::DEFAULT_FILE))) {
             (Some(file), _) => file.clone(),
+            (None, None) if saved.plan.work.get("design").is_none() => {
+                return Err(failed(replay_in_cargo(plan_path, saved)));
+            }
             (None, None) => return Reference::of(saved),
             (None, Some(recorded)) => find_system_file(plan_path, recorded).ok_or_else(|| {
                 failed(format!("its system file {recorded} was not found; pass --system FILE"))
@@ -206,6 +210,23 @@ impl Replay {
         }
         Ok(system)
     }
+}
+
+/// Says how to replay the plan of a system that is compiled into a test.
+fn replay_in_cargo(plan_path: &str, saved: &SavedPlan) -> String {
+    // Cargo runs a test in its package's directory.
+    let plan = std::path::absolute(plan_path).unwrap_or_else(|_| plan_path.into());
+    // `--all` names only the directory.
+    let plan = if plan.is_dir() { plan.join("PLAN.toml") } else { plan };
+    let (test, command) = match saved.test_command() {
+        Some(command) => ("its test", command),
+        None => ("the TEST that sweeps it", "cargo test TEST"),
+    };
+    one_line(&format!(
+        "the system `{}` is defined in Rust, so replay the plan with {test}: HOLDOVER_REPLAY={} {command}",
+        saved.system,
+        shell_word(&plan.to_string_lossy())
+    ))
 }
 
 /// The recorded path is relative to the directory of the sweep, which usually contains the plan.

@@ -70,6 +70,9 @@ impl Model {
         if self.validation.unjudged() > 0 {
             lines.push(format!("{} events lack `attempt_id`", self.validation.unjudged()));
         }
+        lines.extend(
+            self.validation.missing().map(|kind| format!("a step that lacks its {kind} receipt")),
+        );
         if self.late > 0 {
             lines.push(format!("{} lines are out of order", self.late));
         }
