@@ -4,6 +4,7 @@
 
 mod acceptance;
 mod audited;
+mod checklists;
 mod conformance;
 mod corpus;
 mod counterpart;

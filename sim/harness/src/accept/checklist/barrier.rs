@@ -3,6 +3,7 @@
 //! An id may be made by the client or by the server, so there are two steps. The earlier client first waits for the
 //! later one. Then the servers stand still until both requests have arrived.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
@@ -65,6 +66,13 @@ impl Pair {
         first.host.name == later.host.name && first.end_ns() < later.at_ns
     }
 
+    /// Whether either repeats an earlier request, whose id it would only look up.
+    pub(super) fn has_retry(&self) -> bool {
+        self.requests()
+            .into_iter()
+            .any(|request| copies(&self.trial, request).any(|copy| copy.call < request.call))
+    }
+
     /// The requests that have the same places among those of their clients in another run.
     pub(super) fn in_run(&self, trial: &Rc<Trial>) -> Option<Self> {
         let counterpart = |index: usize| {
@@ -87,24 +95,31 @@ impl Pair {
             return Ok(self.clone());
         }
         let [first, later] = self.calls();
-        let host = first.host.name.to_string();
         let sent = self.trial.request(self.requests()[0].call)?;
         let mut triggers = vec![Trigger::After { at_us: sent.at_us.checked_sub(LEAD_US) }];
-        let fault = if first.host.name == later.host.name {
+        let pauses = if first.host.name == later.host.name {
             // The timers of both tasks fire when the freeze ends.
-            Fault::Freeze { host, for_us: gap_us + LEAD_US }
+            vec![Fault::Freeze { host: first.host.name.to_string(), for_us: gap_us + LEAD_US }]
         } else {
             // The client may not have started at the first trigger.
             triggers.push(sent.trigger);
-            // Its timeouts stand still too.
-            Fault::Suspend { host, for_us: gap_us }
+            // Another client with the same request would get its id in the meantime.
+            let copies =
+                copies(&self.trial, self.requests()[0]).map(|copy| self.trial.operation(copy.call));
+            let early =
+                copies.filter(|copy| copy.at_ns < later.at_ns && copy.host.name != later.host.name);
+            let clients: BTreeSet<_> = early.map(|copy| copy.host.name.to_string()).collect();
+            // Their timeouts stand still too.
+            clients.into_iter().map(|host| Fault::Suspend { host, for_us: gap_us }).collect()
         };
         let mut problem = Unexercised::from(NOT_TOGETHER);
         for trigger in triggers {
-            let pause = PlannedFault { trigger, fault: fault.clone() };
+            let planned =
+                |fault: &Fault| PlannedFault { trigger: trigger.clone(), fault: fault.clone() };
+            let faults: Vec<_> = pauses.iter().map(planned).collect();
             let times_us = [sent.at_us, sent.at_us + gap_us + RECOVERY_US];
             match runs
-                .with_faults(row, &self.trial, &[pause], times_us)
+                .with_faults(row, &self.trial, &faults, times_us)
                 .map(|trial| self.in_run(&trial))
             {
                 Ok(Some(pair)) if pair.gap_us() <= gap_us.min(GAP_US_MAX) => return Ok(pair),
@@ -125,6 +140,11 @@ impl Pair {
         };
         barrier.run(runs, row, &self.trial, None)
     }
+}
+
+/// The requests of a run that have the intent of this one.
+fn copies<'a>(trial: &'a Trial, request: &'a Submission) -> impl Iterator<Item = &'a Submission> {
+    trial.submissions.iter().filter(|other| other.payload.has_intent_of(&request.payload))
 }
 
 pub(super) const NOT_TOGETHER: &str = "The requests could not be released in the same clock tick, because one is sent \
@@ -167,9 +187,10 @@ impl Barrier<'_> {
 }
 
 impl Release {
-    /// Whether a request has waited at the barrier, and was then handled.
+    /// Whether the first request with this intent has waited at the barrier, and was then handled.
     pub(super) fn has_released(&self, request: &Submission) -> bool {
-        let call = self.trial.operation(request.call);
+        let call =
+            self.trial.operation(copies(&self.trial, request).next().unwrap_or(request).call);
         call.delivery.arrived_ns.is_some_and(|at_ns| self.closed_ns.contains(&at_ns))
             && call.answered_ns.is_some_and(|at_ns| at_ns >= *self.closed_ns.end())
     }

@@ -9,47 +9,62 @@ use holdover_history::HostKind;
 
 use super::attempt::Attempt;
 use super::runs::Trial;
-use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::fault::{Fault, PlannedFault};
 use crate::plan::role_of;
-use crate::search::takeover::Hold;
+use crate::search::takeover::{Hold, outlast_timeout};
+use crate::system::Environment;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Way {
     Plain(Hold),
     /// The worker's timeouts stand still with it, as if it had stalled before it started them.
     Suspended,
+    /// A proxy keeps the request for as long as its sender pauses.
+    Proxied(Hold),
 }
 
 impl Way {
     /// The ways to try for a write, in order.
     pub(super) fn all(base: &Trial, write: &Attempt) -> Vec<Self> {
-        let of_host = [Self::Plain(Hold::Host), Self::Suspended];
+        let of_host = [Self::Plain(Hold::Host), Self::Suspended, Self::Proxied(Hold::Host)];
+        let of_request = [Hold::Request, Hold::Proxy].map(Self::Plain);
+        let of_thread = [Self::Plain(Hold::Thread), Self::Proxied(Hold::Thread)];
         if has_replica(base, &write.sender) {
-            [&of_host[..], &[Self::Plain(Hold::Request)]].concat()
+            [&of_host[..], &of_request, &of_thread].concat()
         } else {
-            [&[Hold::Request, Hold::Thread].map(Self::Plain)[..], &of_host].concat()
+            [&of_request[..], &of_thread, &of_host].concat()
         }
     }
 
-    pub(super) fn stops_host(self) -> bool {
-        matches!(self, Self::Plain(Hold::Host) | Self::Suspended)
+    /// What stands still. Either all ways with one subject lead to a takeover, or none does.
+    pub(super) fn subject(self) -> Hold {
+        match self {
+            Self::Plain(Hold::Proxy) => Hold::Request,
+            Self::Plain(hold) | Self::Proxied(hold) => hold,
+            Self::Suspended => Hold::Host,
+        }
     }
 
     /// The fault that keeps a write from its destination.
     pub(super) fn fault(self, write: &Attempt, for_us: u64) -> Fault {
         match self {
-            Self::Plain(hold) => hold.fault(&write.sender, &write.destination, for_us),
+            Self::Plain(hold) | Self::Proxied(hold) => {
+                hold.fault(&write.sender, &write.destination, for_us)
+            }
             Self::Suspended => Fault::Suspend { host: write.sender.to_string(), for_us },
         }
     }
 
-    pub(super) fn faults(
+    /// Completes a plan that starts with that fault.
+    pub(super) fn completed(
         self,
-        write: &Attempt,
-        trigger: &Trigger,
-        for_us: u64,
+        mut faults: Vec<PlannedFault>,
+        environment: &Environment,
     ) -> Vec<PlannedFault> {
-        vec![PlannedFault { trigger: trigger.clone(), fault: self.fault(write, for_us) }]
+        if let Self::Proxied(_) = self {
+            outlast_timeout(&mut faults, environment);
+        }
+        faults
     }
 }
 

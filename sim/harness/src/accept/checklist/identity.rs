@@ -258,6 +258,7 @@ impl<'a> View<'a> {
         }
         let mut pairs: Vec<_> =
             self.rivals().map(|requests| Pair::of(self.trial, requests)).collect();
+        pairs.retain(|pair| !pair.has_retry());
         if !pairs.iter().all(Pair::is_sequence) {
             pairs.retain(|pair| !pair.is_sequence());
         }

@@ -268,7 +268,8 @@ impl<'a> Runs<'a> {
         let Witnessed { run, history, calls, secrets } =
             Witnessed::of(&self.system, &plan, self.sweep.hang_after)?;
         let submissions = attempt::submissions(&history);
-        let attempts = attempt::all(&history, &run.records, &submissions, &[]);
+        let attempts =
+            attempt::all(&history, &run.records, &submissions, &self.system.destinations());
         let origin = Origin::Planned(self.trials.len(), row.into());
         let trial =
             Rc::new(Trial { origin, plan, run, history, calls, secrets, submissions, attempts });

@@ -19,7 +19,7 @@ use crate::accept::Status;
 use crate::fault::{Fault, Microseconds, PlannedFault, Trigger};
 use crate::interface::Setting;
 use crate::plan::{PlanError, role_of};
-use crate::search::takeover::Takeover;
+use crate::search::takeover::{Hold, Takeover};
 
 pub(super) const ROWS: [RowText; 6] = [
     RowText {
@@ -207,25 +207,26 @@ impl Site<'_> {
         for for_us in
             runs.environment(self.base).longest_us().map_or(HOLDS_US.into(), |us| vec![us])
         {
-            let mut is_host_replaced = None;
+            let mut fruitless = Vec::new();
+            let mut is_host_replaced = false;
             for &way in &ways {
-                if is_host_replaced.is_some_and(|is_replaced| is_replaced != way.stops_host()) {
+                if fruitless.contains(&way.subject())
+                    || is_host_replaced && way.subject() != Hold::Host
+                {
                     continue;
                 }
                 let pause = self.pause(runs, start, way, for_us).unwrap_or_else(Into::into);
                 pauses.push(pause.clone());
                 let Some(trial) = pause.trial else { continue };
-                let has_takeover = self.successor(&trial).is_some();
-                if way.stops_host() {
-                    is_host_replaced.get_or_insert(has_takeover);
-                }
-                if !has_takeover {
+                if self.successor(&trial).is_none() {
+                    fruitless.push(way.subject());
                     if lease_us.is_none() {
                         obstacle = Some(self.no_takeover(runs, &trial, for_us));
                     }
                     continue;
                 }
                 lease_us = Some(for_us);
+                is_host_replaced |= way.subject() == Hold::Host;
                 if self.held(&trial).is_none() && trial.run.finding.is_none() {
                     obstacle = Some(self.no_stale_write(&trial));
                     continue;
@@ -267,6 +268,12 @@ impl Site<'_> {
         }
     }
 
+    fn hold(&self, runs: &Runs<'_>, start: &Moment, way: Way, for_us: u64) -> Vec<PlannedFault> {
+        let pause =
+            PlannedFault { trigger: start.trigger.clone(), fault: way.fault(self.write, for_us) };
+        way.completed(vec![pause], &runs.environment(self.base))
+    }
+
     /// The first row.
     fn pause(
         &self,
@@ -276,7 +283,7 @@ impl Site<'_> {
         for_us: u64,
     ) -> Result<RowResult, Unexercised> {
         let Attempt { destination, route, .. } = self.write;
-        let faults = way.faults(self.write, &start.trigger, for_us);
+        let faults = self.hold(runs, start, way, for_us);
         let trial = runs.with_faults(ROWS[0].name, self.base, &faults, [start.at_us, 0])?;
         if self
             .held(&trial)
@@ -353,8 +360,9 @@ impl Site<'_> {
     /// B's first write while A is held: the same job's or, if the destination checks epochs, any with a higher one.
     fn successor<'t>(&self, trial: &'t Trial) -> Option<&'t Attempt> {
         let old = self.write;
-        let held_ns = self.base.operation(old.call).at_ns
-            ..self.held(trial).map_or(u64::MAX, |held| held.at_ns);
+        let arrived_ns = || trial.operation(self.held_call(trial)?).delivery.arrived_ns;
+        let released_ns = self.held(trial).map(|held| held.at_ns).or_else(arrived_ns);
+        let held_ns = self.base.operation(old.call).at_ns..released_ns.unwrap_or(u64::MAX);
         // A status does not rule out an epoch under another name, with which this would be a mere retry.
         let may_succeed_itself = old.epoch.is_none()
             && (old.source == Source::StandIn
@@ -414,22 +422,21 @@ impl Site<'_> {
         let successor = self.successor(long).expect("a rehearsal has a takeover");
         let handover = self.handover(long, successor);
         let Rehearsal { way, for_us, .. } = *rehearsal;
-        let mut holds = way.faults(self.write, &start.trigger, for_us);
+
         let takeover = Takeover {
-            hold: holds.remove(0),
+            hold: self.hold(runs, start, way, for_us).remove(0),
             held_at_us: start.at_us,
             stop: way.fault(successor, 0),
         };
         let mut release = |row: usize, Moment { trigger, at_us }| {
             let environment = runs.environment(self.base);
-            let mut faults =
-                takeover.released_at(trigger, at_us, &environment).ok_or_else(|| {
-                    Unexercised(format!(
-                        "The fault model does not allow holding the successor, {}.",
-                        successor.sender
-                    ))
-                })?;
-            faults.extend(holds.clone());
+            let faults = takeover.released_at(trigger, at_us, &environment).ok_or_else(|| {
+                Unexercised(format!(
+                    "The fault model does not allow holding the successor, {}.",
+                    successor.sender
+                ))
+            })?;
+            let faults = way.completed(faults, &environment);
             runs.with_faults(
                 ROWS[row].name,
                 self.base,
@@ -558,7 +565,7 @@ impl Site<'_> {
             .min(runs.environment(self.base).longest_us().unwrap_or(u64::MAX));
         let mut results = Vec::new();
         for host in services.iter().chain(&stores) {
-            let mut faults = way.faults(self.write, &start.trigger, held_us);
+            let mut faults = self.hold(runs, start, *way, held_us);
             faults.push(runs.restart(
                 self.base,
                 host,
