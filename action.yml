@@ -30,7 +30,7 @@ runs:
 
     - name: Restore holdover
       id: cache
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v5
       with:
         path: ${{ steps.prepare.outputs.install-directory }}
         key: ${{ steps.prepare.outputs.cache-key }}
@@ -43,7 +43,7 @@ runs:
     # `actions/cache` would save the build only if the sweep passes.
     - name: Save holdover
       if: steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v5
       with:
         path: ${{ steps.prepare.outputs.install-directory }}
         key: ${{ steps.prepare.outputs.cache-key }}
@@ -59,7 +59,7 @@ runs:
 
     - name: Upload the report
       if: always() && steps.prepare.outcome == 'success'
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v6
       with:
         name: ${{ inputs.artifact-name }}
         path: ${{ steps.prepare.outputs.report-directory }}

@@ -18,12 +18,12 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: rustup default 1.95
       - run: .ci/dist ${{ matrix.architecture }}
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/wheel target/dist/*.whl
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: holdover-${{ matrix.architecture }}
           path: target/dist
