@@ -142,7 +142,7 @@ fn ruby_has_the_line_that_calls_a_gem_and_keeps_its_options() {
     let gem = "require 'net/http'
         def look_up() Net::HTTP.get(URI('http://pay/customers/7')) end
         def charge() Net::HTTP.post(URI('https://pay/charges'), 'order=7') end";
-    for name in ["app.rb", "bin/worker"] {
+    for name in ["app/services/vendor/pay.rb", "bin/worker"] {
         let files = [(name, "def bill\n  look_up\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
         let keys = format!("command = ['ruby', '{name}']\nenv.RUBYOPT = '-r./vendor/sdk'");
         let lines = [&*format!("{name}:2 in bill"), &format!("{name}:3 in bill, `charge`")];

@@ -5,7 +5,8 @@
 # It requires nothing, because Bundler rejects a default gem that is already active in another version.
 module HoldoverSourceLines
   ANNOUNCEMENT_OFFSET = 0x686f6c646f76
-  LIBRARY_PATH = %r{/gems/|/vendor/|/lib/ruby/|\A/usr/(share|lib)/}.freeze
+  LIBRARY_PATH = %r{/gems/|/lib/ruby/|\A/usr/(share|lib)/}.freeze
+  START_DIRECTORY = Dir.pwd.chomp("/").freeze
   # A script such as bin/worker has none.
   SOURCE_EXTENSIONS = [".rb", ".ru", ".rake", ""].freeze
 
@@ -55,7 +56,15 @@ module HoldoverSourceLines
     def application?(path)
       return false if path.nil? || path == __FILE__ || !path.start_with?("/") || LIBRARY_PATH.match?(path)
 
-      SOURCE_EXTENSIONS.include?(File.extname(path))
+      SOURCE_EXTENSIONS.include?(File.extname(path)) && !vendored?(path)
+    end
+
+    # Only the top of a project has its libraries: app/services/vendor is the application's own.
+    def vendored?(path)
+      parent, separator, = path.partition("/vendor/")
+      return false if separator.empty?
+
+      (@roots ||= {}).fetch(parent) { @roots[parent] = parent == START_DIRECTORY || File.exist?("#{parent}/Gemfile") }
     end
 
     def announce(connection, accessor, text)
