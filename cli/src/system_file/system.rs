@@ -91,6 +91,9 @@ pub(super) struct Work {
     /// Whether a test's signed webhooks are delivered again. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     redelivers_webhooks: bool,
+    /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    current_apis: bool,
     /// The time without any activity after which the run may end before its faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
     quiet_us: Option<u64>,
@@ -282,6 +285,7 @@ impl ProgramSystem {
                 reads_rows: !databases.servers.is_empty(),
                 slows_redis: groups.iter().any(|group| group.preset == Some(Preset::Redis)),
                 redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
+                current_apis: stand_ins.iter().any(StandIn::has_provider),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
@@ -395,6 +399,13 @@ impl System for ProgramSystem {
         self.stand_ins.clone()
     }
 
+    fn stand_ins_for(&self, work: &Work) -> Vec<StandIn> {
+        self.stand_ins
+            .iter()
+            .map(|stand_in| stand_in.clone().current_api(work.current_apis))
+            .collect()
+    }
+
     fn databases(&self, work: &Work) -> Vec<Database> {
         let Databases { servers, files } = &self.databases;
         servers.iter().filter(|_| work.reads_rows).chain(files).cloned().collect()
@@ -458,6 +469,7 @@ impl System for ProgramSystem {
             "system",
             "boot_seed",
             "client_seed",
+            "current_apis",
             "late_recovery",
             "long_startups",
             "quiet_us",

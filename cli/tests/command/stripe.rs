@@ -124,3 +124,111 @@ retry(lambda: urllib.request.urlopen("http://web/checkout", b"{}").read())
     let hidden = run("mode", &["run"]);
     assert!(hidden.contains("was never paid") && !hidden.contains("handled /paid"), "{hidden}");
 }
+
+/// A shop whose buyer returns to an order until its webhook has marked it paid. The server's argument is the
+/// idempotency key of its session, and the client's is what it does.
+const CHECKOUT: &str = r#"
+import sys, time, urllib.request
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+paid = []
+class Shop(BaseHTTPRequestHandler):
+    def reply(self, answer):
+        self.wfile.write(b"HTTP/1.1 200 -\r\nContent-Length: %d\r\n\r\n%s" % (len(answer), answer.encode()))
+    def do_GET(self):
+        self.reply(f"thanks for {len(paid)} payments")
+    def do_POST(self):
+        if json.loads(self.rfile.read(int(self.headers["Content-Length"]))):
+            paid.append(1)
+        form = "mode=payment&success_url=http://web/&line_items[0][price]=price_a&line_items[0][quantity]=1"
+        self.reply("" if paid else post("checkout/sessions", form, sys.argv[2])["url"] + " " * 200)
+def fetch(url, body=None):
+    try:
+        return urllib.request.urlopen(url, body, 15).read().decode()
+    except (OSError, http.client.HTTPException):
+        return fetch(url, body)
+if sys.argv[1] == "serve":
+    ThreadingHTTPServer(("0.0.0.0", 80), Shop).serve_forever(3600)
+url = fetch("http://web/checkout", b"{}")
+if sys.argv[1] == "visit":
+    sys.exit(fetch(url.replace("https", "http")) != "thanks for 1 payments")
+time.sleep(5)
+fetch("http://web/checkout", b"{}")
+print(fetch("http://web/"))
+"#;
+
+fn checkout(key: &str, conduct: &str, arguments: &[&str]) -> String {
+    let file = format!(
+        "name = 'shop'
+        hosts.stripe = {{ service = 'stripe', webhooks = {{ url = 'http://web/paid', events = ['checkout.session.completed'] }} }}
+        hosts.web = {{ command = ['python3', 'app.py', 'serve', '{key}'], ready.port = 80 }}
+        clients.user = {{ command = ['python3', 'app.py', '{conduct}'], after = 'web' }}"
+    );
+    output_of(&file, CHECKOUT, arguments)
+}
+
+fn output_of(file: &str, script: &str, arguments: &[&str]) -> String {
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("app.py"), [PRELUDE, script].concat()).unwrap();
+    let output = holdover(folder.path(), arguments);
+    text(&output.stderr) + &text(&output.stdout)
+}
+
+const LATE_WEBHOOK: [&str; 3] =
+    ["run", "--fault", "delay the next data stripe -> web by 12s at POST /paid"];
+
+#[test]
+fn a_second_payment_through_checkout_is_a_duplicate() {
+    require_python!();
+    let failure = checkout("", "return", &LATE_WEBHOOK);
+    assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
+    assert_holds(&checkout("order-7", "return", &LATE_WEBHOOK));
+}
+
+#[test]
+fn the_buyer_pays_once_if_only_one_of_two_sessions_arrives() {
+    require_python!();
+    for fault in ["duplicate a request user -> web", "truncate a response web -> user"] {
+        let report =
+            checkout("", "return", &["run", "--fault", &format!("{fault} at POST /checkout")]);
+        assert!(report.contains("thanks for 1 payments"), "{report}");
+        assert_holds(&report);
+    }
+}
+
+#[test]
+fn the_success_page_precedes_only_a_late_webhook() {
+    require_python!();
+    assert_holds(&checkout("", "visit", &["run"]));
+    let failure = checkout("", "visit", &LATE_WEBHOOK);
+    assert!(failure.contains("FAILS shop"), "{failure}");
+}
+
+#[test]
+fn what_is_ignored_or_matches_nothing_is_named() {
+    require_python!();
+    let file = "name = 'shop'
+        hosts.stripe = { service = 'stripe', webhooks = { url = 'http://app/', events = ['invoice.piad', 'invoice.voided'] } }
+        hosts.model = { service = 'model', replies = [{ call = [{ tool = 'refnud' }] }] }
+        clients.app = { command = ['python3', 'app.py'], may-fail = true, webhooks = ['POST /v1/charegs'] }";
+    let script = r#"
+model = http.client.HTTPConnection("model")
+model.request("POST", "/v1/responses", json.dumps({"tools": [{"type": "function", "name": "refund"}, {"type": "shell"}]}))
+model.getresponse()
+post("charges", "amount=500&currency=usd&source=tok_visa&tip=5")"#;
+    for arguments in [&["run"][..], &["sweep", "--seeds", "1", "-j1"]] {
+        let report =
+            output_of(file, script, arguments).split_whitespace().collect::<Vec<_>>().join(" ");
+        for part in [
+            "stripe does not emulate `tip` of `POST /v1/charges`",
+            "never sends the event `invoice.piad` (the nearest is `invoice.paid`)",
+            "matched the subscription to `invoice.voided`",
+            "matched its reply 1",
+            "`refnud` (the nearest is `refund`)",
+            "`POST /v1/charegs` (the nearest is `POST /v1/charges`)",
+            "model cannot call the tool `shell`",
+        ] {
+            assert_eq!(report.matches(part).count(), 1, "{part}: {report}");
+        }
+    }
+}

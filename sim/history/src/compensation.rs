@@ -2,6 +2,9 @@
 //!
 //! A reversal names its effect by the id that the stand-in has issued. A client that has lost the response
 //! knows no id, and uses its key or its own reference instead. A partial refund takes nothing back.
+//!
+//! A payment page, such as a Checkout Session, is an effect that lasts only if a buyer pays. So a run fails only if it
+//! has both more pages and more payments than its references, and the timing of a buyer alone decides nothing.
 
 use holdover_standin::{Change, words};
 
@@ -9,6 +12,7 @@ use crate::outside::OutsideWrite;
 
 /// Marks both writes of each pair. The later steps of the effect, such as a capture, go with it.
 pub(crate) fn mark_cancelled(writes: &mut [OutsideWrite]) {
+    mark_unpaid(writes);
     for index in 0..writes.len() {
         let (earlier, [reversal, ..]) = writes.split_at_mut(index) else { break };
         if !reversal.write.reverses || !reversal.write.has_landed() {
@@ -34,6 +38,25 @@ pub(crate) fn mark_cancelled(writes: &mut [OutsideWrite]) {
                     words::numbers(&step.write.path).any(|number| Some(number) == issued);
             }
         }
+    }
+}
+
+/// The objects of a payment have the number of its page in their ids.
+fn mark_unpaid(writes: &mut [OutsideWrite]) {
+    for index in 0..writes.len() {
+        let [page, later @ ..] = &mut writes[index..] else { break };
+        if !page.write.invites_payment {
+            continue;
+        }
+        let number = page.write.object.as_deref().and_then(|path| words::numbers(path).next());
+        let is_reversal = |other: &OutsideWrite| {
+            let mut numbers = other.row.iter().flat_map(|(_, value)| words::numbers(value));
+            other.host == page.host
+                && other.write.reverses
+                && other.write.has_landed()
+                && numbers.any(|own| Some(own) == number)
+        };
+        page.is_cancelled = !page.is_paid || later.iter().any(is_reversal);
     }
 }
 

@@ -62,6 +62,9 @@ pub struct OutsideWrite {
     pub call: Option<usize>,
     /// The time of its arrival.
     pub at_ns: u64,
+    /// Whether a buyer has paid on the page of its object.
+    #[doc(hidden)]
+    pub is_paid: bool,
     /// Its sender.
     pub sending: Sending,
     /// The host and the operation with the path, and then the parameters, apart from a checked epoch or version.
@@ -71,7 +74,7 @@ pub struct OutsideWrite {
     pub(crate) timeless: String,
     /// The row without any word that has a digit, such as a serial id or the number of an attempt.
     pub(crate) outline: String,
-    /// Whether it was taken back, or has taken another effect back.
+    /// Whether it was taken back, has taken another effect back, or has invited a payment that nobody made.
     pub(crate) is_cancelled: bool,
 }
 
@@ -89,6 +92,7 @@ impl OutsideWrite {
             host,
             record: None,
             call: None,
+            is_paid: false,
             at_ns,
             sending: Sending::default(),
             outline: route + &replace_words(&timeless, has_digit),
@@ -111,7 +115,7 @@ impl OutsideWrite {
 
     /// Whether it is carried out, and counts for `effect-once`. A `PUT` counts if it creates its object.
     pub(crate) fn counts(&self) -> bool {
-        self.write.is_effect() || self.write.issued.is_some()
+        self.write.is_effect() || self.write.issued.is_some() || self.write.invites_payment
     }
 
     /// This request as an effect, if only a guess says that it may be repeated.

@@ -11,6 +11,7 @@ mod guess;
 mod idempotency;
 mod message;
 mod model;
+mod notice;
 mod now;
 mod openapi;
 mod operation;
@@ -38,10 +39,14 @@ pub use message::{BODY_BYTES_MAX, Request, Response};
 #[doc(hidden)]
 pub use model::Model;
 pub use model::ModelReply;
+#[doc(hidden)]
+pub use notice::{List, Notice, NoticeKind, Omission};
 pub use openapi::OpenApi;
 #[doc(hidden)]
 pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name};
 pub use precondition::{Fence, Version};
+#[doc(hidden)]
+pub use provider::stripe_event_types;
 pub use route::Route;
 #[doc(hidden)]
 pub use shortfall::Shortfall;

@@ -1,9 +1,10 @@
-//! The requests that only a real queue or object store can answer.
+//! The requests that only a real queue, object store or provider can answer.
 
 use serde::{Deserialize, Serialize};
 
 use crate::body::Input;
 use crate::message::Request;
+use crate::notice::Omission;
 use crate::operation::Operation;
 
 /// The parameters with which S3 lists objects, uploads one in parts or deletes several.
@@ -11,7 +12,7 @@ const STORE_PARAMETERS: [&str; 6] =
     ["prefix", "delimiter", "versions", "uploads", "uploadId", "delete"];
 
 /// The kind of server that a request needs. Watchers receive it as `Sight::Shown`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[doc(hidden)]
 pub enum Shortfall {
@@ -19,6 +20,8 @@ pub enum Shortfall {
     Queue,
     /// It does more than put, get, list or delete whole objects.
     ObjectStore,
+    /// It needs the part of a provider that has this name.
+    Provider(Omission, String),
 }
 
 impl Shortfall {

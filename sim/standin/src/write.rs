@@ -109,6 +109,8 @@ pub struct Write {
     pub issued: Option<u32>,
     /// Whether it takes back the creation of an object that it names.
     pub reverses: bool,
+    /// Whether its object is a page on which a buyer may pay later. That payment is its effect.
+    pub invites_payment: bool,
     pub preconditions: Preconditions,
 }
 

@@ -58,6 +58,12 @@ impl World {
         self.core.borrow_mut().observers.taps.arrivals.push(Box::new(tap));
     }
 
+    /// Calls `tap` for the data from another host that arrives while a process can still read it.
+    #[doc(hidden)]
+    pub fn tap_receptions(&mut self, tap: impl FnMut(&super::SentPacket) + 'static) {
+        self.core.borrow_mut().observers.taps.receptions.push(Box::new(tap));
+    }
+
     /// Like `watch`, but guarantees only the `wanted` kinds.
     #[doc(hidden)]
     pub fn watch_only(&mut self, wanted: Watches, watcher: impl FnMut(&Sight<'_>) + 'static) {

@@ -31,6 +31,15 @@ impl Core {
             let names = [&self.hosts[from].name, &self.hosts[to].name];
             self.observers.taps.report_arrival(self.now_ns, names, &packet);
         }
+        if !self.observers.taps.receptions.is_empty() && from != to {
+            let names = [&self.hosts[from].name, &self.hosts[to].name];
+            self.observers.taps.report_reception(
+                self.now_ns,
+                names,
+                &packet,
+                &self.hosts[to].sockets,
+            );
+        }
         self.sockets(to).deliver(packet);
         self.wake_for_sockets(to);
     }

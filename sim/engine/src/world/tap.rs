@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use crate::kernel::file::DiskFiles;
 use crate::kernel::packet::{Packet, Payload, Segment, Signal};
+use crate::kernel::socket::Sockets;
 
 /// An observation passed to [`World::tap`](super::World::tap).
 #[doc(hidden)]
@@ -76,12 +77,14 @@ pub enum StreamEnd {
 
 type Tap = Box<dyn FnMut(&Tapped)>;
 type ArrivalTap = Box<dyn FnMut(&ArrivedPacket)>;
+type ReceptionTap = Box<dyn FnMut(&SentPacket)>;
 type DiskTap = Box<dyn FnMut(&str, u64, &DiskFiles<'_>)>;
 
 #[derive(Default)]
 pub(super) struct Taps {
     pub(super) senders: Vec<Tap>,
     pub(super) arrivals: Vec<ArrivalTap>,
+    pub(super) receptions: Vec<ReceptionTap>,
     pub(super) disks: Vec<DiskTap>,
 }
 
@@ -89,6 +92,23 @@ impl Taps {
     pub(super) fn report(&mut self, observation: impl Fn() -> Tapped) {
         for tap in &mut self.senders {
             tap(&observation());
+        }
+    }
+
+    /// Reports a packet that is about to reach these sockets, if a process can still read it.
+    pub(super) fn report_reception(
+        &mut self,
+        at_ns: u64,
+        hosts: [&Arc<str>; 2],
+        packet: &Packet,
+        sockets: &Sockets,
+    ) {
+        let Payload::Segment(segment) = &packet.payload else { return };
+        let own = (packet.target, packet.source, segment.connection, !segment.is_from_opener);
+        if packet.has_data() && sockets.receiving_connections().any(|open| open == own) {
+            for tap in &mut self.receptions {
+                tap(&SentPacket::new(at_ns, hosts, packet));
+            }
         }
     }
 

@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
+use holdover_standin::{NoticeKind, Omission};
+
 use crate::interface::Interface;
-use crate::stand_in::Role;
 use crate::stand_in::facts::{Fact, Facts};
+use crate::stand_in::{Role, notice_wording};
 use crate::sweep::Results;
 
 /// More routes of one class are listed only on request.
@@ -37,12 +39,45 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
             || results.decides_coverage()
                 && !facts.contains(&(host.clone(), route.clone(), Fact::MatchedRoute))
     });
+    // The blind spot says the same.
+    distinct.retain(|(host, operation, fact)| {
+        let spot = || Fact::Notice(NoticeKind::BlindSpot(Omission::Operation).about(operation));
+        *fact != Fact::Fallback || !facts.contains(&(host.clone(), String::new(), spot()))
+    });
     lines.extend(
         distinct
             .iter()
             .filter_map(|(host, operation, fact)| remark(host, operation, fact, interface)),
     );
+    lines.extend(hosts.iter().flat_map(|host| notices(results, host)));
     lines.extend(super::databases::lines(results));
+    lines
+}
+
+fn notices(results: &Results, host: &str) -> Vec<String> {
+    let mut notices = Vec::new();
+    for (own, _, fact) in results.stand_in_facts() {
+        if own == host
+            && let Fact::Notice(notice) = fact
+        {
+            notices.push(notice);
+        }
+    }
+    let mut lines = notice_wording::lines(host, &notices, results.decides_coverage());
+    // A sweep that passes has them among its warnings. Elsewhere, one may explain a failure.
+    if !results.decides_coverage() || results.late_blind_spots().is_empty() {
+        for notice in notices {
+            if let NoticeKind::BlindSpot(omission) = &notice.kind {
+                let note = notice_wording::blind_spot(
+                    host,
+                    omission,
+                    &notice.name,
+                    results.definition.interface,
+                );
+                lines.push(format!("warning: {note}"));
+            }
+        }
+    }
     lines
 }
 
@@ -101,6 +136,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
     Some(match fact {
         Fact::Received(_)
         | Fact::MatchedRoute
+        | Fact::Notice(_)
         | Fact::DeclaredHarmless
         | Fact::Question(_)
         | Fact::ComparedTable

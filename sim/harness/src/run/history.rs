@@ -98,6 +98,8 @@ pub(super) fn of(
         if is_judged && place != Some(None) {
             let mut outside = OutsideWrite::new(write.clone(), Arc::clone(host), at_ns, &replicas);
             outside.record = record;
+            outside.is_paid =
+                write.object.as_ref().is_some_and(|path| sights.deliveries.is_paid(host, path));
             outside.call = place.flatten();
             writes.push(outside);
         }

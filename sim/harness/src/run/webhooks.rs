@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::{EventState, History, HostKind, SentEvent, webhook};
-use holdover_standin::Miss;
+use holdover_standin::{List, Miss, NoticeKind};
+use holdover_wire::http1::Head;
 
 use super::Course;
 use super::finding::Finding;
@@ -15,7 +16,7 @@ use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
 use crate::stand_in::facts::{Fact, Facts};
 use crate::system::AnySystem;
-use crate::wire::Call;
+use crate::wire::{Call, site_role};
 use crate::world::{RecordedRequest, nanoseconds};
 
 /// The waits before the deliveries of a test's webhook. Its signature expires after five minutes.
@@ -138,8 +139,46 @@ impl Course {
         unsent.map(|index| recorded(&twin.calls[index])).collect()
     }
 
-    /// Notes the events that are not handled without faults, and one that the faults have lost.
+    /// What a summary says of the webhooks of stand-ins and clients.
     pub(super) fn webhook_facts(&self, system: &AnySystem, plan: &Plan) -> Facts {
+        let mut facts = self.delivery_facts(system, plan);
+        facts.extend(self.listed_webhook_facts());
+        facts
+    }
+
+    /// Notes the entries of the clients' `webhooks`, and the requests that they could match.
+    fn listed_webhook_facts(&self) -> Facts {
+        let listed = &self.webhook_sources.listed;
+        let mut facts = Facts::new();
+        let calls = if listed.is_empty() { Vec::new() } else { self.triage.calls() };
+        if calls.is_empty() {
+            return facts;
+        }
+        let secrets = self.world.secrets();
+        let mut add = |client: &str, kind: NoticeKind, request: &str| {
+            facts.insert((
+                site_role(client).into(),
+                String::new(),
+                Fact::Notice(kind.about(secrets.mask(request))),
+            ));
+        };
+        for entry in listed {
+            add(&entry.client, NoticeKind::Listed(List::Webhooks), &entry.request);
+        }
+        for call in
+            calls.iter().filter(|call| listed.iter().any(|entry| *entry.client == *call.client))
+        {
+            let Some(head) = Head::of_request(&call.data) else { continue };
+            let matching = listed.iter().filter(|entry| entry.matches(&call.client, &head));
+            for request in matching.map(|entry| &entry.request).chain([&call.request.text]) {
+                add(&call.client, NoticeKind::Seen(List::Webhooks), request);
+            }
+        }
+        facts
+    }
+
+    /// Notes the events that are not handled without faults, and one that the faults have lost.
+    fn delivery_facts(&self, system: &AnySystem, plan: &Plan) -> Facts {
         let stand_ins = self.stand_ins.iter().flat_map(|stand_ins| &stand_ins.all);
         let senders: Vec<_> = stand_ins.filter(|one| one.webhook_style().is_some()).collect();
         if senders.is_empty() || system.skips_verdict() {

@@ -10,6 +10,7 @@ use super::core_faults::CoreFaults;
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::interface::{Interface, Setting};
 use crate::plan::role_of;
+use crate::stand_in::notice_wording;
 use crate::system::Environment;
 use crate::wire::RequestFault;
 
@@ -100,6 +101,9 @@ impl BlindSpot {
             }
             Self::NeedsServer { stand_in, needs: Shortfall::ObjectStore } => {
                 format!("object store at {stand_in}")
+            }
+            Self::NeedsServer { stand_in, needs: Shortfall::Provider(omission, name) } => {
+                format!("{} at {stand_in}", notice_wording::subject(omission, name))
             }
         }
     }
@@ -194,6 +198,9 @@ impl BlindSpot {
                  in parts. A stand-in has only whole objects, so that code was not checked. Run an object \
                  store under its name, as in examples/servers/s3."
             ),
+            Self::NeedsServer { stand_in, needs: Shortfall::Provider(omission, name) } => {
+                notice_wording::blind_spot(stand_in, omission, name, interface)
+            }
         }
     }
 }

@@ -11,7 +11,7 @@ use holdover_engine::net::TcpStream;
 use holdover_standin::{Miss, WebhookEvent, Webhooks};
 use holdover_wire::http1::{Message, Method, Piece, Reader};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use super::clock::now;
 use super::deliveries::{DeliveryStep, Progress};
@@ -24,36 +24,58 @@ pub(crate) const DELAY_US: u64 = 500_000;
 /// The longest time for which an event waits for the previous one.
 pub(crate) const TURN_US: u64 = 1_000_000;
 
+/// The longest time for which Checkout keeps its buyer, until the endpoint has responded to the session's event.
+pub(crate) const REDIRECT_WAIT_US: u64 = 10_000_000;
+
+/// An event that waits for its turn.
+struct Queued {
+    /// The time of its first attempt.
+    due: Duration,
+    event: WebhookEvent,
+    /// Dropped when the endpoint responds.
+    waiter: Option<oneshot::Sender<()>>,
+}
+
 /// The queue of one endpoint.
 pub(super) struct Courier {
-    /// Each event follows the time of its first attempt.
-    queue: mpsc::UnboundedSender<(Duration, WebhookEvent)>,
+    queue: mpsc::UnboundedSender<Queued>,
     is_repeatable: bool,
 }
 
 impl Courier {
     pub(super) fn start(endpoint: Webhooks) -> Self {
-        let (sender, mut queue) = mpsc::unbounded_channel::<(Duration, WebhookEvent)>();
+        let (sender, mut queue) = mpsc::unbounded_channel::<Queued>();
         let is_repeatable = endpoint.policy().repeats();
         let endpoint = Rc::new(endpoint);
         drop(tokio::task::spawn_local(async move {
-            while let Some((due, event)) = queue.recv().await {
+            while let Some(Queued { due, event, waiter }) = queue.recv().await {
                 sleep(due.saturating_sub(now().since_start)).await;
-                let delivery = tokio::task::spawn_local(deliver(Rc::clone(&endpoint), event));
+                let delivery =
+                    tokio::task::spawn_local(deliver(Rc::clone(&endpoint), event, waiter));
                 drop(timeout(Duration::from_micros(TURN_US), delivery).await);
             }
         }));
         Self { queue: sender, is_repeatable }
     }
 
-    pub(super) fn send(&self, events: Vec<WebhookEvent>) {
+    /// Returns a channel that closes when the endpoint responds to the `awaited` event, if that is among them.
+    pub(super) fn send(
+        &self,
+        events: Vec<WebhookEvent>,
+        awaited: Option<&str>,
+    ) -> Option<oneshot::Receiver<()>> {
+        let mut response = None;
         for event in events {
             show(
                 &event,
                 Progress::Queued { kind: event.kind.clone(), is_repeatable: self.is_repeatable },
             );
-            drop(self.queue.send((now().since_start + Duration::from_micros(DELAY_US), event)));
+            let (waiter, receiver) = (awaited == Some(&event.id)).then(oneshot::channel).unzip();
+            response = response.or(receiver);
+            let due = now().since_start + Duration::from_micros(DELAY_US);
+            drop(self.queue.send(Queued { due, event, waiter }));
         }
+        response
     }
 }
 
@@ -61,11 +83,18 @@ fn show(event: &WebhookEvent, progress: Progress) {
     world::show(&DeliveryStep { id: event.id.clone(), progress });
 }
 
-async fn deliver(endpoint: Rc<Webhooks>, event: WebhookEvent) {
+async fn deliver(
+    endpoint: Rc<Webhooks>,
+    event: WebhookEvent,
+    mut waiter: Option<oneshot::Sender<()>>,
+) {
     let mut misses = Vec::new();
     while let Err(miss) = attempt(&endpoint, &event, &misses).await {
         misses.push(miss);
-        let wait = endpoint.policy().retry_after(&misses);
+        if matches!(miss, Miss::Status(_)) {
+            drop(waiter.take());
+        }
+        let wait = endpoint.retry_after(&misses);
         show(&event, Progress::Missed { miss, retry_in_ns: wait.map(world::nanoseconds) });
         let Some(wait) = wait else { return };
         sleep(wait).await;

@@ -93,6 +93,24 @@ impl StandIn {
         Self { server: Server::Mail, ..Self::new(name) }
     }
 
+    /// Follows the current behaviour of Stripe, the model APIs and Shopify's webhooks. For example, capture is
+    /// asynchronous, and `effect-once` counts a payment through Checkout.
+    ///
+    /// Turn it on in a new test. It changes a run's packets, so it is off by default, and saved plans keep
+    /// their runs. A system file turns it on for each new plan.
+    pub fn current_api(mut self, is_current: bool) -> Self {
+        Arc::make_mut(&mut self.definition).is_current = is_current;
+        self
+    }
+
+    /// Whether [`current_api`](Self::current_api) can change its runs.
+    #[doc(hidden)]
+    pub fn has_provider(&self) -> bool {
+        self.definition.provider == Provider::Stripe
+            || self.server == Server::Model
+            || self.webhook_style() == Some(WebhookStyle::Shopify)
+    }
+
     /// Adds a reply of a [model](Self::model). Other stand-ins ignore it.
     pub fn reply(mut self, reply: ModelReply) -> Self {
         self.replies.push(reply);
@@ -183,6 +201,12 @@ impl StandIn {
         self.definition.webhooks.as_ref().map(Webhooks::policy)
     }
 
+    /// The style whose faults its webhooks get. An endpoint may ask Twilio to repeat events, as other providers do.
+    pub(crate) fn webhook_fault_style(&self) -> Option<WebhookStyle> {
+        let endpoint = self.definition.webhooks.as_ref()?;
+        Some(if endpoint.repeats() { WebhookStyle::Standard } else { endpoint.policy() })
+    }
+
     /// Whether a 500 of its own stays under an idempotency key.
     pub(crate) fn saves_errors(&self) -> bool {
         self.definition.idempotency.as_ref().is_some_and(Idempotency::has_saved_errors)
@@ -224,8 +248,7 @@ impl StandIn {
     /// Adds only the host, without its rules and fault model.
     #[doc(hidden)]
     pub fn add_to(&self, world: &mut World) {
-        let has_buyer = self.definition.provider == Provider::Stripe;
-        let surroundings = Surroundings::watch(world, &self.name, has_buyer);
+        let surroundings = Surroundings::watch(world, &self.name, &self.definition);
         let own = self.clone();
         world.built_in_host(&self.name, move || own.clone().serve(Rc::clone(&surroundings)));
         for alias in &self.aliases {

@@ -1,7 +1,7 @@
 //! Follows the events of stand-ins through their attempts.
 
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -37,6 +37,11 @@ pub(crate) struct Buyer {
     pub(super) has_url: bool,
 }
 
+/// A buyer has paid on the page of the object with this path. Watchers receive it as `Sight::Shown`.
+pub(crate) struct Payment {
+    pub(super) object: String,
+}
+
 struct Delivery {
     host: Arc<str>,
     kind: String,
@@ -58,6 +63,8 @@ pub(crate) struct Deliveries {
     changes_ns: BTreeMap<String, Option<u64>>,
     /// The stand-in of each session whose buyer lacks its URL.
     waiting_buyers: BTreeMap<String, Arc<str>>,
+    /// The paths of the paid objects of each stand-in.
+    payments: BTreeMap<String, BTreeSet<String>>,
     healed_ns: Option<u64>,
 }
 
@@ -68,6 +75,8 @@ impl Deliveries {
             self.add_step(at_ns, host, step);
         } else if let Some(NextChange(due_ns)) = shown.downcast_ref::<NextChange>() {
             self.changes_ns.insert(host.into(), *due_ns);
+        } else if let Some(Payment { object }) = shown.downcast_ref::<Payment>() {
+            self.payments.entry(host.into()).or_default().insert(object.clone());
         } else if let Some(Buyer { session, has_url }) = shown.downcast_ref::<Buyer>() {
             if *has_url {
                 self.waiting_buyers.remove(session);
@@ -75,6 +84,10 @@ impl Deliveries {
                 self.waiting_buyers.insert(session.clone(), host.into());
             }
         }
+    }
+
+    pub(crate) fn is_paid(&self, host: &str, object: &str) -> bool {
+        self.payments.get(host).is_some_and(|paid| paid.contains(object))
     }
 
     /// The stand-ins with a buyer who lacks a session's URL.

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::rc::Rc;
 
 use holdover_history::rules::once::Gap;
-use holdover_standin::{Answered, Role};
+use holdover_standin::{Answered, Notice, Role};
 use serde::{Deserialize, Serialize};
 
 use super::definition::StandIn;
@@ -87,6 +87,8 @@ pub(crate) enum Fact {
     },
     /// The stand-in of a provider does not know the route, so the generic store has answered.
     Fallback,
+    /// A stand-in has left something out, or an entry of a list was written or used.
+    Notice(Notice),
     /// Without faults, the endpoint accepts no event at all.
     NoHandledWebhook,
     /// Without faults, the URL of a payment page reaches no person.
@@ -185,6 +187,8 @@ impl FactWatch {
                 own.add_line(at_ns, host, &line.text);
             } else if let Some(Served { caller, .. }) = what.downcast_ref() {
                 own.caller = own.hosts.get(caller).cloned();
+            } else if let Some(notice) = what.downcast_ref::<Notice>() {
+                own.add(host, "", Fact::Notice(notice.clone()));
             } else if let Some(ProcessExit(status)) = what.downcast_ref() {
                 own.failed_hosts.extend((*status != 0).then(|| host.to_owned()));
             } else if let Some(answered) = what.downcast_ref()

@@ -9,19 +9,21 @@ use std::time::Duration;
 
 use holdover_engine::net::{TcpListener, TcpStream};
 use holdover_standin::{
-    Answer, Answered, Api, BODY_BYTES_MAX, Model, Request, Response, Shortfall, Webhooks, Write,
+    Answer, Answered, Api, BODY_BYTES_MAX, Model, NoticeKind, Request, Response, Shortfall,
+    Webhooks, Write,
 };
 use holdover_wire::http1::{Head, Message, Piece, Reader};
 use serde_json::{Map, Value};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::sync::oneshot;
 
 use super::clock::now;
-use super::courier::Courier;
-use super::deliveries::{Buyer, NextChange};
+use super::courier::{Courier, REDIRECT_WAIT_US};
+use super::deliveries::{Buyer, NextChange, Payment};
 use super::sender::Served;
 use super::surroundings::Surroundings;
 use crate::evidence::Evidence;
-use crate::time::sleep;
+use crate::time::{sleep, timeout};
 use crate::world;
 
 /// The time between two events of a stream, in which a fault can end it.
@@ -39,12 +41,27 @@ struct Provider {
 }
 
 impl Provider {
-    /// Sends the new events, and waits for the next change that needs no request.
-    fn follow_up(self: &Rc<Self>) {
+    /// Passes on what the state machine has produced. See [`Courier::send`] for the result.
+    fn follow_up(self: &Rc<Self>, awaited_event: Option<&str>) -> Option<oneshot::Receiver<()>> {
         let events = self.api.borrow_mut().take_events();
-        if let Some(courier) = &self.courier {
-            courier.send(events);
+        let response =
+            self.courier.as_ref().and_then(|courier| courier.send(events, awaited_event));
+        for object in self.api.borrow_mut().take_payments() {
+            world::show(&Payment { object });
         }
+        for mut notice in self.api.borrow_mut().take_notices() {
+            notice.name = world::masked(&notice.name);
+            world::show(&notice);
+            if let NoticeKind::BlindSpot(omission) = notice.kind {
+                world::show(&Shortfall::Provider(omission, notice.name));
+            }
+        }
+        self.schedule_change();
+        response
+    }
+
+    /// Waits for the next change that needs no request.
+    fn schedule_change(self: &Rc<Self>) {
         let due = self.api.borrow().next_change();
         world::show(&NextChange(due.map(world::nanoseconds)));
         let Some(due) = due else { return };
@@ -58,7 +75,7 @@ impl Provider {
                     has_url
                 };
                 provider.api.borrow_mut().advance(now(), &has_reached_buyer);
-                provider.follow_up();
+                provider.follow_up(None);
             }
         }));
     }
@@ -107,8 +124,10 @@ async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<Provider>) -> io:
             || head.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
         let request =
             Request { method: head.method, target: head.target, headers: head.headers, body };
-        let (response, mut delay) = handle(&api, &request, peer);
-        api.follow_up();
+        let Handled { response, mut delay, awaited_event } = handle(&api, &request, peer);
+        if let Some(delivery) = api.follow_up(awaited_event.as_deref()) {
+            drop(timeout(Duration::from_micros(REDIRECT_WAIT_US), delivery).await);
+        }
         for part in response.parts(&request.method, closes) {
             if !delay.is_zero() {
                 sleep(delay).await;
@@ -149,7 +168,14 @@ async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Result<(Head, Vec
     }
 }
 
-fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> (Response, Duration) {
+/// The part of an [`Answer`] that its connection needs.
+struct Handled {
+    response: Response,
+    delay: Duration,
+    awaited_event: Option<String>,
+}
+
+fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> Handled {
     let api = &mut *provider.api.borrow_mut();
     let failing_callers = std::mem::take(&mut provider.surroundings.borrow_mut().failing_callers);
     for address in
@@ -164,15 +190,15 @@ fn handle(provider: &Provider, request: &Request, peer: SocketAddr) -> (Response
     let (Ok(Answer { response, .. }) | Err(response)) = &answer;
     world::show(&Served { caller: peer.ip().to_canonical(), refusal: refusal(response) });
     match answer {
-        Ok(Answer { response, delay, answered, write, event }) => {
+        Ok(Answer { response, delay, awaited_event, answered, write, event }) => {
             let has_own_response = answered.route.is_some() && answered.guess.is_none();
             if !has_own_response && let Some(shortfall) = Shortfall::of(request) {
                 world::show(&shortfall);
             }
             report(&answered, write, event);
-            (response, delay)
+            Handled { response, delay, awaited_event }
         }
-        Err(response) => (response, Duration::ZERO),
+        Err(response) => Handled { response, delay: Duration::ZERO, awaited_event: None },
     }
 }
 

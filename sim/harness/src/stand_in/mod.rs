@@ -38,6 +38,7 @@ pub(crate) mod deliveries;
 pub(crate) mod facts;
 mod host;
 mod mail_host;
+pub(crate) mod notice_wording;
 mod offer;
 pub(crate) mod question;
 pub(crate) mod rules;

@@ -4,12 +4,12 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use holdover_standin::Write;
+use holdover_standin::{Definition, Provider, Write};
 use memchr::memmem;
 
 use crate::fault::ProxyFaultKind;
 use crate::wire::ConnectionId;
-use crate::world::{ArrivedPacket, Sight, SightKind, Watches, World};
+use crate::world::{ArrivedPacket, SentPacket, Sight, SightKind, Watches, World};
 
 /// The start of the id of a Checkout Session, which its URL contains.
 const SESSION_PREFIX: &str = "cs_";
@@ -22,23 +22,32 @@ pub(super) struct Surroundings {
     known_sessions: BTreeSet<String>,
     /// The session in the stand-in's latest response.
     latest_session: Option<String>,
-    /// The connections on which a client has stopped waiting.
+    /// The connections on which a client gets no whole response.
     abandoned: BTreeSet<ConnectionId>,
+    /// The senders and recipients of the requests whose responses a fault is about to cut.
+    cut_links: BTreeSet<(String, String)>,
 }
 
 impl Surroundings {
-    /// Watches for the stand-in with this name, and if it `has_buyer`, for the URLs of its payment pages.
-    pub(super) fn watch(world: &mut World, name: &str, has_buyer: bool) -> Rc<RefCell<Self>> {
+    /// Watches for the stand-in with this name, and if it has a buyer, for the URLs of its payment pages.
+    pub(super) fn watch(
+        world: &mut World,
+        name: &str,
+        definition: &Definition,
+    ) -> Rc<RefCell<Self>> {
+        let has_buyer = definition.provider == Provider::Stripe;
         let surroundings = Rc::<RefCell<Self>>::default();
         let own = Rc::clone(&surroundings);
         let host = name.to_owned();
         world.watch_only(Watches::of(&[SightKind::Struck, SightKind::OwnEvent]), move |sight| {
             match *sight {
                 Sight::Struck { fault, .. } => {
-                    let saved = fault.as_proxy().filter(|fault| {
-                        fault.kind == ProxyFaultKind::SavedError && fault.to == host
-                    });
-                    own.borrow_mut().failing_callers.extend(saved.map(|fault| fault.from));
+                    let Some(fault) = fault.as_proxy() else { return };
+                    if fault.kind == ProxyFaultKind::SavedError && fault.to == host {
+                        own.borrow_mut().failing_callers.push(fault.from);
+                    } else if fault.kind == ProxyFaultKind::CutResponse {
+                        own.borrow_mut().cut_links.insert((fault.from, fault.to));
+                    }
                 }
                 // Another API may deliver the URL, as in a mail.
                 Sight::Event(record) if has_buyer && *record.host != *host => {
@@ -56,27 +65,48 @@ impl Surroundings {
             let host = name.to_owned();
             let clients: Vec<_> =
                 world.hosts().into_iter().filter(|one| one.is_client).map(|one| one.name).collect();
-            world.tap_arrivals(move |arrival| {
-                own.borrow_mut().add_arrival(arrival, &host, &clients);
-            });
+            if definition.is_current {
+                world.tap_receptions(move |packet| {
+                    own.borrow_mut().add_reception(packet, &host, &clients)
+                });
+            } else {
+                world.tap_arrivals(move |arrival| {
+                    own.borrow_mut().add_arrival(arrival, &host, &clients);
+                });
+            }
         }
         surroundings
     }
 
+    fn add_reception(&mut self, packet: &SentPacket, host: &str, clients: &[String]) {
+        if !self.cut_links.is_empty()
+            && self.cut_links.remove(&(packet.from.to_string(), packet.to.to_string()))
+        {
+            self.abandoned.extend(packet.connection);
+        }
+        self.add_data(packet, host, clients);
+    }
+
+    /// Earlier plans take any end of a connection for the client's, even that of a proxy which sends a duplicate.
     fn add_arrival(
         &mut self,
         ArrivedPacket { packet, end }: &ArrivedPacket,
         host: &str,
         clients: &[String],
     ) {
-        let is_client = |name: &str| clients.iter().any(|client| client == name);
+        if end.is_some() && clients.iter().any(|client| **client == *packet.from) {
+            self.abandoned.extend(packet.connection);
+        }
+        self.add_data(packet, host, clients);
+    }
+
+    fn add_data(&mut self, packet: &SentPacket, host: &str, clients: &[String]) {
+        let is_for_client = clients.iter().any(|client| **client == *packet.to);
         let Some(connection) = packet.connection else { return };
         if *packet.from == *host && !packet.is_from_client {
             self.latest_session = sessions(&packet.data).next().or(self.latest_session.take());
         }
-        if is_client(&packet.from) && end.is_some() {
-            self.abandoned.insert(connection);
-        } else if is_client(&packet.to) && !self.abandoned.contains(&connection) {
+        if is_for_client && !self.abandoned.contains(&connection) {
             self.known_sessions.extend(sessions(&packet.data));
             let headers = [b"ontent-Encoding: ", b"ontent-encoding: "];
             // A compressed response cannot be searched.

@@ -117,7 +117,7 @@ impl RemarkWatch {
                 note(host, true);
             } else if let Some(shortfall) = what.downcast_ref::<Shortfall>() {
                 let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
-                seen.remarks.shortfalls.insert((host.into(), *shortfall));
+                seen.remarks.shortfalls.insert((host.into(), shortfall.clone()));
             }
         });
     }

@@ -111,7 +111,7 @@ impl<S: System> Erased for S {
         let work = misfit::read(work)?;
         System::admit(self, &work)?;
         System::build(self, world, &work);
-        for stand_in in System::stand_ins(self) {
+        for stand_in in self.stand_ins_for(&work) {
             stand_in.add_to(world);
         }
         Ok(all_rules(self, &work))
@@ -270,7 +270,7 @@ impl AnySystem {
         let own = self.erased.environment();
         self.stand_ins()
             .iter()
-            .fold(own, |all, one| all.with_stand_in(one.name(), one.webhook_style()))
+            .fold(own, |all, one| all.with_stand_in(one.name(), one.webhook_fault_style()))
     }
 
     /// See [`System::stand_ins`].

@@ -332,6 +332,12 @@ pub trait System: Send + Sync + 'static {
         false
     }
 
+    /// The [stand-ins](Self::stand_ins) as a run of this workload has them.
+    #[doc(hidden)]
+    fn stand_ins_for(&self, _work: &Self::Work) -> Vec<StandIn> {
+        self.stand_ins()
+    }
+
     /// A proptest runner seeded from `seed`.
     #[doc(hidden)]
     fn runner(&self, seed: Seed) -> TestRunner {

@@ -5,13 +5,28 @@ use holdover_wire::http1::Head;
 
 use super::AnySystem;
 
+/// An entry of a client's `webhooks`.
+#[derive(Clone)]
+pub(crate) struct ListedWebhook {
+    pub(crate) client: String,
+    /// As the user has written it.
+    pub(crate) request: String,
+    route: Route,
+}
+
+impl ListedWebhook {
+    pub(crate) fn matches(&self, sender: &str, head: &Head) -> bool {
+        self.client == sender && self.route.has_line(&head.method, &head.target)
+    }
+}
+
 /// The senders of a system's webhooks.
 #[derive(Clone, Default)]
 pub(crate) struct WebhookSources {
     /// Each stand-in with an endpoint.
     stand_ins: Vec<(String, WebhookStyle)>,
-    /// The requests with which a client plays a provider, after the client's name.
-    listed: Vec<(String, Route)>,
+    /// The requests with which a client plays a provider.
+    pub(crate) listed: Vec<ListedWebhook>,
 }
 
 impl WebhookSources {
@@ -20,10 +35,13 @@ impl WebhookSources {
         let stand_ins =
             stand_ins.iter().filter_map(|one| Some((one.name.clone(), one.webhook_style()?)));
         let environment = system.environment();
-        let listed = environment
-            .webhooks
-            .iter()
-            .filter_map(|(client, request)| Some((client.clone(), Route::new(request).ok()?)));
+        let listed = environment.webhooks.iter().filter_map(|(client, request)| {
+            Some(ListedWebhook {
+                client: client.clone(),
+                request: request.clone(),
+                route: Route::new(request).ok()?,
+            })
+        });
         Self { stand_ins: stand_ins.collect(), listed: listed.collect() }
     }
 
@@ -47,9 +65,7 @@ impl WebhookSources {
         }
         let head = Head::of_request(bytes)?;
         let signed = head.headers.iter().find_map(|(name, _)| WebhookStyle::of_header(name));
-        let is_listed = |(client, route): &(String, Route)| {
-            client == sender && route.has_line(&head.method, &head.target)
-        };
+        let is_listed = |entry: &ListedWebhook| entry.matches(sender, &head);
         signed.or_else(|| self.listed.iter().any(is_listed).then_some(WebhookStyle::Standard))
     }
 }

@@ -31,7 +31,9 @@ pub enum Gap {
 
 /// Whether the rule could have failed.
 pub fn applies(history: &History, baseline: &Baseline) -> bool {
-    effects(&history.writes).any(|effect| !baseline.effects.is_erratic(effect))
+    effects(&history.writes).any(|effect| {
+        !baseline.effects.is_erratic(effect) && (effect.is_paid || !effect.write.invites_payment)
+    })
 }
 
 /// Whether an operation or an object occurs twice. Otherwise there is nothing to compare.

@@ -183,6 +183,7 @@ impl<'a> Call<'a> {
             object: self.path.clone(),
             issued: None,
             reverses: operation.reverses(input),
+            invites_payment: false,
             preconditions: self.preconditions(),
         }
     }

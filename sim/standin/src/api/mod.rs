@@ -23,6 +23,7 @@ use serde_json::{Map, Value, json};
 use crate::body::{Format, Input};
 use crate::idempotency::{Idempotency, Keys, WRITE_TIME};
 use crate::message::{Request, Response};
+use crate::notice::{List, Notice, NoticeKind, Omission};
 pub use crate::now::Now;
 use crate::openapi::OpenApi;
 use crate::operation::{self, Action, Style};
@@ -48,6 +49,9 @@ pub enum Provider {
 #[doc(hidden)]
 pub struct Definition {
     pub provider: Provider,
+    /// Whether it has the fields, events and timing that were added after its first release. They change a run's
+    /// packets, so earlier plans run without them.
+    pub is_current: bool,
     pub webhooks: Option<Webhooks>,
     pub routes: Vec<Route>,
     pub idempotency: Option<Idempotency>,
@@ -58,6 +62,23 @@ impl Definition {
     /// The request of each route, as it was written.
     pub fn requests(&self) -> impl Iterator<Item = &str> {
         self.routes.iter().map(|route| &*route.request)
+    }
+
+    /// What a report may have to say of the endpoint's settings.
+    fn notices(&self) -> Vec<Notice> {
+        let Some(endpoint) = &self.webhooks else { return Vec::new() };
+        let has_fixed_types = self.provider == Provider::Stripe
+            && self.routes.iter().all(|route| route.webhooks.is_empty());
+        let subscriptions = endpoint.subscriptions().map(|name| {
+            if has_fixed_types && provider::stripe_event_types().all(|known| known != name) {
+                NoticeKind::BlindSpot(Omission::Event).about(name)
+            } else {
+                NoticeKind::Listed(List::Events).about(name)
+            }
+        });
+        let overrides =
+            endpoint.ignored_overrides().map(|name| NoticeKind::IgnoredOverride.about(name));
+        subscriptions.chain(overrides).collect()
     }
 
     /// Whether the route with this index says that its requests may be repeated.
@@ -71,6 +92,8 @@ pub struct Answer {
     pub response: Response,
     /// The time until the response is sent.
     pub delay: Duration,
+    /// The id of an event whose delivery the response waits for.
+    pub awaited_event: Option<String>,
     pub answered: Answered,
     pub write: Option<Write>,
     /// The name and the fields of the route's event.
@@ -87,6 +110,7 @@ pub struct Api {
     requests: u32,
     /// The events that have not been taken yet.
     events: Vec<WebhookEvent>,
+    pub(crate) notices: Vec<Notice>,
     service: Option<Service>,
     /// The clients whose next write gets a 500.
     failing: BTreeSet<IpAddr>,
@@ -97,9 +121,10 @@ impl Api {
         Self {
             service: match definition.provider {
                 Provider::Generic => None,
-                Provider::Stripe => Some(provider::stripe()),
+                Provider::Stripe => Some(provider::stripe(definition.is_current)),
             },
             failing: BTreeSet::new(),
+            notices: definition.notices(),
             definition,
             store: Store::new(name),
             keys: Keys::default(),
@@ -112,9 +137,23 @@ impl Api {
     /// The events since the last call that the endpoint subscribes to, in order.
     pub fn take_events(&mut self) -> Vec<WebhookEvent> {
         let mut events = std::mem::take(&mut self.events);
-        let endpoint = self.definition.webhooks.as_ref();
-        events.retain(|event| endpoint.is_some_and(|endpoint| endpoint.subscribes_to(event)));
+        let Some(endpoint) = &self.definition.webhooks else { return Vec::new() };
+        if endpoint.subscriptions().next().is_some() {
+            let names = events.iter().flat_map(WebhookEvent::types);
+            self.notices.extend(names.map(|name| NoticeKind::Seen(List::Events).about(name)));
+        }
+        events.retain(|event| endpoint.subscribes_to(event));
         events
+    }
+
+    /// The notices since the last call.
+    pub fn take_notices(&mut self) -> Vec<Notice> {
+        std::mem::take(&mut self.notices)
+    }
+
+    /// The paths of the objects on whose pages a buyer has paid since the last call.
+    pub fn take_payments(&mut self) -> Vec<String> {
+        self.service.as_mut().map(Service::take_payments).unwrap_or_default()
     }
 
     /// The time since the start at which an object changes without a request, as when a buyer pays.
@@ -163,6 +202,7 @@ impl Api {
         if let Some(endpoint) = self.endpoint_for(&call) {
             return Ok(self.provide(endpoint, &call, write, now));
         }
+        self.describe_unknown(&call, &mut write);
         let settled = self.settle(&call, &mut write, now);
         let (mut delay, mut event) = (Duration::ZERO, None);
         let reply = if let Some((fate, response)) = settled {
@@ -174,7 +214,7 @@ impl Api {
                 call.reply(None, &[])
             } else if call.operation.action.writes() {
                 delay = WRITE_TIME;
-                let mut reply = self.change(&call, &mut write);
+                let mut reply = self.change(&call, &mut write, now);
                 self.fail_if_due(&write, &mut reply.response);
                 reply
             } else if matches!(call.operation.action, Action::Completion | Action::Token)
@@ -198,7 +238,7 @@ impl Api {
         let is_fallback = self.service.is_some() && route.is_none();
         let answered = Answered { operation, role, status, route, guess, unwatched, is_fallback };
         let write = write.is_watched().then_some(write);
-        Ok(Answer { response, delay, answered, write, event })
+        Ok(Answer { response, delay, awaited_event: None, answered, write, event })
     }
 
     /// The response to a write that is not carried out. A refusal is not stored under its key.
@@ -248,7 +288,7 @@ impl Api {
             && call.route.is_none_or(|route| route.status.is_none())
     }
 
-    fn change(&mut self, call: &Call<'_>, write: &mut Write) -> Reply {
+    fn change(&mut self, call: &Call<'_>, write: &mut Write, now: Now) -> Reply {
         let (action, input) = (call.operation.action, &call.input);
         let stored = call.path.as_ref().and_then(|path| self.store.get(path));
         let stored = stored.filter(|_| action != Action::Create);
@@ -296,7 +336,11 @@ impl Api {
             write.object = Some(path);
         }
         for body in call.webhooks(&object) {
-            self.events.push(WebhookEvent::of_route(self.store.transient().number, body));
+            let mut event = WebhookEvent::of_route(self.store.transient().number, body);
+            if self.definition.is_current {
+                event.stamp(now.unix_s, now.since_start);
+            }
+            self.events.push(event);
         }
         if let Some(path) = &write.object {
             write.issued = (is_new && call.creates(write.role)).then_some(object.number);

@@ -11,7 +11,8 @@ use super::call::{Call, Reply};
 use super::{Answer, Api, Now};
 use crate::idempotency::WRITE_TIME;
 use crate::message::Response;
-use crate::provider::{Class, Endpoint, Outcome};
+use crate::notice::{NoticeKind, Omission};
+use crate::provider::{Class, Endpoint, Outcome, Stake};
 use crate::store::Object;
 use crate::template;
 use crate::webhook::WebhookEvent;
@@ -35,6 +36,19 @@ impl Api {
         (!is_answered && !is_stored).then_some(endpoint)
     }
 
+    /// Takes note of a write that neither the provider nor a route knows.
+    pub(super) fn describe_unknown(&mut self, call: &Call<'_>, write: &mut Write) {
+        let Some(service) = &self.service else { return };
+        if call.route.is_some() || !write.is_watched() || service.endpoint(&call.input).is_some() {
+            return;
+        }
+        if service.is_repeatable(&write.path) {
+            write.role = Role::Update;
+            write.basis = Basis::Declared;
+        }
+        self.notices.push(NoticeKind::BlindSpot(Omission::Operation).about(&write.operation));
+    }
+
     pub(super) fn provide(
         &mut self,
         endpoint: &Endpoint,
@@ -54,6 +68,7 @@ impl Api {
             keys.and_then(|keys| self.keys.recall(keys, &call.input, &write, now.since_start));
         let mut delay = Duration::ZERO;
         let mut event = None;
+        let mut awaited_event = None;
         let response = if let Some((fate, response)) = recalled {
             write.fate = fate;
             if let Some(role) = self.keys.role(&call.input, &write) {
@@ -67,6 +82,14 @@ impl Api {
                 service.handle(endpoint, request, &mut self.store, &definition.routes, now);
             self.events.append(&mut outcome.events);
             conclude(&mut write, &outcome, call);
+            // With a route, the user has taken charge of what the request does.
+            let kind = if endpoint.parameters.stake != Stake::Other && call.route.is_none() {
+                NoticeKind::BlindSpot(Omission::Parameter(endpoint.request.clone()))
+            } else {
+                NoticeKind::IgnoredParameter(endpoint.request.clone())
+            };
+            self.notices.extend(outcome.ignored.iter().map(|name| kind.clone().about(name)));
+            awaited_event = outcome.awaited_event;
             if let Some(object) = outcome.object {
                 let id = object["id"].clone();
                 self.follow_route(call, object, outcome.number, &mut outcome.response);
@@ -86,14 +109,21 @@ impl Api {
         let guess = (response.status == 404).then(String::new);
         let answered = Answered {
             operation: write.operation.clone(),
-            role: write.role,
+            role: if write.invites_payment { Role::Effect } else { write.role },
             status: response.status,
             route: call.route_index,
             guess,
             unwatched: None,
             is_fallback: false,
         };
-        Answer { response, delay, answered, write: write.is_watched().then_some(write), event }
+        Answer {
+            response,
+            delay,
+            awaited_event,
+            answered,
+            write: write.is_watched().then_some(write),
+            event,
+        }
     }
 
     /// Adds the status, the headers and the webhooks of the user's route.
@@ -150,6 +180,7 @@ fn conclude(write: &mut Write, outcome: &Outcome, call: &Call<'_>) {
     let is_declared = call.route.is_some_and(|route| route.role.is_some());
     if !is_declared && write.is_watched() {
         write.role = if outcome.is_effect { Role::Effect } else { Role::Update };
+        write.invites_payment = outcome.invites_payment;
     }
     write.object.clone_from(&outcome.path);
     write.reverses = outcome.reverses;

@@ -3,23 +3,32 @@
 use serde_json::{Value, json};
 
 use super::output::{Output, pieces, stream};
-use super::prompt::{
-    AnswerFormat, Entry, Prompt, Tool, ToolCall, ToolChoice, items, string, text_of,
-};
+use super::prompt::{AnswerFormat, Entry, Prompt, ToolCall, ToolChoice, items, string, text_of};
+use super::tools::{Tool, ToolForm};
 use crate::message::Response;
 use crate::words;
 
-pub(super) fn read(body: &Value) -> Prompt {
-    // The provider runs the tools without a schema itself, or defines their arguments.
-    let tools = items(&body["tools"]).filter(|tool| tool["input_schema"].is_object());
+pub(super) fn read(body: &Value, is_current: bool) -> Prompt {
     let format = body["output_config"].get("format").unwrap_or(&body["output_format"]);
-    Prompt {
+    let mut prompt = Prompt {
         entries: items(&body["messages"]).flat_map(entries).collect(),
-        tools: tools.filter_map(|tool| Tool::read(tool, "input_schema")).collect(),
+
         choice: ToolChoice::read(&body["tool_choice"]),
         is_serial: body["tool_choice"]["disable_parallel_tool_use"] == true,
         format: AnswerFormat::read(format),
+        ..Prompt::default()
+    };
+    for definition in items(&body["tools"]) {
+        let tool = if definition["input_schema"].is_object() {
+            Tool::read(definition, "input_schema")
+        } else if is_current {
+            Tool::memory(definition)
+        } else {
+            None
+        };
+        prompt.offer(definition, tool);
     }
+    prompt
 }
 
 fn entries(message: &Value) -> Vec<Entry> {
@@ -28,6 +37,7 @@ fn entries(message: &Value) -> Vec<Entry> {
             id: string(&block["id"]),
             tool: string(&block["name"]),
             arguments: block["input"].clone(),
+            form: ToolForm::default(),
         })),
         "tool_result" if block["is_error"] == true => {
             Some(Entry::Result { id: string(&block["tool_use_id"]), has_failed: true })
@@ -49,7 +59,7 @@ pub(super) fn write(body: &Value, output: &Output) -> Response {
         |call| json!({ "type": "tool_use", "id": call.id, "name": call.tool, "input": call.arguments }),
     );
     let [input_tokens, output_tokens] = output.usage(body);
-    let message = json!({
+    let mut message = json!({
         "id": output.message_id(),
         "type": "message",
         "role": "assistant",
@@ -59,6 +69,10 @@ pub(super) fn write(body: &Value, output: &Output) -> Response {
         "stop_sequence": null,
         "usage": { "input_tokens": input_tokens, "output_tokens": output_tokens },
     });
+    if output.has_usage_details {
+        message["usage"]["cache_creation_input_tokens"] = 0.into();
+        message["usage"]["cache_read_input_tokens"] = 0.into();
+    }
     if body["stream"] == true { stream(&events(&message)) } else { Response::of(200, &message) }
 }
 

@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::output::{Output, pieces, stream};
-use super::prompt::{AnswerFormat, Entry, Prompt, Tool, ToolCall, ToolChoice, items, text_of};
+use super::prompt::{AnswerFormat, Entry, Prompt, ToolCall, ToolChoice, items, text_of};
+use super::tools::Tool;
 use crate::message::Response;
 use crate::words;
 
@@ -17,16 +18,21 @@ fn has_functions(body: &Value) -> bool {
 }
 
 pub(super) fn read(body: &Value) -> Prompt {
-    let functions = items(&body["tools"]).map(|tool| &tool["function"]);
-    let functions = functions.chain(items(&body["functions"]));
     let choice = &body[if has_functions(body) { "function_call" } else { "tool_choice" }];
     let mut prompt = Prompt {
         entries: items(&body["messages"]).flat_map(entries).collect(),
-        tools: functions.filter_map(|function| Tool::read(function, "parameters")).collect(),
+
         choice: ToolChoice::read(choice),
         is_serial: body["parallel_tool_calls"] == false || has_functions(body),
         format: AnswerFormat::read(&body["response_format"]),
+        ..Prompt::default()
     };
+    for tool in items(&body["tools"]) {
+        prompt.offer(tool, Tool::read(&tool["function"], "parameters"));
+    }
+    for function in items(&body["functions"]) {
+        prompt.offer(function, Tool::read(function, "parameters"));
+    }
     prompt.restrict_tools(choice);
     prompt
 }
@@ -59,11 +65,19 @@ fn envelope(body: &Value, output: &Output, kind: &str, unix_s: i64) -> Value {
 
 fn usage(body: &Value, output: &Output) -> Value {
     let [prompt, completion] = output.usage(body);
-    json!({
+    let mut usage = json!({
         "prompt_tokens": prompt,
         "completion_tokens": completion,
         "total_tokens": prompt + completion,
-    })
+    });
+    if output.has_usage_details {
+        usage["prompt_tokens_details"] =
+            json!({ "audio_tokens": 0, "cached_tokens": 0, "cache_write_tokens": 0 });
+        usage["completion_tokens_details"] = json!({
+            "accepted_prediction_tokens": 0, "audio_tokens": 0, "reasoning_tokens": 0, "rejected_prediction_tokens": 0,
+        });
+    }
+    usage
 }
 
 fn function(call: &ToolCall) -> Value {

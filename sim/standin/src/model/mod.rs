@@ -6,6 +6,7 @@
 mod anthropic;
 mod arguments;
 mod chat;
+mod described_keywords;
 mod failure;
 mod mentions;
 mod output;
@@ -16,6 +17,7 @@ mod responses;
 mod services;
 #[cfg(test)]
 mod tests;
+mod tools;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -28,6 +30,7 @@ pub use self::reply::ModelReply;
 use crate::api::{Answer, Api, Definition, Now};
 use crate::body::Input;
 use crate::message::{Request, Response};
+use crate::notice::{List, Notice, NoticeKind};
 use crate::write::{Basis, Role};
 
 /// The time until the first byte of a response, in which another request can overtake it.
@@ -41,12 +44,20 @@ pub struct Model {
     /// The output items and tool calls by their ids, with which a later request may refer to them.
     items: BTreeMap<String, Entry>,
     responses: responses::Stored,
+    notices: Vec<Notice>,
 }
 
 impl Model {
     /// `seed` determines its ids and wording.
     pub fn new(definition: Arc<Definition>, replies: Vec<ModelReply>, seed: u64) -> Self {
+        let mut notices = Vec::new();
+        for (number, reply) in (1_usize..).zip(&replies) {
+            notices.push(NoticeKind::Listed(List::Replies).about(number.to_string()));
+            notices
+                .extend(reply.tools().map(|tool| NoticeKind::Listed(List::ReplyTools).about(tool)));
+        }
         Self {
+            notices,
             definition,
             replies,
             ids: Ids::new(seed),
@@ -67,6 +78,7 @@ impl Model {
         peer: SocketAddr,
         now: Now,
     ) -> Result<Answer, Response> {
+        api.notices.append(&mut self.notices);
         let mut answer = api.handle(request, peer, now)?;
         let definition = Arc::clone(&self.definition);
         let route = answer.answered.route.map(|index| &definition.routes[index]);
@@ -79,6 +91,7 @@ impl Model {
         let Some(mut response) = self.respond(&Input::read(request)?, now.unix_s) else {
             return Ok(answer);
         };
+        api.notices.append(&mut self.notices);
         if route.is_some() {
             let headers = answer.response.headers.iter();
             for (name, value) in headers.filter(|(name, _)| name != "Content-Type") {
@@ -98,6 +111,7 @@ impl Model {
     /// Only the end of the path counts, because each gateway has a prefix of its own.
     fn respond(&mut self, input: &Input<'_>, unix_s: i64) -> Option<Response> {
         let body = &input.body;
+        let is_current = self.definition.is_current;
         let end = [input.segment_from_end(1), input.segment_from_end(0)];
         match (&*input.request.method, end) {
             ("POST", ["chat", "completions"]) if !body["messages"].is_array() => {
@@ -112,25 +126,43 @@ impl Model {
                 Some(chat::write_plain(body, &output, unix_s))
             }
             ("POST", [_, "messages"]) if body["messages"].is_array() => {
-                let output = self.complete(anthropic::read(body));
+                let output = self.complete(anthropic::read(body, is_current));
                 Some(anthropic::write(body, &output))
             }
             ("POST", [_, "responses"]) => {
-                let prompt = responses::read(body, &self.responses, &self.items);
+                let prompt = responses::read(body, &self.responses, &self.items, is_current);
                 let entries = prompt.entries.clone();
                 let output = self.complete(prompt);
                 Some(self.responses.write(body, entries, &output, unix_s))
             }
             ("GET", ["responses", id]) => self.responses.get(id),
-            _ => {
-                services::respond(input, &mut self.ids, unix_s).map(|body| Response::of(200, &body))
-            }
+            _ => services::respond(input, &mut self.ids, unix_s, is_current)
+                .map(|body| Response::of(200, &body)),
         }
     }
 
     fn complete(&mut self, mut prompt: Prompt) -> Output {
         prompt.restore_calls(&self.items);
-        let output = policy::choose(&prompt, &self.replies, &mut self.ids);
+        if self.definition.is_current {
+            prompt.schemas().for_each(described_keywords::restore);
+        }
+        let index = policy::fitting_reply(&prompt, &self.replies);
+        let reply = index.map(|index| &self.replies[index]);
+        let mut output = policy::choose(&prompt, reply, self.replies.is_empty(), &mut self.ids);
+        output.has_usage_details = self.definition.is_current;
+        self.notices.append(&mut prompt.uncallable);
+        self.notices.extend(
+            index.map(|index| NoticeKind::Seen(List::Replies).about((index + 1).to_string())),
+        );
+        if !self.replies.is_empty() {
+            // A test's own client may not describe its tools.
+            let tools = prompt
+                .tools
+                .iter()
+                .map(|tool| &tool.name)
+                .chain(reply.into_iter().flat_map(ModelReply::tools));
+            self.notices.extend(tools.map(|tool| NoticeKind::Seen(List::ReplyTools).about(tool)));
+        }
         self.items.insert(output.message_id(), Entry::Answer);
         for call in &output.calls {
             self.items.insert(call.id.clone(), Entry::Call(call.clone()));

@@ -7,26 +7,44 @@
 use serde_json::{Map, Value, json};
 
 use super::output::{Ids, Output};
-use super::prompt::{AnswerFormat, Prompt, Tool, ToolCall, ToolChoice};
+use super::prompt::{AnswerFormat, Prompt, ToolCall, ToolChoice};
 use super::reply::ModelReply;
+use super::tools::Tool;
 use super::{arguments, failure};
 use crate::words;
 
-pub(super) fn choose(prompt: &Prompt, replies: &[ModelReply], ids: &mut Ids) -> Output {
+/// The index of the first reply that fits.
+pub(super) fn fitting_reply(prompt: &Prompt, replies: &[ModelReply]) -> Option<usize> {
+    let lower_case = prompt.user_text().to_lowercase();
+    replies.iter().position(|reply| fits(reply, prompt, &lower_case))
+}
+
+/// Follows the fitting reply, if any. A model without any replies `is_unscripted`.
+pub(super) fn choose(
+    prompt: &Prompt,
+    reply: Option<&ModelReply>,
+    is_unscripted: bool,
+    ids: &mut Ids,
+) -> Output {
     let user_text = prompt.user_text();
-    let lower_case = user_text.to_lowercase();
-    let reply = replies.iter().find(|reply| fits(reply, prompt, &lower_case));
-    let mut calls = reply.map(|reply| reply.calls.clone()).unwrap_or_default();
-    if calls.is_empty() {
-        let tools = next_tools(prompt, replies.is_empty());
-        calls.extend(tools.into_iter().map(|tool| (tool.name.clone(), Map::new())));
+    let mut calls = Vec::new();
+    for (name, arguments) in reply.iter().flat_map(|reply| &reply.calls) {
+        calls.push((
+            name.clone(),
+            prompt.tools.iter().find(|tool| tool.name == *name),
+            arguments.clone(),
+        ));
     }
-    let call = |(tool, scripted): (String, Map<String, Value>)| {
-        let offered = prompt.tools.iter().find(|offered| offered.name == tool);
+    if calls.is_empty() {
+        let tools = next_tools(prompt, is_unscripted);
+        calls.extend(tools.into_iter().map(|tool| (tool.name.clone(), Some(tool), Map::new())));
+    }
+    let call = |(tool, offered, scripted): (String, Option<&Tool>, Map<String, Value>)| {
+        let form = offered.map(|tool| tool.form.clone()).unwrap_or_default();
         let made = offered.map(|tool| arguments::of(&tool.schema, &user_text, &ids.word()));
         let mut all = if let Some(Value::Object(made)) = made { made } else { Map::new() };
         all.extend(scripted);
-        ToolCall { id: format!("call_{}", ids.word()), tool, arguments: all.into() }
+        ToolCall { id: format!("call_{}", ids.word()), tool, arguments: all.into(), form }
     };
     let calls: Vec<_> = calls.into_iter().map(call).collect();
     let mut text = reply.and_then(|reply| reply.text.clone());
@@ -35,7 +53,7 @@ pub(super) fn choose(prompt: &Prompt, replies: &[ModelReply], ids: &mut Ids) -> 
         text.take_if(|text| prompt.has_failure() && !is_json(text) && !failure::is_reported(text));
         text.get_or_insert_with(|| own_answer(prompt, &user_text, &ids.word()));
     }
-    Output { id: ids.word(), text, calls }
+    Output { id: ids.word(), text, calls, has_usage_details: false }
 }
 
 fn fits(reply: &ModelReply, prompt: &Prompt, user_text: &str) -> bool {
@@ -89,7 +107,7 @@ fn next_tools(prompt: &Prompt, is_unscripted: bool) -> Vec<&Tool> {
         ToolChoice::Auto | ToolChoice::Any => {}
     }
     let Some((last, others)) = tools.split_last() else { return Vec::new() };
-    let is_left = |tool: &&Tool| prompt.calls().all(|call| call.tool != tool.name);
+    let is_left = |tool: &&Tool| prompt.calls().all(|call| !call.is_of(tool));
     if is_unscripted {
         let (first, second) = others.split_at(others.len().div_ceil(2));
         for group in [first, second, std::slice::from_ref(last)] {

@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::failure;
+use super::tools::{self, CUSTOM_INPUT, Tool, ToolForm};
+use crate::notice::Notice;
 
 #[derive(Clone)]
 pub(super) struct ToolCall {
     pub(super) id: String,
     pub(super) tool: String,
     pub(super) arguments: Value,
+    pub(super) form: ToolForm,
 }
 
 impl ToolCall {
@@ -18,11 +21,23 @@ impl ToolCall {
     pub(super) fn read(id: &Value, function: &Value) -> Self {
         let arguments = &function["arguments"];
         let parsed = arguments.as_str().and_then(|text| serde_json::from_str(text).ok());
+        let is_custom = function["type"] == "custom_tool_call";
         Self {
             id: string(id),
             tool: string(&function["name"]),
-            arguments: parsed.unwrap_or_else(|| arguments.clone()),
+            arguments: if is_custom {
+                json!({ CUSTOM_INPUT: function[CUSTOM_INPUT] })
+            } else {
+                parsed.unwrap_or_else(|| arguments.clone())
+            },
+            form: ToolForm { namespace: function["namespace"].as_str().map(Into::into), is_custom },
         }
+    }
+
+    /// A client may drop the namespace when it sends the call back.
+    pub(super) fn is_of(&self, tool: &Tool) -> bool {
+        self.tool == tool.name
+            && (self.form.namespace.is_none() || self.form.namespace == tool.form.namespace)
     }
 
     /// Its id as an item of a response, which differs from that of the call.
@@ -48,18 +63,6 @@ pub(super) enum Entry {
 impl Entry {
     pub(super) fn result(id: &Value, content: &Value) -> Self {
         Self::Result { id: string(id), has_failed: failure::is_reported(&text_of(content)) }
-    }
-}
-
-pub(super) struct Tool {
-    pub(super) name: String,
-    pub(super) schema: Value,
-}
-
-impl Tool {
-    pub(super) fn read(definition: &Value, schema_field: &str) -> Option<Self> {
-        let name = definition["name"].as_str()?.into();
-        Some(Self { name, schema: definition[schema_field].clone() })
     }
 }
 
@@ -112,6 +115,8 @@ impl AnswerFormat {
 pub(super) struct Prompt {
     pub(super) entries: Vec<Entry>,
     pub(super) tools: Vec<Tool>,
+    /// The offered tools that the model cannot call.
+    pub(super) uncallable: Vec<Notice>,
     pub(super) choice: ToolChoice,
     /// Whether a response may have only one call.
     pub(super) is_serial: bool,
@@ -119,6 +124,21 @@ pub(super) struct Prompt {
 }
 
 impl Prompt {
+    /// Adds the tool that was read from a definition, or else a notice.
+    pub(super) fn offer(&mut self, definition: &Value, tool: Option<Tool>) {
+        match tool {
+            Some(tool) => self.tools.push(tool),
+            None => self.uncallable.push(tools::uncallable(definition)),
+        }
+    }
+
+    /// The schemas of its tools and of its answer.
+    pub(super) fn schemas(&mut self) -> impl Iterator<Item = &mut Value> {
+        let answer =
+            if let AnswerFormat::Schema(schema) = &mut self.format { Some(schema) } else { None };
+        self.tools.iter_mut().map(|tool| &mut tool.schema).chain(answer)
+    }
+
     /// Removes the tools that a `tool_choice` with a list does not allow.
     pub(super) fn restrict_tools(&mut self, choice: &Value) {
         let allowed = choice["tools"].as_array().or(choice["allowed_tools"]["tools"].as_array());

@@ -44,6 +44,11 @@ impl ModelReply {
         Self { text: Some(text.into()), ..self }
     }
 
+    /// The tools that it follows or calls.
+    pub(super) fn tools(&self) -> impl Iterator<Item = &String> {
+        self.after.iter().chain(self.calls.iter().map(|(tool, _)| tool))
+    }
+
     /// Adds a call. The required arguments that it leaves out come from the tool's schema.
     ///
     /// # Errors

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::output::{Output, pieces, stream};
-use super::prompt::{
-    AnswerFormat, Entry, Prompt, Tool, ToolCall, ToolChoice, items, string, text_of,
-};
+use super::prompt::{AnswerFormat, Entry, Prompt, ToolCall, ToolChoice, items, string, text_of};
+use super::tools::{CUSTOM_INPUT, Tool};
 use crate::message::Response;
 use crate::words;
 
@@ -23,27 +22,58 @@ fn conversation(body: &Value) -> Option<&str> {
 }
 
 /// An unknown id has no history, because it may come from prepared data.
-pub(super) fn read(body: &Value, stored: &Stored, issued: &BTreeMap<String, Entry>) -> Prompt {
+pub(super) fn read(
+    body: &Value,
+    stored: &Stored,
+    issued: &BTreeMap<String, Entry>,
+    is_current: bool,
+) -> Prompt {
     let previous = body["previous_response_id"].as_str().or(conversation(body));
     let mut entries = previous.and_then(|id| stored.entries.get(id)).cloned().unwrap_or_default();
     entries.extend(body["input"].as_str().map(|text| Entry::User(text.into())));
     entries.extend(items(&body["input"]).filter_map(|item| entry(item, issued)));
-    let functions = items(&body["tools"]).filter(|tool| tool["type"] == "function");
     let mut prompt = Prompt {
         entries,
-        tools: functions.filter_map(|tool| Tool::read(tool, "parameters")).collect(),
+
         choice: ToolChoice::read(&body["tool_choice"]),
         is_serial: body["parallel_tool_calls"] == false,
         format: AnswerFormat::read(&body["text"]["format"]),
+        ..Prompt::default()
     };
+    let read_tool = |definition: &Value| {
+        if definition["type"] == "function" {
+            Tool::read(definition, "parameters")
+        } else if is_current {
+            Tool::custom(definition)
+        } else {
+            None
+        }
+    };
+    for definition in items(&body["tools"]) {
+        if definition["type"] != "namespace" || !is_current {
+            prompt.offer(definition, read_tool(definition));
+            continue;
+        }
+        for member in items(&definition["tools"]) {
+            let mut tool = read_tool(member);
+            if let Some(tool) = &mut tool {
+                tool.form.namespace = Some(string(&definition["name"]));
+            }
+            prompt.offer(member, tool);
+        }
+    }
     prompt.restrict_tools(&body["tool_choice"]);
     prompt
 }
 
 fn entry(item: &Value, issued: &BTreeMap<String, Entry>) -> Option<Entry> {
     match (item["type"].as_str(), item["role"].as_str()) {
-        (Some("function_call"), _) => Some(Entry::Call(ToolCall::read(&item["call_id"], item))),
-        (Some("function_call_output"), _) => Some(Entry::result(&item["call_id"], &item["output"])),
+        (Some("function_call" | "custom_tool_call"), _) => {
+            Some(Entry::Call(ToolCall::read(&item["call_id"], item)))
+        }
+        (Some("function_call_output" | "custom_tool_call_output"), _) => {
+            Some(Entry::result(&item["call_id"], &item["output"]))
+        }
         (_, Some("user")) => Some(Entry::User(text_of(&item["content"]))),
         (_, Some("assistant")) => Some(Entry::Answer),
         (Some("item_reference") | None, None) => issued.get(item["id"].as_str()?).cloned(),
@@ -82,6 +112,21 @@ impl Stored {
     }
 }
 
+fn call_item(call: &ToolCall) -> Value {
+    let mut item = json!({ "id": call.item_id(), "status": "completed", "call_id": call.id, "name": call.tool });
+    if call.form.is_custom {
+        item["type"] = "custom_tool_call".into();
+        item[CUSTOM_INPUT] = words::text(&call.arguments[CUSTOM_INPUT]).into();
+    } else {
+        item["type"] = "function_call".into();
+        item["arguments"] = words::text(&call.arguments).into();
+    }
+    if let Some(namespace) = &call.form.namespace {
+        item["namespace"] = namespace.clone().into();
+    }
+    item
+}
+
 fn object(body: &Value, output: &Output, unix_s: i64) -> Value {
     let message = output.text.iter().map(|text| {
         json!({
@@ -89,12 +134,7 @@ fn object(body: &Value, output: &Output, unix_s: i64) -> Value {
             "content": [{ "type": "output_text", "text": text, "annotations": [], "logprobs": [] }],
         })
     });
-    let calls = output.calls.iter().map(|call| {
-        json!({
-            "type": "function_call", "id": call.item_id(), "status": "completed", "call_id": call.id,
-            "name": call.tool, "arguments": words::text(&call.arguments),
-        })
-    });
+    let calls = output.calls.iter().map(call_item);
     let [input_tokens, output_tokens] = output.usage(body);
     let mut object = json!({
         "id": format!("resp_{}", output.id),
@@ -139,8 +179,9 @@ fn events(object: &Value) -> Vec<Value> {
             empty["content"] = json!([]);
             text_events(&item["content"][0])
         } else {
-            empty["arguments"] = "".into();
-            call_events(item)
+            let field = if item["type"] == "custom_tool_call" { CUSTOM_INPUT } else { "arguments" };
+            empty[field] = "".into();
+            call_events(item, field)
         };
         for part in &mut parts {
             part["item_id"] = item["id"].clone();
@@ -176,12 +217,10 @@ fn text_events(part: &Value) -> Vec<Value> {
     events
 }
 
-fn call_events(item: &Value) -> Vec<Value> {
-    let deltas = pieces(&string(&item["arguments"])).into_iter();
-    let deltas = deltas
-        .map(|piece| json!({ "type": "response.function_call_arguments.delta", "delta": piece }));
-    let done = json!({
-        "type": "response.function_call_arguments.done", "name": item["name"], "arguments": item["arguments"],
-    });
+fn call_events(item: &Value, field: &str) -> Vec<Value> {
+    let kind = format!("response.{}_{field}", string(&item["type"]));
+    let deltas = pieces(&string(&item[field])).into_iter();
+    let deltas = deltas.map(|piece| json!({ "type": format!("{kind}.delta"), "delta": piece }));
+    let done = json!({ "type": format!("{kind}.done"), "name": item["name"], field: item[field] });
     deltas.chain([done]).collect()
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{Model, ModelReply, arguments};
-use crate::{Answer, Api, Definition, Now, Request, Role, Route};
+use crate::{Answer, Api, Definition, List, NoticeKind, Now, Omission, Request, Role, Route};
 
 const CHAT: &str = "/openai/deployments/small/chat/completions";
 
@@ -14,7 +14,7 @@ struct Provider(Model, Api);
 
 impl Provider {
     fn new(replies: Vec<ModelReply>, routes: Vec<Route>) -> Self {
-        let definition = Arc::new(Definition { routes, ..Definition::default() });
+        let definition = Arc::new(Definition { routes, is_current: true, ..Definition::default() });
         Self(Model::new(Arc::clone(&definition), replies, 1), Api::new("model", definition))
     }
 
@@ -167,4 +167,69 @@ fn a_route_takes_precedence() {
     let mut provider = Provider::new(Vec::new(), vec![own, counted]);
     assert_eq!(provider.ask("/v1/responses", &json!({})), json!({ "own": 1 }));
     assert!(provider.send("/v1/messages", &request("", "")).write.is_some());
+}
+
+#[test]
+fn each_tool_of_the_application_is_called_once_or_named() {
+    let mut model = Provider::new(Vec::new(), Vec::new());
+    let space = |name| json!({ "type": "namespace", "name": name, "tools": [{ "type": "function", "name": "undo" }] });
+    let tools = json!([space("a"), space("b"), { "type": "custom", "name": "sql" }, { "type": "shell" }, { "type": "web_search" }]);
+    let mut input = vec![json!({ "role": "user", "content": "Go" })];
+    for (kind, namespace) in [
+        ("function_call", Some("a")),
+        ("function_call", Some("b")),
+        ("custom_tool_call", None),
+        ("message", None),
+    ] {
+        let item = model.ask("/v1/responses", &json!({ "input": input, "tools": tools }))["output"]
+            [0]
+        .take();
+        assert_eq!((item["type"].as_str(), item["namespace"].as_str()), (Some(kind), namespace));
+        let result =
+            json!({ "type": format!("{kind}_output"), "call_id": item["call_id"], "output": "ok" });
+        input.extend([item, result]);
+        assert_eq!(
+            model.1.take_notices(),
+            [
+                NoticeKind::BlindSpot(Omission::Tool).about("shell"),
+                NoticeKind::HostedTool.about("web_search")
+            ]
+        );
+    }
+    let memory =
+        json!({ "messages": [], "tools": [{ "type": "memory_20250818", "name": "memory" }] });
+    assert_eq!(model.ask("/v1/messages", &memory)["content"][0]["input"]["command"], "create");
+}
+
+#[test]
+fn only_a_reply_that_applies_is_seen() {
+    let replies = ["x", "a"].map(|tool| ModelReply::new().call(tool, json!({})).unwrap());
+    let mut model = Provider::new(replies.into(), Vec::new());
+    model.chat(request("Go", "a"));
+    let notices = model.1.take_notices();
+    for (list, name, is_seen) in [
+        (List::Replies, "1", false),
+        (List::Replies, "2", true),
+        (List::ReplyTools, "x", false),
+        (List::ReplyTools, "a", true),
+    ] {
+        assert!(notices.contains(&NoticeKind::Listed(list).about(name)));
+        assert_eq!(notices.contains(&NoticeKind::Seen(list).about(name)), is_seen);
+    }
+}
+
+#[test]
+fn responses_have_what_the_sdks_check() {
+    let mut model = Provider::new(Vec::new(), Vec::new());
+    assert_eq!(
+        model.ask(CHAT, &request("Go", ""))["usage"]["prompt_tokens_details"]["cached_tokens"],
+        0
+    );
+    assert_eq!(
+        model.ask("/v1/moderations", &json!({ "input": "a" }))["results"][0]["categories"]["self-harm/intent"],
+        false
+    );
+    let schema = json!({ "properties": { "n": { "type": "integer", "description": "Seats\n\n{exclusiveMinimum: 5, maximum: 9}" } } });
+    let body = json!({ "messages": [], "output_config": { "format": { "schema": schema } } });
+    assert_eq!(model.ask("/v1/messages", &body)["content"][0]["text"], r#"{"n":6}"#);
 }

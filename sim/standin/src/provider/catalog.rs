@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::coverage::{Coverage, Parameters};
 use crate::route::Pattern;
 use crate::words::is_among;
 
@@ -20,6 +21,12 @@ pub(super) struct Catalog {
     pub(crate) own_account: String,
     /// The time until a search sees a change.
     pub(super) search_lag_s: u64,
+    /// The types of all its events.
+    pub(super) event_types: String,
+    /// The paths of collections that it lacks, but in which a second object moves no money.
+    pub(super) repeatable: String,
+    #[serde(skip)]
+    pub(super) coverage: Coverage,
     pub(super) types: Types,
     /// The parameters that must be the id of an object, with its kind.
     pub(super) references: BTreeMap<String, String>,
@@ -72,6 +79,13 @@ pub(super) struct Kind {
     pub(super) defaults: Map<String, Value>,
     /// The fields that start as null.
     pub(super) nulls: String,
+    /// The fields that hooks supply.
+    computed: String,
+    /// The dotted paths of further null fields, and further defaults, which only a current stand-in has.
+    pub(super) current_nulls: String,
+    pub(super) current_defaults: Map<String, Value>,
+    /// Whether only a current stand-in has the kind.
+    pub(super) is_current: bool,
     /// The fields of an object that was made before the run. Without them, an unknown id is an error.
     pub(super) presumed: Option<Value>,
     /// The fields that a response has only if they are expanded.
@@ -120,6 +134,8 @@ pub(crate) struct Endpoint {
     pub(super) kind: String,
     #[serde(skip)]
     pub(super) pattern: Option<Pattern>,
+    #[serde(skip)]
+    pub(crate) parameters: Parameters,
 }
 
 /// Each verb with its method, the end of its path and its class.
@@ -132,10 +148,34 @@ const VERBS: [(&str, &str, &str, Class); 6] = [
     ("search", "GET", "/search", Class::Read),
 ];
 
+impl Kind {
+    /// The parameters that a verb acts on. A list selects by any field.
+    fn parameters_of(&self, verb: &str) -> String {
+        match verb {
+            "create" => format!("{} {}", self.accepts, self.fixed),
+            "update" => self.accepts.clone(),
+            "search" => "query limit page".into(),
+            "part" => "@page".into(),
+            "list" => {
+                let lists = [&self.accepts, &self.fixed, &self.nulls, &self.computed];
+                let names = self.defaults.keys().chain(self.filters.keys()).chain(lists);
+                names.map(String::as_str).chain(["object @page"]).collect::<Vec<_>>().join(" ")
+            }
+            _ => String::new(),
+        }
+    }
+}
+
 impl Catalog {
-    /// Reads a file that is part of this crate.
-    pub(super) fn parse(text: &str) -> Self {
+    /// Reads two files that are part of this crate.
+    pub(super) fn parse(text: &str, coverage: &str) -> Self {
         let mut catalog: Self = serde_json::from_str(text).expect("a catalog is valid");
+        catalog.coverage =
+            serde_json::from_str(coverage).expect("a catalog's parameters are valid");
+        for (name, kind) in &catalog.kinds {
+            catalog.coverage.groups.insert(name.clone(), kind.parameters_of("create"));
+            catalog.coverage.groups.insert(format!("{name}:update"), kind.parameters_of("update"));
+        }
         for (name, kind) in &mut catalog.kinds {
             let mut endpoints = std::mem::take(&mut kind.endpoints);
             for (verb, method, end, class) in VERBS {
@@ -147,6 +187,8 @@ impl Catalog {
             }
             for mut endpoint in endpoints {
                 endpoint.kind.clone_from(name);
+                endpoint.parameters =
+                    catalog.coverage.of(&endpoint.request, &kind.parameters_of(&endpoint.does));
                 endpoint.pattern = endpoint.request.split(' ').nth(1).map(Pattern::new);
                 catalog.endpoints.push(endpoint);
             }

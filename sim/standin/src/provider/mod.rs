@@ -6,9 +6,10 @@
 //! *hook*, which is a function of the provider's own module.
 //!
 //! Each request is one piece of `work` on the `ledger`. It reports whether it has moved money, so the rules need
-//! not guess that from its route.
+//! not guess that from its route. `coverage` names the parameters that it has ignored.
 
 mod catalog;
+mod coverage;
 mod expansion;
 mod ledger;
 mod listing;
@@ -21,9 +22,16 @@ mod verbs;
 mod work;
 
 pub(crate) use catalog::{Class, Endpoint};
+pub(crate) use coverage::Stake;
 pub(crate) use service::{Outcome, Service};
 
 /// Stripe, without any object.
-pub(crate) fn stripe() -> Service {
-    Service::new(&stripe::CATALOG, stripe::hook)
+pub(crate) fn stripe(is_current: bool) -> Service {
+    Service::new(&stripe::CATALOG, stripe::hook, is_current)
+}
+
+/// The types of the events that Stripe's stand-in can send.
+#[doc(hidden)]
+pub fn stripe_event_types() -> impl Iterator<Item = &'static str> {
+    stripe::CATALOG.event_types.split_whitespace()
 }

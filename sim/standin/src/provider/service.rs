@@ -1,10 +1,12 @@
 //! A provider at work: it turns requests and due tasks into responses and events.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use super::catalog::{Catalog, Class, Endpoint};
+use super::coverage::{Ignored, Stake};
 use super::ledger::Ledger;
 use super::parameters::{self, text};
 use super::refusal::{Refusable, Stage};
@@ -16,6 +18,7 @@ use crate::now::Now;
 use crate::route::Route;
 use crate::store::Store;
 use crate::webhook::WebhookEvent;
+use crate::words::is_among;
 
 /// A person who has not learned an id looks again after at least this, and gives up after the longer time.
 const PATIENCE_MIN: Duration = Duration::from_secs(1);
@@ -31,6 +34,7 @@ pub(crate) struct Service {
 }
 
 /// The result of a request.
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub(crate) struct Outcome {
     pub(crate) response: Response,
     /// The body of a successful response.
@@ -45,16 +49,37 @@ pub(crate) struct Outcome {
     pub(crate) is_effect: bool,
     /// Whether it has taken back all of such an effect.
     pub(crate) reverses: bool,
+    /// Whether a buyer may pay on its object's page.
+    pub(crate) invites_payment: bool,
     pub(crate) events: Vec<WebhookEvent>,
+    /// The id of an event whose delivery the response waits for.
+    pub(crate) awaited_event: Option<String>,
+    /// The parameters that it has not acted on.
+    pub(crate) ignored: BTreeSet<String>,
 }
 
 impl Service {
-    pub(super) fn new(catalog: &'static Catalog, hook: fn(&str) -> Option<Hook>) -> Self {
-        Self { catalog, hook, ledger: Ledger::default() }
+    pub(super) fn new(
+        catalog: &'static Catalog,
+        hook: fn(&str) -> Option<Hook>,
+        is_current: bool,
+    ) -> Self {
+        Self { catalog, hook, ledger: Ledger::new(is_current) }
     }
 
     pub(crate) fn endpoint(&self, input: &Input<'_>) -> Option<&'static Endpoint> {
-        self.catalog.endpoint(&input.request.method, &input.segments)
+        let endpoint = self.catalog.endpoint(&input.request.method, &input.segments)?;
+        (self.ledger.is_current || !self.catalog.kinds[&endpoint.kind].is_current)
+            .then_some(endpoint)
+    }
+
+    /// Whether a write to a path without an endpoint is known to move no money.
+    pub(crate) fn is_repeatable(&self, path: &str) -> bool {
+        self.ledger.is_current && is_among(path, &self.catalog.repeatable)
+    }
+
+    pub(crate) fn take_payments(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.ledger.payments)
     }
 
     pub(crate) fn has_object(&self, id: &str) -> bool {
@@ -98,7 +123,18 @@ impl Service {
         let progress = Progress::default();
         let mut work =
             Work { catalog, ledger, store, routes, now, account, target, request, progress };
-        let result = respond(&mut work, endpoint, &fields, *hook);
+        let parameters = parameters::typed(&catalog.types, &fields);
+        let mut ignored = match &parameters {
+            Ok(given) if endpoint.class != Class::Page => {
+                catalog.coverage.ignored(&endpoint.parameters, given)
+            }
+            _ => Ignored::default(),
+        };
+        let result = parameters.and_then(|given| respond(&mut work, endpoint, &given, *hook));
+        ignored.names.extend(work.progress.ignored.map(Into::into));
+        // The real provider may charge for what was ignored.
+        work.progress.is_effect |=
+            ignored.has_unknown && endpoint.parameters.stake == Stake::Payment && work.is_current();
         let stage = result.as_ref().err().map(|refusal| refusal.stage);
         let progress = work.finish(matches!(stage, None | Some(Stage::Attempted)));
         let mut response = match &result {
@@ -122,6 +158,9 @@ impl Service {
             number: progress.number,
             is_effect: progress.is_effect,
             reverses: progress.reverses,
+            invites_payment: progress.invites_payment,
+            awaited_event: progress.awaited_event.clone(),
+            ignored: ignored.names,
             events: webhooks(progress),
         }
     }
@@ -173,18 +212,17 @@ impl Service {
 fn respond(
     work: &mut Work<'_>,
     endpoint: &Endpoint,
-    fields: &Value,
+    parameters: &Value,
     hook: fn(&str) -> Option<Hook>,
 ) -> Refusable {
-    let parameters = parameters::typed(&work.catalog.types, fields)?;
-    let paths = expansion::paths(&parameters)?;
+    let paths = expansion::paths(parameters)?;
     if endpoint.class != Class::Read {
-        verbs::check(work, endpoint, &parameters)?;
+        verbs::check(work, endpoint, parameters)?;
     }
-    let object = match verbs::run(work, endpoint, &parameters) {
+    let object = match verbs::run(work, endpoint, parameters) {
         Some(result) => result?,
         None => {
-            hook(&endpoint.does).expect("an endpoint names a verb or a hook")(work, &parameters)?
+            hook(&endpoint.does).expect("an endpoint names a verb or a hook")(work, parameters)?
         }
     };
     let mut view = work.catalog.view(&object);
@@ -203,6 +241,7 @@ fn webhooks(progress: Progress) -> Vec<WebhookEvent> {
         id: text(&body["id"]).into(),
         kind: text(&body["type"]).into(),
         body,
+        triggered_at: None,
     };
     progress.events.into_iter().map(event).collect()
 }

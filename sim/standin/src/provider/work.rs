@@ -44,6 +44,12 @@ pub(super) struct Progress {
     pub(super) is_effect: bool,
     /// Whether it has taken back all of such an effect.
     pub(super) reverses: bool,
+    /// Whether a buyer may pay on its object's page.
+    pub(super) invites_payment: bool,
+    /// The id of an event whose delivery its response waits for.
+    pub(super) awaited_event: Option<String>,
+    /// A setting that would have changed its result, but that only a hook can tell from a harmless one.
+    pub(super) ignored: Option<&'static str>,
     pub(super) events: Vec<Value>,
     tasks: Vec<Task>,
     /// The former state of each object that it has changed.
@@ -58,6 +64,10 @@ pub(super) fn id_of(prefix: &str, number: u32) -> String {
 impl Work<'_> {
     pub(super) fn kind(&self, name: &str) -> &'static Kind {
         &self.catalog.kinds[name]
+    }
+
+    pub(super) fn is_current(&self) -> bool {
+        self.ledger.is_current
     }
 
     pub(super) fn version(&self) -> &str {
@@ -134,12 +144,32 @@ impl Work<'_> {
     pub(super) fn blank(&self, name: &str, id: &str, fields: &Value) -> Value {
         let kind = self.kind(name);
         let mut defaults = kind.defaults.clone();
+        if self.is_current() {
+            defaults.extend(kind.current_defaults.clone());
+        }
         defaults.extend(kind.nulls.split_whitespace().map(|name| (name.into(), Value::Null)));
         defaults.extend([("id".into(), "${id}".into()), ("object".into(), name.into())]);
         let variables = json!({ "id": id, "now": self.now.unix_s });
         let mut object = template::render(&defaults.into(), &variables);
         apply(kind, &mut object, fields);
+        self.add_nulls(kind, &mut object);
         object
+    }
+
+    /// Adds the fields that an SDK expects in each nested object that is present.
+    fn add_nulls(&self, kind: &Kind, object: &mut Value) {
+        if !self.is_current() {
+            return;
+        }
+        for path in kind.current_nulls.split_whitespace() {
+            let mut keys = path.split('.');
+            let name = keys.next_back().unwrap_or(path);
+            if let Some(Value::Object(parent)) =
+                keys.try_fold(&mut *object, |parent, key| parent.get_mut(key))
+            {
+                parent.entry(name).or_insert(Value::Null);
+            }
+        }
     }
 
     pub(super) fn create(&mut self, kind: &str, fields: &Value) -> Value {
@@ -179,6 +209,7 @@ impl Work<'_> {
         let mut current = self.get(&object["id"]);
         if let Some(kind) = self.catalog.kinds.get(text(&current["object"])) {
             apply(kind, &mut current, fields);
+            self.add_nulls(kind, &mut current);
             self.put(&current);
         }
         current
@@ -221,6 +252,7 @@ impl Work<'_> {
     }
 
     fn emit_data(&mut self, event: &str, data: &Value) {
+        debug_assert!(words::is_among(event, &self.catalog.event_types), "{event} is not listed");
         let id = id_of(&self.kind("event").prefix, self.store.transient().number);
         let mut fields = json!({
             "type": event, "data": data, "request": self.request, "api_version": self.version(),

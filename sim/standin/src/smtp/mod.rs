@@ -90,6 +90,7 @@ impl Mailbox {
             object: None,
             issued: None,
             reverses: false,
+            invites_payment: false,
             preconditions: Preconditions::default(),
         };
         let operation = write.operation.clone();

@@ -1,15 +1,19 @@
 //! Webhooks: the requests with which a provider tells an application of a change.
 
+mod overrides;
 mod signature;
 mod style;
 #[cfg(test)]
 mod tests;
+
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::error::DefinitionError;
 use crate::route::PATH_BYTES_MAX;
 use crate::words;
+use overrides::Overrides;
 pub use style::{Miss, WebhookStyle};
 
 const URL_EXAMPLE: &str = "such as \"http://web:8000/hooks\"";
@@ -23,6 +27,8 @@ pub struct WebhookEvent {
     /// Such as `payment.succeeded`.
     pub kind: String,
     pub body: Value,
+    /// The time of the change, for a provider that states it in a header.
+    pub triggered_at: Option<jiff::Timestamp>,
 }
 
 impl WebhookEvent {
@@ -30,7 +36,19 @@ impl WebhookEvent {
     pub(crate) fn of_route(number: u32, body: Value) -> Self {
         let kind = ["type", "topic", "event"].into_iter().find_map(|name| body.get(name)?.as_str());
         let kind = kind.unwrap_or("event").to_owned();
-        Self { id: format!("evt_{number}"), kind, body }
+        Self { id: format!("evt_{number}"), kind, body, triggered_at: None }
+    }
+
+    /// The names by which an endpoint may subscribe to it. Slack has its type in an envelope.
+    pub(crate) fn types(&self) -> impl Iterator<Item = &str> {
+        let others =
+            [&self.body["event"]["type"], &self.body["event_type"], &self.body["eventType"]];
+        others.into_iter().filter_map(Value::as_str).chain([&*self.kind])
+    }
+
+    /// States the time of the change, of which `elapsed` has the fraction of a second.
+    pub(crate) fn stamp(&mut self, unix_s: i64, elapsed: Duration) {
+        self.triggered_at = jiff::Timestamp::new(unix_s, elapsed.subsec_nanos().cast_signed()).ok();
     }
 }
 
@@ -53,6 +71,7 @@ pub struct Webhooks {
     style: Option<WebhookStyle>,
     secret: Option<String>,
     kinds: Vec<String>,
+    overrides: Overrides,
 }
 
 impl Webhooks {
@@ -90,6 +109,7 @@ impl Webhooks {
             style: None,
             secret: None,
             kinds: Vec::new(),
+            overrides: Overrides::parse(url.split_once('#').map_or("", |(_, fragment)| fragment)),
         })
     }
 
@@ -113,7 +133,7 @@ impl Webhooks {
         Ok(Self { secret: Some(secret.into()), ..self })
     }
 
-    /// Subscribes to events of this type. Without a subscription, the endpoint receives all events.
+    /// Subscribes to events of this type. Without a subscription, or with `*`, the endpoint receives all events.
     #[must_use]
     pub fn event(mut self, kind: &str) -> Self {
         self.kinds.push(kind.into());
@@ -141,8 +161,35 @@ impl Webhooks {
         self.style.unwrap_or(WebhookStyle::Standard)
     }
 
+    /// The wait before the attempt that follows these misses. `None` if the provider gives up.
+    #[doc(hidden)]
+    pub fn retry_after(&self, misses: &[Miss]) -> Option<Duration> {
+        if self.style == Some(WebhookStyle::Twilio) {
+            return self.overrides.retries(misses).then_some(Duration::ZERO);
+        }
+        let wait_s = self.policy().waits_s().get(misses.len().checked_sub(1)?)?;
+        Some(Duration::from_secs(*wait_s))
+    }
+
+    /// Whether an event is sent again if its acknowledgement is lost.
+    #[doc(hidden)]
+    pub fn repeats(&self) -> bool {
+        self.retry_after(&[Miss::TimedOut]).is_some()
+    }
+
+    pub(crate) fn ignored_overrides(&self) -> impl Iterator<Item = &String> {
+        let applies = self.style == Some(WebhookStyle::Twilio);
+        applies.then_some(&self.overrides.ignored).into_iter().flatten()
+    }
+
+    /// The types that it names.
+    pub(crate) fn subscriptions(&self) -> impl Iterator<Item = &str> {
+        self.kinds.iter().map(String::as_str).filter(|kind| *kind != "*")
+    }
+
     pub(crate) fn subscribes_to(&self, event: &WebhookEvent) -> bool {
-        self.kinds.is_empty() || self.kinds.contains(&event.kind)
+        self.kinds.is_empty()
+            || self.kinds.iter().any(|kind| kind == "*" || event.types().any(|own| own == kind))
     }
 
     /// The bytes of one attempt at `unix_s`, after the `misses` of the earlier ones.

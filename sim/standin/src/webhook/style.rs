@@ -71,11 +71,11 @@ impl WebhookStyle {
     }
 
     /// The waits before the retries. Stripe and Shopify publish only their sum, and that they grow.
-    fn waits_s(self) -> &'static [u64] {
+    /// Twilio's depend on the endpoint.
+    pub(super) fn waits_s(self) -> &'static [u64] {
         const DAY_S: u64 = 24 * HOUR_S;
         match self {
-            Self::GitHub => &[],
-            Self::Twilio => &[0],
+            Self::GitHub | Self::Twilio => &[],
             Self::Slack => &[0, MINUTE_S, 5 * MINUTE_S],
             Self::Shopify => &[5, 20, 95, 8 * MINUTE_S, 20 * MINUTE_S, 1_800, HOUR_S, 2 * HOUR_S],
             Self::Stripe => &[5, 25, 150, 900, HOUR_S, 4 * HOUR_S, 18 * HOUR_S, DAY_S, DAY_S],
@@ -91,16 +91,6 @@ impl WebhookStyle {
                 DAY_S,
             ],
         }
-    }
-
-    /// The wait before the attempt that follows these misses. `None` if the provider gives up.
-    #[doc(hidden)]
-    pub fn retry_after(self, misses: &[Miss]) -> Option<Duration> {
-        let (last, earlier) = misses.split_last()?;
-        if self == Self::Twilio && *last != Miss::Unreachable {
-            return None;
-        }
-        self.waits_s().get(earlier.len()).copied().map(Duration::from_secs)
     }
 
     /// Whether the provider by itself sends an event that the endpoint has already received.
@@ -168,13 +158,19 @@ impl WebhookStyle {
                 ("X-GitHub-Event", kind),
                 ("X-GitHub-Delivery", uuid),
             ],
-            Self::Shopify => vec![
-                ("X-Shopify-Topic", kind),
-                ("X-Shopify-Shop-Domain", "example.myshopify.com".into()),
-                ("X-Shopify-API-Version", "2026-07".into()),
-                ("X-Shopify-Webhook-Id", uuid.clone()),
-                ("X-Shopify-Event-Id", uuid),
-            ],
+            Self::Shopify => {
+                let mut headers = vec![
+                    ("X-Shopify-Topic", kind),
+                    ("X-Shopify-Shop-Domain", "example.myshopify.com".into()),
+                    ("X-Shopify-API-Version", "2026-07".into()),
+                    ("X-Shopify-Webhook-Id", uuid.clone()),
+                    ("X-Shopify-Event-Id", uuid),
+                ];
+                headers.extend(
+                    event.triggered_at.map(|time| ("X-Shopify-Triggered-At", format!("{time:.9}"))),
+                );
+                headers
+            }
             Self::Slack => {
                 let mut headers = vec![("X-Slack-Request-Timestamp", unix_s.to_string())];
                 if let Some(miss) = misses.last() {

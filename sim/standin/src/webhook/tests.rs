@@ -56,7 +56,8 @@ fn a_retry_has_the_same_event_and_a_new_signature() {
 #[test]
 fn each_provider_retries_for_as_long_as_it_says() {
     let retries = |style: WebhookStyle, miss| {
-        let waits = (1..).map_while(|count| style.retry_after(&vec![miss; count]));
+        let endpoint = Webhooks::new("http://web/").unwrap().style(style);
+        let waits = (1..).map_while(|count| endpoint.retry_after(&vec![miss; count]));
         let waits: Vec<_> = waits.map(|wait| wait.as_secs()).collect();
         (waits.len(), waits.iter().sum::<u64>() / 60)
     };
@@ -79,4 +80,39 @@ fn an_error_quotes_no_part_of_the_url() {
         let error = Webhooks::new(url).unwrap_err().to_string();
         assert!(error.contains("URL") && !error.contains("dummy"), "{error}");
     }
+}
+
+#[test]
+fn twilio_retries_as_the_fragment_says() {
+    let twilio = |fragment| {
+        Webhooks::new(&format!("http://web/#{fragment}")).unwrap().style(WebhookStyle::Twilio)
+    };
+    let retry_count = |miss| {
+        (1..9).map_while(|count| twilio("rc=3&rp=5xx").retry_after(&vec![miss; count])).count()
+    };
+    assert_eq!(
+        [Miss::Status(500), Miss::Status(404), Miss::Unreachable].map(retry_count),
+        [3, 0, 0]
+    );
+    assert!(twilio("rp=ct,rt").repeats() && !twilio("").repeats());
+    assert!(twilio("rc=6&rt=100&rp=all").ignored_overrides().eq(["rc", "rt"]));
+}
+
+#[test]
+fn an_endpoint_subscribes_by_the_providers_own_name() {
+    let slack = json!({ "type": "event_callback", "event": { "type": "paid" } });
+    for body in [slack, json!({ "event_type": "paid" })] {
+        let event = WebhookEvent::of_route(1, body);
+        let gets = |kind| Webhooks::new("http://web/").unwrap().event(kind).subscribes_to(&event);
+        assert_eq!(["paid", &event.kind, "*", "piad"].map(gets), [true, true, true, false]);
+    }
+}
+
+#[test]
+fn a_retry_of_shopify_has_the_time_of_the_change() {
+    let mut event = WebhookEvent::of_route(1, json!({}));
+    event.stamp(60, std::time::Duration::from_millis(7_250));
+    let endpoint = Webhooks::new("http://web/").unwrap().style(WebhookStyle::Shopify);
+    let retry = String::from_utf8(endpoint.request(&event, &[Miss::Dropped], 999)).unwrap();
+    assert!(retry.contains("X-Shopify-Triggered-At: 1970-01-01T00:01:00.250000000Z"), "{retry}");
 }

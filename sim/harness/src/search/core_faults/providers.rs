@@ -15,7 +15,7 @@ use super::timing::link;
 use crate::fault::{Fault, Outage, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::search::census::TimedMoment;
 use crate::stand_in::StandIn;
-use crate::stand_in::courier::{DELAY_US, TURN_US};
+use crate::stand_in::courier::{DELAY_US, REDIRECT_WAIT_US, TURN_US};
 use crate::system::{Depth, Environment};
 
 /// It covers a handler that takes another path than without faults.
@@ -154,20 +154,29 @@ impl<'a> Providers<'a> {
     /// Lets the next event overtake a webhook or its handler's write, and then everything else.
     fn late(&mut self, webhook: &'a Occurrence<'a>, later: &[&Occurrence<'_>]) {
         let start = webhook.site.timed();
+        // All that follows a page which waits for the webhook is held up with it, until the page gives up.
+        let page = self.all.iter().find(|page| {
+            page.exchange.is_some()
+                && link(page).1 == link(webhook).0
+                && page.site.at_us + DELAY_US <= webhook.site.at_us
+                && (webhook.end_us()..webhook.end_us() + MARGIN_US).contains(&page.end_us())
+        });
+        let held_us = if page.is_some() { REDIRECT_WAIT_US } else { 0 };
         if let Some(next) = later.first() {
             self.add(
                 webhook,
                 CoreFault::LateWebhook,
                 1,
                 &start,
-                postponement(webhook, next.end_us()),
+                postponement(webhook, next.end_us() + held_us),
             );
             let is_unguarded = |step: &&Occurrence<'_>| {
                 step.writes()
                     && step.exchange.is_some_and(|one| one.follows_read && !one.follows_write)
             };
             if let Some(write) = handler::steps(self.all, webhook).find(is_unguarded) {
-                let fault = late(link(write).into(), write.site.at_us, next.end_us() + TURN_US);
+                let fault =
+                    late(link(write).into(), write.site.at_us, next.end_us() + TURN_US + held_us);
                 self.add(webhook, CoreFault::OvertakenHandler, 2, &write.site.timed(), fault);
             }
         }
@@ -180,15 +189,28 @@ impl<'a> Providers<'a> {
             && let Some(response) = fetch.response()
         {
             let (handler, provider) = link(fetch);
-            let fault = late([provider, handler], response.at_us, last.end_us() + TURN_US);
+            let fault =
+                late([provider, handler], response.at_us, last.end_us() + TURN_US + held_us);
             self.add(webhook, CoreFault::StaleFetch, 0, response, fault);
         }
         let last_request =
             self.writes().rfind(|write| write.census.clients.contains(link(write).0));
-        let last_us =
-            later.last().copied().into_iter().chain(last_request).map(Occurrence::end_us).max();
+        let last_us = later
+            .last()
+            .copied()
+            .into_iter()
+            .chain(last_request)
+            .chain(page)
+            .map(Occurrence::end_us)
+            .max();
         if let Some(last_us) = last_us.filter(|last_us| *last_us > webhook.site.at_us) {
-            self.add(webhook, CoreFault::LateWebhook, 2, &start, postponement(webhook, last_us));
+            self.add(
+                webhook,
+                CoreFault::LateWebhook,
+                2,
+                &start,
+                postponement(webhook, last_us + held_us),
+            );
         }
     }
 

@@ -33,6 +33,8 @@ pub(super) fn records<'a>(
 ) -> Vec<(&'a OutsideWrite, &'a RowWrite)> {
     let mut lasting = effects(&reference.writes)
         .filter(|effect| !effect.is_cancelled && effect.sending.kind == Some(HostKind::Server))
+        // The write after a payment page records the page, whether or not a buyer pays.
+        .filter(|effect| !effect.write.invites_payment)
         .peekable();
     if lasting.peek().is_none() {
         return Vec::new();

@@ -1,5 +1,7 @@
 //! Charges, and the attempt to pay a payment intent, which every payment comes down to.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
 use super::cards::{self, Conduct, Decline};
@@ -9,6 +11,12 @@ use crate::provider::work::Work;
 use crate::store::merge;
 
 const AMOUNT_MAX: i64 = 99_999_999;
+
+/// The first version of the API in which capture is asynchronous by default.
+const ASYNCHRONOUS_SINCE: &str = "2024-04-10";
+
+/// The time until such a capture has its balance transaction. The payment's own events are delivered sooner.
+const SETTLEMENT_DELAY: Duration = Duration::from_secs(3);
 
 /// The fields that a charge takes from its intent.
 const INHERITED: &str = "amount application_fee_amount currency customer description invoice metadata on_behalf_of \
@@ -72,6 +80,11 @@ fn charge(
 ) -> Refusable {
     fields["payment_method"] = method["id"].clone();
     fields["payment_method_details"] = cards::details(method);
+    if work.is_current() {
+        let card = &mut fields["payment_method_details"]["card"];
+        card["network"] = card["brand"].clone();
+        card["checks"] = method["card"]["checks"].clone();
+    }
     fields["billing_details"] = method["billing_details"].clone();
     let charge = work.create("charge", &fields);
     if let Some(decline @ Decline(code, reason, message)) = decline(method, owner) {
@@ -95,10 +108,24 @@ fn charge(
 }
 
 fn collect(work: &mut Work<'_>, charge: &Value, amount: i64) -> Value {
-    let transaction = book(work, charge, amount);
+    let is_asynchronous =
+        work.get(&charge["payment_intent"])["capture_method"] == "automatic_async";
+    let transaction = if is_asynchronous && work.is_current() {
+        work.schedule("settle_charge", charge, SETTLEMENT_DELAY);
+        Value::Null
+    } else {
+        book(work, charge, amount)
+    };
     let fields =
         json!({ "captured": true, "amount_captured": amount, "balance_transaction": transaction });
     work.change(charge, &fields)
+}
+
+/// Finishes an asynchronous capture.
+pub(super) fn settle(work: &mut Work<'_>, _: &Value) -> Refusable {
+    let charge = work.find_target("charge")?;
+    let transaction = book(work, &charge, integer(&charge["amount_captured"]));
+    Ok(work.update(&charge, &json!({ "balance_transaction": transaction })))
 }
 
 /// Makes the balance transaction of a charge or a refund, and returns its id.
@@ -237,7 +264,12 @@ pub(super) fn attempt(
 /// Makes an intent with its event.
 pub(super) fn open_intent(work: &mut Work<'_>, fields: &Value) -> Refusable {
     check_amount(&fields["amount"])?;
-    let intent = work.create("payment_intent", fields);
+    let mut fields = fields.clone();
+    let has_default = fields["capture_method"].is_null() && fields["invoice"].is_null();
+    if has_default && work.is_current() && work.version() >= ASYNCHRONOUS_SINCE {
+        fields["capture_method"] = "automatic_async".into();
+    }
+    let intent = work.create("payment_intent", &fields);
     work.emit("payment_intent.created", &intent);
     Ok(intent)
 }

@@ -24,6 +24,7 @@ const KIND: &str = "checkout.session";
 const BUYER_DELAY: Duration = Duration::from_secs(2);
 const BUYER_EMAIL: &str = "buyer@example.com";
 const BUYER_NAME: &str = "Test Buyer";
+const BUYER_PHONE: &str = "+14155550100";
 
 /// A later expiry could fall on either side of the end of a run.
 const EXPIRY_S_MAX: u64 = 12 * 3_600;
@@ -65,6 +66,10 @@ pub(super) fn create(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     let expires_at = parameters["expires_at"].as_i64().unwrap_or(work.now.unix_s + DAY_S);
     fields["expires_at"] = expires_at.into();
     fields["_request"] = pick(parameters, "payment_intent_data subscription_data");
+    if work.is_current() {
+        merge(&mut fields, &pick(parameters, "shipping_address_collection"));
+        work.progress.invites_payment = mode != "setup";
+    }
     let session = work.create_as(KIND, &id, &fields);
     work.invite("pay_session", &session, BUYER_DELAY);
     Ok(session)
@@ -84,12 +89,15 @@ fn cart(work: &mut Work<'_>, id: &str, parameters: &Value) -> Refusable {
     }
     let has_trial = subscriptions::trial_end_s(work, &parameters["subscription_data"])?.is_some();
     let mut lines = Vec::new();
-    for (count, purchase) in (1..).zip(&purchases) {
+    for ((count, purchase), item) in (1..).zip(&purchases).zip(items(&parameters["line_items"])) {
         let amount = if has_trial && purchase.recurs() { 0 } else { purchase.amount() };
-        let fields = json!({
+        let mut fields = json!({
             "amount_subtotal": amount, "amount_total": amount, "currency": purchase.price["currency"],
             "description": purchase.name(work), "price": purchase.price, "quantity": purchase.quantity,
         });
+        if work.is_current() {
+            fields["metadata"] = item["metadata"].clone();
+        }
         let line_id = format!("{}n{count}", id.replace("cs_test", "li"));
         lines.push(work.blank("item", &line_id, &fields));
     }
@@ -129,6 +137,10 @@ pub(super) fn visit(work: &mut Work<'_>, parameters: &Value) -> Refusable {
             return Ok(leave(&session, &session["cancel_url"]));
         }
         session = complete(work, &session, &parameters["payment_method"])?;
+        if work.is_current() {
+            let completion = work.progress.events.last();
+            work.progress.awaited_event = completion.map(|event| text(&event["id"]).into());
+        }
     }
     Ok(leave(&session, first([&session["success_url"], &session["return_url"]])))
 }
@@ -175,6 +187,10 @@ fn complete(work: &mut Work<'_>, session: &Value, card: &Value) -> Refusable {
         let customer = verbs::insert(work, "customer", &buyer)?;
         session = work.change(&session, &json!({ "customer": customer["id"] }));
     }
+    if let Some(shipping) = shipping_details(&session, &buyer) {
+        let collected = json!({ "shipping_details": shipping, "collected_information": { "shipping_details": shipping } });
+        session = work.change(&session, &collected);
+    }
     let mut fields = match text(&session["mode"]) {
         "payment" => pay_once(work, &session, &method)?,
         "subscription" => subscribe(work, &session, &method)?,
@@ -198,8 +214,24 @@ fn complete(work: &mut Work<'_>, session: &Value, card: &Value) -> Refusable {
     let mut details =
         json!({ "address": address, "phone": known["phone"], "tax_exempt": "none", "tax_ids": [] });
     merge(&mut details, &buyer);
+    if session["phone_number_collection"]["enabled"] == true && work.is_current() {
+        details["phone"] = first([&known["phone"], &BUYER_PHONE.into()]).clone();
+    }
+    if work.progress.is_effect {
+        work.ledger.payments.push(format!("{}/{}", work.kind(KIND).path, text(&session["id"])));
+    }
     merge(&mut fields, &json!({ "status": "complete", "url": null, "customer_details": details }));
     Ok(work.announce("checkout.session.completed", &session, &fields))
+}
+
+/// The buyer lives in the first country to which a session ships.
+fn shipping_details(session: &Value, buyer: &Value) -> Option<Value> {
+    let country = items(&session["shipping_address_collection"]["allowed_countries"]).first()?;
+    let address = json!({
+        "city": "San Francisco", "country": country, "line1": "1 Test Street", "line2": null, "postal_code": "94107",
+        "state": "CA",
+    });
+    Some(json!({ "name": buyer["name"], "address": address }))
 }
 
 fn purchases(session: &Value) -> impl Iterator<Item = Purchase> {
@@ -219,6 +251,7 @@ fn pay_once(work: &mut Work<'_>, session: &Value, method: &Value) -> Refusable {
             &mut fields,
             &json!({ "amount": session["amount_total"], "currency": session["currency"] }),
         );
+        fields["shipping"] = first([&session["shipping_details"], &fields["shipping"]]).clone();
         intent = charges::open_intent(work, &fields)?;
         work.change(session, &json!({ "payment_intent": intent["id"] }));
     } else if intent["status"] != "requires_payment_method" {
@@ -249,7 +282,7 @@ fn pay_once(work: &mut Work<'_>, session: &Value, method: &Value) -> Refusable {
 fn subscribe(work: &mut Work<'_>, session: &Value, method: &Value) -> Refusable {
     let mut parameters = pick(
         &session["_request"]["subscription_data"],
-        "description metadata transfer_data trial_end trial_period_days trial_settings",
+        "billing_mode description metadata transfer_data trial_end trial_period_days trial_settings",
     );
     parameters["customer"] = work.find("customer", &session["customer"])?["id"].clone();
     if session["amount_total"] != 0 || session["payment_method_collection"] != "if_required" {

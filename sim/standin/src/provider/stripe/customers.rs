@@ -1,4 +1,4 @@
-//! Customers, their portal, and the account that they belong to.
+//! Customers and their portal.
 
 use serde_json::{Value, json};
 
@@ -55,9 +55,4 @@ pub(super) fn delete(work: &mut Work<'_>, _: &Value) -> Refusable {
 pub(super) fn visit_portal(work: &mut Work<'_>, _: &Value) -> Refusable {
     let session = work.find_target("billing_portal.session")?;
     Ok(if session["return_url"].is_string() { session["return_url"].clone() } else { session })
-}
-
-pub(super) fn own_account(work: &mut Work<'_>, _: &Value) -> Refusable {
-    let id = if work.account.is_empty() { &*work.catalog.own_account } else { &*work.account };
-    work.find("account", &id.into())
 }

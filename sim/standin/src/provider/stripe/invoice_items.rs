@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::decimal::Decimal;
 use super::prices::{self, Purchase};
 use crate::provider::parameters::{first, integer, items, pick, text};
 use crate::provider::refusal::{Refusable, Refusal};
@@ -14,20 +15,20 @@ const LINES_MAX: usize = 250;
 
 pub(super) fn create(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     let mut fields = work.initial_fields("invoiceitem", parameters)?;
-    let quantity = parameters["quantity"].as_i64().unwrap_or(1);
-    fields["quantity_decimal"] = quantity.to_string().into();
-    let unit_amount =
-        parameters["unit_amount"]
-            .as_i64()
-            .or(text(&parameters["unit_amount_decimal"]).parse().ok());
-    if let Some(unit_amount) = unit_amount {
-        fields["amount"] = unit_amount.saturating_mul(quantity).into();
+    let quantity = Decimal::read(parameters, "quantity")?.unwrap_or(1.into());
+    fields["quantity"] = quantity.truncated().into();
+    fields["quantity_decimal"] = match quantity.whole() {
+        Some(whole) => whole.to_string().into(),
+        None => parameters["quantity_decimal"].clone(),
+    };
+    if let Some(unit_amount) = Decimal::read(parameters, "unit_amount")? {
+        fields["amount"] = unit_amount.times(quantity).into();
     } else if fields["amount"].is_null() {
         let purchase = Purchase::read(work, parameters, false)?;
         fields["description"] = first([&parameters["description"], &purchase.name(work)]).clone();
         let priced = json!({
-            "amount": purchase.amount(), "currency": purchase.price["currency"], "price": purchase.price,
-            "pricing": purchase.pricing(),
+            "amount": purchase.unit_amount().times(quantity), "currency": purchase.price["currency"],
+            "price": purchase.price, "pricing": purchase.pricing(),
         });
         merge(&mut fields, &priced);
     }
@@ -53,16 +54,39 @@ pub(super) fn delete(work: &mut Work<'_>, _: &Value) -> Refusable {
 pub(super) fn add_pending(work: &mut Work<'_>, invoice: &Value) -> Refusable {
     let mut lines = Vec::new();
     for item in work.having("invoiceitem", "customer", &invoice["customer"]).iter().rev() {
-        if item["invoice"].is_null() {
+        let is_of_other_subscription = item["proration"] == true
+            && !invoice["subscription"].is_null()
+            && item["subscription"] != invoice["subscription"];
+        if item["invoice"].is_null() && !is_of_other_subscription {
             lines.push(line_of_item(&work.change(item, &json!({ "invoice": invoice["id"] }))));
         }
     }
     add_lines(work, &invoice["id"], lines)
 }
 
-fn line_of_item(item: &Value) -> Value {
-    let mut line = pick(item, "amount currency description metadata period price pricing quantity");
-    let details = json!({ "invoice_item": item["id"], "proration": false, "subscription": item["subscription"] });
+/// Keeps a line of a change to a subscription for its next invoice.
+pub(super) fn defer(work: &mut Work<'_>, subscription: &Value, line: &Value) -> Refusable {
+    let mut fields =
+        pick(line, "amount currency description period price pricing quantity subscription");
+    let proration = json!({
+        "customer": subscription["customer"], "proration": true, "discountable": false,
+        "quantity_decimal": line["quantity"].to_string(),
+        "parent": { "type": "subscription_details", "subscription_details": pick(line, "subscription subscription_item") },
+    });
+    merge(&mut fields, &proration);
+    verbs::insert(work, "invoiceitem", &fields)
+}
+
+/// The prorations of a subscription that are on no invoice, oldest first.
+pub(super) fn pending_prorations(work: &Work<'_>, subscription: &Value) -> Vec<Value> {
+    let all = work.having("invoiceitem", "subscription", &subscription["id"]).into_iter().rev();
+    all.filter(|item| item["proration"] == true && item["invoice"].is_null()).collect()
+}
+
+pub(super) fn line_of_item(item: &Value) -> Value {
+    let mut line =
+        pick(item, "amount currency description metadata period price pricing proration quantity");
+    let details = json!({ "invoice_item": item["id"], "proration": item["proration"], "subscription": item["subscription"] });
     line["invoice_item"] = item["id"].clone();
     line["parent"] = json!({
         "type": "invoice_item_details", "invoice_item_details": details, "subscription_item_details": null,

@@ -4,10 +4,12 @@
 //! subscription's `current_period_end` and that of its items. Nothing renews and no trial ends, because a run looks a
 //! day ahead, and must end as its references do.
 
+mod accounts;
 mod cards;
 mod charges;
 mod checkout;
 mod customers;
+mod decimal;
 mod intents;
 mod invoice_items;
 mod invoices;
@@ -25,7 +27,7 @@ use super::catalog::Catalog;
 use super::work::Hook;
 
 pub(super) static CATALOG: LazyLock<Catalog> =
-    LazyLock::new(|| Catalog::parse(include_str!("catalog.json")));
+    LazyLock::new(|| Catalog::parse(include_str!("catalog.json"), include_str!("parameters.json")));
 
 pub(super) fn hook(name: &str) -> Option<Hook> {
     Some(match name {
@@ -39,6 +41,7 @@ pub(super) fn hook(name: &str) -> Option<Hook> {
         "capture_intent" => intents::capture,
         "confirm_intent" => intents::confirm,
         "confirm_setup" => setups::confirm,
+        "create_account_link" => accounts::create_link,
         "create_charge" => charges::create,
         "create_customer" => customers::create,
         "create_intent" => intents::create,
@@ -61,12 +64,14 @@ pub(super) fn hook(name: &str) -> Option<Hook> {
         "expire_session" => checkout::expire,
         "finalize_invoice" => invoices::finalize_invoice,
         "list_prices" => prices::list,
-        "own_account" => customers::own_account,
+        "own_account" => accounts::own,
         "pay_invoice" => invoices::pay,
         "pay_session" => checkout::pay_unprompted,
         "preview_invoice" => subscriptions::preview_invoice,
         "retrieve_method" => cards::retrieve_method,
         "send_invoice" => invoices::send,
+        "settle_charge" => charges::settle,
+        "update_account" => accounts::update,
         "update_customer" => customers::update,
         "update_intent" => intents::update,
         "update_item" => subscription_changes::update_item,

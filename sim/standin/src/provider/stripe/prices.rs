@@ -4,6 +4,7 @@ use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
 use serde_json::{Value, json};
 
+use super::decimal::Decimal;
 use crate::provider::parameters::{first, integer, items, pick, text};
 use crate::provider::refusal::{Refusable, Refusal};
 use crate::provider::work::Work;
@@ -54,11 +55,15 @@ impl Purchase {
     }
 
     /// Usage is billed at the end of a period.
-    pub(super) fn amount(&self) -> i64 {
+    pub(super) fn unit_amount(&self) -> Decimal {
         if self.price["recurring"]["usage_type"] == "metered" {
-            return 0;
+            return Decimal::default();
         }
-        integer(&self.price["unit_amount"]).saturating_mul(self.quantity)
+        Decimal::read(&self.price, "unit_amount").ok().flatten().unwrap_or_default()
+    }
+
+    pub(super) fn amount(&self) -> i64 {
+        self.unit_amount().times(self.quantity.into())
     }
 
     pub(super) fn name(&self, work: &mut Work<'_>) -> Value {
@@ -116,12 +121,13 @@ fn fields(work: &mut Work<'_>, parameters: &Value) -> Refusable {
             verbs::create(work, "product", &parameters["product_data"])?["id"].clone();
     }
     work.find("product", &fields["product"])?;
+    let unit_amount = Decimal::read(&fields, "unit_amount")?;
     if fields["unit_amount"].is_null() {
-        fields["unit_amount"] = text(&fields["unit_amount_decimal"]).parse::<i64>().ok().into();
+        fields["unit_amount"] = unit_amount.and_then(Decimal::whole).into();
     } else {
         fields["unit_amount_decimal"] = fields["unit_amount"].to_string().into();
     }
-    if integer(&fields["unit_amount"]) < 0 {
+    if unit_amount.is_some_and(Decimal::is_negative) {
         return Err(Refusal::invalid(
             "parameter_invalid_integer",
             "unit_amount",

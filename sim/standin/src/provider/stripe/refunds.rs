@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::charges;
-use crate::provider::parameters::{integer, text};
+use crate::provider::parameters::{integer, pick, text};
 use crate::provider::refusal::{Refusable, Refusal};
 use crate::provider::verbs;
 use crate::provider::work::Work;
@@ -35,6 +35,9 @@ pub(super) fn create(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     fields["amount"] = amount.into();
     fields["charge"] = charge["id"].clone();
     fields["payment_intent"] = charge["payment_intent"].clone();
+    if work.is_current() {
+        merge(&mut fields, &pick(&charge, "customer payment_method"));
+    }
     let refund = verbs::insert(work, "refund", &fields)?;
     work.change(
         &charge,

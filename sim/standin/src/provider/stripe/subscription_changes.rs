@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::charges::Owner;
 use super::prices::{self, Purchase};
-use super::{cards, invoices, subscriptions};
+use super::{cards, invoice_items, invoices, subscriptions};
 use crate::provider::parameters::{self, first, integer, items, pick, text};
 use crate::provider::refusal::{Refusable, Refusal};
 use crate::provider::work::Work;
@@ -34,11 +34,10 @@ fn change(work: &mut Work<'_>, before: &Value, parameters: &Value) -> Refusable 
     }
     subscriptions::add_invoice_items(work, parameters, &before["customer"])?;
     let all = changed_items(work, before, parameters)?;
-    let interval =
-        |all: &[Value]| all.first().map(|item| pick(&item["plan"], "interval interval_count"));
-    let mut restarts = before["status"] != "trialing"
-        && (interval(&all) != interval(items(&before["items"]["data"]))
-            || parameters["billing_cycle_anchor"] == "now");
+    let mut restarts = restarts_period(work, before, &all, parameters);
+    if restarts && work.is_current() {
+        fields["billing_cycle_anchor"] = work.now.unix_s.into();
+    }
     let mut is_billed = restarts;
     if let Some(end_s) = subscriptions::trial_end_s(work, parameters)? {
         restarts = before["trial_end"] != end_s;
@@ -71,12 +70,65 @@ fn change(work: &mut Work<'_>, before: &Value, parameters: &Value) -> Refusable 
         if !is_settled {
             work.change(&subscription, &json!({ "status": "past_due" }));
         }
+    } else if parameters["proration_behavior"] != "none" {
+        defer_prorations(work, [before, &subscription])?;
     }
     let event_count = work.progress.events.len();
     let subscription = work.emit_update(before);
     let added = work.progress.events.len() - event_count;
     work.progress.events[first_event..].rotate_right(added);
     Ok(subscription)
+}
+
+fn amount_of(all: &[Value]) -> i64 {
+    prices::total(all.iter().map(|item| Purchase::of_item(item).amount()))
+}
+
+/// Whether a change that leaves `all` these items starts a new period, apart from the start or end of a trial.
+fn restarts_period(work: &mut Work<'_>, before: &Value, all: &[Value], parameters: &Value) -> bool {
+    if before["status"] == "trialing" {
+        return false;
+    }
+    let anchor = &parameters["billing_cycle_anchor"];
+    if *anchor == "now" || anchor["type"] == "now" {
+        return true;
+    }
+    let former = items(&before["items"]["data"]);
+    let interval =
+        |all: &[Value]| all.first().map(|item| pick(&item["plan"], "interval interval_count"));
+    let was_free =
+        amount_of(former) == 0 && former.iter().all(|item| item["plan"]["usage_type"] != "metered");
+    let restarts =
+        interval(all) != interval(former) || was_free && amount_of(all) > 0 && work.is_current();
+    if restarts && before["_is_flexible"] == true {
+        work.progress.ignored = Some("billing_mode[type]=flexible");
+    }
+    restarts
+}
+
+/// Leaves a credit for each item as it was, and a charge for it as it is, to the next invoice.
+fn defer_prorations(work: &mut Work<'_>, [before, after]: [&Value; 2]) -> Refusable<()> {
+    if after["status"] == "trialing" || !work.is_current() {
+        return Ok(());
+    }
+    let was_effect = work.progress.is_effect;
+    let mut amounts = Vec::new();
+    for (subscription, other, sign) in [(before, after, -1), (after, before, 1)] {
+        for item in items(&subscription["items"]["data"]) {
+            let is_same = |own: &Value| {
+                own["price"]["id"] == item["price"]["id"] && own["quantity"] == item["quantity"]
+            };
+            let amount = Purchase::of_item(item).amount().saturating_mul(sign);
+            if amount != 0 && !items(&other["items"]["data"]).iter().any(is_same) {
+                let mut line = invoice_items::line_of_period(work, subscription, item);
+                line["amount"] = amount.into();
+                invoice_items::defer(work, subscription, &line)?;
+                amounts.push(amount);
+            }
+        }
+    }
+    work.progress.is_effect = was_effect || prices::total(amounts) > 0;
+    Ok(())
 }
 
 /// The lines that are invoiced at once for a change. A new period `is_billed` in any case.
@@ -86,10 +138,7 @@ fn lines(
     proration: &str,
     is_billed: bool,
 ) -> Vec<Value> {
-    let amount = |subscription: &Value| {
-        let all = items(&subscription["items"]["data"]).iter();
-        prices::total(all.map(|item| Purchase::of_item(item).amount()))
-    };
+    let amount = |subscription: &Value| amount_of(items(&subscription["items"]["data"]));
     let is_prorated = proration == "always_invoice"
         && after["status"] != "trialing"
         && amount(before) != amount(after);
@@ -206,6 +255,9 @@ pub(super) fn cancel(work: &mut Work<'_>, parameters: &Value) -> Refusable {
 }
 
 pub(super) fn end(work: &mut Work<'_>, subscription: &Value) -> Value {
+    for item in invoice_items::pending_prorations(work, subscription) {
+        work.change(&item, &json!({ "deleted": true }));
+    }
     let mut status = "canceled";
     if subscription["status"] == "incomplete" {
         status = "incomplete_expired";

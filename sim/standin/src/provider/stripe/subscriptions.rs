@@ -15,6 +15,9 @@ use crate::store::merge;
 const ITEMS_MAX: usize = 20;
 const TRIAL_DAYS_MAX: i64 = 730;
 
+/// The first version of the API whose default billing mode is `flexible`. Only `classic` is emulated.
+const FLEXIBLE_SINCE: &str = "2025-09-30";
+
 pub(super) fn create(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     parameters::require(parameters, "customer items")?;
     let mut purchases = Vec::new();
@@ -71,6 +74,9 @@ pub(super) fn start(
     let customer = work.get(&parameters["customer"]);
     fields["default_payment_method"] =
         cards::attached(work, &parameters["default_payment_method"], &customer["id"])?;
+    let mode = parameters["billing_mode"]["type"].as_str();
+    fields["_is_flexible"] =
+        mode.map_or(work.version() >= FLEXIBLE_SINCE, |mode| mode == "flexible").into();
     let trial_end_s = trial_end_s(work, parameters)?;
     if let Some(end_s) = trial_end_s {
         merge(&mut fields, &trial(work, end_s));
@@ -267,6 +273,11 @@ pub(super) fn preview_invoice(work: &mut Work<'_>, parameters: &Value) -> Refusa
         let end_s = prices::period_end_s(&line["price"]["recurring"], start_s)?;
         line["period"] = json!({ "start": start_s, "end": end_s });
         lines.push(invoice_items::numbered(work, ID, count, line));
+    }
+    for (count, item) in
+        (1..).skip(lines.len()).zip(invoice_items::pending_prorations(work, &subscription))
+    {
+        lines.push(invoice_items::numbered(work, ID, count, invoice_items::line_of_item(&item)));
     }
     let mut fields = invoices::parent(&subscription);
     merge(&mut fields, &invoice_items::totals(&lines));

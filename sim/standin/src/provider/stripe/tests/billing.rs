@@ -146,3 +146,81 @@ fn an_invoice_collects_its_items_and_may_advance_by_itself() {
     let paid = shop.call(&format!("GET /v1/invoices/{invoice}"), "");
     assert_eq!((&paid["amount_paid"], &paid["currency"]), (&json!(700), &json!("eur")));
 }
+
+#[test]
+fn each_restart_of_a_period_is_billed_in_either_spelling() {
+    for anchor in ["billing_cycle_anchor", "billing_cycle_anchor[type]"] {
+        let mut shop = Shop::new();
+        let update = format!("POST {}", path(&subscription(&mut shop, "pm_card_visa", "")));
+        assert!(shop.write(&update, &format!("proration_behavior=none&{anchor}=now")).is_effect());
+        assert!(!shop.write(&update, &format!("{anchor}=unchanged")).is_effect());
+        assert_eq!(shop.charges(), [1_000, 1_000]);
+        assert_eq!(shop.api.take_notices(), []);
+    }
+}
+
+fn three_seats(subscription: &Answer) -> String {
+    format!(
+        "items[0][id]={}&items[0][quantity]=3",
+        text(&content(subscription)["items"]["data"][0]["id"])
+    )
+}
+
+#[test]
+fn a_free_subscription_is_charged_as_soon_as_it_costs() {
+    for (version, blind_spot_count) in [("2025-03-31.basil", 0), ("2026-12-16.endive", 1)] {
+        let mut shop = Shop::new();
+        shop.call(&format!("GET /v1/account|Stripe-Version: {version}"), "");
+        let free = subscription(&mut shop, "pm_card_visa", "items[0][quantity]=0");
+        for is_effect in [true, false] {
+            assert_eq!(
+                shop.write(&format!("POST {}", path(&free)), &three_seats(&free)).is_effect(),
+                is_effect
+            );
+        }
+        assert_eq!(shop.charges(), [3_000]);
+        assert_eq!(shop.api.take_notices().len(), blind_spot_count);
+    }
+}
+
+#[test]
+fn an_upgrade_is_prorated_once_on_the_next_invoice() {
+    for (more, due) in [("", 2_000), ("&proration_behavior=none", 0)] {
+        let mut shop = Shop::new();
+        let answer = subscription(&mut shop, "pm_card_visa", "");
+        for is_effect in [due > 0, false] {
+            assert_eq!(
+                shop.write(&format!("POST {}", path(&answer)), &(three_seats(&answer) + more))
+                    .is_effect(),
+                is_effect
+            );
+        }
+        let created = content(&answer);
+        let owner = format!(
+            "customer={}&subscription={}",
+            text(&created["customer"]),
+            text(&created["id"])
+        );
+        assert_eq!(shop.call("POST /v1/invoices/create_preview", &owner)["total"], 3_000 + due);
+        assert_eq!(shop.call("POST /v1/invoices", &owner)["amount_due"], due);
+        assert_eq!(shop.charges(), [1_000]);
+    }
+}
+
+#[test]
+fn a_decimal_amount_is_rounded_after_its_multiplication() {
+    const CREATE: &str = "POST /v1/invoiceitems";
+    let mut shop = Shop::new();
+    let item = |amount: &str| format!("customer=cus_ann&unit_amount_decimal={amount}");
+    for (given, amount) in [
+        ("1250.00", 1_250),
+        ("1000&quantity_decimal=2.5", 2_500),
+        ("0.05&quantity=30", 2),
+        ("-0.4&quantity=4", -2),
+    ] {
+        assert_eq!(shop.call(CREATE, &item(given))["amount"], amount, "{given}");
+    }
+    for wrong in ["1,5", "1.-5", ".", "0.0000000000001"] {
+        assert_eq!(shop.error(CREATE, &item(wrong)).0, 400, "{wrong}");
+    }
+}

@@ -1,6 +1,8 @@
 //! Stripe's behaviour, through the stand-in's own interface.
 
 mod billing;
+mod checkout;
+mod notices;
 mod payments;
 mod requests;
 
@@ -9,7 +11,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::provider::parameters::text;
+use crate::provider::parameters::{integer, items, text};
 use crate::{Answer, Api, Definition, Idempotency, Now, Provider, Request, Route, Webhooks, Write};
 
 const PEER: ([u8; 4], u16) = ([10, 0, 0, 1], 4_000);
@@ -28,11 +30,16 @@ impl Shop {
     fn with_routes(routes: impl IntoIterator<Item = Route>) -> Self {
         let definition = Definition {
             provider: Provider::Stripe,
+            is_current: true,
             webhooks: Some(Webhooks::new("http://web/hooks").unwrap()),
             idempotency: Some(Idempotency::header("Idempotency-Key")),
             routes: routes.into_iter().collect(),
             ..Definition::default()
         };
+        Self::of(definition)
+    }
+
+    fn of(definition: Definition) -> Self {
         Self { api: Api::new("stripe", definition.into()), time: Duration::ZERO }
     }
 
@@ -87,6 +94,15 @@ impl Shop {
     fn events(&mut self) -> String {
         let kinds: Vec<_> = self.api.take_events().into_iter().map(|event| event.kind).collect();
         kinds.join(" ")
+    }
+
+    /// The amounts of all charges, oldest first.
+    fn charges(&mut self) -> Vec<i64> {
+        items(&self.call("GET /v1/charges", "")["data"])
+            .iter()
+            .rev()
+            .map(|charge| integer(&charge["amount"]))
+            .collect()
     }
 
     fn customer(&mut self, card: &str) -> String {

@@ -115,6 +115,8 @@ fn the_buyer_pays_a_session_soon_and_only_once() {
     assert_eq!(shop.events(), "");
     shop.wait(1);
     assert!(shop.events().ends_with("payment_intent.succeeded checkout.session.completed"));
+    shop.wait(3);
+    assert_eq!(shop.events(), "charge.updated");
     assert_eq!(shop.api.next_change(), None);
     let paid = shop.call(
         &format!("GET {path}?expand[]=payment_intent&expand[]=line_items.data.price.product"),
@@ -147,7 +149,10 @@ fn a_client_that_opens_a_session_replaces_the_buyer() {
     assert!(shop.events().ends_with("payment_intent.payment_failed"));
     assert_eq!(shop.send(&declined, "").response.status, 303);
     shop.wait(1_800);
-    assert!(shop.events().ends_with("checkout.session.completed checkout.session.expired"));
+    assert!(
+        shop.events()
+            .ends_with("checkout.session.completed charge.updated checkout.session.expired")
+    );
 }
 
 #[test]
@@ -160,4 +165,64 @@ fn the_buyer_cannot_pay_a_session_that_has_reached_no_client() {
         shop.api.advance(shop.now(), &|id| id == known && due.as_secs() > 30);
     }
     assert_eq!(shop.events().matches("checkout.session.completed").count(), 1);
+}
+
+#[test]
+fn a_balance_transaction_follows_an_asynchronous_capture() {
+    for (version, more, is_late) in [
+        ("2024-04-10", "", true),
+        ("2024-04-10", "&capture_method=automatic", false),
+        ("2023-10-16", "", false),
+    ] {
+        let mut shop = Shop::new();
+        let intent = shop.call(
+            &format!("POST /v1/payment_intents|Stripe-Version: {version}"),
+            &format!("{PAYMENT}{more}"),
+        );
+        let read = format!(
+            "GET /v1/charges/{}?expand[]=balance_transaction",
+            text(&intent["latest_charge"])
+        );
+        assert_eq!(shop.call(&read, "")["balance_transaction"].is_null(), is_late);
+        shop.wait(3);
+        assert_eq!(shop.events().ends_with("charge.updated"), is_late);
+        assert_eq!(shop.call(&read, "")["balance_transaction"]["amount"], 500);
+    }
+}
+
+#[test]
+fn only_a_current_stand_in_has_the_newer_fields() {
+    for is_current in [true, false] {
+        let mut shop = Shop::of(Definition {
+            provider: Provider::Stripe,
+            is_current,
+            ..Definition::default()
+        });
+        let intent = shop.call(
+            "POST /v1/payment_intents",
+            &format!("{PAYMENT}&customer=cus_ann&expand[]=latest_charge"),
+        );
+        assert_eq!(
+            intent["latest_charge"]["payment_method_details"]["card"].get("wallet").is_some(),
+            is_current
+        );
+        assert_eq!(shop.api.next_change().is_some(), is_current);
+        let refund =
+            shop.call("POST /v1/refunds", &format!("payment_intent={}", text(&intent["id"])));
+        assert_eq!(refund["customer"] == "cus_ann", is_current);
+    }
+}
+
+#[test]
+fn a_second_link_moves_no_money() {
+    let mut shop = Shop::new();
+    for path in ["account_links", "accounts/acct_seller/login_links", "payment_links"] {
+        let answer =
+            shop.send(&format!("POST /v1/{path}"), "account=acct_seller&type=account_onboarding");
+        assert!(content(&answer)["url"].is_string() || answer.answered.is_fallback);
+        let write = answer.write.unwrap();
+        assert!(write.has_landed() && !write.is_effect() && write.issued.is_none(), "{path}");
+    }
+    assert!(shop.call("POST /v1/accounts/acct_seller", "metadata[a]=1")["requirements"]["currently_due"].is_array());
+    assert_eq!(shop.events(), "account.updated");
 }

@@ -127,7 +127,8 @@ fn no_value_of_any_parameter_causes_a_panic() {
         invoice_settings invoice_settings[default_payment_method] payment_method source card card[number] id limit \
         trial_period_days trial_end cancel_at days_until_due expires_at recurring[interval_count] unit_amount_decimal \
         default_price_data subscription_data payment_intent_data[metadata] invoice_creation[invoice_data] quantity \
-        lookup_keys[] query starting_after cancellation_details add_invoice_items[0] currency invoice";
+        lookup_keys[] query starting_after cancellation_details add_invoice_items[0] currency invoice \
+        quantity_decimal billing_cycle_anchor billing_mode shipping_address_collection";
     let deep = format!("{}=1", "[a]".repeat(99));
     let values = ["=", "=é", "=-999999999999", "=999999999999", "[a]=1", "[]=1", &deep];
     for endpoint in CATALOG.endpoints.iter().filter(|endpoint| hook(&endpoint.does).is_some()) {
