@@ -73,7 +73,9 @@ def payments() -> None:
     intent = stripe.PaymentIntent.create(amount=500, currency="usd", automatic_payment_methods={"enabled": True})
     stripe.PaymentIntent.modify(intent.id, amount=600)
     paid = stripe.PaymentIntent.confirm(intent.id, payment_method="pm_card_visa", expand=["latest_charge.balance_transaction"])
-    assert paid.latest_charge.balance_transaction.net == 600
+    assert paid.latest_charge.balance_transaction is None
+    time.sleep(5)
+    assert stripe.Charge.retrieve(paid.latest_charge.id, expand=["balance_transaction"]).balance_transaction.net == 600
     refused("payment_intent_unexpected_state", lambda: stripe.PaymentIntent.cancel(intent.id))
     stripe.Refund.create(payment_intent=intent.id, amount=100, reason="duplicate")
     refused("amount_too_large", lambda: stripe.Refund.create(payment_intent=intent.id, amount=600))

@@ -1,4 +1,4 @@
-"""Validates Stripe's webhooks, and the responses that clients report, against an OpenAPI description."""
+"""Validates Stripe's webhooks, and the responses that clients report, against an OpenAPI description and stripe-node's types."""
 
 import json
 import re
@@ -9,6 +9,7 @@ from typing import Any
 
 import jsonschema
 import stripe
+from sdk_types import Sdk
 
 
 def allow_null(schema: dict[str, Any]) -> dict[str, Any]:
@@ -24,6 +25,7 @@ PATHS = [
     (re.compile(re.sub(r"\{\w+\}", "[^/]+", path)), item)
     for path, item in sorted(DESCRIPTION["paths"].items(), key=lambda entry: entry[0].count("{"))
 ]
+SDK = Sdk(Path("node_modules/stripe"))
 counts: Counter[str] = Counter()
 problems: set[str] = set()
 undescribed: set[str] = set()
@@ -34,6 +36,14 @@ def validate(name: str, value: Any, schema: dict[str, Any]) -> None:
     for error in VALIDATOR.evolve(schema=schema).iter_errors(value):
         cause = jsonschema.exceptions.best_match([error])
         problems.add(f"{name}: {cause.json_path}: {cause.message[-150:]}")
+
+
+def check_fields(value: dict[str, Any]) -> dict[str, Any]:
+    """As a hook of the JSON parser, it sees nested objects too."""
+    kind = value.get("object")
+    if isinstance(kind, str) and not value.get("deleted"):
+        problems.update(f"{kind} lacks {path}" for path in SDK.missing(SDK.objects.get(kind, {}), value))
+    return value
 
 
 def validate_object(value: dict[str, Any]) -> None:
@@ -63,13 +73,13 @@ class Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if self.path == "/hooks":
             stripe.Webhook.construct_event(body, self.headers["Stripe-Signature"], "whsec_dummy")
-            event = json.loads(body)
+            event = json.loads(body, object_hook=check_fields)
             counts["events"] += 1
             events.add(event["type"])
             validate_object(event)
             validate_object(event["data"]["object"])
         else:
-            validate_response(**json.loads(body))
+            validate_response(**json.loads(body, object_hook=check_fields))
         self.do_GET()
 
     def do_GET(self) -> None:
