@@ -72,7 +72,43 @@ fn a_fault_model_must_apply() {
     let idle =
         verdict(busy_shop().environment(only(FaultKind::Tear)), false, "no fault was injected");
     assert!(idle.is_idle());
-    verdict(busy_shop().environment(only(FaultKind::Freeze)), true, "no rule was declared");
+    let ruled = busy_shop().rule(|| rule().on(|(), Recharged| Ok(())));
+    verdict(ruled.environment(only(FaultKind::Freeze)), true, "faults are limited to freeze");
+}
+
+#[test]
+fn a_sweep_without_a_rule_passes_and_says_what_it_checked() {
+    let outcome = busy_shop().sweep().runs(6).run();
+    let summary = terminal::summary(&outcome);
+    assert!(outcome.holds() && !summary.contains("HOLDS"), "{summary}");
+    assert!(summary.contains("no rule was declared. The sweep checked only"), "{summary}");
+}
+
+#[test]
+fn rust_hosts_look_ahead_only_on_request() {
+    // A worker that has been held up charges again two hours later.
+    let system = holdover::system("shop", |world| {
+        let options = holdover::world::HostOptions { plain_timers: false };
+        world.host_with("worker", options, || async {
+            holdover::emit(Recharged);
+            sleep(Duration::from_millis(10)).await;
+            if holdover::world::since_start() > Some(Duration::from_millis(20)) {
+                sleep(Duration::from_secs(2 * 60 * 60)).await;
+                holdover::emit(Recharged);
+            }
+        });
+        world.client("buyer", || async { sleep(Duration::from_secs(1)).await });
+    });
+    let once = || {
+        Rule::new("once", "There is one charge.", 0).on(|count, Recharged| {
+            *count += 1;
+            holdover::rule::holds(*count == 1, || "charged again".into())
+        })
+    };
+    let system = system.rule(once).environment(Environment::default().only([FaultKind::Freeze]));
+    assert!(system.clone().sweep().runs(6).run().holds());
+    let failure = system.look_ahead().sweep().runs(6).first_failure().unwrap();
+    assert_eq!(failure.finding.class(), "once");
 }
 
 #[test]

@@ -420,17 +420,21 @@ impl Catalogue {
         }
     }
 
-    /// Whether another host may take over the work of a write's sender: a server's replica, or any other user of a
-    /// destination.
+    /// Whether another host may take over the work of a write's sender: a server's replica, or any host that sends
+    /// the same request to a destination.
     pub(super) fn has_rival(&self, write: &Occurrence<'_>) -> bool {
-        let hosts = write.site.moment.hosts();
-        let has_replica = self.replicas(hosts[0]).count() > 1;
-        if write.is_to_destination {
-            let mut links = self.targets.conversations.iter();
-            return has_replica
-                || links.any(|(client, server)| client != hosts[0] && server == hosts[1]);
+        let census = write.census;
+        let own = write.site.moment;
+        let has_replica = self.replicas(own.host()).count() > 1;
+        if !write.is_to_destination {
+            return has_replica && !census.clients.contains(own.host());
         }
-        has_replica && !write.census.clients.contains(hosts[0])
+        let is_of_rival = |other: &Moment| {
+            other.host() != own.host()
+                && other.hosts().get(1) == own.hosts().get(1)
+                && census.label(other) == census.label(own)
+        };
+        has_replica || census.moments.iter().any(is_of_rival)
     }
 
     /// Short pauses before a request, during which another host may change what the sender has read.
