@@ -60,7 +60,8 @@ fn every_command_in_the_pages_works() {
     for page in pages() {
         for (command, is_listed) in commands(&fs::read_to_string(&page).unwrap()) {
             count += 1;
-            let mut arguments: Vec<_> = command.split_whitespace().collect();
+            let words = shlex::split(command.trim_end_matches('\\')).expect(&command);
+            let mut arguments: Vec<_> = words.iter().map(String::as_str).collect();
             let is_quick = matches!(
                 arguments[..],
                 ["design", ..] | ["situations"] | ["check", "highest-seen"]
