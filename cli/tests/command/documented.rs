@@ -60,7 +60,8 @@ fn every_command_in_the_pages_works() {
     for page in pages() {
         for (command, is_listed) in commands(&fs::read_to_string(&page).unwrap()) {
             count += 1;
-            let mut arguments: Vec<_> = command.split_whitespace().collect();
+            let words = shlex::split(command.trim_end_matches('\\')).expect(&command);
+            let mut arguments: Vec<_> = words.iter().map(String::as_str).collect();
             let is_quick = matches!(
                 arguments[..],
                 ["design", ..] | ["situations"] | ["check", "highest-seen"]
@@ -103,5 +104,25 @@ fn the_readme_and_the_tutorial_quote_the_shop() {
     }
     let python = listings(&tutorial, "python");
     assert!(shop("worker.py").contains(python[0]) && shop("test_orders.py").contains(python[1]));
-    assert!(tutorial.contains(listings(&readme, "console")[0]));
+    assert!(tutorial.contains(listings(&readme, "console")[1]));
+}
+
+/// The tests of `examples/relay` check the rest of the page.
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_model_checker_prints_what_the_rust_guide_quotes() {
+    let session = listings(&read("docs/start/rust-service.md"), "console").concat();
+    let steps: Vec<_> =
+        session.split("$ ").filter_map(|step| step.strip_prefix("holdover ")).collect();
+    assert_eq!(steps.len(), 2);
+    for step in steps {
+        let (command, quote) = step.split_once('\n').unwrap();
+        let arguments: Vec<_> = command.split(' ').collect();
+        let output = holdover(&Path::new(ROOT).join("examples/relay"), &arguments);
+        let printed = text(&output.stdout);
+        assert!(output.status.success(), "{command}: {printed}");
+        for part in quote.split("...") {
+            assert!(printed.contains(part.trim()), "{command}: no {part:?} in:\n{printed}");
+        }
+    }
 }
