@@ -99,13 +99,13 @@ fn a_kind_that_is_never_logged_is_named() {
     let outcome = designed(config).without_core_faults().sweep().jobs(1).runs(3).run();
     let summary = terminal::summary(&outcome);
     assert!(
-        outcome.holds() && summary.contains("every-operation-settles: status-changed"),
+        outcome.holds() && summary.contains("NOT CHECKED: every-operation-settles, in the runs that lack a receipt `status-changed`") && !summary.contains("HOLDS"),
         "{summary}"
     );
 }
 
 #[test]
-fn only_a_fault_loses_a_receipt() {
+fn only_a_fault_of_its_host_loses_a_receipt() {
     let all = receipts();
     for (kind, rule) in [
         (EventKind::OperationClaimed, "claim-before-dispatch"),
@@ -118,6 +118,8 @@ fn only_a_fault_loses_a_receipt() {
         receipts.remove(all.iter().rposition(|receipt| receipt.kind() == kind).unwrap());
         let system = logging(receipts).rule(invariants).conforms_to("design.toml");
         assert_eq!(broken_rule(&run(system.clone(), &[])), Some(rule));
+        let elsewhere = run(system.clone(), &["freeze client for 1s at 500ms"]);
+        assert_eq!(broken_rule(&elsewhere), Some(rule));
         let disturbed = run(system, &["freeze server for 1s at 500ms"]);
         assert_eq!(disturbed.finding, None);
         assert!(disturbed.heard.contains(&(holdover::rule::missing_receipt(rule, kind), false)));

@@ -7,7 +7,7 @@ use holdover_events::text::{one_line, printable};
 
 use super::{clients, core_faults, questions};
 use crate::count::counted;
-use crate::rule::is_subscription_of;
+use crate::rule::{MissingReceipt, is_subscription_of};
 use crate::run::Offender;
 use crate::sweep::results::{Ending, Results};
 
@@ -279,6 +279,12 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
              or `ensure!`"
                 .into(),
         );
+    }
+    for MissingReceipt { rule, kind } in results.missing_receipts() {
+        lines.push(one_line(&format!(
+            "NOT CHECKED: {rule}, in the runs that lack a receipt `{kind}`. It is broken there unless the step \
+             happened without its log line; see \"Missing receipts\" in the manual"
+        )));
     }
     let unreached = results.unreached_stand_ins();
     if !unreached.is_empty() {

@@ -147,7 +147,7 @@ impl Judge for Conformance {
         if let Some(record) = &self.unfenced
             && let Some(event) = record.event.known()
             && self.logs_fences()
-            && !circumstances.follows_fault(record.sequence)
+            && !circumstances.may_have_lost(EventKind::FenceAdvanced, record.sequence)
         {
             let explanation = format!(
                 "{} emitted \"{event}\" before the fence had reached that epoch, but the design has \

@@ -16,7 +16,7 @@ use crate::world::Record;
 /// [`only`](Self::only) selects.
 ///
 /// A missing receipt is an unknown outcome. If a fault may have lost it, or the system never logs
-/// its kind, the run passes and the report names the receipt.
+/// its kind, the run passes. The sweep then names the receipt, and does not say that its rules hold.
 ///
 /// ```
 /// use holdover::rule::{Invariants, Rules};
@@ -178,6 +178,7 @@ impl Judge for Invariants {
         };
         // With a number of requests, the run has waited for a liveness goal.
         self.requests.is_none()
+            && !self.has_complete_receipts
             && self.is_asked(settles)
             && self.monitor.doubts().iter().any(is_awaited)
     }

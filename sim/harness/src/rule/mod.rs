@@ -48,6 +48,7 @@ use serde::de::DeserializeOwned;
 pub use account::with_remedies;
 #[doc(hidden)]
 pub use circumstances::Circumstances;
+pub(crate) use circumstances::first_loss;
 #[cfg(feature = "model")]
 pub use conformance::Conformance;
 #[cfg(feature = "model")]
@@ -57,7 +58,7 @@ pub use fields::fields_of;
 pub use holdover_history::comparison::Reference;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
-pub(crate) use subscription::is_subscription_of;
+pub(crate) use subscription::{MissingReceipt, is_subscription_of};
 #[doc(hidden)]
 pub use subscription::{Subscription, comparable_output, missing_receipt, part_of};
 pub(crate) use term::Closest;

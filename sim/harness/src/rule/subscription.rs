@@ -6,6 +6,7 @@ use holdover_events::event::EventKind;
 const SEPARATOR: &str = ": ";
 
 const OUTPUT: &str = "output to compare";
+const LACKING: &str = " (in the runs that lack this receipt)";
 
 /// What a rule needs in order to be checked.
 #[doc(hidden)]
@@ -42,7 +43,20 @@ pub fn comparable_output(rule: &str) -> String {
 /// The entry of a rule that could not judge a run, for lack of a receipt. It is never received.
 #[doc(hidden)]
 pub fn missing_receipt(rule: &str, kind: EventKind) -> String {
-    format!("{rule}{SEPARATOR}{kind} (in the runs that lack this receipt)")
+    format!("{rule}{SEPARATOR}{kind}{LACKING}")
+}
+
+/// A decoded [`missing_receipt`].
+pub(crate) struct MissingReceipt<'a> {
+    pub(crate) rule: &'a str,
+    pub(crate) kind: &'a str,
+}
+
+impl<'a> MissingReceipt<'a> {
+    pub(crate) fn decode(entry: &'a str) -> Option<Self> {
+        let (rule, kind) = entry.strip_suffix(LACKING)?.rsplit_once(SEPARATOR)?;
+        Some(Self { rule, kind })
+    }
 }
 
 /// The entry for one part of a rule. It does not decide whether the rule was checked.

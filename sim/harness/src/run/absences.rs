@@ -8,7 +8,7 @@ use holdover_events::event::{Event, EventKind};
 
 use super::{Course, Finding, WATCH_FOR, run_with, watchdog};
 use crate::plan::Plan;
-use crate::rule::Circumstances;
+use crate::rule::{Circumstances, first_loss};
 use crate::system::AnySystem;
 use crate::world::Pulse;
 
@@ -23,8 +23,18 @@ impl Course {
 
     pub(super) fn check_absences(&self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
         let usual_kinds = LazyCell::new(|| kinds_without_faults(system, plan, &self.world.pulse()));
+        let first_loss = |kind| {
+            let hosts = self.world.hosts().into_iter();
+            let servers: Vec<_> = hosts
+                .filter(|host| !host.is_client && !host.is_off)
+                .map(|host| host.name)
+                .collect();
+            let faults = self.world.faults_fired();
+            first_loss(kind, &faults, &self.world.records(), &servers)
+                .map(|fired| fired.after_events)
+        };
         let circumstances = Circumstances {
-            first_fault: self.world.faults_fired().first().map(|fired| fired.after_events),
+            first_loss: &first_loss,
             is_usually_logged: &|kind| !plan.faults.is_empty() && usual_kinds.contains(&kind),
         };
         self.runner.rules.borrow().check_absences(&circumstances).map_err(Finding::Broken)

@@ -260,9 +260,9 @@ fn execute(
     }
     if let Some(stand_ins) = &course.stand_ins {
         activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
-        if needs_verdict {
-            activity.stand_ins.extend(course.webhook_facts(system, plan));
-        }
+    }
+    if needs_verdict {
+        activity.stand_ins.extend(course.webhook_facts(system, plan));
     }
     activity.stand_ins.extend(course.rows.facts(run.finding.is_some()).cloned());
     if course.is_stopped_work(run.finding.as_ref()) {

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
 use crate::interface::Setting;
-use crate::rule::{Closest, Subscription, comparable_output, is_subscription_of};
+use crate::rule::{Closest, MissingReceipt, Subscription, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
@@ -302,12 +302,18 @@ impl Results {
     pub(crate) fn has_gap(&self) -> bool {
         self.untried() > 0
             || self.lacks_rule()
+            || self.missing_receipts().next().is_some()
             || !self.late_blind_spots().is_empty()
             || !self.in_process_clients().is_empty()
             || !self.questions().is_empty()
             || self
                 .stand_in_facts()
                 .any(|(.., fact)| matches!(fact, Fact::NoHandledWebhook | Fact::WaitingBuyer))
+    }
+
+    /// The absent receipts on whose loss the pass of some run rests.
+    pub(crate) fn missing_receipts(&self) -> impl Iterator<Item = MissingReceipt<'_>> {
+        self.counts.subscriptions.keys().filter_map(|entry| MissingReceipt::decode(entry))
     }
 
     /// Whether a Rust system has stated nothing that must hold. In a system file, the clients are the user's tests.
@@ -342,6 +348,9 @@ impl Results {
 
     /// Whether the verdict or a warning says why the rule of this subscription was not checked.
     pub(crate) fn explains_absence(&self, subscription: &str) -> bool {
+        if MissingReceipt::decode(subscription).is_some() {
+            return self.decides_coverage() && self.missing_evidence().is_none();
+        }
         self.decides_coverage()
             && self.absent_terms().any(|(rule, ..)| {
                 is_subscription_of(subscription, rule) && self.unchecked_reason(rule).is_some()
@@ -408,6 +417,7 @@ impl Results {
         rules.retain(|rule| {
             !self.is_broken(rule)
                 && !self.is_in_question(rule)
+                && self.missing_receipts().all(|missing| missing.rule != *rule)
                 && self.unchecked_reason(rule).is_none()
         });
         rules
