@@ -139,11 +139,15 @@ impl Judge for Conformance {
         self.guarantees.iter_mut().try_for_each(Judge::ends).map_err(broken_guarantee)
     }
 
+    fn awaits_receipt(&self) -> bool {
+        self.guarantees.as_ref().is_some_and(Judge::awaits_receipt)
+    }
+
     fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {
         if let Some(record) = &self.unfenced
             && let Some(event) = record.event.known()
             && self.logs_fences()
-            && !circumstances.follows_fault(record.sequence)
+            && !circumstances.may_have_lost(EventKind::FenceAdvanced, record.sequence)
         {
             let explanation = format!(
                 "{} emitted \"{event}\" before the fence had reached that epoch, but the design has \

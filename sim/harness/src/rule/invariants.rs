@@ -16,7 +16,7 @@ use crate::world::Record;
 /// [`only`](Self::only) selects.
 ///
 /// A missing receipt is an unknown outcome. If a fault may have lost it, or the system never logs
-/// its kind, the run passes and the report names the receipt.
+/// its kind, the run passes. The sweep then names the receipt, and does not say that its rules hold.
 ///
 /// ```
 /// use holdover::rule::{Invariants, Rules};
@@ -168,6 +168,19 @@ impl Judge for Invariants {
         }
         violations.extend(self.unanswered());
         self.first_asked(violations)
+    }
+
+    fn awaits_receipt(&self) -> bool {
+        let settles = InvariantId::EveryOperationSettles;
+        // In a system that logs no statuses, an operation's outcome is its last receipt.
+        let is_awaited = |doubt: &Doubt| {
+            doubt.violation.invariant == settles && (doubt.is_kind_logged || !doubt.may_be_lost)
+        };
+        // With a number of requests, the run has waited for a liveness goal.
+        self.requests.is_none()
+            && !self.has_complete_receipts
+            && self.is_asked(settles)
+            && self.monitor.doubts().iter().any(is_awaited)
     }
 
     fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {

@@ -48,6 +48,7 @@ use serde::de::DeserializeOwned;
 pub use account::with_remedies;
 #[doc(hidden)]
 pub use circumstances::Circumstances;
+pub(crate) use circumstances::first_loss;
 #[cfg(feature = "model")]
 pub use conformance::Conformance;
 #[cfg(feature = "model")]
@@ -57,7 +58,7 @@ pub use fields::fields_of;
 pub use holdover_history::comparison::Reference;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
-pub(crate) use subscription::is_subscription_of;
+pub(crate) use subscription::{MissingReceipt, is_subscription_of};
 #[doc(hidden)]
 pub use subscription::{Subscription, comparable_output, missing_receipt, part_of};
 pub(crate) use term::Closest;
@@ -133,6 +134,12 @@ pub trait Judge {
     /// Checks the final state.
     fn ends(&mut self) -> Result<(), Broken> {
         Ok(())
+    }
+
+    /// Whether an operation still lacks its last receipt. Unlike a liveness goal, this prolongs only a run
+    /// that would otherwise end with that operation open.
+    fn awaits_receipt(&self) -> bool {
+        false
     }
 
     /// After [`ends`](Self::ends), checks that the run explains each receipt that is absent.
@@ -281,6 +288,10 @@ impl Rules {
 
     pub(crate) fn end(&mut self) -> Result<(), Broken> {
         self.0.iter_mut().try_for_each(|judge| judge.ends())
+    }
+
+    pub(crate) fn await_receipt(&self) -> bool {
+        self.0.iter().any(|judge| judge.awaits_receipt())
     }
 
     pub(crate) fn check_absences(&self, circumstances: &Circumstances<'_>) -> Result<(), Broken> {

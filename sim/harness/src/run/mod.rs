@@ -260,9 +260,9 @@ fn execute(
     }
     if let Some(stand_ins) = &course.stand_ins {
         activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
-        if needs_verdict {
-            activity.stand_ins.extend(course.webhook_facts(system, plan));
-        }
+    }
+    if needs_verdict {
+        activity.stand_ins.extend(course.webhook_facts(system, plan));
     }
     activity.stand_ins.extend(course.rows.facts(run.finding.is_some()).cloned());
     if course.is_stopped_work(run.finding.as_ref()) {
@@ -597,6 +597,7 @@ impl Course {
         if has_jobs && !system.skips_verdict() {
             self.wait_for_jobs(is_quiet)?;
         }
+        self.wait_for_receipts(deadline)?;
         self.activity = Some(Activity::of(&self.world, &self.runner.rules.borrow()));
         self.check_stand_ins(system, plan)?;
         self.inspect_state(has_jobs)?;
