@@ -235,7 +235,7 @@ fn dns(bug: Bug, has_receipts: bool) -> Closure {
             });
         }
     });
-    system.background_jobs().environment(Environment::default().longest_fault(20 * SECOND))
+    system.environment(Environment::default().longest_fault(20 * SECOND))
 }
 
 /// `expected` has a letter for each row: `p` passes, `F` fails and `-` is not exercised.

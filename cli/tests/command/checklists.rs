@@ -158,10 +158,7 @@ fn routing(design: Design) -> Closure {
             }
         });
     });
-    system
-        .stand_in(api)
-        .background_jobs()
-        .environment(Environment::default().longest_fault(12 * SECOND))
+    system.stand_in(api).environment(Environment::default().longest_fault(12 * SECOND))
 }
 
 /// `expected` has a letter for each row: `p` passes, `F` fails and `-` is not exercised.
@@ -216,7 +213,8 @@ fn a_row_without_a_takeover_says_what_would_exercise_it() {
 
 #[test]
 fn a_sweep_reaches_background_jobs() {
-    let failure = routing(Design::Unfenced).sweep().runs(400).first_failure().unwrap();
+    let failure =
+        routing(Design::Unfenced).background_jobs().sweep().runs(400).first_failure().unwrap();
     assert_eq!(failure.finding.class(), "no-stale-overwrite");
 }
 

@@ -1,6 +1,7 @@
 //! Sweeps as test assertions: their output, saved plans and replay commands.
 
 mod cargo;
+mod checklist;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;

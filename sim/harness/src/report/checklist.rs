@@ -7,24 +7,9 @@ use serde_json::{Value, json};
 
 use super::accept::{self, Saved, classes, example};
 use super::summary::notes;
-use crate::accept::{Judged, Observation, Review, Reviewer, Status};
+use crate::accept::{Judged, Observation, Review, Status};
 use crate::count::counted;
 use crate::sweep::system_caveats;
-
-impl Reviewer {
-    /// Runs the checklist, and prints its table.
-    ///
-    /// # Panics
-    ///
-    /// Panics with the table unless the system [is accepted](Review::is_accepted), or if a workload is invalid.
-    #[track_caller]
-    pub fn assert_accepted(self) {
-        let review = self.run().unwrap_or_else(|error| panic!("{error}"));
-        let table = terminal(&review, &Saved::new());
-        assert!(review.is_accepted(), "{table}");
-        println!("{table}");
-    }
-}
 
 fn rows(review: &Review) -> impl Iterator<Item = (&Judged, &Observation)> {
     review.table.rows.iter().zip(&review.observations)
