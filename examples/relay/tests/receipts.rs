@@ -212,3 +212,52 @@ fn each_distinct_failure_is_reported_in_full() {
         plan.test_command().unwrap().starts_with("cargo test -p example-relay --test receipts")
     );
 }
+
+/// A server that awaits each commit before it logs it, and a client that retries, or takes an error for a success.
+fn awaited_commits(retries: bool) -> Closure {
+    let all = receipts();
+    let of_kind = |kind| all.iter().filter(move |event| event.kind() == kind).cloned();
+    let effects: Vec<_> = of_kind(EventKind::EffectCommitted).take(2).map(Some).collect();
+    let completions: Vec<_> = of_kind(EventKind::OperationCompleted).take(2).collect();
+    let system = holdover::system("relay", move |world| {
+        let effects = std::sync::Arc::new(std::sync::Mutex::new(effects.clone()));
+        let commit = async move |axum::Json(index): axum::Json<usize>| {
+            let effect = effects.lock().unwrap()[index].take();
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            effect.into_iter().for_each(holdover::emit);
+        };
+        let routes = axum::Router::new().route("/", axum::routing::post(commit));
+        world.try_host("server", move || {
+            let routes = routes.clone();
+            async { axum::serve(tokio::net::TcpListener::bind("0.0.0.0:80").await?, routes).await }
+        });
+        world.host("idle", std::future::pending::<()>);
+        let completions = completions.clone();
+        world.client("client", move || {
+            let completions = completions.clone();
+            async move {
+                let http = reqwest::Client::builder().no_proxy().build().unwrap();
+                for index in 0..2 {
+                    while http.post("http://server/").json(&index).send().await.is_err() && retries
+                    {
+                    }
+                }
+                completions.into_iter().for_each(holdover::emit);
+            }
+        });
+    });
+    system.rule(invariants)
+}
+
+#[test]
+fn a_cancelled_handler_loses_its_receipt_but_a_lost_request_does_not() {
+    let cancelled =
+        run(awaited_commits(true), &["reset the connections client <-> server at 50ms"]);
+    assert_eq!(cancelled.finding, None);
+    let missing =
+        holdover::rule::missing_receipt("receipt-binds-intent", EventKind::EffectCommitted);
+    assert!(cancelled.heard.contains(&(missing, false)));
+    let lost = ["lose a request client -> server at 1ms"];
+    assert_eq!(run(awaited_commits(true), &lost).finding, None);
+    assert_eq!(broken_rule(&run(awaited_commits(false), &lost)), Some("receipt-binds-intent"));
+}

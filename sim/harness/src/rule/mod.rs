@@ -48,7 +48,6 @@ use serde::de::DeserializeOwned;
 pub use account::with_remedies;
 #[doc(hidden)]
 pub use circumstances::Circumstances;
-pub(crate) use circumstances::first_loss;
 #[cfg(feature = "model")]
 pub use conformance::Conformance;
 #[cfg(feature = "model")]

@@ -1,16 +1,24 @@
 //! Receipts that are absent when a run ends: the wait for them, and whether the run explains them.
 
-use std::cell::LazyCell;
+use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_events::event::{Event, EventKind};
 
+use super::receipt_loss::{Calls, first_loss};
 use super::{Course, Finding, WATCH_FOR, run_with, watchdog};
-use crate::plan::Plan;
-use crate::rule::{Circumstances, first_loss};
+use crate::plan::{Plan, QUIET_LINK};
+use crate::random::Seed;
+use crate::rule::Circumstances;
 use crate::system::AnySystem;
-use crate::world::Pulse;
+use crate::system::horizon::LookAhead;
+use crate::world::{Order, Pulse};
+
+/// The time that a fault-free workload gets for its background jobs.
+const WORKLOAD_US: u64 = 60_000_000;
 
 impl Course {
     /// Gives the operations for which no client waits the time to settle.
@@ -22,32 +30,65 @@ impl Course {
     }
 
     pub(super) fn check_absences(&self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
-        let usual_kinds = LazyCell::new(|| kinds_without_faults(system, plan, &self.world.pulse()));
-        let first_loss = |kind| {
-            let hosts = self.world.hosts().into_iter();
-            let servers: Vec<_> = hosts
-                .filter(|host| !host.is_client && !host.is_off)
-                .map(|host| host.name)
-                .collect();
-            let faults = self.world.faults_fired();
-            first_loss(kind, &faults, &self.world.records(), &servers)
-                .map(|fired| fired.after_events)
-        };
+        if system.skips_verdict() {
+            return Ok(());
+        }
+        let pulse = self.world.pulse();
+        // Few runs need their traffic, so a second run records it. That costs too much with programs.
+        let calls = LazyCell::new(|| {
+            if self.world.programs().is_empty() { calls_in(system, plan, &pulse) } else { None }
+        });
         let circumstances = Circumstances {
-            first_loss: &first_loss,
-            is_usually_logged: &|kind| !plan.faults.is_empty() && usual_kinds.contains(&kind),
+            first_loss: &|kind| {
+                let faults = self.world.faults_fired();
+                Some(first_loss(kind, &faults, &self.world.records(), calls.as_ref())?.after_events)
+            },
+            is_usually_logged: &|kind| {
+                !plan.faults.is_empty()
+                    && kinds_without_faults(system, plan, &pulse).contains(&kind)
+            },
         };
         self.runner.rules.borrow().check_absences(&circumstances).map_err(Finding::Broken)
     }
 }
 
-/// The kinds of receipt that a plan's workload logs without its faults.
-fn kinds_without_faults(system: &AnySystem, plan: &Plan, pulse: &Pulse) -> BTreeSet<EventKind> {
-    let plan = Plan { faults: Vec::new(), ..plan.clone() };
-    let run = watchdog::on_another_thread(|| {
-        run_with(&system.without_verdict(), &plan, |world| pulse.follow(Some(world.pulse())))
+/// Runs a plan again, for its traffic.
+fn calls_in(system: &AnySystem, plan: &Plan, pulse: &Pulse) -> Option<Calls> {
+    let system = system.without_verdict().looking_ahead(LookAhead::Never);
+    let calls = watchdog::on_another_thread(|| {
+        let calls = Rc::<RefCell<Calls>>::default();
+        let run = run_with(&system, plan, |world| {
+            pulse.follow(Some(world.pulse()));
+            Calls::watch(&calls, world);
+        });
+        run.is_ok().then(|| calls.take())
     });
     pulse.follow(None);
-    let records = run.map(|run| run.records).unwrap_or_default();
-    records.iter().filter_map(|record| record.event.known()).map(Event::kind).collect()
+    calls
+}
+
+/// The kinds of receipt that a plan's workload logs without faults. All plans of a workload share one run.
+fn kinds_without_faults(
+    system: &AnySystem,
+    plan: &Plan,
+    pulse: &Pulse,
+) -> Arc<BTreeSet<EventKind>> {
+    let mut work = plan.work.clone();
+    system.set_boot_seed(&mut work, None);
+    system.logged_kinds.get(system.calibration_key(work.clone()), pulse, |pulse| {
+        let plan = Plan {
+            seed: Seed(0),
+            heal_at_us: WORKLOAD_US,
+            order: Order::Uniform,
+            link: QUIET_LINK,
+            work,
+            faults: Vec::new(),
+        };
+        let run = watchdog::on_another_thread(|| {
+            run_with(&system.without_verdict(), &plan, |world| pulse.follow(Some(world.pulse())))
+        });
+        pulse.follow(None);
+        let records = run.map(|run| run.records).unwrap_or_default();
+        records.iter().filter_map(|record| record.event.known()).map(Event::kind).collect()
+    })
 }

@@ -1,16 +1,19 @@
 //! Type-erased systems, so that search, shrinking and reports need no type parameter.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover_events::event::EventKind;
 use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::boots::RunSettings;
 use super::calibrations::Calibrations;
 use super::horizon::Horizon;
+use super::memo::Memo;
 use super::references::ReferenceCache;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::database::Database;
@@ -36,6 +39,8 @@ pub struct AnySystem {
     pub(super) settings: RunSettings,
     pub(super) calibrations: Calibrations,
     pub(crate) references: ReferenceCache,
+    /// The kinds of receipt that each workload logs without faults.
+    pub(crate) logged_kinds: Memo<BTreeSet<EventKind>>,
     /// A setting of the sweep, which cannot gain a field.
     pub(crate) scope: Scope,
     pub(super) horizon: Horizon,
@@ -234,6 +239,7 @@ impl<S: System> From<S> for AnySystem {
             settings,
             calibrations: Calibrations::default(),
             references: ReferenceCache::default(),
+            logged_kinds: Memo::default(),
             scope: Scope::default(),
             horizon: Horizon::default(),
         }
