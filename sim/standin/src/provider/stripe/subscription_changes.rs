@@ -73,6 +73,9 @@ fn change(work: &mut Work<'_>, before: &Value, parameters: &Value) -> Refusable 
     } else if parameters["proration_behavior"] != "none" {
         defer_prorations(work, [before, &subscription])?;
     }
+    // A further item is billed in each later period, even without a proration.
+    work.progress.is_effect |=
+        all.len() > items(&before["items"]["data"]).len() && work.is_current();
     let event_count = work.progress.events.len();
     let subscription = work.emit_update(before);
     let added = work.progress.events.len() - event_count;

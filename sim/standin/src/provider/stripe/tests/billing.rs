@@ -224,3 +224,13 @@ fn a_decimal_amount_is_rounded_after_its_multiplication() {
         assert_eq!(shop.error(CREATE, &item(wrong)).0, 400, "{wrong}");
     }
 }
+
+#[test]
+fn a_further_item_is_an_effect_without_a_proration() {
+    for (terms, more) in [("", "&proration_behavior=none"), ("trial_period_days=7", "")] {
+        let mut shop = Shop::new();
+        let update = format!("POST {}", path(&subscription(&mut shop, "pm_card_visa", terms)));
+        assert!(shop.write(&update, &format!("items[0][price]=price_extra{more}")).is_effect());
+        assert!(!shop.write(&update, &format!("metadata[a]=1{more}")).is_effect());
+    }
+}
