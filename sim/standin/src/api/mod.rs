@@ -67,10 +67,11 @@ impl Definition {
     /// What a report may have to say of the endpoint's settings.
     fn notices(&self) -> Vec<Notice> {
         let Some(endpoint) = &self.webhooks else { return Vec::new() };
-        let has_fixed_types = self.provider == Provider::Stripe
-            && self.routes.iter().all(|route| route.webhooks.is_empty());
         let subscriptions = endpoint.subscriptions().map(|name| {
-            if has_fixed_types && provider::stripe_event_types().all(|known| known != name) {
+            if self.provider == Provider::Stripe
+                && provider::stripe_event_types().all(|known| known != name)
+                && !self.has_route_for_event(name)
+            {
                 NoticeKind::BlindSpot(Omission::Event).about(name)
             } else {
                 NoticeKind::Listed(List::Events).about(name)
@@ -79,6 +80,14 @@ impl Definition {
         let overrides =
             endpoint.ignored_overrides().map(|name| NoticeKind::IgnoredOverride.about(name));
         subscriptions.chain(overrides).collect()
+    }
+
+    /// Whether a route's webhook may have this type. A placeholder may stand for any.
+    fn has_route_for_event(&self, name: &str) -> bool {
+        self.routes.iter().flat_map(|route| &route.webhooks).any(|body| {
+            let event = WebhookEvent::of_route(0, body.clone());
+            event.types().any(|own| own == name || own.contains("${"))
+        })
     }
 
     /// Whether the route with this index says that its requests may be repeated.

@@ -93,3 +93,21 @@ fn a_subscription_to_an_event_that_is_never_sent_is_a_blind_spot() {
     shop.call("POST /v1/customers", "");
     assert_eq!(shop.events(), "customer.created");
 }
+
+#[test]
+fn a_route_removes_the_blind_spot_of_its_own_event_only() {
+    let endpoint =
+        Webhooks::new("http://web/").unwrap().event("invoice.piad").event("charge.dispute.created");
+    let dispute = serde_json::json!({ "type": "charge.dispute.created" });
+    let mut shop = Shop::of(Definition {
+        provider: Provider::Stripe,
+        webhooks: Some(endpoint),
+        routes: vec![Route::new("POST /v1/charges").unwrap().webhook(dispute).unwrap()],
+        ..Definition::default()
+    });
+    let expected = [
+        NoticeKind::BlindSpot(Omission::Event).about("invoice.piad"),
+        NoticeKind::Listed(List::Events).about("charge.dispute.created"),
+    ];
+    assert_eq!(shop.api.take_notices(), expected);
+}
