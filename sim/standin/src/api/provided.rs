@@ -36,17 +36,20 @@ impl Api {
         (!is_answered && !is_stored).then_some(endpoint)
     }
 
-    /// Takes note of a write that neither the provider nor a route knows.
+    /// Takes note of a write that the provider lacks. It is a blind spot unless it has a route.
     pub(super) fn describe_unknown(&mut self, call: &Call<'_>, write: &mut Write) {
         let Some(service) = &self.service else { return };
-        if call.route.is_some() || !write.is_watched() || service.endpoint(&call.input).is_some() {
+        if !write.is_watched() || service.endpoint(&call.input).is_some() {
             return;
         }
-        if service.is_repeatable(&write.path) {
+        if service.is_repeatable(&write.path) && call.route.is_none_or(|route| route.role.is_none())
+        {
             write.role = Role::Update;
             write.basis = Basis::Declared;
         }
-        self.notices.push(NoticeKind::BlindSpot(Omission::Operation).about(&write.operation));
+        if call.route.is_none() {
+            self.notices.push(NoticeKind::BlindSpot(Omission::Operation).about(&write.operation));
+        }
     }
 
     pub(super) fn provide(

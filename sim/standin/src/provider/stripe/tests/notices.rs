@@ -111,3 +111,14 @@ fn a_route_removes_the_blind_spot_of_its_own_event_only() {
     ];
     assert_eq!(shop.api.take_notices(), expected);
 }
+
+#[test]
+fn a_route_makes_a_link_an_effect_only_if_it_says_so() {
+    const CREATE: &str = "POST /v1/payment_links";
+    let route = || Route::new(CREATE).unwrap();
+    for (route, is_effect) in [(route(), false), (route().effect(true), true)] {
+        let mut shop = Shop::with_routes([route]);
+        assert_eq!(shop.write(CREATE, "metadata[a]=1").is_effect(), is_effect);
+        assert_eq!(shop.api.take_notices(), []);
+    }
+}
