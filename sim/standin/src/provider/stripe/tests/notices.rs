@@ -93,3 +93,32 @@ fn a_subscription_to_an_event_that_is_never_sent_is_a_blind_spot() {
     shop.call("POST /v1/customers", "");
     assert_eq!(shop.events(), "customer.created");
 }
+
+#[test]
+fn a_route_removes_the_blind_spot_of_its_own_event_only() {
+    let endpoint =
+        Webhooks::new("http://web/").unwrap().event("invoice.piad").event("charge.dispute.created");
+    let dispute = serde_json::json!({ "type": "charge.dispute.created" });
+    let mut shop = Shop::of(Definition {
+        provider: Provider::Stripe,
+        webhooks: Some(endpoint),
+        routes: vec![Route::new("POST /v1/charges").unwrap().webhook(dispute).unwrap()],
+        ..Definition::default()
+    });
+    let expected = [
+        NoticeKind::BlindSpot(Omission::Event).about("invoice.piad"),
+        NoticeKind::Listed(List::Events).about("charge.dispute.created"),
+    ];
+    assert_eq!(shop.api.take_notices(), expected);
+}
+
+#[test]
+fn a_route_makes_a_link_an_effect_only_if_it_says_so() {
+    const CREATE: &str = "POST /v1/payment_links";
+    let route = || Route::new(CREATE).unwrap();
+    for (route, is_effect) in [(route(), false), (route().effect(true), true)] {
+        let mut shop = Shop::with_routes([route]);
+        assert_eq!(shop.write(CREATE, "metadata[a]=1").is_effect(), is_effect);
+        assert_eq!(shop.api.take_notices(), []);
+    }
+}
