@@ -182,6 +182,7 @@ fn a_second_payment_through_checkout_is_a_duplicate() {
     require_python!();
     let failure = checkout("", "return", &LATE_WEBHOOK);
     assert!(failure.contains("FAILS shop: effect-once"), "{failure}");
+    assert!(failure.contains("Send a stable key"), "{failure}");
     assert_holds(&checkout("order-7", "return", &LATE_WEBHOOK));
 }
 

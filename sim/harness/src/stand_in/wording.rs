@@ -122,7 +122,10 @@ impl Wording<'_> {
             _ if second.change == Change::Replaces && first.path != second.path => {
                 format!("Use the same path in each attempt. {STABLE}.")
             }
-            _ if second.role == Role::Update && first.object != second.object => {
+            _ if second.role == Role::Update
+                && !second.invites_payment
+                && first.object != second.object =>
+            {
                 format!("Give the item the same id in each attempt. {STABLE}.")
             }
             (_, Some((header, _))) => format!(
