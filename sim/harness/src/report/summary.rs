@@ -280,10 +280,15 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
                 .into(),
         );
     }
+    let remedy = if results.definition.interface.is_file() {
+        "see \"Missing receipts\" in the manual"
+    } else {
+        "`Invariants::with_complete_receipts` makes those runs fail"
+    };
     for MissingReceipt { rule, kind } in results.missing_receipts() {
         lines.push(one_line(&format!(
             "NOT CHECKED: {rule}, in the runs that lack a receipt `{kind}`. It is broken there unless the step \
-             happened without its log line; see \"Missing receipts\" in the manual"
+             happened without its log line; {remedy}"
         )));
     }
     let unreached = results.unreached_stand_ins();
