@@ -198,6 +198,32 @@ fn the_buyer_pays_once_if_only_one_of_two_sessions_arrives() {
 }
 
 #[test]
+fn a_paid_session_that_should_have_expired_is_a_question() {
+    require_python!();
+    let file = "name = 'shop'
+        hosts.stripe.service = 'stripe'
+        clients.app = { command = ['python3', 'app.py'], in-process = false }";
+    let script = r#"
+import time
+form = "mode=payment&line_items[0][price]=price_a&line_items[0][quantity]=1"
+first = post("checkout/sessions", form, "a")
+try:
+    post(f"checkout/sessions/{first['id']}/expire", "", "b")
+except OSError:
+    pass
+post("checkout/sessions", form, "c")
+time.sleep(20)
+"#;
+    for (delay, is_asked) in [("15s", true), ("1ms", false)] {
+        let fault = format!(
+            "delay the next data app -> stripe by {delay} at POST /v1/checkout/sessions/{{id}}/expire"
+        );
+        let report = output_of(file, script, &["run", "--fault", &fault]);
+        assert_eq!(report.contains("QUESTION Is the extra"), is_asked, "{report}");
+    }
+}
+
+#[test]
 fn the_success_page_precedes_only_a_late_webhook() {
     require_python!();
     assert_holds(&checkout("", "visit", &["run"]));

@@ -67,7 +67,7 @@ impl Surroundings {
                 world.hosts().into_iter().filter(|one| one.is_client).map(|one| one.name).collect();
             if definition.is_current {
                 world.tap_receptions(move |packet| {
-                    own.borrow_mut().add_reception(packet, &host, &clients)
+                    own.borrow_mut().add_reception(packet, &host, &clients);
                 });
             } else {
                 world.tap_arrivals(move |arrival| {

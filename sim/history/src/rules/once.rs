@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use super::violation::{Breach, Violation};
+use super::violation::{Breach, Doubt, Violation};
 use crate::baseline::{Baseline, Class, Classes};
 use crate::comparison::mask_times;
 use crate::history::History;
@@ -67,7 +67,28 @@ pub fn gaps(baseline: &Baseline) -> impl Iterator<Item = (&OutsideWrite, Gap)> {
 pub fn violations<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violation<'a>> {
     let mut found = repetitions(&history.writes, &baseline.effects, !history.has_failed_client);
     found.extend(repeated_items(history, baseline));
+    if !history.has_failed_client {
+        found.extend(further_payments(history, &baseline.effects));
+    }
     found
+}
+
+/// The usual pages for a payment, of which more were paid than usual. The application may have failed to close one,
+/// but the simulated buyer also pays a page that a person would leave.
+fn further_payments<'a>(history: &'a History, usual: &Classes) -> Vec<Violation<'a>> {
+    let pages = effects(&history.writes).filter(|effect| effect.write.invites_payment);
+    let intents = group(pages, |page| usual.intent(page)).into_iter();
+    let violations = intents.filter_map(|(intent, mut pages)| {
+        let class = usual.intents.get(&intent)?;
+        if !class.is_stable || pages.len() > class.count {
+            return None;
+        }
+        pages.retain(|page| !page.is_cancelled);
+        let breach = Breach::Repeated { count: pages.len(), usual: class.lasting };
+        (pages.len() > class.lasting.max(1))
+            .then(|| Violation::doubtful(breach, likeliest_pair(&pages), Doubt::OtherEffect))
+    });
+    violations.collect()
 }
 
 /// `is_whole` says that every client has submitted all of its work.

@@ -115,7 +115,6 @@ fn defer_prorations(work: &mut Work<'_>, [before, after]: [&Value; 2]) -> Refusa
         return Ok(());
     }
     let was_effect = work.progress.is_effect;
-    let mut amounts = Vec::new();
     for (subscription, other, sign) in [(before, after, -1), (after, before, 1)] {
         for item in items(&subscription["items"]["data"]) {
             let is_same = |own: &Value| {
@@ -126,11 +125,11 @@ fn defer_prorations(work: &mut Work<'_>, [before, after]: [&Value; 2]) -> Refusa
                 let mut line = invoice_items::line_of_period(work, subscription, item);
                 line["amount"] = amount.into();
                 invoice_items::defer(work, subscription, &line)?;
-                amounts.push(amount);
             }
         }
     }
-    work.progress.is_effect = was_effect || prices::total(amounts) > 0;
+    // The prorations of successive changes add up to that of the last state, so repeating one costs nothing.
+    work.progress.is_effect = was_effect;
     Ok(())
 }
 

@@ -188,12 +188,10 @@ fn an_upgrade_is_prorated_once_on_the_next_invoice() {
     for (more, due) in [("", 2_000), ("&proration_behavior=none", 0)] {
         let mut shop = Shop::new();
         let answer = subscription(&mut shop, "pm_card_visa", "");
-        for is_effect in [due > 0, false] {
-            assert_eq!(
-                shop.write(&format!("POST {}", path(&answer)), &(three_seats(&answer) + more))
-                    .is_effect(),
-                is_effect
-            );
+        let upgrade = three_seats(&answer) + more;
+        let downgrade = upgrade.replace("[quantity]=3", "[quantity]=1");
+        for change in [&upgrade, &downgrade, &upgrade, &upgrade] {
+            assert!(!shop.write(&format!("POST {}", path(&answer)), change).is_effect());
         }
         let created = content(&answer);
         let owner = format!(
