@@ -55,8 +55,8 @@ impl Rehearser {
         for effect in effects {
             let has_room = self.rehearsed.borrow().len() < SITES_MAX;
             if has_room && self.rehearsed.borrow_mut().insert(effect.key.clone()) {
-                let usual_count = all.iter().filter(|one| is_alike(one, effect)).count();
-                let found = self.rehearse(plan, effect, usual_count, catalogue).unwrap_or_default();
+                let usual: Vec<_> = all.iter().filter(|one| is_alike(one, effect)).collect();
+                let found = self.rehearse(plan, effect, &usual, catalogue).unwrap_or_default();
                 cells.extend(found.into_iter().map(|cell| (effect.key.clone(), cell)));
             }
         }
@@ -67,7 +67,7 @@ impl Rehearser {
         &self,
         plan: &Plan,
         effect: &Occurrence<'_>,
-        usual_count: usize,
+        usual: &[&Occurrence<'_>],
         catalogue: &Catalogue,
     ) -> Option<Vec<Cell>> {
         let (worker, destination) = link(effect);
@@ -87,13 +87,18 @@ impl Rehearser {
             |one: &&Occurrence<'_>| link(one).0 != worker && during_us.contains(&one.site.at_us);
         // Otherwise the other workers have only done their own jobs.
         let is_repeated =
-            alike.iter().filter(|one| one.site.scene != effect.site.scene).count() >= usual_count;
+            alike.iter().filter(|one| one.site.scene != effect.site.scene).count() >= usual.len();
         if !is_repeated {
             return None;
         }
-        let held_words = request_words(effect);
-        let likeness = |one: &&Occurrence<'_>| request_words(one).intersection(&held_words).count();
-        let successor = alike.iter().filter(is_rival).min_by_key(|one| Reverse(likeness(one)))?;
+        let others = usual.iter().filter(|one| one.site.scene != effect.site.scene);
+        let job = JobWords::new(request_words(effect), others.map(|one| request_words(one)));
+        // The pause has not caused a write that occurs at the same time without it.
+        let is_new = |write: &&Occurrence<'_>| {
+            !usual.iter().any(|one| link(one) == link(write) && one.site.at_us == write.site.at_us)
+        };
+        let candidates = alike.iter().filter(is_rival).filter(is_new);
+        let successor = candidates.min_by_key(|one| Reverse(job.likeness(&request_words(one))))?;
         let stop = Hold::Host.fault(link(successor).0, destination, 0);
         let takeover = Takeover { hold, held_at_us, stop };
         let moments = [
@@ -139,9 +144,41 @@ fn is_alike(one: &Occurrence<'_>, effect: &Occurrence<'_>) -> bool {
     (one.key == effect.key || is_same_write) && !one.is_idle()
 }
 
-fn request_words(occurrence: &Occurrence<'_>) -> BTreeSet<Vec<u8>> {
+type Words = BTreeSet<Vec<u8>>;
+
+/// The words of a held write, by which another worker's write for the same job is recognised.
+struct JobWords {
+    all: Words,
+    /// Those that no other job's write has, such as its id. Two jobs may share far more, such as a handshake.
+    own: Words,
+}
+
+impl JobWords {
+    fn new(all: Words, other_jobs: impl Iterator<Item = Words>) -> Self {
+        Self { own: &all - &other_jobs.flatten().collect::<Words>(), all }
+    }
+
+    fn likeness(&self, write: &Words) -> [usize; 2] {
+        [&self.own, &self.all].map(|words| words.intersection(write).count())
+    }
+}
+
+fn request_words(occurrence: &Occurrence<'_>) -> Words {
     let Some(exchange) = occurrence.exchange else { return BTreeSet::new() };
     let request = exchange.data[..exchange.data.len() - exchange.response_nths.len()].concat();
     let words = request.split(|byte| !byte.is_ascii_alphanumeric() && !b"-_".contains(byte));
     words.map(<[u8]>::to_vec).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_jobs_id_outweighs_a_shared_handshake() {
+        let words = |text: &str| text.split(' ').map(Vec::from).collect::<Words>();
+        let other_job = words("PRI HTTP SM epoch-1 op-8");
+        let job = JobWords::new(words("PRI HTTP SM epoch-1 op-7"), [other_job.clone()].into_iter());
+        assert!(job.likeness(&words("epoch-2 op-7")) > job.likeness(&other_job));
+    }
 }
