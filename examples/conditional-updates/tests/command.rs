@@ -31,7 +31,11 @@ fn a_custom_system_gets_its_own_command_line() {
     assert_eq!(code, Some(0), "the other form holds: {printed}");
     let (code, printed) = run(&["sweep", "--seeds", "30", "--require", "update-refused"], true);
     assert_eq!(code, Some(0), "{printed}");
-    assert!(printed.contains("1 hold now"), "what failed once was tried first: {printed}");
+    let saved = std::fs::read_dir(directory.path().join("seeds")).unwrap().count();
+    assert!(
+        printed.contains(&format!("{saved} hold now")),
+        "what failed once was tried first: {printed}"
+    );
     assert!(run(&["situations"], false).1.contains("answered-again\n"));
     let (code, printed) = run(&["replay", "no-such-file.toml"], false);
     assert_eq!((code, printed.contains("no-such-file.toml")), (Some(2), true), "{printed}");

@@ -36,6 +36,7 @@ mod fixture {
         let bank = system("bank", |world| {
             world.client("teller", || async {
                 holdover::emit("open");
+                holdover::ensure!("simulated", holdover::world::since_start().is_some(), "no host");
                 holdover::time::sleep(std::time::Duration::from_secs(1)).await;
             });
         });

@@ -4,7 +4,7 @@
 //! use holdover::report::{json, terminal};
 //!
 //! # let shop = holdover::system("shop", |world| {
-//! #     world.client("buyer", || async { holdover::emit("order") });
+//! #     world.client("buyer", || async { holdover::emit("order"); holdover::ensure!("cheap", 3 < 5, "it costs 3") });
 //! # });
 //! let outcome = shop.sweep().runs(5).run();
 //! assert!(terminal::summary(&outcome).contains("HOLDS shop"));

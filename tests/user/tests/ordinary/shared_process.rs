@@ -100,7 +100,7 @@ fn an_unbiased_select_needs_tokio_unstable() {
             }
         })
     };
-    let expected = if cfg!(tokio_unstable) { "HOLDS" } else { "--cfg tokio_unstable" };
+    let expected = if cfg!(tokio_unstable) { "no failure" } else { "--cfg tokio_unstable" };
     reports(cfg!(tokio_unstable), expected, || must_hold(service("select", server)));
 }
 
