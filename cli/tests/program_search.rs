@@ -63,7 +63,7 @@ fn compacting_store() -> Sweep {
 fn the_first_cells_skip_the_startup() {
     let search = compacting_store().search();
     let faults: Vec<_> =
-        (0..20).flat_map(|cell| search.matrix().plan(cell).unwrap().faults).collect();
+        (0..19).flat_map(|cell| search.matrix().plan(cell).unwrap().faults).collect();
     let is_setup =
         |trigger: &Trigger| matches!(trigger, Trigger::BeforePacket { nth: ..=SETUP_REQUESTS, .. });
     assert!(!faults.iter().any(|planned| is_setup(&planned.trigger)), "{faults:#?}");

@@ -220,7 +220,8 @@ mod tests {
             });
         });
         // The buyer pays with an approval that was never granted.
-        let shop = shop.rule(|| Invariants::claiming(Guarantee::default()));
+        let shop =
+            shop.rule(|| Invariants::claiming(Guarantee::default()).with_complete_receipts());
         let finding = shop.sweep().first_failure().unwrap().finding;
         assert_eq!(finding.class(), "approval-bound");
         assert_eq!(finding.subject().unwrap().operations[0].as_str(), "payment-1");
