@@ -56,8 +56,9 @@ class Workspace:
             for target in package["targets"]
             if package["publish"] != [] and "lib" in target["kind"]
         }
+        # Cargo takes `package/feature` for a dependency's feature if a package is its own development dependency.
         features = [
-            f"{package['name']}/{feature}"
+            feature
             for package in metadata["packages"]
             for feature in package["features"]
             if package["publish"] != [] and feature not in FEATURES_WITHOUT_API

@@ -74,7 +74,7 @@ pub struct OutsideWrite {
     pub(crate) timeless: String,
     /// The row without any word that has a digit, such as a serial id or the number of an attempt.
     pub(crate) outline: String,
-    /// Whether it was taken back, has taken another effect back, or has invited a payment that nobody made.
+    /// Whether it was taken back, has taken another effect back, or has invited a payment that was never made.
     pub(crate) is_cancelled: bool,
 }
 

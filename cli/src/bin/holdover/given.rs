@@ -19,7 +19,7 @@ pub(crate) struct Written {
 
 impl Written {
     /// The safeguards that a file omits, with the safe values that they get. A built-in design
-    /// describes nobody's code, so it assumes nothing.
+    /// describes no user's code, so it assumes nothing.
     pub(crate) fn assumed(&self) -> Vec<Change> {
         let Cow::Owned(text) = &self.text else { return Vec::new() };
         let file: toml::Table = text.parse().unwrap_or_default();
