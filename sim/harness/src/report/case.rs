@@ -12,7 +12,7 @@ use super::{Page, core_faults};
 use crate::accept::{Status, Table};
 use crate::count::counted;
 use crate::rule::Demand;
-use crate::run::{Finding, Offender};
+use crate::run::{FailureSite, Finding};
 use crate::stand_in::DefaultRule;
 use crate::sweep::records::{FailureRecord, ReplayRecord};
 use crate::sweep::verdict::{INACTIVE, ONLY_FALLIBLE_CLIENTS};
@@ -154,7 +154,7 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
     let is_further =
         |bug: &&FailureRecord| results.first_failures().all(|first| first.run != bug.run);
     cases.extend(results.bugs().filter(is_further).map(|bug| {
-        let site = results.offender(bug.run).map_or("no site".into(), Offender::to_string);
+        let site = results.failure_site(bug.run).map_or("no site".into(), FailureSite::to_string);
         Case::new(group, &format!("{} at {site}", bug.finding), "", failure_status(results, bug))
     }));
     cases.extend(results.known().map(|(known, runs)| {
@@ -246,7 +246,7 @@ fn rule_status(results: &Results, name: &str) -> Came {
 fn failure_status(results: &Results, failure: &FailureRecord) -> Came {
     let class = results.classes.iter().find(|class| {
         class.class.finding == failure.finding
-            && results.offender(class.run) == results.offender(failure.run)
+            && results.failure_site(class.run) == results.failure_site(failure.run)
     });
     let text =
         class.map(|class| results.class_report(class, "", Page::default()).trim_end().to_owned());

@@ -8,7 +8,7 @@ use holdover_events::text::{one_line, printable};
 use super::{clients, core_faults, questions};
 use crate::count::counted;
 use crate::rule::{MissingReceipt, is_subscription_of};
-use crate::run::Offender;
+use crate::run::FailureSite;
 use crate::sweep::results::{Ending, Results};
 
 impl Results {
@@ -263,7 +263,7 @@ fn verdict(results: &Results) -> String {
             "FAILS {name}: {} in {same} of {runs} runs, first in {}{}",
             one_line(&first.finding),
             first.origin,
-            one_line(&Offender::suffix(results.offender(first.run)))
+            one_line(&FailureSite::suffix(results.failure_site(first.run)))
         );
     }
     text.trim_end().into()

@@ -17,7 +17,7 @@ use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, timeline};
 use crate::rule::account::Account;
-use crate::run::{Finding, Offender};
+use crate::run::{FailureSite, Finding};
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
 use crate::sweep::records::{ClassRecord, Shrinking};
@@ -95,10 +95,10 @@ fn indented(lines: &str) -> String {
 /// Reports one class of failures: its count, how it was shrunk, and its example as in [`failure`].
 pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) -> String {
     let system = &outcome.sweep.system;
-    let site = outcome.tally.offender(example.run);
+    let site = outcome.tally.failure_site(example.run);
     let same = outcome.failures.iter().filter(|failure| {
         failure.finding.class() == example.class.finding
-            && outcome.tally.offender(failure.run) == site
+            && outcome.tally.failure_site(failure.run) == site
     });
     let remark = site_line(site) + &shrinking(&ClassRecord::of(system, example), same.count());
     let details = failure_details(system, &example.shown, page);
@@ -108,7 +108,7 @@ pub fn example(example: &Example, outcome: &Outcome, again: &str, page: Page) ->
 impl Results {
     /// Like [`example`], for one of these results' classes.
     pub fn class_report(&self, class: &ClassRecord, again: &str, page: Page) -> String {
-        let remark = site_line(self.offender(class.run))
+        let remark = site_line(self.failure_site(class.run))
             + &shrinking(class, self.failures_like(&class.class.finding, class.run));
         let story = class.story.as_deref().unwrap_or_default();
         // A failure that was not run again has only what its rule says.
@@ -132,7 +132,7 @@ impl Results {
     }
 }
 
-fn site_line(site: Option<&Offender>) -> String {
+fn site_line(site: Option<&FailureSite>) -> String {
     site.map(|site| one_line(&format!("site: {site}")) + "\n").unwrap_or_default()
 }
 

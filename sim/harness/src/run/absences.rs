@@ -9,7 +9,7 @@ use std::time::Duration;
 use holdover_events::event::{Event, EventKind};
 
 use super::receipt_loss::{Calls, first_loss};
-use super::{Course, Finding, WATCH_FOR, run_with, watchdog};
+use super::{Execution, Finding, WATCH_FOR, run_with, watchdog};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::rule::Circumstances;
@@ -20,11 +20,11 @@ use crate::world::{Order, Pulse};
 /// The time that a fault-free workload gets for its background jobs.
 const WORKLOAD_US: u64 = 60_000_000;
 
-impl Course {
+impl Execution {
     /// Gives the operations for which no client waits the time to settle.
     pub(super) fn wait_for_receipts(&mut self, deadline: Duration) -> Result<(), Finding> {
         while self.world.now() < deadline && self.runner.rules.borrow().await_receipt() {
-            self.part(|world| world.wait_for(WATCH_FOR))?;
+            self.advance(|world| world.wait_for(WATCH_FOR))?;
         }
         Ok(())
     }

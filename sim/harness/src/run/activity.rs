@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::failure_site::FailureSite;
 use super::horizon::Reach;
-use super::offender::Offender;
 use super::stoppage::StoppedWork;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
@@ -48,13 +48,13 @@ pub(crate) struct Activity {
     pub(crate) known_runs: BTreeMap<usize, u64>,
     /// The sites at which each has occurred.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) known_sites: BTreeMap<usize, BTreeSet<Offender>>,
+    pub(crate) known_sites: BTreeMap<usize, BTreeSet<FailureSite>>,
     /// The site of a single run's failure.
     #[serde(skip)]
-    pub(crate) offender: Option<Offender>,
+    pub(crate) failure_site: Option<FailureSite>,
     /// The sites of a sweep's failures, by the index of the run.
-    #[serde(default)]
-    pub(crate) offenders: BTreeMap<u64, Offender>,
+    #[serde(default, rename = "offenders")]
+    pub(crate) failure_sites: BTreeMap<u64, FailureSite>,
     /// Whether no client's result can fail a run with a fault.
     #[serde(default)]
     pub(crate) relies_on_rules: bool,
@@ -94,7 +94,7 @@ impl Activity {
 
     /// Names the sites of a single run's failures as the listing of the system's sites does.
     pub(crate) fn name_sites_as_in(&mut self, labels: &[&str]) {
-        self.offender.iter_mut().for_each(|site| site.name_as_in(labels));
+        self.failure_site.iter_mut().for_each(|site| site.name_as_in(labels));
         for sites in self.known_sites.values_mut() {
             let renamed = std::mem::take(sites).into_iter().map(|mut site| {
                 site.name_as_in(labels);
@@ -123,7 +123,7 @@ impl Activity {
         self.core_faults += other.core_faults;
         self.follow_ups += other.follow_ups;
         self.core_results.extend(other.core_results);
-        self.offenders.extend(other.offenders);
+        self.failure_sites.extend(other.failure_sites);
         for (index, runs) in other.known_runs {
             *self.known_runs.entry(index).or_default() += runs;
         }

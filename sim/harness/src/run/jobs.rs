@@ -6,9 +6,9 @@
 use std::cell::Cell;
 
 use super::finding::Finding;
-use super::{Course, INSPECTOR, inspect};
+use super::{Execution, INSPECTOR, inspect};
 
-impl Course {
+impl Execution {
     /// Gives the jobs of a run with faults the time to recover. `is_quiet` if they have already had that.
     pub(super) fn wait_for_jobs(&mut self, is_quiet: bool) -> Result<(), Finding> {
         let has_faults = !self.world.faults_fired().is_empty();
@@ -17,13 +17,13 @@ impl Course {
         let is_blind = self.runner.rules.borrow().want_inspection()
             && self.runner.rules.borrow().have_open_job(&self.world).is_none();
         if has_faults && !is_quiet && is_blind {
-            return self.part(|world| world.wait_for(short));
+            return self.advance(|world| world.wait_for(short));
         }
         for wait in [short, long] {
             if self.runner.rules.borrow().have_open_job(&self.world) != Some(true) {
                 break;
             }
-            self.part(|world| world.wait_for(wait))?;
+            self.advance(|world| world.wait_for(wait))?;
         }
         self.has_open_job = self.runner.rules.borrow().have_open_job(&self.world);
         Ok(())
@@ -40,7 +40,7 @@ impl Course {
         let mut result = self.runner.rules.borrow_mut().review(&self.world);
         if result.is_err() && has_jobs && !self.world.faults_fired().is_empty() {
             let wait = self.settles_within * 4 / 5;
-            self.part(|world| world.wait_for(wait))?;
+            self.advance(|world| world.wait_for(wait))?;
             let pending = Cell::new(self.runner.rules.borrow_mut().inspections());
             let host = self.next_rule_host();
             self.world.client(&host, move || inspect(pending.take()));
@@ -52,7 +52,7 @@ impl Course {
 
     fn finish_inspection(&mut self) -> Result<(), Finding> {
         let deadline = self.world.now().saturating_add(self.settles_within);
-        self.part(|world| world.run_until_clients_end(deadline))?;
+        self.advance(|world| world.run_until_clients_end(deadline))?;
         self.has_ended(self.settles_within)
     }
 }

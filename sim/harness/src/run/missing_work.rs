@@ -14,8 +14,8 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::behind::is_handled_at;
-use super::offender::Offender;
-use super::recipe::Recipe;
+use super::failure_site::FailureSite;
+use super::reference_plan::ReferencePlan;
 use super::references;
 use crate::plan::Plan;
 use crate::rule::clues::Clues;
@@ -40,20 +40,20 @@ impl MissingWork {
     }
 
     /// The site of the work that should follow the last of `records`, if that opens a goal of `rule`.
-    pub(super) fn site(&self, rule: &str, records: &[Record]) -> Option<Offender> {
+    pub(super) fn site(&self, rule: &str, records: &[Record]) -> Option<FailureSite> {
         let rules = || self.system.rules(&self.plan.work).unwrap_or_default();
         // The fault-free run itself has no verdict, so it needs no other.
         if self.system.skips_verdict() || !Rules::opens_goal(&rules, rule, records.last()?) {
             return None;
         }
-        let recipe = Recipe::timed(&self.system, &self.plan, &[], 0, self.wait);
+        let recipe = ReferencePlan::timed(&self.system, &self.plan, &[], 0, self.wait);
         let observation = references::observe(&self.system, &recipe, &self.pulse);
         let Observation { records: usual, calls, .. } = &*observation;
         let opening = counterpart(records, usual)?;
         let closing = Rules::closing_event(&rules, rule, usual, opening)?;
         Some(match work_between(usual, [opening, closing], calls) {
-            Some(call) => Offender::of_call(call, calls),
-            None => Offender::among(&usual[closing], calls),
+            Some(call) => FailureSite::of_call(call, calls),
+            None => FailureSite::among(&usual[closing], calls),
         })
     }
 }

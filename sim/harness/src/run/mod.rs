@@ -19,18 +19,18 @@ mod activity;
 pub(crate) mod behind;
 mod connection_advice;
 mod crash_loop;
+mod failure_site;
 mod finding;
 mod history;
 mod horizon;
 mod jobs;
 pub(crate) mod located;
 mod missing_work;
-mod offender;
 mod own_panic;
 mod quiet;
 pub(crate) mod races;
 mod receipt_loss;
-mod recipe;
+mod reference_plan;
 mod references;
 mod rows;
 mod same_result;
@@ -66,14 +66,14 @@ use crate::system::webhooks::WebhookSources;
 use crate::wire;
 use crate::world::{self, FiredFault, HostFacts, Moment, Record, RunEnd, World, WorldConfig};
 use connection_advice::ConnectionAdvice;
+pub(crate) use failure_site::FailureSite;
 pub(crate) use finding::EVERYTHING_SETTLES;
 use history::Sights;
 pub(crate) use horizon::Reach;
 use horizon::Routine;
-pub(crate) use offender::Offender;
 use quiet::Quiet;
 use races::Race;
-use recipe::Recipe;
+use reference_plan::ReferencePlan;
 use references::Collected;
 use rows::RowCheck;
 use rows::reading::Databases;
@@ -170,7 +170,7 @@ enum Purpose<'a> {
     /// Likewise, to see whether work also stops without the requests that came after it.
     Isolate,
     /// It is a reference.
-    Refer { recipe: &'a Recipe, collected: &'a mut Collected },
+    Refer { recipe: &'a ReferencePlan, collected: &'a mut Collected },
 }
 
 /// Runs a plan.
@@ -237,51 +237,51 @@ fn execute(
     purpose: Purpose<'_>,
     epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
-    let mut course = Course::new(system, plan, prepare)?;
-    let advice = ConnectionAdvice::new(&mut course.world);
-    let ignores_client_results = course.world.ignores_client_results();
+    let mut execution = Execution::new(system, plan, prepare)?;
+    let advice = ConnectionAdvice::new(&mut execution.world);
+    let ignores_client_results = execution.world.ignores_client_results();
     let needs_verdict = !matches!(purpose, Purpose::Refer { .. });
-    course.is_isolated = matches!(purpose, Purpose::Isolate);
-    let finding = own_panic::catch(|| match course.take(system, plan, purpose) {
-        Err(finding) if needs_verdict => Err(course.root_cause(finding, system, plan)),
+    execution.is_isolated = matches!(purpose, Purpose::Isolate);
+    let finding = own_panic::catch(|| match execution.execute(system, plan, purpose) {
+        Err(finding) if needs_verdict => Err(execution.root_cause(finding, system, plan)),
         other => other,
     })
     .err();
-    let finding = finding.map(|one| advice.advise(one, &course.world, system.interface()));
-    let mut run = course.result(finding);
-    let so_far = || Activity::of(&course.world, &course.runner.rules.borrow());
-    let mut activity = course.activity.take().unwrap_or_else(so_far);
+    let finding = finding.map(|one| advice.advise(one, &execution.world, system.interface()));
+    let mut run = execution.result(finding);
+    let so_far = || Activity::of(&execution.world, &execution.runner.rules.borrow());
+    let mut activity = execution.activity.take().unwrap_or_else(so_far);
     activity.relies_on_rules = ignores_client_results;
     // The orders of a race are compared at one time, and have no late retries.
-    if needs_verdict && course.race.is_none() {
-        match own_panic::catch(|| Ok(course.look_ahead(system, plan, &mut run))) {
+    if needs_verdict && execution.race.is_none() {
+        match own_panic::catch(|| Ok(execution.look_ahead(system, plan, &mut run))) {
             Ok(reach) => activity.reach = reach,
-            Err(bug) => run = course.result(Some(bug)),
+            Err(bug) => run = execution.result(Some(bug)),
         }
     }
-    if let Some(stand_ins) = &course.stand_ins {
-        activity.stand_ins = stand_ins.facts(&course.world, run.finding.as_ref());
+    if let Some(stand_ins) = &execution.stand_ins {
+        activity.stand_ins = stand_ins.facts(&execution.world, run.finding.as_ref());
     }
     if needs_verdict {
-        activity.stand_ins.extend(course.webhook_facts(system, plan));
+        activity.stand_ins.extend(execution.webhook_facts(system, plan));
     }
-    activity.stand_ins.extend(course.rows.facts(run.finding.is_some()).cloned());
-    if course.is_stopped_work(run.finding.as_ref()) {
-        activity.stopped_work = course.stopped_work.take().map(Box::new);
-        activity.offender = activity.stopped_work.as_ref().map(|stopped| stopped.site.clone());
+    activity.stand_ins.extend(execution.rows.facts(run.finding.is_some()).cloned());
+    if execution.is_stopped_work(run.finding.as_ref()) {
+        activity.stopped_work = execution.stopped_work.take().map(Box::new);
+        activity.failure_site = activity.stopped_work.as_ref().map(|stopped| stopped.site.clone());
     } else {
-        activity.offender = course.triage.offender(&run, system, &plan.work);
+        activity.failure_site = execution.triage.failure_site(&run, system, &plan.work);
     }
     if !run.faults_fired.is_empty() {
-        activity.judged_runs = course
+        activity.judged_runs = execution
             .judged
             .iter()
             .map(|(rule, is_judged)| (rule.clone(), (*is_judged).into()))
             .collect();
     }
-    activity.known_sites = course.triage.matched.borrow().clone();
+    activity.known_sites = execution.triage.matched.borrow().clone();
     activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
-    let Course { mut world, runner, .. } = course;
+    let Execution { mut world, runner, .. } = execution;
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
     epilogue(&mut world, &run);
@@ -339,7 +339,7 @@ impl RuleRunner {
 }
 
 /// A run in progress. Each phase returns a finding as its error.
-struct Course {
+struct Execution {
     world: World,
     runner: Rc<RuleRunner>,
     triage: Rc<Triage>,
@@ -375,7 +375,7 @@ struct Course {
     is_isolated: bool,
 }
 
-impl Course {
+impl Execution {
     fn new(
         system: &AnySystem,
         plan: &Plan,
@@ -491,7 +491,7 @@ impl Course {
         }
     }
 
-    fn take(
+    fn execute(
         &mut self,
         system: &AnySystem,
         plan: &Plan,
@@ -510,12 +510,12 @@ impl Course {
             return self.collect(recipe, collected);
         }
         match self.race.clone() {
-            Some(race) => self.take_race(&race, system, plan),
-            None => self.take_workload(system, plan, purpose),
+            Some(race) => self.execute_race(&race, system, plan),
+            None => self.execute_workload(system, plan, purpose),
         }
     }
 
-    fn take_workload(
+    fn execute_workload(
         &mut self,
         system: &AnySystem,
         plan: &Plan,
@@ -530,9 +530,9 @@ impl Course {
         let has_program_client =
             self.world.programs().iter().any(|host| self.world.busy_clients().contains(host));
         if self.has_clients {
-            self.part(|world| world.run_until_clients_end(heal_at))?;
+            self.advance(|world| world.run_until_clients_end(heal_at))?;
         } else {
-            self.part(|world| world.run_until(heal_at))?;
+            self.advance(|world| world.run_until(heal_at))?;
         }
         self.settled_at = self.world.now();
         let (mut finished_at, mut is_quiet) = (None, false);
@@ -553,14 +553,16 @@ impl Course {
             let grace_us = GRACE_US.max(system.environment().longest_grace_us());
             let longest = heal_at.saturating_add(Duration::from_micros(grace_us));
             let deadline = self.world.now().saturating_add(longest);
-            self.part(|world| {
+            self.advance(|world| {
                 world.run_until_true(deadline, |world| !world.has_lingering_faults())
             })?;
         }
         let healed_at = self.world.now();
         if self.world.has_delayed_starts() {
             let deadline = healed_at.saturating_add(settles_within);
-            self.part(|world| world.run_until_true(deadline, |world| !world.has_delayed_starts()))?;
+            self.advance(|world| {
+                world.run_until_true(deadline, |world| !world.has_delayed_starts())
+            })?;
         }
         let deadline = self.world.now().saturating_add(settles_within);
         self.settle_clients(deadline)?;
@@ -571,7 +573,7 @@ impl Course {
         self.settle_goals(deadline)?;
         if system.skips_verdict() && !is_reference && system.boot_seed(plan).is_some() {
             self.settled_at = finished_at.unwrap_or(self.settled_at);
-            return self.part(|world| world.run_for(WATCH_FOR));
+            return self.advance(|world| world.run_for(WATCH_FOR));
         }
         let programs = self.runner.rules.borrow_mut().final_programs();
         let commands = self.runner.rules.borrow_mut().result_commands();
@@ -587,7 +589,7 @@ impl Course {
             RECOVER_FOR
         };
         while self.runner.rules.borrow().are_settled() {
-            self.part(|world| world.run_for(watch_for))?;
+            self.advance(|world| world.run_for(watch_for))?;
             if self.runner.rules.borrow().are_settled() || self.world.now() >= deadline {
                 break;
             }
@@ -613,7 +615,7 @@ impl Course {
         let rules = self.runner.rules.take();
         let end = crash_loop::watch(&mut self.world, healed_at, settles_within);
         // The system's own rules say more about lost work, and so does a crash loop.
-        let result = self.part(|_| end).and_then(|()| self.check_work(system, plan));
+        let result = self.advance(|_| end).and_then(|()| self.check_work(system, plan));
         self.runner.rules.replace(rules);
         result
     }
@@ -636,10 +638,10 @@ impl Course {
                     self.world.heal();
                     return Ok(true);
                 }
-                self.part(|world| world.run_for(quiet::STEP))?;
+                self.advance(|world| world.run_for(quiet::STEP))?;
             }
         }
-        self.part(|world| world.run_until(heal_at)).map(|()| false)
+        self.advance(|world| world.run_until(heal_at)).map(|()| false)
     }
 
     fn run_final_programs(
@@ -664,7 +666,7 @@ impl Course {
     /// Waits for a rule's program, whose failure breaks that rule.
     fn finish_command(&mut self, rule: &str, within: Duration) -> Result<(), Finding> {
         let deadline = self.world.now().saturating_add(within);
-        let end = self.part(|world| world.run_until_command_ends(deadline));
+        let end = self.advance(|world| world.run_until_command_ends(deadline));
         match end.and_then(|()| self.has_ended(within)) {
             Err(Finding::Broken(broken))
                 if [world::CLIENT_SUCCEEDS, EVERYTHING_SETTLES].contains(&&*broken.rule) =>
@@ -684,11 +686,11 @@ impl Course {
     fn settle_clients(&mut self, deadline: Duration) -> Result<(), Finding> {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
-            self.part(|world| world.run_until_clients_end(deadline))?;
+            self.advance(|world| world.run_until_clients_end(deadline))?;
             // Other clients may have waited for those that are stopped.
             while self.world.stop_hung_clients() {
                 let deadline = self.world.now().saturating_add(within);
-                self.part(|world| world.run_until_clients_end(deadline))?;
+                self.advance(|world| world.run_until_clients_end(deadline))?;
             }
             self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();
@@ -699,7 +701,7 @@ impl Course {
     fn settle_goals(&mut self, deadline: Duration) -> Result<(), Finding> {
         if !self.runner.rules.borrow().are_settled() {
             self.runner.ends_when_settled.set(true);
-            let end = self.part(|world| world.run_until(deadline));
+            let end = self.advance(|world| world.run_until(deadline));
             self.runner.ends_when_settled.set(false);
             end?;
         }
@@ -740,7 +742,7 @@ impl Course {
         Some(Finding::Broken(open.with_stuck_clients(&stuck)))
     }
 
-    fn part(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Finding> {
+    fn advance(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Finding> {
         match run(&mut self.world) {
             RunEnd::Stopped | RunEnd::Deadline | RunEnd::Idle => {
                 let broken = self.runner.broken.borrow().clone();

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use holdover_history::{Alignment, Baseline, Bound, History};
 
-use super::Course;
+use super::Execution;
 use super::finding::Finding;
 use super::history::replicas;
-use super::recipe::{ALL_TIMINGS, Recipe};
+use super::reference_plan::{ALL_TIMINGS, ReferencePlan};
 use super::references::References;
 use crate::fault::ClockRange;
 use crate::plan::Plan;
@@ -36,7 +36,7 @@ const PARTIAL_TIMINGS: [u8; 5] = [0, 3, 4, 7, 8];
 /// The result of a comparison, or `None` if there is no reference for the run.
 type Comparison = Option<Result<(), String>>;
 
-impl Course {
+impl Execution {
     /// Runs the commands in a reference.
     pub(super) fn collect_results(
         &mut self,
@@ -107,7 +107,7 @@ impl Course {
             if result.is_ok() {
                 break;
             }
-            match self.part(|world| world.wait_for(wait)) {
+            match self.advance(|world| world.wait_for(wait)) {
                 Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => break,
                 other => other?,
             }
@@ -202,7 +202,7 @@ fn calibrate(
 ) -> Calibration {
     let after = |wait: Duration| {
         let recipe = |index| {
-            Recipe::timed(references.system, references.plan, &references.hosts, index, wait)
+            ReferencePlan::timed(references.system, references.plan, &references.hosts, index, wait)
         };
         let recipes = ALL_TIMINGS.map(recipe);
         let observations = references.observe_all(&recipes, pulse);
@@ -231,7 +231,7 @@ fn calibrate(
 /// Compares the outputs of a rule's command in several references, or says why they do not agree.
 fn learn(
     references: &References<'_>,
-    runs: &[(Recipe, Arc<Observation>)],
+    runs: &[(ReferencePlan, Arc<Observation>)],
     rule: &str,
 ) -> Result<Reference, String> {
     let outputs = |is_shifted: bool| {

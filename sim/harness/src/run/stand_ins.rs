@@ -7,10 +7,10 @@ use std::time::Duration;
 use holdover_history::rules::{self, Violation, data, keys, once, stale};
 use holdover_history::{Alignment, Baseline, History};
 
-use super::Course;
+use super::Execution;
+use super::failure_site::FailureSite;
 use super::finding::Finding;
-use super::offender::Offender;
-use super::recipe::{Recipe, WAIT};
+use super::reference_plan::{ReferencePlan, WAIT};
 use super::references::References;
 use crate::plan::Plan;
 use crate::rule::Broken;
@@ -95,7 +95,7 @@ struct Findings<'a> {
     has_compared_data: bool,
 }
 
-impl Course {
+impl Execution {
     /// A refund or a newer write may still follow, so a violation has to last.
     pub(super) fn check_stand_ins(
         &mut self,
@@ -105,7 +105,7 @@ impl Course {
         let mut waits = [self.settles_within / 5, self.settles_within * 4 / 5].into_iter();
         while let Some(broken) = self.stand_in_violations(system, plan).into_iter().next() {
             let wait = waits.next().filter(|_| broken.rule != DefaultRule::OneIntentPerKey.name());
-            if wait.is_none_or(|wait| self.part(|world| world.wait_for(wait)).is_err()) {
+            if wait.is_none_or(|wait| self.advance(|world| world.wait_for(wait)).is_err()) {
                 return Err(Finding::Broken(broken));
             }
         }
@@ -209,7 +209,7 @@ impl Course {
         references: &References<'_>,
         baseline: &Baseline,
     ) -> Findings<'a> {
-        let compare = |baseline: &Baseline, whole: &Recipe| {
+        let compare = |baseline: &Baseline, whole: &ReferencePlan| {
             let mut findings = compare(stand_ins, history, references, baseline, whole);
             // Time alone may cause a write that the references are too short to show.
             if self.is_looking_ahead() {
@@ -283,13 +283,13 @@ impl Course {
         broken
     }
 
-    fn site_of_write(&self, write: &holdover_history::OutsideWrite) -> Option<Offender> {
+    fn site_of_write(&self, write: &holdover_history::OutsideWrite) -> Option<FailureSite> {
         if let Some(record) = write.record {
             return self.triage.site_of(&self.world.records()[record]);
         }
         let mut calls = self.triage.labelled_calls();
         calls.retain(super::history::is_own_call);
-        Some(Offender::of_call(&calls[write.call?], &calls))
+        Some(FailureSite::of_call(&calls[write.call?], &calls))
     }
 
     pub(super) fn faults_in_words(&self) -> Vec<String> {
@@ -302,7 +302,7 @@ fn compare<'a>(
     history: &'a History,
     references: &References<'_>,
     baseline: &Baseline,
-    whole: &Recipe,
+    whole: &ReferencePlan,
 ) -> Findings<'a> {
     let mut violations = once::violations(history, baseline);
     violations.extend(stale::violations(history, baseline));

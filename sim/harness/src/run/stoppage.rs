@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use holdover_history::History;
 
-use super::offender::Offender;
-use super::recipe::Recipe;
+use super::failure_site::FailureSite;
+use super::reference_plan::ReferencePlan;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::rule::Broken;
 use crate::rule::account::StepPlace;
@@ -15,9 +15,9 @@ use crate::wire::Request;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct StoppedWork {
     pub(super) broken: Broken,
-    pub(super) site: Offender,
+    pub(super) site: FailureSite,
     /// The reference, which has all the steps that the explanation lists.
-    pub(super) recipe: Recipe,
+    pub(super) recipe: ReferencePlan,
     pub(crate) steps: Vec<WorkStep>,
     /// A harmless fault at each of those steps.
     pub(super) probes: Vec<PlannedFault>,
@@ -38,8 +38,8 @@ impl StoppedWork {
     /// `listed` has indices of operations in the `reference`, which `recipe` makes.
     pub(super) fn new(
         broken: Broken,
-        site: Offender,
-        recipe: &Recipe,
+        site: FailureSite,
+        recipe: &ReferencePlan,
         reference: &History,
         listed: &[(usize, StepPlace)],
     ) -> Self {

@@ -10,13 +10,13 @@ use holdover_history::rules::Doubt;
 use holdover_history::rules::finishes::{self, Ending, Stop};
 use holdover_history::{Alignment, Baseline, Bound, History, OutsideWrite};
 
+use super::failure_site::FailureSite;
 use super::finding::Finding;
-use super::offender::Offender;
-use super::recipe::Recipe;
+use super::reference_plan::ReferencePlan;
 use super::references::{self, Matched, References, denial};
 use super::stand_ins::StandIns;
 use super::stoppage::{Deadline, Progress, StoppedWork};
-use super::{Course, Purpose, execute, watchdog};
+use super::{Execution, Purpose, execute, watchdog};
 use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::stand_in::DefaultRule;
@@ -56,13 +56,13 @@ impl StoppedWork {
     }
 }
 
-impl Course {
+impl Execution {
     pub(super) fn check_work(&mut self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
         for wait in [self.settles_within / 5, self.settles_within * 4 / 5] {
             if let Progress::Settled = self.progress(system, plan, Deadline::Ahead) {
                 return Ok(());
             }
-            match self.part(|world| world.wait_for(wait)) {
+            match self.advance(|world| world.wait_for(wait)) {
                 // The work has not had its time, so the run says nothing about it.
                 Err(Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. }) => {
                     self.judged.insert(RULE.name().into(), false);
@@ -150,7 +150,7 @@ impl Course {
         }
         let history = self.history();
         let check = Check {
-            course: self,
+            execution: self,
             stand_ins: &stand_ins,
             references,
             baseline: &baseline,
@@ -170,7 +170,7 @@ impl Course {
 }
 
 struct Check<'a> {
-    course: &'a Course,
+    execution: &'a Execution,
     stand_ins: &'a StandIns,
     references: References<'a>,
     baseline: &'a Baseline,
@@ -195,7 +195,7 @@ impl Check<'_> {
         missing
     }
 
-    fn against(&self, whole: &Recipe, deadline: Deadline) -> Option<Progress> {
+    fn against(&self, whole: &ReferencePlan, deadline: Deadline) -> Option<Progress> {
         let Self { references, history, baseline, .. } = self;
         let all = references.observe(whole).history.clone()?;
         let lacking = self.missing(&all);
@@ -227,7 +227,7 @@ impl Check<'_> {
             finishes::stoppage_of_effects(history, &least.history, &missing, baseline, &[]);
         if let Ending::Recorded(_) = stoppage.ending {
             // Housekeeping may also start after the references have ended.
-            let lasting = self.course.lasting_history(references);
+            let lasting = self.execution.lasting_history(references);
             stoppage = finishes::stoppage_of_effects(
                 history,
                 &least.history,
@@ -248,7 +248,7 @@ impl Check<'_> {
         if let Some(record) = record {
             self.note(
                 missing[0],
-                Fact::RecordedFailure { record, faults: self.course.faults_in_words() },
+                Fact::RecordedFailure { record, faults: self.execution.faults_in_words() },
             );
             return Some(Progress::Settled);
         }
@@ -276,11 +276,11 @@ impl Check<'_> {
         reference: &Matched,
     ) -> Option<StoppedWork> {
         let calls = &reference.observation.calls;
-        let site = Offender::of_call(&calls[stop.site], calls);
-        if self.course.triage.accepts_at(RULE.name(), Some(&site)) {
+        let site = FailureSite::of_call(&calls[stop.site], calls);
+        if self.execution.triage.accepts_at(RULE.name(), Some(&site)) {
             return None;
         }
-        if let Some(request) = self.course.overtaker(&self.references, self.history, stop) {
+        if let Some(request) = self.execution.overtaker(&self.references, self.history, stop) {
             self.note(write, Fact::Overtaken { request });
             return None;
         }
@@ -291,7 +291,7 @@ impl Check<'_> {
                 rule: RULE.name().into(),
                 site: Some(site.entry(&BTreeSet::new())),
                 route: write.write.route.clone(),
-                faults: self.course.faults_in_words(),
+                faults: self.execution.faults_in_words(),
                 evidence: wording.evidence(write),
             };
             self.note(write, Fact::Question(Box::new(question)));
@@ -305,7 +305,7 @@ impl Check<'_> {
     }
 }
 
-impl Course {
+impl Execution {
     /// The label of a later request that has cancelled the work, if the work finishes without those.
     pub(super) fn overtaker(
         &self,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Course;
+use super::Execution;
 use super::finding::Finding;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
@@ -39,7 +39,7 @@ impl Timetable {
     }
 }
 
-impl Course {
+impl Execution {
     /// Runs the workload up to a timetable, and then to its end.
     pub(super) fn follow(&mut self, timetable: &Timetable, plan: &Plan) -> Result<(), Finding> {
         let Timetable { stop_ns, starts, end_ns } = timetable;
@@ -55,7 +55,7 @@ impl Course {
                 let _ = self.world.plan(PlannedFault { trigger, fault });
             }
         }
-        self.part(|world| world.run_until(Duration::from_nanos(stop_ns.saturating_sub(1))))?;
+        self.advance(|world| world.run_until(Duration::from_nanos(stop_ns.saturating_sub(1))))?;
         self.world.stop_clients();
         for start in starts {
             let (Start::Request(request, at_ns) | Start::NextRequest(request, at_ns)) = start
@@ -64,7 +64,7 @@ impl Course {
             };
             if let Start::NextRequest(..) = start {
                 let deadline = self.world.now() + PATIENCE;
-                self.part(|world| {
+                self.advance(|world| {
                     world.run_until_true(deadline, |world| !world.has_unanswered_copy())
                 })?;
             }
@@ -74,13 +74,13 @@ impl Course {
         self.wait_until(end_ns.unwrap_or(0))?;
         self.world.heal();
         let deadline = self.world.now() + PATIENCE;
-        self.part(|world| world.run_until_true(deadline, |world| !world.has_lingering_faults()))
+        self.advance(|world| world.run_until_true(deadline, |world| !world.has_lingering_faults()))
     }
 
     fn wait_until(&mut self, at_ns: u64) -> Result<(), Finding> {
         match at_ns.saturating_sub(nanoseconds(self.world.now())) {
             0 => Ok(()),
-            wait_ns => self.part(|world| world.wait_for(Duration::from_nanos(wait_ns))),
+            wait_ns => self.advance(|world| world.wait_for(Duration::from_nanos(wait_ns))),
         }
     }
 }

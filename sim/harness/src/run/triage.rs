@@ -8,9 +8,9 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::Run;
+use super::failure_site::FailureSite;
 use super::finding::Finding;
 use super::missing_work::MissingWork;
-use super::offender::Offender;
 use crate::plan::Plan;
 use crate::rule::{
     Absence, AddClient, Broken, Circumstances, Demand, Inspection, Judge, KnownFailure,
@@ -26,7 +26,7 @@ pub(super) struct Triage {
     capture: Option<Capture>,
     missing_work: MissingWork,
     /// The indices of the known failures that have occurred, with the sites at which they did.
-    pub(super) matched: RefCell<BTreeMap<usize, BTreeSet<Offender>>>,
+    pub(super) matched: RefCell<BTreeMap<usize, BTreeSet<FailureSite>>>,
 }
 
 impl Triage {
@@ -54,19 +54,24 @@ impl Triage {
     }
 
     /// The site of a run's failure, if events are its evidence.
-    pub(super) fn offender(&self, run: &Run, system: &AnySystem, work: &Value) -> Option<Offender> {
+    pub(super) fn failure_site(
+        &self,
+        run: &Run,
+        system: &AnySystem,
+        work: &Value,
+    ) -> Option<FailureSite> {
         self.capture.as_ref()?;
         let last = *run.evidence(system, work).last()?;
         self.site_at_end(run.finding.as_ref()?.class(), &run.records[..=last])
     }
 
     /// The site of a violation whose evidence ends with this event.
-    pub(super) fn site_of(&self, event: &Record) -> Option<Offender> {
-        Some(Offender::of(event, self.capture.as_ref()?))
+    pub(super) fn site_of(&self, event: &Record) -> Option<FailureSite> {
+        Some(FailureSite::of(event, self.capture.as_ref()?))
     }
 
     /// Like [`site_of`](Self::site_of), for the last of `records`, which may have opened a liveness goal.
-    fn site_at_end(&self, rule: &str, records: &[Record]) -> Option<Offender> {
+    fn site_at_end(&self, rule: &str, records: &[Record]) -> Option<FailureSite> {
         let site = self.site_of(records.last()?)?;
         Some(match self.missing_work.site(rule, records) {
             Some(missing) => missing.missing_after(site),
@@ -74,9 +79,9 @@ impl Triage {
         })
     }
 
-    /// See [`Offender::coarse`].
-    pub(super) fn coarse_site_of(&self, event: &Record) -> Option<Offender> {
-        Some(Offender::coarse(event, self.capture.as_ref()?))
+    /// See [`FailureSite::coarse`].
+    pub(super) fn coarse_site_of(&self, event: &Record) -> Option<FailureSite> {
+        Some(FailureSite::coarse(event, self.capture.as_ref()?))
     }
 
     pub(super) fn calls(&self) -> Vec<Call> {
@@ -103,7 +108,7 @@ impl Triage {
     }
 
     /// Whether a violation at this site is known.
-    pub(super) fn accepts_at(&self, rule: &str, site: Option<&Offender>) -> bool {
+    pub(super) fn accepts_at(&self, rule: &str, site: Option<&FailureSite>) -> bool {
         let is_named = |words: &String| site.is_some_and(|site| site.is_named(words));
         let mut is_known = false;
         for (index, known) in self.known.iter().enumerate() {

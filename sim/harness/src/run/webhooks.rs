@@ -9,9 +9,9 @@ use holdover_history::{EventState, History, HostKind, SentEvent, webhook};
 use holdover_standin::{List, Miss, NoticeKind};
 use holdover_wire::http1::Head;
 
-use super::Course;
+use super::Execution;
 use super::finding::Finding;
-use super::recipe::Recipe;
+use super::reference_plan::ReferencePlan;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
 use crate::stand_in::facts::{Fact, Facts};
@@ -37,7 +37,7 @@ pub(super) fn recorded(call: &Call) -> RecordedRequest {
     }
 }
 
-impl Course {
+impl Execution {
     /// Waits until each event of a stand-in has had an attempt without faults. Later retries happen while the rules
     /// give the work its time.
     pub(super) fn wait_for_webhooks(
@@ -48,7 +48,7 @@ impl Course {
         self.sights.borrow_mut().deliveries.heal(nanoseconds(healed_at));
         let deadline_ns = nanoseconds(deadline);
         let sights = Rc::clone(&self.sights);
-        self.part(|world| {
+        self.advance(|world| {
             world.run_until_true(deadline, |_| {
                 !sights.borrow().deliveries.awaits_attempt(deadline_ns)
             })
@@ -86,7 +86,7 @@ impl Course {
             if requests.is_empty() {
                 break;
             }
-            self.part(|world| world.wait_for(wait))?;
+            self.advance(|world| world.wait_for(wait))?;
             for request in &requests {
                 self.deliver(request)?;
             }
@@ -97,7 +97,7 @@ impl Course {
     fn deliver(&mut self, request: &RecordedRequest) -> Result<(), Finding> {
         self.world.send_recorded(request);
         let deadline = self.world.now() + PATIENCE;
-        self.part(|world| world.run_until_true(deadline, |world| !world.has_unanswered_copy()))
+        self.advance(|world| world.run_until_true(deadline, |world| !world.has_unanswered_copy()))
     }
 
     fn unacknowledged_webhooks(&self, system: &AnySystem, plan: &Plan) -> Vec<RecordedRequest> {
@@ -134,7 +134,7 @@ impl Course {
         if !references.observe(&references.timed(0)).history.as_ref().is_some_and(has_webhook) {
             return Vec::new();
         }
-        let twin = references.observe(&Recipe::without_faults(plan, references.wait, None));
+        let twin = references.observe(&ReferencePlan::without_faults(plan, references.wait, None));
         let unsent = twin.history.iter().flat_map(|twin| webhook::unsent(&self.history(), twin));
         unsent.map(|index| recorded(&twin.calls[index])).collect()
     }

@@ -17,7 +17,7 @@ use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
 use crate::rule::Subscription;
-use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Offender, Run};
+use crate::run::{Activity, EVERYTHING_SETTLES, FailureSite, Finding, Run};
 use crate::search::novelty::Feature;
 use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
 use crate::world::{CLIENT_SUCCEEDS, machine};
@@ -149,9 +149,10 @@ pub(super) struct Collected {
 
 impl Collected {
     /// The first failure of each finding and site.
-    pub(super) fn first_failures(&self) -> Vec<(Failure, Option<Offender>)> {
+    pub(super) fn first_failures(&self) -> Vec<(Failure, Option<FailureSite>)> {
         let mut seen = BTreeSet::new();
-        let all = self.failures.iter().map(|one| (one, self.counts.situations.offender(one.run)));
+        let all =
+            self.failures.iter().map(|one| (one, self.counts.situations.failure_site(one.run)));
         let first = all.filter(|(failure, site)| seen.insert((failure.finding.class(), *site)));
         first.map(|(failure, site)| (failure.clone(), site.cloned())).collect()
     }
@@ -170,7 +171,7 @@ pub(super) struct Collector {
     out_of_turn: BTreeMap<u64, Summary>,
     failed_out_of_turn: usize,
     /// The first failure of each finding and site to arrive, even out of turn.
-    pub(super) first_failures: Vec<(Failure, Option<Offender>)>,
+    pub(super) first_failures: Vec<(Failure, Option<FailureSite>)>,
     /// The number of runs that count after the last failure at a new site, if limited.
     pub(super) runs_after_failure: Option<u64>,
     /// Whether the system has rules of its own, which a client's failure must not keep from being checked.
@@ -181,7 +182,7 @@ pub(super) struct Collector {
     pub(super) is_exhausted: bool,
     /// The number of runs that count, once that limit applies.
     runs_max: Option<u64>,
-    failing_sites: BTreeSet<Option<Offender>>,
+    failing_sites: BTreeSet<Option<FailureSite>>,
     // Only an `Outcome` uses these two, so a checkpoint omits them.
     digests: Sha256,
     divergences: Vec<Divergence>,
@@ -233,7 +234,7 @@ impl Collector {
     pub(super) fn add(&mut self, run: u64, summary: Summary) {
         if let Some(finding) = &summary.finding
             && self.first_failures.iter().all(|(first, site)| {
-                (first.finding.class(), site) != (finding.class(), &summary.activity.offender)
+                (first.finding.class(), site) != (finding.class(), &summary.activity.failure_site)
             })
         {
             let failure = Failure {
@@ -243,7 +244,7 @@ impl Collector {
                 finding: finding.clone(),
                 digest: summary.digest,
             };
-            self.first_failures.push((failure, summary.activity.offender.clone()));
+            self.first_failures.push((failure, summary.activity.failure_site.clone()));
         }
         self.failed_out_of_turn += usize::from(summary.is_failure());
         self.out_of_turn.insert(run, summary);
@@ -253,7 +254,7 @@ impl Collector {
             self.failed_out_of_turn -= usize::from(summary.is_failure());
             if summary.is_failure() && !(self.has_rules && summary.is_client_failure()) {
                 // A further bug under a rule suggests that there are more.
-                let site = summary.activity.offender.clone();
+                let site = summary.activity.failure_site.clone();
                 if self.failing_sites.insert(site) {
                     self.runs_max = self.runs_after_failure.map(|more| run + 1 + more);
                 }
@@ -298,7 +299,7 @@ impl Collector {
         activity.core_faults = core_fault.is_some().into();
         activity.core_results.extend(core_fault.map(|index| (index, finding.is_some())));
         activity.follow_ups = feedback.is_follow_up.into();
-        activity.offenders.extend(activity.offender.take().map(|site| (run, site)));
+        activity.failure_sites.extend(activity.failure_site.take().map(|site| (run, site)));
         counts.situations.add_activity(activity);
         counts.situations.remarks.add(summary.remarks);
         self.digests.update(digest);

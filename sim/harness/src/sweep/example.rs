@@ -53,8 +53,8 @@ impl Outcome {
         let mut failures: Vec<_> = self.failures.iter().collect();
         failures.sort_by_key(|failure| self.sweep.system.is_reported_last(failure.finding.class()));
         for failure in failures {
-            let (finding, site) = (failure.finding.class(), self.tally.offender(failure.run));
-            let is_at_site = |example: &&mut Example| self.tally.offender(example.run) == site;
+            let (finding, site) = (failure.finding.class(), self.tally.failure_site(failure.run));
+            let is_at_site = |example: &&mut Example| self.tally.failure_site(example.run) == site;
             let class = Class::new(finding, &failure.plan);
             let known = examples.iter_mut().filter(is_at_site).find(|one| class.covers(&one.class));
             if let Some(known) = known {
@@ -153,10 +153,10 @@ impl Sweep {
             if self.is_stopped() {
                 return None;
             }
-            let (run, Activity { offender, .. }) =
+            let (run, Activity { failure_site, .. }) =
                 first_run.take().or_else(|| sweep.run_watched(plan, steps_max).ok())?;
             // The first run is the failing one. A failure elsewhere is another bug.
-            run.finding.filter(|_| *first_site.get_or_init(|| offender.clone()) == offender)
+            run.finding.filter(|_| *first_site.get_or_init(|| failure_site.clone()) == failure_site)
         };
         let hosts = self.guide.targets().hosts;
         shrink((&self.system, &hosts), plan, finding, effort, &run, progress)

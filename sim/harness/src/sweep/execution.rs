@@ -12,7 +12,7 @@ use super::results::{Definition, Ending, Results};
 use super::{Failure, Outcome, Progress, Sweep, round, save};
 use crate::plan::SavedPlan;
 use crate::run::watchdog::HungPlan;
-use crate::run::{Finding, Offender};
+use crate::run::{FailureSite, Finding};
 use crate::search::{Learned, Origin, Search, Shard};
 use crate::system::AnySystem;
 
@@ -85,7 +85,7 @@ impl Status<'_> {
     }
 
     /// The first failure of each finding and site, in the order in which they were found.
-    pub(super) fn first_failures(&self) -> &[(Failure, Option<Offender>)] {
+    pub(super) fn first_failures(&self) -> &[(Failure, Option<FailureSite>)] {
         &self.collector.first_failures
     }
 

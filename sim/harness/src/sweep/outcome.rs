@@ -102,7 +102,7 @@ impl Outcome {
     /// The label of the request behind a failure, such as `POST /refund`. It exists if the system has
     /// programs, and events are the evidence.
     pub fn site_of(&self, failure: &Failure) -> Option<&str> {
-        self.tally.offender(failure.run).map(|site| site.label.as_str())
+        self.tally.failure_site(failure.run).map(|site| site.label.as_str())
     }
 }
 

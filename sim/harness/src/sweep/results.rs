@@ -16,7 +16,7 @@ use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
 use crate::interface::Interface;
 use crate::rule::KnownFailure;
-use crate::run::{Finding, Offender, Reach};
+use crate::run::{FailureSite, Finding, Reach};
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
 use crate::system::Scope;
 
@@ -283,20 +283,22 @@ impl Results {
     }
 
     /// The site of the failure of the run with this index.
-    pub(crate) fn offender(&self, run: u64) -> Option<&Offender> {
-        self.counts.situations.offender(run)
+    pub(crate) fn failure_site(&self, run: u64) -> Option<&FailureSite> {
+        self.counts.situations.failure_site(run)
     }
 
     /// The first failure of each finding and site.
     pub(crate) fn bugs(&self) -> impl Iterator<Item = &FailureRecord> {
         let mut seen = BTreeSet::new();
-        self.failures.iter().filter(move |one| seen.insert((&one.finding, self.offender(one.run))))
+        self.failures
+            .iter()
+            .filter(move |one| seen.insert((&one.finding, self.failure_site(one.run))))
     }
 
     /// The number of failures with this finding, and with the site of the given run.
     pub(crate) fn failures_like(&self, finding: &str, run: u64) -> usize {
         let same = self.failures.iter().filter(|failure| failure.finding == finding);
-        same.filter(|failure| self.offender(failure.run) == self.offender(run)).count()
+        same.filter(|failure| self.failure_site(failure.run) == self.failure_site(run)).count()
     }
 
     /// Each known failure, with the number of runs in which it occurred.
@@ -310,9 +312,9 @@ impl Results {
         /// The most sites that one warning lists.
         const SITES_MAX: usize = 8;
         let sites = self.counts.situations.activity().into_iter().flat_map(|all| &all.known_sites);
-        let warning = |(index, sites): (&usize, &BTreeSet<Offender>)| {
+        let warning = |(index, sites): (&usize, &BTreeSet<FailureSite>)| {
             let known = self.definition.known.get(*index)?;
-            let entry = |site: &Offender| format!("`site = {:?}`", site.entry(sites));
+            let entry = |site: &FailureSite| format!("`site = {:?}`", site.entry(sites));
             let mut entries: Vec<_> = sites.iter().take(SITES_MAX).map(entry).collect();
             if sites.len() > SITES_MAX {
                 entries.push(format!("{} more", sites.len() - SITES_MAX));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::remarks::Remarks;
-use crate::run::{Activity, Offender};
+use crate::run::{Activity, FailureSite};
 use crate::search::Origin;
 use crate::situation::Situation;
 
@@ -72,8 +72,8 @@ impl Tally {
     }
 
     /// The site of the failure of the run with this index.
-    pub(crate) fn offender(&self, run: u64) -> Option<&Offender> {
-        self.activity()?.offenders.get(&run)
+    pub(crate) fn failure_site(&self, run: u64) -> Option<&FailureSite> {
+        self.activity()?.failure_sites.get(&run)
     }
 
     /// The number of independent samples among `random_runs`: those with one boot seed count once.

@@ -11,7 +11,7 @@ use holdover_events::text::one_line;
 use super::records::ClassRecord;
 use super::{Example, Outcome, Status, save};
 use crate::plan::PlanError;
-use crate::run::Offender;
+use crate::run::FailureSite;
 use crate::system::AnySystem;
 
 /// The most lines of an explanation that are printed before the report.
@@ -25,7 +25,7 @@ pub struct UnshrunkPlans {
     /// The files from before the sweep, which are never removed.
     earlier_files: BTreeSet<PathBuf>,
     saved_count: usize,
-    remaining: Vec<(ClassRecord, Option<Offender>)>,
+    remaining: Vec<(ClassRecord, Option<FailureSite>)>,
 }
 
 impl UnshrunkPlans {
@@ -52,7 +52,7 @@ impl UnshrunkPlans {
                 "found {} in {}{}; {place}",
                 failure.finding.class(),
                 failure.origin,
-                Offender::suffix(site.as_ref())
+                FailureSite::suffix(site.as_ref())
             )));
             if status.has_programs() {
                 let explanation = failure.finding.explanation();
@@ -74,8 +74,8 @@ impl UnshrunkPlans {
     ///
     /// Fails if the plan cannot be written. The unshrunk one then remains.
     pub fn replace(&mut self, example: &Example, outcome: &Outcome) -> Result<PathBuf, PlanError> {
-        let (saved, site) = (&example.shown.saved, outcome.tally.offender(example.run));
-        let is_same = |(one, own): &(ClassRecord, Option<Offender>)| {
+        let (saved, site) = (&example.shown.saved, outcome.tally.failure_site(example.run));
+        let is_same = |(one, own): &(ClassRecord, Option<FailureSite>)| {
             one.class.finding == saved.expected.finding && own.as_ref() == site
         };
         let Some(index) = self.remaining.iter().position(is_same) else {

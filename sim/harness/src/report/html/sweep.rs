@@ -10,7 +10,7 @@ use crate::fault::FaultName;
 use crate::report::markup::escaped;
 use crate::report::summary::known;
 use crate::report::{clients, core_faults};
-use crate::run::Offender;
+use crate::run::FailureSite;
 use crate::search::Origin;
 use crate::sweep::{ClassRecord, Example, Outcome, Results, Tried};
 use crate::trace::Trace;
@@ -177,7 +177,7 @@ fn found(page: &mut String, results: &Results) {
             "<details{open}>\n<summary><strong>{}</strong>{} <span class=\"quiet\">{count} of {}; first \
              after {}, in {}</span></summary>",
             escaped(&class.finding),
-            escaped(&(Offender::suffix(results.offender(*run)) + &cause)),
+            escaped(&(FailureSite::suffix(results.failure_site(*run)) + &cause)),
             counted(results.failures.len(), "failure"),
             counted(run + 1, "run"),
             escaped(&origin.to_string()),

@@ -126,7 +126,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
     let mut sweep = sweep(results, findings, replayed, &unheard);
     let failures = sweep.failures.drain(..).map(|failure| LocatedFailure {
         first_failing_run: results.probes + failure.run + 1,
-        site: results.offender(failure.run).map(|site| &*site.label),
+        site: results.failure_site(failure.run).map(|site| &*site.label),
         failure,
     });
     let failures = failures.collect();

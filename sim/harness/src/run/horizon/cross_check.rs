@@ -14,7 +14,7 @@ use super::violation::{Source, Violation};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::run::references::References;
-use crate::run::{Course, Purpose, watchdog};
+use crate::run::{Execution, Purpose, watchdog};
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::system::horizon::{Action, Control, Rerun, Symptom};
@@ -56,10 +56,10 @@ fn continue_run<T: Send>(
                 lazy.attach(world);
                 pulse.follow(Some(world.pulse()));
             };
-            let mut course = Course::new(system, plan, prepare).ok()?;
+            let mut execution = Execution::new(system, plan, prepare).ok()?;
             // The caller checks the state again, and an event's violation stops the world again.
-            let _ = course.take(system, plan, Purpose::Compare);
-            Some(then(Skipper::new(&mut course, system, plan)))
+            let _ = execution.execute(system, plan, Purpose::Compare);
+            Some(then(Skipper::new(&mut execution, system, plan)))
         })
     })
 }
@@ -75,7 +75,7 @@ fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -
     })
 }
 
-impl Course {
+impl Execution {
     /// A fault-free run that lasts at least as long as this one.
     pub(in crate::run) fn lasting_history(
         &self,
@@ -94,7 +94,7 @@ impl Course {
 
 impl Skipper<'_> {
     pub(super) fn control(&self, checks_state: bool) -> Arc<Control> {
-        control(self.system, self.plan, &self.course.world.pulse(), checks_state)
+        control(self.system, self.plan, &self.execution.world.pulse(), checks_state)
     }
 
     fn into_control(mut self, checks_state: bool) -> Control {
@@ -117,10 +117,10 @@ impl Skipper<'_> {
             }
         }
         control.work = &control.work - &self.routine.borrow().actions_since(idle_from);
-        if self.course.stand_ins.is_some()
-            || self.course.databases.as_ref().is_some_and(|all| all.exist())
+        if self.execution.stand_ins.is_some()
+            || self.execution.databases.as_ref().is_some_and(|all| all.exist())
         {
-            let history = self.course.history();
+            let history = self.execution.history();
             control.recurrences = Recurrences::of(&history, self.workload_records);
             control.history = (!checks_state).then(|| Arc::new(history));
         }
@@ -159,7 +159,7 @@ impl Skipper<'_> {
     /// its first skip.
     pub(super) fn rerun(&self, sighting: &Sighting, digest: [u8; 32]) -> Rerun {
         let Sighting { symptom, source, since, work: suspects, .. } = sighting;
-        let world = &self.course.world;
+        let world = &self.execution.world;
         let until = self.now();
         let Plan { seed, link, order, work, .. } = self.plan;
         let control = self.control(sighting.has_checked_state);
@@ -185,7 +185,7 @@ impl Skipper<'_> {
             let result = continue_run((self.system, self.plan), pulse, |skipper| {
                 skipper.routine.borrow_mut().suspects.clone_from(suspects);
                 // The caller may have changed its world in a way that the plan does not record.
-                (skipper.course.world.digest() == digest).then(|| Pacer::run(skipper, &search))
+                (skipper.execution.world.digest() == digest).then(|| Pacer::run(skipper, &search))
             });
             result.flatten().unwrap_or(Rerun::Inconclusive)
         })
@@ -212,7 +212,7 @@ impl Skipper<'_> {
         };
         let workload = system.calibration_key(plan.work.clone());
         let key = format!("{rule} {site:?} {source:?} {:?} {until:?} {workload}", expiry(symptom));
-        *system.horizon().reruns.get(key, &self.course.world.pulse(), |pulse| {
+        *system.horizon().reruns.get(key, &self.execution.world.pulse(), |pulse| {
             continue_run((system, plan), pulse, |skipper| Pacer::run(skipper, &search))
                 .unwrap_or(Rerun::Inconclusive)
         })

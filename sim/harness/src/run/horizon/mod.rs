@@ -19,7 +19,7 @@ pub(crate) use reach::Reach;
 pub(super) use routine::Routine;
 
 use super::stoppage::{Deadline, Progress};
-use super::{Course, EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with, watchdog};
+use super::{EVERYTHING_SETTLES, Execution, Finding, Run, is_inspector, run_with, watchdog};
 use crate::fault::Fault;
 use crate::plan::Plan;
 use crate::rule::Broken;
@@ -46,7 +46,7 @@ enum Overdue {
     Work,
 }
 
-impl Course {
+impl Execution {
     /// Continues a finished run, and replaces `run` if that changes its verdict.
     pub(super) fn look_ahead(&mut self, system: &AnySystem, plan: &Plan, run: &mut Run) -> Reach {
         let mode = system.horizon().look_ahead;
@@ -159,7 +159,7 @@ impl Scout<'_> {
                 Ok(Some(violation)) => return self.report_violation(violation),
                 Err(Stop::Failed(finding)) => return self.report_failure(finding),
                 Err(Stop::Halted(halt)) => {
-                    *self.run = self.skipper.course.result(Some(halt));
+                    *self.run = self.skipper.execution.result(Some(halt));
                     return;
                 }
                 Err(Stop::Broken(_) | Stop::Exhausted) => return,
@@ -185,7 +185,7 @@ impl Scout<'_> {
     fn step(&mut self, to: Duration, is_last: bool) -> Result<Option<Violation>, Stop> {
         let from = self.skipper.now();
         let has_news = self.skipper.advance(to)?;
-        let is_final = is_last && self.overdue.is_none() && self.skipper.course.has_open_work();
+        let is_final = is_last && self.overdue.is_none() && self.skipper.execution.has_open_work();
         if is_final && self.check_work(true) {
             return Ok(None);
         }
@@ -209,19 +209,20 @@ impl Scout<'_> {
     /// Whether work has stopped. If it `is_new`, that becomes the run's result: a write that looked like the record
     /// of a failure may only have postponed it.
     fn check_work(&mut self, is_new: bool) -> bool {
-        let Skipper { course, system, plan, .. } = &mut self.skipper;
+        let Skipper { execution, system, plan, .. } = &mut self.skipper;
         let progress = if is_new {
-            course.effect_progress(system, plan, Deadline::Passed)
+            execution.effect_progress(system, plan, Deadline::Passed)
         } else {
-            course.late_progress(system, plan)
+            execution.late_progress(system, plan)
         };
         let Progress::Stopped(stopped) = progress else {
             return false;
         };
         if is_new {
-            let broken =
-                course.fail_with(*stopped).after_skip(&reach::remark(course.world.now(), false));
-            *self.run = course.result(Some(Finding::Broken(broken)));
+            let broken = execution
+                .fail_with(*stopped)
+                .after_skip(&reach::remark(execution.world.now(), false));
+            *self.run = execution.result(Some(Finding::Broken(broken)));
         }
         true
     }
@@ -241,14 +242,14 @@ impl Scout<'_> {
     }
 
     fn may_have_recovered(&self, overdue: Overdue, since: Duration) -> bool {
-        let Skipper { course, routine, series, .. } = &self.skipper;
+        let Skipper { execution, routine, series, .. } = &self.skipper;
         // A command also passes once the evidence of a bug has expired, so it needs a retry of some work.
         let has_retried = || {
             let actions = routine.borrow().actions_since(since);
             *series > 0 && !actions.is_disjoint(&self.skipper.control(false).work)
         };
-        course.world.busy_clients().is_empty()
-            && course.runner.rules.borrow().are_settled()
+        execution.world.busy_clients().is_empty()
+            && execution.runner.rules.borrow().are_settled()
             && (overdue == Overdue::Goal || has_retried())
     }
 
@@ -263,7 +264,7 @@ impl Scout<'_> {
         self.overdue = violation.is_some().then_some(Overdue::State);
         match violation {
             Some(violation) => self.report_violation(violation),
-            None => *self.run = self.skipper.course.result(None),
+            None => *self.run = self.skipper.execution.result(None),
         }
         Ok(())
     }
@@ -331,7 +332,7 @@ impl Scout<'_> {
 
     fn report_violation(&mut self, Violation { broken, source, symptom, rows }: Violation) {
         if let Some(rows) = rows {
-            self.skipper.course.fail_with(*rows);
+            self.skipper.execution.fail_with(*rows);
         }
         self.report(Finding::Broken(broken), &self.sighting(symptom, source));
     }
@@ -360,6 +361,6 @@ impl Scout<'_> {
             Finding::Broken(broken) => Finding::Broken(broken.after_skip(&remark)),
             other => other,
         };
-        *self.run = self.skipper.course.result(Some(finding));
+        *self.run = self.skipper.execution.result(Some(finding));
     }
 }

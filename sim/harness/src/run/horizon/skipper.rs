@@ -11,7 +11,7 @@ use super::routine::Routine;
 use super::violation::Violation;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
-use crate::run::{Course, Finding};
+use crate::run::{Execution, Finding};
 use crate::system::AnySystem;
 use crate::system::horizon::Action;
 use crate::world::{CLIENT_SUCCEEDS, RunEnd, World, nanoseconds};
@@ -74,7 +74,7 @@ pub(super) enum Inspections {
 }
 
 pub(super) struct Skipper<'a> {
-    pub(super) course: &'a mut Course,
+    pub(super) execution: &'a mut Execution,
     pub(super) system: &'a AnySystem,
     pub(super) plan: &'a Plan,
     pub(super) routine: Rc<RefCell<Routine>>,
@@ -93,13 +93,13 @@ pub(super) struct Skipper<'a> {
 
 impl<'a> Skipper<'a> {
     /// Continues a run after its final checks.
-    pub(super) fn new(course: &'a mut Course, system: &'a AnySystem, plan: &'a Plan) -> Self {
-        let routine = Rc::clone(&course.routine);
-        let steps_max = course.world.steps() + STEPS_MAX;
-        let judged_records = course.world.records().len();
-        course.looks_ahead_from_ns = nanoseconds(course.world.now());
+    pub(super) fn new(execution: &'a mut Execution, system: &'a AnySystem, plan: &'a Plan) -> Self {
+        let routine = Rc::clone(&execution.routine);
+        let steps_max = execution.world.steps() + STEPS_MAX;
+        let judged_records = execution.world.records().len();
+        execution.looks_ahead_from_ns = nanoseconds(execution.world.now());
         let skipper = Self {
-            course,
+            execution,
             system,
             plan,
             routine,
@@ -111,23 +111,23 @@ impl<'a> Skipper<'a> {
             judged_records,
         };
         // Rules that have ended must receive no more events.
-        skipper.course.runner.rules.replace(skipper.replayed_rules());
-        skipper.course.runner.muted.replace(Some(BTreeSet::new()));
+        skipper.execution.runner.rules.replace(skipper.replayed_rules());
+        skipper.execution.runner.muted.replace(Some(BTreeSet::new()));
         skipper
     }
 
     pub(super) fn now(&self) -> Duration {
-        self.course.world.now()
+        self.execution.world.now()
     }
 
     pub(super) fn rules(&self) -> Rules {
         let rules = self.system.rules(&self.plan.work).unwrap_or_default();
-        self.course.triage.apply(rules, self.system, &self.plan.work)
+        self.execution.triage.apply(rules, self.system, &self.plan.work)
     }
 
     fn replayed_rules(&self) -> Rules {
         let mut rules = self.rules();
-        for record in self.course.world.records().iter() {
+        for record in self.execution.world.records().iter() {
             // Earlier violations have been dealt with.
             rules.all_see(record);
         }
@@ -146,8 +146,8 @@ impl<'a> Skipper<'a> {
 
     /// Lets the world continue after a rule's violations. Returns whether they have stopped it until now.
     fn mute(&self, rule: &str) -> bool {
-        self.course.runner.broken.borrow_mut().take_if(|broken| broken.rule == rule);
-        self.course.runner.muted.borrow_mut().get_or_insert_default().insert(rule.into())
+        self.execution.runner.broken.borrow_mut().take_if(|broken| broken.rule == rule);
+        self.execution.runner.muted.borrow_mut().get_or_insert_default().insert(rule.into())
     }
 
     /// Adds the violations by events since the last call to the result of a step.
@@ -164,9 +164,9 @@ impl<'a> Skipper<'a> {
             other => (Some(other?), None),
         };
         let mut all = Vec::from_iter(first);
-        let muted = self.course.runner.muted.borrow().clone().unwrap_or_default();
+        let muted = self.execution.runner.muted.borrow().clone().unwrap_or_default();
         let watched = &muted - &self.dropped;
-        let records = self.course.world.records();
+        let records = self.execution.world.records();
         if !watched.is_empty() && records.len() > self.judged_records {
             let mut rules = self.rules();
             for (index, record) in records.iter().enumerate() {
@@ -178,17 +178,17 @@ impl<'a> Skipper<'a> {
             all.dedup();
         }
         self.judged_records = records.len();
-        let hosts = self.course.world.hosts();
+        let hosts = self.execution.world.hosts();
         Ok((value, all.into_iter().map(|broken| Violation::of_event(broken, &hosts)).collect()))
     }
 
     pub(super) fn run(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Stop> {
-        if self.course.world.steps() > self.steps_max
+        if self.execution.world.steps() > self.steps_max
             || self.routine.borrow().restarts > RESTARTS_MAX
         {
             return Err(Stop::Exhausted);
         }
-        Ok(self.course.part(run)?)
+        Ok(self.execution.advance(run)?)
     }
 
     /// Skips to a time, and follows any work that starts there. Returns whether there was some.
@@ -217,7 +217,7 @@ impl<'a> Skipper<'a> {
 
     fn come_to_rest(&mut self) -> Result<(), Stop> {
         let deadline = self.now() + REACTION_MAX;
-        while !self.course.world.is_at_rest() && self.now() < deadline {
+        while !self.execution.world.is_at_rest() && self.now() < deadline {
             self.run(|world| world.wait_for(RESPONSE))?;
         }
         Ok(())
@@ -226,25 +226,26 @@ impl<'a> Skipper<'a> {
     /// Repeats the final checks of the rules that are not dropped, and returns the violations.
     pub(super) fn check_state(&mut self, inspections: Inspections) -> Result<Vec<Violation>, Stop> {
         let mut violations = self.check_writes();
-        let doubled = self.course.repeated_rows(self.system, self.plan).unwrap_or_default();
+        let doubled = self.execution.repeated_rows(self.system, self.plan).unwrap_or_default();
         violations.extend(doubled.into_iter().map(Violation::of_rows));
         let mut rules = self.replayed_rules();
         let programs = rules.final_programs();
         let commands = rules.result_commands();
         violations
             .extend(self.check_ends(rules, inspections)?.into_iter().map(Violation::of_state));
-        let within = self.course.settles_within;
+        let within = self.execution.settles_within;
         for (rule, program) in programs {
             if !self.dropped.contains(&rule) {
-                let result = self.course.run_final_programs(vec![(rule.clone(), program)], within);
+                let result =
+                    self.execution.run_final_programs(vec![(rule.clone(), program)], within);
                 violations.extend(violation_of(&rule, result)?.map(Violation::of_state));
             }
         }
         let run = (self.system, self.plan);
         for (index, (rule, _)) in commands.iter().enumerate() {
             if !self.dropped.contains(rule) {
-                let result = self.course.compare_result(&commands, index, run, &[]);
-                let hosts = self.course.world.hosts();
+                let result = self.execution.compare_result(&commands, index, run, &[]);
+                let hosts = self.execution.world.hosts();
                 let broken = violation_of(rule, result)?;
                 violations.extend(broken.map(|broken| Violation::of_result(broken, &hosts)));
             }
@@ -254,12 +255,12 @@ impl<'a> Skipper<'a> {
     }
 
     fn check_writes(&mut self) -> Vec<Violation> {
-        let all = self.course.stand_in_violations(self.system, self.plan);
+        let all = self.execution.stand_in_violations(self.system, self.plan);
         if all.is_empty() {
             return Vec::new();
         }
-        let history = self.course.history();
-        let Course { world, triage, .. } = &*self.course;
+        let history = self.execution.history();
+        let Execution { world, triage, .. } = &*self.execution;
         let records = world.records();
         let hosts = world.hosts();
         let is_control = world.faults_fired().is_empty();
@@ -314,8 +315,8 @@ impl<'a> Skipper<'a> {
         let pending = Cell::new(Some(inspection));
         let complaint = Rc::new(Cell::new(None));
         let outcome = Rc::clone(&complaint);
-        let host = self.course.next_rule_host();
-        self.course.world.client(&host, move || {
+        let host = self.execution.next_rule_host();
+        self.execution.world.client(&host, move || {
             let inspection = pending.take();
             let outcome = Rc::clone(&outcome);
             async move {
@@ -324,10 +325,10 @@ impl<'a> Skipper<'a> {
                 }
             }
         });
-        let first_step = self.course.world.steps();
-        let result = self.course.finish_command(&rule, self.course.settles_within);
+        let first_step = self.execution.world.steps();
+        let result = self.execution.finish_command(&rule, self.execution.settles_within);
         // Its waits take a step for each tick, and must not shorten the horizon.
-        self.steps_max += self.course.world.steps() - first_step;
+        self.steps_max += self.execution.world.steps() - first_step;
         if let Some(broken) = violation_of(&rule, result)? {
             return Ok(Some(broken));
         }
@@ -338,7 +339,7 @@ impl<'a> Skipper<'a> {
             Some(explanation) => {
                 Some(Broken { rule, host: None, explanation, subject: Box::default() })
             }
-            None => rules.review(&self.course.world).err(),
+            None => rules.review(&self.execution.world).err(),
         })
     }
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use holdover_events::text::one_line;
 use holdover_history::race::{Contender, Disorder};
 
-use super::recipe::Recipe;
+use super::reference_plan::ReferencePlan;
 use super::references::{self, References};
 use super::timetable::Timetable;
 use crate::database::Database;
@@ -111,8 +111,12 @@ impl Race {
         world.plan(PlannedFault { trigger, fault: fault.clone() })
     }
 
-    fn reference(&self, timetable: Timetable) -> Recipe {
-        Recipe { timetable: Some(timetable), has_anchors: false, ..self.scene.recipe.clone() }
+    fn reference(&self, timetable: Timetable) -> ReferencePlan {
+        ReferencePlan {
+            timetable: Some(timetable),
+            has_anchors: false,
+            ..self.scene.recipe.clone()
+        }
     }
 }
 

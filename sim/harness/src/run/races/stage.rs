@@ -9,7 +9,7 @@ use holdover_history::History;
 use holdover_history::race::{self, Contender};
 
 use crate::fault::Trigger;
-use crate::run::recipe::Recipe;
+use crate::run::reference_plan::ReferencePlan;
 use crate::run::references::References;
 use crate::run::timetable::{Start, Timetable};
 use crate::run::webhooks;
@@ -20,14 +20,14 @@ use crate::world::RecordedRequest;
 /// One fault-free run.
 #[derive(Clone)]
 pub(super) struct Scene {
-    pub(super) recipe: Recipe,
+    pub(super) recipe: ReferencePlan,
     pub(super) observation: Arc<Observation>,
     pub(super) history: Arc<History>,
 }
 
 impl Scene {
     fn of(references: &References<'_>, timetable: Option<Timetable>) -> Option<Self> {
-        let recipe = Recipe::without_faults(references.plan, references.wait, timetable);
+        let recipe = ReferencePlan::without_faults(references.plan, references.wait, timetable);
         let observation = references.observe(&recipe);
         Some(Self { history: observation.history.clone()?, recipe, observation })
     }

@@ -13,9 +13,9 @@ use crate::database::race_wording::RaceWording;
 use crate::plan::Plan;
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, with_remedies};
-use crate::run::Course;
+use crate::run::Execution;
+use crate::run::failure_site::FailureSite;
 use crate::run::finding::Finding;
-use crate::run::offender::Offender;
 use crate::run::references::References;
 use crate::run::stoppage::StoppedWork;
 use crate::stand_in::DefaultRule;
@@ -31,8 +31,8 @@ const SHIFT_NS: u64 = 1_300_000_000;
 /// A violation, with the statuses of the run and of its orders.
 type Finds = Option<(RaceViolation, [[Option<u16>; 2]; 3])>;
 
-impl Course {
-    pub(in crate::run) fn take_race(
+impl Execution {
+    pub(in crate::run) fn execute_race(
         &mut self,
         race: &Race,
         system: &AnySystem,
@@ -48,7 +48,7 @@ impl Course {
             .and_then(
                 |()| if race.disorder.is_some() { self.redeliver(system, plan) } else { Ok(()) },
             )
-            .and_then(|()| self.part(|world| world.wait_for(references.wait)));
+            .and_then(|()| self.advance(|world| world.wait_for(references.wait)));
         self.settled_at = Duration::from_nanos(race.arrangement.span_ns()[1]);
         match result {
             // As in the references.
@@ -115,7 +115,7 @@ impl Course {
         let table = violation.table.as_ref().map(|table| (&table.role, &table.name));
         let (role, table_name) = table.or_else(contended)?;
         let database = databases.of_role(role).filter(|database| database.has_rule(RULE))?;
-        let site = Offender::of_table(table_name);
+        let site = FailureSite::of_table(table_name);
         if self.triage.accepts_at(RULE.name(), Some(&site)) {
             return None;
         }

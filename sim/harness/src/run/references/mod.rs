@@ -14,9 +14,9 @@ use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
 use super::finding::Finding;
 use super::history::{self, is_own_call};
 use super::located::Located;
-use super::recipe::{DENIAL_MARGIN_US, Recipe, WAIT};
+use super::reference_plan::{DENIAL_MARGIN_US, ReferencePlan, WAIT};
 use super::timetable::Timetable;
-use super::{Course, Purpose, Run, execute, watchdog};
+use super::{Execution, Purpose, Run, execute, watchdog};
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::system::AnySystem;
@@ -47,7 +47,7 @@ pub(super) struct References<'a> {
 
 /// A reference that has the requests of a run.
 pub(super) struct Matched {
-    pub(super) recipe: Recipe,
+    pub(super) recipe: ReferencePlan,
     pub(super) observation: Arc<Observation>,
     pub(super) history: Arc<History>,
 }
@@ -59,23 +59,27 @@ impl AsRef<History> for Matched {
 }
 
 impl References<'_> {
-    pub(super) fn timed(&self, index: u8) -> Recipe {
-        Recipe::timed(self.system, self.plan, &self.hosts, index, self.wait)
+    pub(super) fn timed(&self, index: u8) -> ReferencePlan {
+        ReferencePlan::timed(self.system, self.plan, &self.hosts, index, self.wait)
     }
 
-    /// See [`Recipe::twin`].
-    pub(super) fn twin(&self, until: Duration) -> Recipe {
-        Recipe::twin(self.system, self.plan, self.wait, until)
+    /// See [`ReferencePlan::twin`].
+    pub(super) fn twin(&self, until: Duration) -> ReferencePlan {
+        ReferencePlan::twin(self.system, self.plan, self.wait, until)
     }
 
-    pub(super) fn observe(&self, recipe: &Recipe) -> Arc<Observation> {
+    pub(super) fn observe(&self, recipe: &ReferencePlan) -> Arc<Observation> {
         observe(self.system, recipe, &self.pulse)
     }
 
     /// Makes several references side by side.
-    pub(super) fn observe_all(&self, recipes: &[Recipe], pulse: &Pulse) -> Vec<Arc<Observation>> {
+    pub(super) fn observe_all(
+        &self,
+        recipes: &[ReferencePlan],
+        pulse: &Pulse,
+    ) -> Vec<Arc<Observation>> {
         let system = self.system;
-        let run = |recipe: &Recipe, pulse: &Pulse| observe(system, recipe, pulse);
+        let run = |recipe: &ReferencePlan, pulse: &Pulse| observe(system, recipe, pulse);
         watchdog::side_by_side(recipes, system.preparation_jobs(), pulse, run)
     }
 
@@ -95,7 +99,7 @@ impl References<'_> {
     /// brought to send those.
     pub(super) fn matched(
         &self,
-        whole: &Recipe,
+        whole: &ReferencePlan,
         run: &History,
         baseline: &Baseline,
         bound: Bound,
@@ -131,7 +135,7 @@ impl References<'_> {
     /// Empty if there is none.
     pub(super) fn both(
         &self,
-        whole: &Recipe,
+        whole: &ReferencePlan,
         run: &History,
         baseline: &Baseline,
         differs: &dyn Fn(&History) -> bool,
@@ -144,13 +148,17 @@ impl References<'_> {
     }
 }
 
-pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc<Observation> {
+pub(super) fn observe(
+    system: &AnySystem,
+    recipe: &ReferencePlan,
+    pulse: &Pulse,
+) -> Arc<Observation> {
     let key = format!("{} {recipe:?}", system.calibration_key(recipe.plan.work.clone()));
     system.references.observations.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);
         let system =
             if recipe.shares_boots { system.clone() } else { system.with_unshared_boots() };
-        let make_lazily = |recipe: &Recipe| {
+        let make_lazily = |recipe: &ReferencePlan| {
             system.with_lazy_hosts(&recipe.plan, Laziness::Shared, |lazy| {
                 make(&system, recipe, pulse, |world| lazy.attach(world), |_| ()).0
             })
@@ -161,7 +169,7 @@ pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc
             return observation;
         };
         let timetable = Some(Timetable::ending_before(teardown_ns));
-        let cut = make_lazily(&Recipe { timetable, ..recipe.clone() });
+        let cut = make_lazily(&ReferencePlan { timetable, ..recipe.clone() });
         Observation { outputs: observation.outputs, ..cut }
     })
 }
@@ -169,12 +177,12 @@ pub(super) fn observe(system: &AnySystem, recipe: &Recipe, pulse: &Pulse) -> Arc
 /// The lines of code at which harmless `faults` find the programs of a reference, and the plan index of each fault.
 pub(super) fn locate(
     system: &AnySystem,
-    recipe: &Recipe,
+    recipe: &ReferencePlan,
     faults: &[PlannedFault],
     until_us: u64,
     instrumented: &[String],
 ) -> (Located, Vec<Option<usize>>) {
-    let mut recipe = Recipe { has_outputs: false, ..recipe.clone() };
+    let mut recipe = ReferencePlan { has_outputs: false, ..recipe.clone() };
     recipe.plan.heal_at_us = recipe.plan.heal_at_us.max(until_us + DENIAL_MARGIN_US);
     let mut planned = Vec::new();
     let capture = wire::Capture::default();
@@ -190,7 +198,7 @@ pub(super) fn locate(
 
 fn make<T: Send>(
     system: &AnySystem,
-    recipe: &Recipe,
+    recipe: &ReferencePlan,
     pulse: &Pulse,
     prepare: impl FnOnce(&mut World) + Send,
     epilogue: impl FnOnce(&mut World) -> T + Send,
@@ -254,7 +262,7 @@ pub(super) struct Collected {
     pub(super) outputs: Outputs,
 }
 
-impl Course {
+impl Execution {
     pub(super) fn references<'a>(&self, system: &'a AnySystem, plan: &'a Plan) -> References<'a> {
         system.load_recordings(&self.world.digest());
         let wait = wait_within(self.settles_within);
@@ -264,11 +272,11 @@ impl Course {
     /// Waits for the jobs of a reference, and takes its history.
     pub(super) fn collect(
         &mut self,
-        recipe: &Recipe,
+        recipe: &ReferencePlan,
         collected: &mut Collected,
     ) -> Result<(), Finding> {
         let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
-        let result = self.part(|world| world.wait_for(wait));
+        let result = self.advance(|world| world.wait_for(wait));
         let observation = &mut collected.observation;
         observation.calls = self.triage.labelled_calls();
         observation.calls.retain(is_own_call);

@@ -11,8 +11,8 @@ use holdover_history::rules::rows::{self, Bounds};
 use holdover_history::{Alignment, Baseline, Bound, History};
 
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
-use crate::run::Course;
-use crate::run::recipe::Recipe;
+use crate::run::Execution;
+use crate::run::reference_plan::ReferencePlan;
 use crate::run::references::{Matched, References};
 
 pub(super) struct RowReferences {
@@ -37,9 +37,9 @@ pub(super) enum CopyOutcome {
 impl RowReferences {
     /// `None` if no reference has the run's requests.
     pub(super) fn of(
-        course: &Course,
+        execution: &Execution,
         references: &References<'_>,
-        whole: &Recipe,
+        whole: &ReferencePlan,
         run: &History,
         baseline: &Baseline,
     ) -> Option<Self> {
@@ -55,7 +55,7 @@ impl RowReferences {
             }
             [] => {}
             [second] if second.is_carried_out && !is_uncertain => {
-                let serial = in_sequence(course, references, &found.most, run, second)?;
+                let serial = in_sequence(execution, references, &found.most, run, second)?;
                 found.copy = CopyOutcome::RefusedInSequence;
                 // A server that refuses the copy in sequence must end as if it had come alone.
                 if copies::second_requests(&serial.history).iter().any(|copy| copy.is_carried_out) {
@@ -105,7 +105,7 @@ impl RowReferences {
 
 /// A reference in which a client's request is delivered again once its server has handled it.
 fn in_sequence(
-    course: &Course,
+    execution: &Execution,
     references: &References<'_>,
     plain: &Matched,
     run: &History,
@@ -113,7 +113,7 @@ fn in_sequence(
 ) -> Option<Matched> {
     let original = second.original?;
     let (_, trigger) =
-        course.request_triggers(run).into_iter().find(|(call, _)| *call == original)?;
+        execution.request_triggers(run).into_iter().find(|(call, _)| *call == original)?;
     let request = &run.operations[original];
     let fault = ProxyFault::new(
         &*request.host.name,

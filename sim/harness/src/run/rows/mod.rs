@@ -14,9 +14,9 @@ use holdover_history::rows::{Extent, TableId, teardown_ns};
 use holdover_history::rules::rows::{self, RowBreach};
 use holdover_history::{Baseline, History};
 
-use super::Course;
+use super::Execution;
 use super::finding::Finding;
-use super::recipe::Recipe;
+use super::reference_plan::ReferencePlan;
 use super::references::References;
 use super::stoppage::{Deadline, Progress, StoppedWork};
 use super::timetable::Timetable;
@@ -52,11 +52,11 @@ impl RowCheck {
     }
 }
 
-impl Course {
+impl Execution {
     pub(super) fn read_rows(&mut self) -> Result<Reading, Finding> {
         let Some(databases) = self.databases.clone() else { return Ok(Reading::default()) };
         let reader = databases.start_reading(&mut self.world);
-        self.part(|world| reader.wait(world))?;
+        self.advance(|world| reader.wait(world))?;
         Ok(databases.finish_reading(&reader))
     }
 
@@ -70,7 +70,8 @@ impl Course {
         if let Some(teardown_ns) = teardown_ns(&history) {
             self.rows.is_cut_short = true;
             let timetable = Timetable::ending_before(teardown_ns);
-            let recipe = Recipe::exact(references.plan.clone(), references.wait, Some(timetable));
+            let recipe =
+                ReferencePlan::exact(references.plan.clone(), references.wait, Some(timetable));
             return references.observe(&recipe).history.clone();
         }
         history.set_tables(tables?);
@@ -165,7 +166,7 @@ impl Course {
         }
         let judgement = rows::judge(&history, compared.bounds(), baseline, &suspects)?;
         let verdict = Verdict {
-            course: self,
+            execution: self,
             databases,
             references,
             baseline,
@@ -190,7 +191,7 @@ impl Course {
     fn drop_drifting_tables(&mut self, references: &References<'_>, baseline: &Baseline) {
         let short = references.timed(0);
         let until = self.twin_length(references.plan, self.world.now());
-        let long = Recipe { until, has_outputs: false, ..short.clone() };
+        let long = ReferencePlan { until, has_outputs: false, ..short.clone() };
         let [short, long] = [short, long].map(|recipe| references.observe(&recipe).history.clone());
         let drifting = short
             .zip(long)
@@ -227,7 +228,7 @@ impl Course {
             rows::judge(&history, compared.bounds(), &baseline, &tables)?.violations;
         violations.retain(|violation| matches!(violation.breach, RowBreach::Repeated));
         let verdict = Verdict {
-            course: self,
+            execution: self,
             databases: &databases,
             references: &references,
             baseline: &baseline,

@@ -13,8 +13,8 @@ use super::reading::Databases;
 use crate::database::wording::{Compared, RowWording};
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, with_remedies};
-use crate::run::Course;
-use crate::run::offender::Offender;
+use crate::run::Execution;
+use crate::run::failure_site::FailureSite;
 use crate::run::references::{Matched, References};
 use crate::run::stoppage::{Deadline, Progress, StoppedWork};
 use crate::stand_in::DefaultRule;
@@ -23,7 +23,7 @@ use crate::stand_in::question::Question;
 use crate::stand_in::stop_wording::StopWording;
 
 pub(super) struct Verdict<'a> {
-    pub(super) course: &'a Course,
+    pub(super) execution: &'a Execution,
     pub(super) databases: &'a Databases,
     pub(super) references: &'a References<'a>,
     pub(super) baseline: &'a Baseline,
@@ -78,7 +78,7 @@ impl Verdict<'_> {
     fn doubt(&self, violation: &RowViolation<'_>) -> Option<Doubt> {
         let database = self.databases.of_role(&violation.table.role);
         let may_finish_late =
-            self.course.rows.is_cut_short && rule_of(&violation.breach) != DefaultRule::SameData;
+            self.execution.rows.is_cut_short && rule_of(&violation.breach) != DefaultRule::SameData;
         let doubt = violation.doubt.or(may_finish_late.then_some(Doubt::Rows));
         doubt.filter(|_| !database.is_some_and(|database| database.is_exact))
     }
@@ -105,7 +105,9 @@ impl Verdict<'_> {
         };
         // Housekeeping may also start after the references have ended.
         is_recorded(&[])
-            && is_recorded(&Vec::from_iter(self.course.lasting_history(self.references).as_deref()))
+            && is_recorded(&Vec::from_iter(
+                self.execution.lasting_history(self.references).as_deref(),
+            ))
     }
 
     /// The failure, unless it is known, cancelled or doubtful.
@@ -114,19 +116,20 @@ impl Verdict<'_> {
         violation: &RowViolation<'_>,
         facts: &mut Facts,
     ) -> Option<StoppedWork> {
-        let Self { course, history, references, .. } = *self;
+        let Self { execution, history, references, .. } = *self;
         let RowViolation { table, breach, write, .. } = violation;
         let rule = rule_of(breach);
         let database =
             self.databases.of_role(&table.role).filter(|database| database.has_rule(rule))?;
-        let site = Offender::of_table(&table.name);
-        if course.triage.accepts_at(rule.name(), Some(&site)) {
+        let site = FailureSite::of_table(&table.name);
+        if execution.triage.accepts_at(rule.name(), Some(&site)) {
             return None;
         }
         let reference = self.reference(violation);
         let stoppage = self.stoppage(violation, &[]);
         let stop = stoppage.as_ref().and_then(|stoppage| stoppage.stops.first());
-        if let Some(request) = stop.and_then(|stop| course.overtaker(references, history, stop)) {
+        if let Some(request) = stop.and_then(|stop| execution.overtaker(references, history, stop))
+        {
             facts.insert((
                 database.host.clone(),
                 table.name.clone(),
@@ -140,7 +143,7 @@ impl Verdict<'_> {
             compared: self.compared(violation),
             host: &database.host,
             interface: references.system.interface(),
-            secrets: &course.world.secrets(),
+            secrets: &execution.world.secrets(),
         };
         let evidence = wording.evidence(stop.as_ref().map(StopWording::numbered_steps));
         if let Some(doubt) = self.doubt(violation) {
@@ -149,7 +152,7 @@ impl Verdict<'_> {
                 rule: rule.name().into(),
                 route: None,
                 site: Some(site.entry(&BTreeSet::new())),
-                faults: course.faults_in_words(),
+                faults: execution.faults_in_words(),
                 evidence,
             };
             facts.insert((database.host.clone(), wording.entry(), Fact::Question(question.into())));

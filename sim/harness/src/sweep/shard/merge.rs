@@ -150,7 +150,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
 }
 
 fn keep_smallest(Results { classes, counts, .. }: &mut Results, new: ClassRecord) {
-    let site = |class: &ClassRecord| counts.situations.offender(class.run);
+    let site = |class: &ClassRecord| counts.situations.failure_site(class.run);
     let is_same = |known: &&mut ClassRecord| known.class == new.class && site(known) == site(&new);
     let Some(known) = classes.iter_mut().find(is_same) else {
         return classes.push(new);

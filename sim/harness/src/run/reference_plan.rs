@@ -47,7 +47,7 @@ pub(super) const ALL_TIMINGS: [u8; 9] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
 
 /// Everything that determines a reference.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Recipe {
+pub(crate) struct ReferencePlan {
     /// Its faults only produce the timing, and need not be in the fault model.
     pub(super) plan: Plan,
     /// The faults on the clients' links, each of which denies the servers one attempt of a request, or repeats it.
@@ -68,7 +68,7 @@ pub(crate) struct Recipe {
     pub(super) timetable: Option<Timetable>,
 }
 
-impl Recipe {
+impl ReferencePlan {
     /// A workload's fault-free run with one of [`ALL_TIMINGS`], and seeds of its own.
     pub(super) fn timed(
         system: &AnySystem,

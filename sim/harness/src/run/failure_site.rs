@@ -16,7 +16,7 @@ const MISSING: &str = " (missing)";
 
 /// The site of a failure. Two are equal if they are the same operation, however their reports abbreviate it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Offender {
+pub(crate) struct FailureSite {
     /// The name of the request or, if no decoded one is behind the failure, `event NAME` or `table NAME`.
     pub(crate) label: String,
     /// The role that received the request.
@@ -32,7 +32,7 @@ pub(crate) struct Offender {
     released: Option<Box<Self>>,
 }
 
-impl Offender {
+impl FailureSite {
     /// The site of a request. Its label tells it from the other operations among `calls`.
     pub(crate) fn of_call(call: &Call, calls: &[Call]) -> Self {
         let own = &call.request;
@@ -138,27 +138,27 @@ impl Offender {
     }
 }
 
-impl PartialEq for Offender {
+impl PartialEq for FailureSite {
     fn eq(&self, other: &Self) -> bool {
         self.key() == other.key()
     }
 }
 
-impl Eq for Offender {}
+impl Eq for FailureSite {}
 
-impl PartialOrd for Offender {
+impl PartialOrd for FailureSite {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Offender {
+impl Ord for FailureSite {
     fn cmp(&self, other: &Self) -> Ordering {
         self.key().cmp(&other.key())
     }
 }
 
-impl fmt::Display for Offender {
+impl fmt::Display for FailureSite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "`{}`{}", self.label, self.ending())
     }
@@ -169,14 +169,14 @@ mod tests {
     use super::*;
 
     /// The sites of these requests, each to the host before it.
-    fn sites(requests: &[(&str, &str)]) -> Vec<Offender> {
+    fn sites(requests: &[(&str, &str)]) -> Vec<FailureSite> {
         let texts: Vec<_> =
             requests.iter().map(|(_, start)| format!("{start} HTTP/1.1\r\n\r\n")).collect();
         let parts = (0..).zip(requests).zip(&texts);
         let parts =
             parts.map(|((number, (host, _)), text)| (number, "app", *host, true, text.as_bytes()));
         let calls = Capture::of_parts(parts).operations_of("app");
-        calls.iter().map(|call| Offender::of_call(call, &calls)).collect()
+        calls.iter().map(|call| FailureSite::of_call(call, &calls)).collect()
     }
 
     #[test]
@@ -218,7 +218,7 @@ mod tests {
     #[test]
     fn missing_work_keeps_its_released_site_but_has_an_entry_without_it() {
         let sites = sites(&[("mail", "POST /mail"), ("ship", "POST /shipments")]);
-        let after_mail = Offender {
+        let after_mail = FailureSite {
             released: Some(Box::new(sites[0].clone().without_details())),
             ..sites[0].clone()
         };
