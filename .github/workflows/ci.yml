@@ -23,5 +23,5 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       - run: .ci/run
-      - run: .ci/release
-      - run: .ci/slurm
+      - run: .ci/package/release
+      - run: .ci/suites/slurm

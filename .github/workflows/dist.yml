@@ -22,7 +22,7 @@ jobs:
       - run: rustup default 1.95
       - run: .ci/dist ${{ matrix.architecture }}
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/wheel target/dist/*.whl
+      - run: .ci/package/wheel target/dist/*.whl
       - uses: actions/upload-artifact@v6
         with:
           name: holdover-${{ matrix.architecture }}

@@ -6,13 +6,26 @@ permissions:
   contents: read
 
 jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        shell: bash
+        # ci.yml runs `release` and `slurm` for every change.
+        run: |
+          suites=$(.ci/nightly --list | jq --raw-input --null-input --compact-output '[inputs] - ["release", "slurm"]')
+          echo "suites=$suites" >>"$GITHUB_OUTPUT"
+
   suite:
+    needs: list
     runs-on: ubuntu-24.04
     strategy:
       fail-fast: false
       matrix:
-        # ci.yml runs `release` and `slurm` for every change.
-        suite: [bare, wheel, arm64, macos, field, long, user, examples, edits, sweeps, known-bugs, servers, images, mcp-servers, sdks, providers, applications, fuzz, turmoil, licenses, advisories]
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
     container:
       image: rust:1.95-bookworm
       options: --privileged

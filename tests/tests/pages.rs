@@ -180,10 +180,12 @@ fn every_page_that_a_file_names_exists() {
     for suffix in [".md", ".py", ".rs", ".toml", ".yaml", ".yml"] {
         files.extend(files_ending_in(suffix, ""));
     }
-    for entry in fs::read_dir(root().join(".ci")).expect("the directory exists") {
-        let script = entry.expect("the directory is readable").path();
-        if let Ok(text) = fs::read_to_string(&script) {
-            files.push((script.display().to_string(), text));
+    for directory in [".ci", ".ci/check", ".ci/lib", ".ci/package", ".ci/suites"] {
+        for entry in fs::read_dir(root().join(directory)).expect("the directory exists") {
+            let script = entry.expect("the directory is readable").path();
+            if let Ok(text) = fs::read_to_string(&script) {
+                files.push((script.display().to_string(), text));
+            }
         }
     }
     let mut count = 0;

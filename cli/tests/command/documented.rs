@@ -94,7 +94,7 @@ fn listings<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
     blocks.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
 }
 
-/// `.ci/tutorial.py` runs the tutorial's commands, and checks their output.
+/// `.ci/suites/tutorial.py` runs the tutorial's commands, and checks their output.
 #[test]
 fn the_readme_and_the_tutorial_quote_the_shop() {
     let (readme, tutorial) = (read("README.md"), read("docs/start/tutorial.md"));

@@ -1,4 +1,4 @@
-// A durable counter and its client, for `.ci/images`.
+// A durable counter and its client, for `.ci/suites/images`.
 #include <fcntl.h>
 #include <netdb.h>
 #include <signal.h>

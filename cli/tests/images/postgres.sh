@@ -1,5 +1,5 @@
 #!/bin/sh
-# The entrypoint of the PostgreSQL image that `.ci/images` builds.
+# The entrypoint of the PostgreSQL image that `.ci/suites/images` builds.
 set -e
 if [ "$(id -u)" = 0 ]; then
   chown postgres:postgres "$PGDATA" /run/postgresql

@@ -2,7 +2,7 @@
 """Follows docs/start/tutorial.md in a copy of its application, and compares each command's output with the page.
 
 It then adds the first example of docs/application/rules.md, which is written for the same application.
-`holdover` and the application's requirements must be on PATH, as they are in `.ci/examples shop`.
+`holdover` and the application's requirements must be on PATH, as they are in `.ci/check/examples shop`.
 """
 
 import os
@@ -13,7 +13,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 # A command exits with 1 if the page shows one of these in its output.
 FAILURE = re.compile(r"took effect|same verdict")

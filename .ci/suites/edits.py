@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 HOLDOVER = os.environ.get("HOLDOVER", str(ROOT / "target/debug/holdover"))
 SAVER = os.environ.get("HOLDOVER_SAVER", HOLDOVER)
 
