@@ -370,6 +370,7 @@ const LAYERS: &[&str] = &[
     "plan",
     "row",
     "system",
+    "check",
     "run",
     "trace",
     "search",

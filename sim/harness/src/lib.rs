@@ -6,6 +6,7 @@
 
 pub mod accept;
 mod assert;
+mod check;
 mod count;
 pub mod database;
 pub mod plan;

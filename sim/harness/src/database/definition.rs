@@ -8,7 +8,8 @@ use crate::wire::site_role;
 /// In place of a name, it stands for every table.
 const EVERY_TABLE: &str = "*";
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// A kind of store.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Engine {
     Postgres,
     MySql,
@@ -132,6 +133,19 @@ impl Database {
     pub(crate) fn is_on(&self, host: &str) -> bool {
         host == self.host
             || site_role(host) == self.host && host[self.host.len()..].starts_with('-')
+    }
+
+    /// Whether its settings apply to this kind of store on this host.
+    pub(crate) fn covers(&self, engine: Engine, host: &str) -> bool {
+        self.engine == engine && self.is_on(host)
+    }
+
+    /// Whether it is reached over the network, rather than kept in its host's files.
+    pub(crate) fn is_server(&self) -> bool {
+        match self.engine {
+            Engine::Postgres | Engine::MySql => true,
+            Engine::Sqlite => false,
+        }
     }
 
     pub(crate) fn has_role(&self, role: &str) -> bool {

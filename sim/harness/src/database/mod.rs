@@ -17,12 +17,8 @@
 mod contrast;
 mod credential;
 mod definition;
-mod mysql;
-mod postgres;
-mod query;
 pub(crate) mod race_wording;
 mod row_table;
-pub(crate) mod server;
 pub(crate) mod wording;
 
 pub use definition::Database;

@@ -56,6 +56,7 @@ pub(crate) use activity::Activity;
 pub use finding::Finding;
 use serde_json::Value;
 
+use crate::check::store::Databases;
 use crate::fault::catalogue::GRACE_US;
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
@@ -76,7 +77,6 @@ use races::Race;
 use reference_plan::ReferencePlan;
 use references::Collected;
 use rows::RowCheck;
-use rows::reading::Databases;
 use stand_ins::StandIns;
 use stoppage::StoppedWork;
 pub(crate) use stoppage::WorkStep;

@@ -4,7 +4,6 @@
 //! does not change it.
 
 mod bounds;
-pub(super) mod reading;
 mod verdict;
 
 use std::collections::BTreeSet;
@@ -20,6 +19,7 @@ use super::reference_plan::ReferencePlan;
 use super::references::References;
 use super::stoppage::{Deadline, Progress, StoppedWork};
 use super::timetable::Timetable;
+use crate::check::store::{Databases, Reading};
 use crate::database::Database;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
@@ -27,7 +27,6 @@ use crate::stand_in::DefaultRule;
 use crate::stand_in::facts::{Fact, Facts};
 use crate::system::AnySystem;
 use bounds::RowReferences;
-use reading::{Databases, Reading};
 use verdict::Verdict;
 
 /// What the earlier looks at a run's rows have found.

@@ -9,7 +9,7 @@ use holdover_history::rules::rows::{Judgement, RowBreach, RowViolation};
 use holdover_history::{Baseline, History};
 
 use super::bounds::{CopyOutcome, RowReferences};
-use super::reading::Databases;
+use crate::check::store::Databases;
 use crate::database::wording::{Compared, RowWording};
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, with_remedies};
@@ -55,7 +55,7 @@ impl Verdict<'_> {
             if is_recorded {
                 recorded.push(violation.table.clone());
             }
-            let database = self.databases.of_role(&violation.table.role);
+            let database = self.databases.of_table(&violation.table.role, &violation.table.path);
             !is_recorded
                 && database.is_some_and(|database| database.has_rule(rule_of(&violation.breach)))
         });
@@ -76,7 +76,7 @@ impl Verdict<'_> {
     }
 
     fn doubt(&self, violation: &RowViolation<'_>) -> Option<Doubt> {
-        let database = self.databases.of_role(&violation.table.role);
+        let database = self.databases.of_table(&violation.table.role, &violation.table.path);
         let may_finish_late =
             self.execution.rows.is_cut_short && rule_of(&violation.breach) != DefaultRule::SameData;
         let doubt = violation.doubt.or(may_finish_late.then_some(Doubt::Rows));
@@ -119,8 +119,10 @@ impl Verdict<'_> {
         let Self { execution, history, references, .. } = *self;
         let RowViolation { table, breach, write, .. } = violation;
         let rule = rule_of(breach);
-        let database =
-            self.databases.of_role(&table.role).filter(|database| database.has_rule(rule))?;
+        let database = self
+            .databases
+            .of_table(&table.role, &table.path)
+            .filter(|database| database.has_rule(rule))?;
         let site = FailureSite::of_table(&table.name);
         if execution.triage.accepts_at(rule.name(), Some(&site)) {
             return None;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::catalogue::{Cell, CoreFault};
 use super::site::{Occurrence, SiteKey};
 use super::timing::link;
-use crate::database::{Database, Engine};
+use crate::database::Database;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
 use crate::run::races;
@@ -66,7 +66,7 @@ fn may_race(all: &[Occurrence<'_>], census: &Census, databases: &[Database]) -> 
     let writers: BTreeSet<_> = writers
         .filter(|(writer, store)| {
             !census.clients.contains(*writer)
-                && databases.iter().any(|one| one.engine != Engine::Sqlite && one.is_on(store))
+                && databases.iter().any(|one| one.is_server() && one.is_on(store))
         })
         .collect();
     writers.len() > 1 || request_count > 1 && (has_file || !writers.is_empty())

@@ -20,7 +20,7 @@ use holdover_history::cause::{self, Job, Rhythm, Step, series};
 use super::handler;
 use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
-use crate::database::{Database, Engine};
+use crate::database::Database;
 use crate::rule::Rules;
 use crate::search::census::{Census, TimedMoment};
 use crate::search::sites::TRAILING_US;
@@ -281,7 +281,7 @@ impl Marks<'_> {
             let mut tables = committed.chain(&step.request).map(|request| &request.target);
             let is_compared = |database: &Database| {
                 database.is_read()
-                    && database.engine != Engine::Sqlite
+                    && database.is_server()
                     && step.peer_name().is_some_and(|peer| database.is_on(peer))
                     && tables.any(|table| !table.is_empty() && database.is_effect_table(table))
             };

@@ -8,7 +8,8 @@ use holdover_engine::net::TcpStream;
 use holdover_history::rows::{Extent, Row, Table};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
-use super::query::{Failure, listed_tables, malformed};
+use super::query::{listed_tables, malformed};
+use super::{Read, Source, Store, Unread};
 
 const PROTOCOL_3: u32 = 3 << 16;
 
@@ -40,14 +41,22 @@ const PARTITIONS: &str = "SELECT pg_partition_root(oid), concat_ws('.', relnames
 /// Data is prepared without commit times, so only the run's own rows have one.
 const IS_CHANGED: &str = "pg_xact_commit_timestamp(xmin) IS NOT NULL";
 
+pub(super) struct Postgres;
+
+impl Store for Postgres {
+    fn tables<'a>(&'a self, source: &'a Source) -> Read<'a> {
+        Box::pin(async { tables(&source.address(), &source.role()).await })
+    }
+}
+
 /// The tables of every database.
-pub(super) async fn tables(address: &str, role: &Arc<str>) -> Result<Vec<Table>, Failure> {
+async fn tables(address: &str, role: &Arc<str>) -> Result<Vec<Table>, Unread> {
     let mut session = Session::open(address, "postgres").await?;
     let results = session.query(SERVER).await?;
     let [facts, databases] = &results[..] else { return Err(malformed()) };
     let fact = |index: usize| facts.first()?.get(index)?.as_deref();
     if fact(0) == Some("t") {
-        return Err(Failure::Replicated);
+        return Err(Unread::Replicated);
     }
     let has_commit_times = fact(1) == Some("on");
     let mut tables = session.tables(role, has_commit_times).await?;
@@ -60,7 +69,7 @@ pub(super) async fn tables(address: &str, role: &Arc<str>) -> Result<Vec<Table>,
 struct Session(BufReader<TcpStream>);
 
 impl Session {
-    async fn open(address: &str, database: &str) -> Result<Self, Failure> {
+    async fn open(address: &str, database: &str) -> Result<Self, Unread> {
         let mut session = Self(BufReader::new(TcpStream::connect(address).await?));
         let options = format!("user\0postgres\0database\0{database}\0client_encoding\0UTF8\0\0");
         session.send(b"", &[&PROTOCOL_3.to_be_bytes()[..], options.as_bytes()].concat()).await?;
@@ -73,7 +82,7 @@ impl Session {
         mut self,
         role: &Arc<str>,
         has_commit_times: bool,
-    ) -> Result<Vec<Table>, Failure> {
+    ) -> Result<Vec<Table>, Unread> {
         let results = self.query(&format!("{SETTINGS}; {CATALOGUE}; {PARTITIONS}")).await?;
         let [catalogue, partitions] = <[_; 2]>::try_from(results).map_err(|_| malformed())?;
         let mut listed = listed_tables(role, catalogue)?;
@@ -96,18 +105,18 @@ impl Session {
         Ok(tables.map(|((table, rows), extent)| table.with_rows(rows, extent)).collect())
     }
 
-    async fn query(&mut self, statements: &str) -> Result<Vec<Vec<Row>>, Failure> {
+    async fn query(&mut self, statements: &str) -> Result<Vec<Vec<Row>>, Unread> {
         self.send(b"Q", format!("{statements}\0").as_bytes()).await?;
         self.results().await
     }
 
-    async fn send(&mut self, tag: &[u8], body: &[u8]) -> Result<(), Failure> {
+    async fn send(&mut self, tag: &[u8], body: &[u8]) -> Result<(), Unread> {
         let length = u32::try_from(body.len() + 4).map_err(|_| malformed())?;
         Ok(self.0.write_all(&[tag, &length.to_be_bytes(), body].concat()).await?)
     }
 
     /// The rows of each statement that returns any columns, until the server is ready again.
-    async fn results(&mut self) -> Result<Vec<Vec<Row>>, Failure> {
+    async fn results(&mut self) -> Result<Vec<Vec<Row>>, Unread> {
         let mut results = Vec::<Vec<Row>>::new();
         loop {
             let tag = self.0.read_u8().await?;
@@ -116,7 +125,7 @@ impl Session {
             (&mut self.0).take(length.into()).read_to_end(&mut body).await?;
             match tag {
                 b'R' if body != [0; 4] => {
-                    return Err(Failure::Transient("the user postgres needs a password".into()));
+                    return Err(Unread::Failed("the user postgres needs a password".into()));
                 }
                 b'T' => results.push(Vec::new()),
                 b'D' => results
@@ -127,7 +136,7 @@ impl Session {
                     let mut fields = body.split(|byte| *byte == 0);
                     let message =
                         fields.find_map(|field| field.strip_prefix(b"M")).unwrap_or_default();
-                    return Err(Failure::Transient(String::from_utf8_lossy(message).into()));
+                    return Err(Unread::Failed(String::from_utf8_lossy(message).into()));
                 }
                 b'Z' => return Ok(results),
                 _ => {}

@@ -6,7 +6,8 @@ use holdover_engine::net::TcpStream;
 use holdover_history::rows::{Extent, Row, Table};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
-use super::query::{Failure, listed_tables, malformed};
+use super::query::{listed_tables, malformed};
+use super::{Read, Source, Store, Unread};
 
 /// `CLIENT_LONG_PASSWORD`, `CLIENT_PROTOCOL_41` and `CLIENT_SECURE_CONNECTION`.
 const CAPABILITIES: u32 = 0x8201;
@@ -42,11 +43,19 @@ const CATALOGUE: &str = "SELECT concat('`', replace(table_schema, '`', '``'), '`
     AND tables.table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
     ORDER BY 1, ordinal_position";
 
+pub(super) struct MySql;
+
+impl Store for MySql {
+    fn tables<'a>(&'a self, source: &'a Source) -> Read<'a> {
+        Box::pin(async { tables(&source.address(), &source.role()).await })
+    }
+}
+
 /// The tables of every database.
-pub(super) async fn tables(address: &str, role: &Arc<str>) -> Result<Vec<Table>, Failure> {
+async fn tables(address: &str, role: &Arc<str>) -> Result<Vec<Table>, Unread> {
     let mut session = Session::open(address).await?;
     if !session.query(REPLICAS).await?.is_empty() {
-        return Err(Failure::Replicated);
+        return Err(Unread::Replicated);
     }
     for setting in SETTINGS {
         session.query(setting).await?;
@@ -67,19 +76,19 @@ pub(super) async fn tables(address: &str, role: &Arc<str>) -> Result<Vec<Table>,
 struct Session(BufReader<TcpStream>);
 
 impl Session {
-    async fn open(address: &str) -> Result<Self, Failure> {
+    async fn open(address: &str) -> Result<Self, Unread> {
         let mut session = Self(BufReader::new(TcpStream::connect(address).await?));
         session.receive().await?;
         let size = 0_u32.to_le_bytes();
         let login = [&CAPABILITIES.to_le_bytes()[..], &size, &[UTF8MB4], &[0; 23], b"root\0\0"];
         session.send(1, &login.concat()).await?;
         if session.receive().await?.first() != Some(&OK) {
-            return Err(Failure::Transient("the user root needs a password".into()));
+            return Err(Unread::Failed("the user root needs a password".into()));
         }
         Ok(session)
     }
 
-    async fn query(&mut self, statement: &str) -> Result<Vec<Row>, Failure> {
+    async fn query(&mut self, statement: &str) -> Result<Vec<Row>, Unread> {
         self.send(0, &[&[QUERY], statement.as_bytes()].concat()).await?;
         let mut rows = Vec::new();
         if self.receive().await?.first() == Some(&OK) {
@@ -93,19 +102,19 @@ impl Session {
         Ok(rows)
     }
 
-    async fn send(&mut self, sequence: u8, payload: &[u8]) -> Result<(), Failure> {
+    async fn send(&mut self, sequence: u8, payload: &[u8]) -> Result<(), Unread> {
         let length = payload.len().to_le_bytes();
         Ok(self.0.write_all(&[&length[..3], &[sequence], payload].concat()).await?)
     }
 
     /// The next packet of a list, or `None` at its end.
-    async fn receive_item(&mut self) -> Result<Option<Vec<u8>>, Failure> {
+    async fn receive_item(&mut self) -> Result<Option<Vec<u8>>, Unread> {
         let packet = self.receive().await?;
         let is_end = packet.first() == Some(&END) && packet.len() < 9;
         Ok((!is_end).then_some(packet))
     }
 
-    async fn receive(&mut self) -> Result<Vec<u8>, Failure> {
+    async fn receive(&mut self) -> Result<Vec<u8>, Unread> {
         let mut payload = Vec::new();
         loop {
             let length = self.0.read_u32_le().await? as usize & PACKET_BYTES_MAX;
@@ -118,7 +127,7 @@ impl Session {
         }
         match &payload[..] {
             [ERROR, _, _, message @ ..] => {
-                Err(Failure::Transient(String::from_utf8_lossy(message).into()))
+                Err(Unread::Failed(String::from_utf8_lossy(message).into()))
             }
             _ => Ok(payload),
         }

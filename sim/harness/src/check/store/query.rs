@@ -1,27 +1,20 @@
-//! What the readers of servers share.
+//! What the readers of SQL servers share.
 
 use std::io;
 use std::sync::Arc;
 
 use holdover_history::rows::{Column, Extent, ROWS_MAX, Row, Table};
 
-/// The reason why a server's rows were not read.
-#[derive(Debug)]
-pub(super) enum Failure {
-    /// It may succeed later, as it does once the server has recovered.
-    Transient(String),
-    /// After a failover, the rows would be on another host.
-    Replicated,
-}
+use super::Unread;
 
-impl From<io::Error> for Failure {
+impl From<io::Error> for Unread {
     fn from(error: io::Error) -> Self {
-        Self::Transient(error.to_string())
+        Self::Failed(error.to_string())
     }
 }
 
-pub(super) fn malformed() -> Failure {
-    Failure::Transient("its response is malformed".into())
+pub(super) fn malformed() -> Unread {
+    Unread::Failed("its response is malformed".into())
 }
 
 /// A table without its rows, and its name as the server quotes it.
@@ -35,7 +28,7 @@ pub(super) struct Listed {
 ///
 /// * its table's quoted name, path and name in reports, and whether the table is large;
 /// * its name, whether it is a key and a serial, the table that it refers to, and whether it is a time.
-pub(super) fn listed_tables(role: &Arc<str>, catalogue: Vec<Row>) -> Result<Vec<Listed>, Failure> {
+pub(super) fn listed_tables(role: &Arc<str>, catalogue: Vec<Row>) -> Result<Vec<Listed>, Unread> {
     let mut tables = Vec::<Listed>::new();
     for row in catalogue {
         let values: Vec<_> = row.into_iter().map(Option::unwrap_or_default).collect();

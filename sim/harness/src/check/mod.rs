@@ -1,0 +1,3 @@
+//! The automatic checks of a run.
+
+pub(crate) mod store;

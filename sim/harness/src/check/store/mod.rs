@@ -1,0 +1,236 @@
+//! Takes the committed rows from a run in progress.
+//!
+//! Each kind of store has a module that implements [`Store`], and an entry in [`store_of`].
+
+mod mysql;
+mod postgres;
+mod query;
+mod server;
+mod sqlite;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+
+use holdover_history::rows::{RowWrite, Table, names_table};
+
+use crate::database::{Database, Engine};
+use crate::stand_in::facts::{Fact, Facts};
+use crate::wire::site_role;
+use crate::world::World;
+pub(crate) use server::Reader;
+
+/// Reads one kind of store, on every host of a run that has it. A server needs only [`Store::tables`].
+trait Store {
+    /// The committed tables on one host.
+    ///
+    /// A server is read from a host of the simulation, with a timeout and retries. Files are read from outside the
+    /// simulation, so their reader must not wait.
+    fn tables<'a>(&'a self, source: &'a Source) -> Read<'a>;
+
+    /// Starts to follow the files of these databases.
+    fn watch(&self, _world: &mut World, _owners: Vec<Database>) {}
+
+    /// The hosts on which [`Store::watch`] has found files.
+    fn hosts_with_files(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
+    /// The writes that [`Store::watch`] has seen. Those to a server come from its codec.
+    fn file_writes(&self) -> Vec<RowWrite> {
+        Vec::new()
+    }
+}
+
+fn store_of(engine: Engine) -> Rc<dyn Store> {
+    match engine {
+        Engine::Postgres => Rc::new(postgres::Postgres),
+        Engine::MySql => Rc::new(mysql::MySql),
+        Engine::Sqlite => Rc::new(sqlite::Sqlite::default()),
+    }
+}
+
+type Read<'a> = Pin<Box<dyn Future<Output = Result<Vec<Table>, Unread>> + 'a>>;
+
+/// The reason why a store's rows were not read.
+#[derive(Debug)]
+enum Unread {
+    /// It has a replica, or is one. The rows of other stores can still be compared.
+    Replicated,
+    /// A later attempt may succeed, as it does once a server has recovered.
+    Failed(String),
+}
+
+/// A database on one of its hosts.
+#[derive(Clone)]
+struct Source {
+    store: Rc<dyn Store>,
+    database: Database,
+    host: String,
+}
+
+impl Source {
+    fn address(&self) -> String {
+        format!("{}:{}", self.host, self.database.port)
+    }
+
+    fn role(&self) -> Arc<str> {
+        site_role(&self.host).into()
+    }
+
+    fn read_files(self) -> Found {
+        let mut context = Context::from_waker(Waker::noop());
+        let Poll::Ready(tables) = self.store.tables(&self).as_mut().poll(&mut context) else {
+            unreachable!("a reader of files does not wait");
+        };
+        Found { source: self, tables }
+    }
+}
+
+/// The result of reading one source.
+struct Found {
+    source: Source,
+    tables: Result<Vec<Table>, Unread>,
+}
+
+/// The rows of a run at one moment.
+#[derive(Default)]
+pub(crate) struct Reading {
+    /// `None` if some store could not be read.
+    pub(crate) tables: Option<Vec<Table>>,
+    /// The stores that were not read, and the settings that named nothing.
+    pub(crate) facts: Facts,
+}
+
+/// The databases of a run. A role may have several.
+pub(crate) struct Databases {
+    all: Vec<Database>,
+    stores: BTreeMap<Engine, Rc<dyn Store>>,
+    /// For each database, the paths of its tables at the latest reading.
+    paths: RefCell<Vec<Vec<String>>>,
+}
+
+impl Databases {
+    pub(crate) fn new(mut all: Vec<Database>) -> Option<Self> {
+        all.retain(Database::is_read);
+        let stores =
+            all.iter().map(|database| (database.engine, store_of(database.engine))).collect();
+        (!all.is_empty()).then(|| Self { all, stores, paths: RefCell::default() })
+    }
+
+    /// Starts to follow the files. A run without a verdict does not need them.
+    pub(crate) fn watch_files(&self, world: &mut World) {
+        for (engine, store) in &self.stores {
+            let owners = self.all.iter().filter(|database| database.engine == *engine);
+            store.watch(world, owners.cloned().collect());
+        }
+    }
+
+    /// Whether there is a server, or some host has written a file that is read.
+    pub(crate) fn exist(&self) -> bool {
+        self.all.iter().any(Database::is_server)
+            || self.stores.values().any(|store| !store.hosts_with_files().is_empty())
+    }
+
+    /// The first database of a role.
+    pub(crate) fn of_role(&self, role: &str) -> Option<&Database> {
+        self.all.iter().find(|database| database.has_role(role))
+    }
+
+    /// The database from which a table with this name or path was read, or else the first of its role.
+    pub(crate) fn of_table(&self, role: &str, table: &str) -> Option<&Database> {
+        for (database, paths) in self.all.iter().zip(&*self.paths.borrow()) {
+            if database.has_role(role) && paths.iter().any(|path| names_table(table, path)) {
+                return Some(database);
+            }
+        }
+        self.of_role(role)
+    }
+
+    /// Whether the rows of a server with this role are read.
+    pub(crate) fn has_server(&self, role: &str) -> bool {
+        self.all.iter().any(|database| database.is_server() && database.has_role(role))
+    }
+
+    pub(crate) fn file_writes(&self) -> Vec<RowWrite> {
+        self.stores.values().flat_map(|store| store.file_writes()).collect()
+    }
+
+    /// Starts to read the servers from a new host, if there are any.
+    pub(crate) fn start_reading(&self, world: &mut World) -> Reader {
+        let hosts = world.hosts();
+        let mut servers = Vec::new();
+        for database in self.all.iter().filter(|database| database.is_server()) {
+            let own = hosts.iter().filter(|host| database.is_on(&host.name) && !host.is_off);
+            servers.extend(own.map(|host| self.source(database, &host.name)));
+        }
+        Reader::start(world, servers)
+    }
+
+    /// Joins the tables of the servers with those of the files, and applies the settings.
+    pub(crate) fn finish_reading(&self, reader: &Reader) -> Reading {
+        let mut reading = Reading { tables: reader.is_done().then(Vec::new), facts: Facts::new() };
+        let mut found = reader.take();
+        for (engine, store) in &self.stores {
+            for host in store.hosts_with_files() {
+                let owner = self.all.iter().find(|database| database.covers(*engine, &host));
+                found.extend(owner.map(|database| self.source(database, &host).read_files()));
+            }
+        }
+        let mut paths = Vec::new();
+        for database in &self.all {
+            let own = found.extract_if(.., |Found { source, .. }| {
+                database.covers(source.database.engine, &source.host)
+            });
+            paths.push(reading.add(database, own));
+        }
+        self.paths.replace(paths);
+        reading
+    }
+
+    fn source(&self, database: &Database, host: &str) -> Source {
+        let store = Rc::clone(&self.stores[&database.engine]);
+        Source { store, database: database.clone(), host: host.into() }
+    }
+}
+
+impl Reading {
+    /// Adds what the hosts of one database have, and returns the paths of those tables.
+    fn add(&mut self, database: &Database, found: impl Iterator<Item = Found>) -> Vec<String> {
+        let mut own = Vec::new();
+        let mut has_failed = false;
+        for Found { source, tables } in found {
+            let reason = match tables {
+                Ok(tables) => {
+                    own.extend(tables);
+                    continue;
+                }
+                Err(Unread::Replicated) => "it has a replica, or is one".into(),
+                Err(Unread::Failed(reason)) => {
+                    has_failed = true;
+                    reason
+                }
+            };
+            self.facts.insert((
+                source.role().to_string(),
+                String::new(),
+                Fact::UnreadRows { reason },
+            ));
+        }
+        if has_failed {
+            self.tables = None;
+            return Vec::new();
+        }
+        for entry in database.select(&mut own) {
+            self.facts.insert((database.host.clone(), entry, Fact::UnknownColumn));
+        }
+        let paths = own.iter().map(|table| table.path.clone()).collect();
+        if let Some(tables) = &mut self.tables {
+            tables.append(&mut own);
+        }
+        paths
+    }
+}
