@@ -153,7 +153,7 @@ impl OutsideCheck {
         };
         let [first, OutsideWrite { host, write, .. }] = violation.pair;
         let request = write.request();
-        let offer = offered(Offer::against_repetition([&first.write, write]), violation.pair[1]);
+        let offer = offered(&Offer::against_repetition([&first.write, write]), violation.pair[1]);
         let (evidence, remedy) = match &violation.breach {
             Breach::Repeated { count, usual }
                 if CallId::all_of(first) == CallId::all_of(violation.pair[1]) =>
@@ -198,9 +198,9 @@ fn remedy(repeated: &Write) -> String {
     }
 }
 
-/// The sentence of an offer, or nothing.
-fn offered(offer: Option<Offer>, OutsideWrite { host, write, .. }: &OutsideWrite) -> String {
-    offer.map(|offer| offer.sentence(host, write, true)).unwrap_or_default()
+/// The sentences of some offers, or nothing.
+fn offered(offers: &[Offer], OutsideWrite { host, write, .. }: &OutsideWrite) -> String {
+    Offer::sentences(offers, host, write, true).unwrap_or_default()
 }
 
 fn lost(entry: &Entry, missing: &OutsideWrite) -> Broken {
@@ -227,7 +227,7 @@ fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>, is_deferred: bool) -> Br
         "Send the version that the caller has seen in `If-Match`, or the same idempotency key in every attempt"
     };
     let [last, other] = updates.map(|(_, update)| update);
-    let offer = offered(Offer::against_overwrite([&other.write, &last.write]), last);
+    let offer = offered(&Offer::against_overwrite([&other.write, &last.write]), last);
     let problem = format!(
         "the call {older} had ended before {newer} began, but its write to {} landed last: {late} replaced \
          {replaced}",

@@ -15,50 +15,50 @@ const NAMES: &str = "name slug login username handle reference sku";
 pub enum Offer {
     Fence(String),
     Version(String),
-    /// A version that has fallen, which a fence would refuse too.
-    VersionOrFence(String),
     Unique(String),
 }
 
 impl Offer {
-    /// The condition that would have refused an older write, which has landed last.
-    pub fn against_overwrite([newer, older]: [&Write; 2]) -> Option<Self> {
+    /// The conditions that would have refused an older write, which has landed last.
+    pub fn against_overwrite([newer, older]: [&Write; 2]) -> Vec<Self> {
         let unchecked = |newer: &Option<Counter>, older: &Option<Counter>| {
             let (newer, older) = newer.as_ref().zip(older.as_ref())?;
             (!older.is_enforced && newer.name == older.name)
                 .then(|| (older.name.clone(), older.value.cmp(&newer.value)))
         };
         let [newer, older] = [&newer.preconditions, &older.preconditions];
-        let fence = unchecked(&newer.epoch, &older.epoch).filter(|(_, order)| order.is_lt());
-        let version = unchecked(&newer.version, &older.version).filter(|(_, order)| order.is_le());
-        let of_version = |(field, order): (String, Ordering)| {
-            if order.is_lt() { Self::VersionOrFence(field) } else { Self::Version(field) }
-        };
-        fence.map(|(field, _)| Self::Fence(field)).or(version.map(of_version))
+        if let Some((field, Ordering::Less)) = unchecked(&newer.epoch, &older.epoch) {
+            return vec![Self::Fence(field)];
+        }
+        match unchecked(&newer.version, &older.version) {
+            // A fence would also refuse a version that has fallen.
+            Some((field, Ordering::Less)) => vec![Self::Version(field.clone()), Self::Fence(field)],
+            Some((field, Ordering::Equal)) => vec![Self::Version(field)],
+            Some((_, Ordering::Greater)) | None => Vec::new(),
+        }
     }
 
-    /// The condition that would have refused the second of two effects.
-    pub fn against_repetition([first, second]: [&Write; 2]) -> Option<Self> {
+    /// The conditions that would have refused the second of two effects.
+    pub fn against_repetition([first, second]: [&Write; 2]) -> Vec<Self> {
         let is_name = |field: &str| split(field).last().is_some_and(|word| is_among(word, NAMES));
         let mut shared = second.parameters.iter().filter(|(field, value)| {
             // An item of a list is not a field of the object.
             !field.contains(char::is_numeric) && first.parameters.get(*field) == Some(value)
         });
-        shared.find(|(field, _)| is_name(field)).map(|(field, _)| Self::Unique(field.clone()))
+        let name = shared.find(|(field, _)| is_name(field));
+        Vec::from_iter(name.map(|(field, _)| Self::Unique(field.clone())))
     }
 
-    /// The sentence for a write to a host, with the keys of a system file or else in Rust.
-    pub fn sentence(&self, host: &str, write: &Write, is_file: bool) -> String {
-        let (Self::Fence(field)
-        | Self::Version(field)
-        | Self::VersionOrFence(field)
-        | Self::Unique(field)) = self;
+    /// A sentence for each offer on a write to a host, with the keys of a system file or else in Rust.
+    pub fn sentences(offers: &[Self], host: &str, write: &Write, is_file: bool) -> Option<String> {
+        let sentences = offers.iter().map(|offer| offer.sentence(host, write, is_file));
+        sentences.reduce(|text, next| format!("{text} {next}"))
+    }
+
+    fn sentence(&self, host: &str, write: &Write, is_file: bool) -> String {
+        let (Self::Fence(field) | Self::Version(field) | Self::Unique(field)) = self;
         let quoted = toml::Value::from(&**field);
         let (refused, key, method) = match self {
-            Self::VersionOrFence(_) => {
-                let offers = [Self::Version(field.clone()), Self::Fence(field.clone())];
-                return offers.map(|offer| offer.sentence(host, write, is_file)).join(" ");
-            }
             Self::Fence(_) => (
                 "below the highest that it has seen",
                 format!("fence = {{ field = {quoted} }}"),

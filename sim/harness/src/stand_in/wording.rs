@@ -56,13 +56,15 @@ impl Wording<'_> {
     /// The program may be right, and rely on a condition that the stand-in does not know.
     fn offer(&self, Violation { breach, pair, .. }: &Violation<'_>) -> Option<String> {
         let writes = pair.map(|one| &one.write);
-        let offer = match breach {
-            _ if writes[1].is_mail() => None,
+        let offers = match breach {
+            _ if writes[1].is_mail() => Vec::new(),
             Breach::Repeated { .. } => Offer::against_repetition(writes),
             Breach::Stale { .. } | Breach::Value { .. } => Offer::against_overwrite(writes),
-            Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } | Breach::SharedKey => None,
+            Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } | Breach::SharedKey => {
+                Vec::new()
+            }
         };
-        Some(offer?.sentence(&pair[1].host, writes[1], self.interface.is_file()))
+        Offer::sentences(&offers, &pair[1].host, writes[1], self.interface.is_file())
     }
 
     fn remedy(&self, Violation { breach, pair, .. }: &Violation<'_>) -> String {
