@@ -13,7 +13,7 @@ use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{KnownFailure, Rule, Rules};
 use holdover::situation::Situation;
 use holdover::stand_in::StandIn;
-use holdover::system::{Boots, Environment, System};
+use holdover::system::{Boots, Environment, Switches, System};
 use holdover::world::World;
 use holdover_mcp_agents::{Call, Judging, OnTimeout};
 use serde::{Deserialize, Serialize};
@@ -399,13 +399,6 @@ impl System for ProgramSystem {
         self.stand_ins.clone()
     }
 
-    fn stand_ins_for(&self, work: &Work) -> Vec<StandIn> {
-        self.stand_ins
-            .iter()
-            .map(|stand_in| stand_in.clone().current_api(work.current_apis))
-            .collect()
-    }
-
     fn databases(&self, work: &Work) -> Vec<Database> {
         let Databases { servers, files } = &self.databases;
         servers.iter().filter(|_| work.reads_rows).chain(files).cloned().collect()
@@ -427,12 +420,12 @@ impl System for ProgramSystem {
         self.settle_timeout.unwrap_or(SETTLE_TIMEOUT)
     }
 
-    fn allows_late_recovery(&self, work: &Work) -> bool {
-        work.late_recovery && self.settle_timeout.is_none()
-    }
-
-    fn redelivers_webhooks(&self, work: &Work) -> bool {
-        work.redelivers_webhooks
+    fn switches(&self, work: &Work) -> Switches {
+        Switches {
+            allows_late_recovery: work.late_recovery && self.settle_timeout.is_none(),
+            redelivers_webhooks: work.redelivers_webhooks,
+            uses_current_apis: work.current_apis,
+        }
     }
 
     fn has_background_jobs(&self, work: &Work) -> bool {

@@ -58,7 +58,8 @@ impl Execution {
     /// Whether holdover takes over the webhooks that a test has failed to deliver.
     pub(super) fn stands_in_for_tests(&self, system: &AnySystem, plan: &Plan) -> bool {
         !self.world.faults_fired().is_empty()
-            && (system.redelivers_webhooks(&plan.work) || self.webhook_sources.has_listed())
+            && (system.switches(&plan.work).redelivers_webhooks
+                || self.webhook_sources.has_listed())
             && system.environment().has_proxy_fault(ProxyFaultKind::RetryRequest)
     }
 

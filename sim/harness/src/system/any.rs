@@ -15,7 +15,7 @@ use super::calibrations::Calibrations;
 use super::horizon::Horizon;
 use super::memo::Memo;
 use super::references::ReferenceCache;
-use super::{Environment, Scope, System, isolation, probe};
+use super::{Environment, Scope, Switches, System, isolation, probe};
 use crate::database::Database;
 use crate::fault::{Microseconds, PlannedFault};
 use crate::interface::Interface;
@@ -84,8 +84,7 @@ trait Erased: Send + Sync {
     fn acceptance(&self) -> Vec<Row>;
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
-    fn allows_late_recovery(&self, work: &Value) -> bool;
-    fn redelivers_webhooks(&self, work: &Value) -> bool;
+    fn switches(&self, work: &Value) -> Switches;
     fn has_background_jobs(&self, work: &Value) -> bool;
     fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
@@ -119,7 +118,10 @@ impl<S: System> Erased for S {
         let work = misfit::read(work)?;
         System::admit(self, &work)?;
         System::build(self, world, &work);
-        for stand_in in self.stand_ins_for(&work) {
+        for mut stand_in in System::stand_ins(self) {
+            if System::switches(self, &work).uses_current_apis {
+                stand_in = stand_in.current_api(true);
+            }
             stand_in.add_to(world);
         }
         Ok(all_rules(self, &work))
@@ -181,12 +183,8 @@ impl<S: System> Erased for S {
         System::has_settle_timeout(self)
     }
 
-    fn allows_late_recovery(&self, work: &Value) -> bool {
-        S::Work::deserialize(work).is_ok_and(|work| System::allows_late_recovery(self, &work))
-    }
-
-    fn redelivers_webhooks(&self, work: &Value) -> bool {
-        S::Work::deserialize(work).is_ok_and(|work| System::redelivers_webhooks(self, &work))
+    fn switches(&self, work: &Value) -> Switches {
+        S::Work::deserialize(work).map(|work| System::switches(self, &work)).unwrap_or_default()
     }
 
     fn has_background_jobs(&self, work: &Value) -> bool {
@@ -363,14 +361,9 @@ impl AnySystem {
         self.erased.has_settle_timeout()
     }
 
-    /// See [`System::allows_late_recovery`].
-    pub(crate) fn allows_late_recovery(&self, work: &Value) -> bool {
-        self.erased.allows_late_recovery(work)
-    }
-
-    /// See [`System::redelivers_webhooks`].
-    pub(crate) fn redelivers_webhooks(&self, work: &Value) -> bool {
-        self.erased.redelivers_webhooks(work)
+    /// See [`System::switches`].
+    pub(crate) fn switches(&self, work: &Value) -> Switches {
+        self.erased.switches(work)
     }
 
     /// See [`System::has_background_jobs`]. A stand-in's webhook is such a job.

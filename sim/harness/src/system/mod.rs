@@ -48,6 +48,7 @@ mod proxy_model;
 pub(crate) mod references;
 mod run_settings;
 mod scope;
+mod switches;
 pub(crate) mod webhooks;
 
 use std::fmt::Debug;
@@ -68,6 +69,8 @@ pub use environment::{Environment, Promise};
 pub use memo::Memo;
 pub use scope::Depth;
 pub(crate) use scope::Scope;
+#[doc(hidden)]
+pub use switches::Switches;
 
 use crate::database::Database;
 use crate::random::Seed;
@@ -335,22 +338,10 @@ pub trait System: Send + Sync + 'static {
         false
     }
 
-    /// Whether programs may still finish this workload after [`settles_within`](Self::settles_within).
+    /// The behaviours that this workload turns on.
     #[doc(hidden)]
-    fn allows_late_recovery(&self, _work: &Self::Work) -> bool {
-        false
-    }
-
-    /// Whether a client's signed webhooks are delivered again if it fails to get them through.
-    #[doc(hidden)]
-    fn redelivers_webhooks(&self, _work: &Self::Work) -> bool {
-        false
-    }
-
-    /// The [stand-ins](Self::stand_ins) as a run of this workload has them.
-    #[doc(hidden)]
-    fn stand_ins_for(&self, _work: &Self::Work) -> Vec<StandIn> {
-        self.stand_ins()
+    fn switches(&self, _work: &Self::Work) -> Switches {
+        Switches::default()
     }
 
     /// A proptest runner seeded from `seed`.

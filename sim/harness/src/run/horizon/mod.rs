@@ -87,7 +87,9 @@ impl Execution {
         let Some(Finding::Broken(Broken { rule, host: None, .. })) = &run.finding else {
             return None;
         };
-        if self.runner.broken.borrow().is_some() || !system.allows_late_recovery(&plan.work) {
+        if self.runner.broken.borrow().is_some()
+            || !system.switches(&plan.work).allows_late_recovery
+        {
             return None;
         }
         if self.is_stopped_work(run.finding.as_ref()) {

@@ -1,0 +1,13 @@
+//! The behaviours that a workload turns on.
+
+/// The behaviours that change a run's digest or verdict. A plan's workload stores them, so that a plan of an
+/// earlier release still runs without them.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Switches {
+    /// Whether programs may still finish the workload after the settle timeout.
+    pub allows_late_recovery: bool,
+    /// Whether a client's signed webhooks are delivered again if it fails to get them through.
+    pub redelivers_webhooks: bool,
+    /// Whether every stand-in follows its provider's current API, whatever its own setting.
+    pub uses_current_apis: bool,
+}
