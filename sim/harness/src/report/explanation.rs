@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::course::Course;
+use super::narrative::Narrative;
 use super::transcript::Transcript;
 use super::{clients, filesystem};
 use crate::plan::{Plan, PlanError};
@@ -62,7 +62,7 @@ pub(super) struct Analysis {
     /// See [`grounds`].
     pub(super) evidence: Vec<usize>,
     pub(super) transcript: Transcript,
-    /// See [`Course::steps`].
+    /// See [`Narrative::steps`].
     pub(super) steps: Vec<String>,
     /// The sentences that qualify the steps.
     pub(super) notes: Vec<String>,
@@ -80,9 +80,10 @@ impl Analysis {
             let evidence = grounds(system, shown);
             let transcript = Transcript::of(system, shown, &evidence);
             let plan = &saved.plan;
-            let course = Course::new(plan, run, &transcript, &evidence);
-            let steps = course.as_ref().map(Course::steps).unwrap_or_default();
-            let mut notes = Vec::from_iter(course.and_then(|course| course.other_faults()));
+            let narrative = Narrative::new(plan, run, &transcript, &evidence);
+            let steps = narrative.as_ref().map(Narrative::steps).unwrap_or_default();
+            let mut notes =
+                Vec::from_iter(narrative.and_then(|narrative| narrative.other_faults()));
             notes.extend(filesystem::needed(system, plan, run, HANG_AFTER));
             let statement = run.finding.as_ref().map(|finding| statement(system, plan, finding));
             let mut advice = Vec::from_iter(clients::advice(system, run));

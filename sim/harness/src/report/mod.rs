@@ -20,7 +20,6 @@ pub mod checklist;
 mod class;
 mod clients;
 mod core_faults;
-mod course;
 mod databases;
 #[doc(hidden)]
 pub mod count {
@@ -34,6 +33,7 @@ pub mod junit;
 mod locks;
 #[doc(hidden)]
 pub mod markup;
+mod narrative;
 #[doc(hidden)]
 pub mod once;
 mod page;

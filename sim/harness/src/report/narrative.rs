@@ -1,4 +1,4 @@
-//! The course of a failure: a few steps, in the order in which they happened.
+//! The narrative of a failure: a few steps, in the order in which they happened.
 //!
 //! The steps are the faults nearest the evidence, the evidence itself, and the requests that connect them. Each
 //! request and each line of code appears once. A default rule knows which requests matter, so only those are told.
@@ -32,7 +32,7 @@ const PAUSE_NS_MIN: u64 = 1_000_000_000;
 /// The time of a step that ends the story.
 const LAST_NS: u64 = u64::MAX;
 
-pub(super) struct Course<'a> {
+pub(super) struct Narrative<'a> {
     plan: &'a Plan,
     run: &'a Run,
     transcript: &'a Transcript,
@@ -62,7 +62,7 @@ impl<'a> Step<'a> {
     }
 }
 
-impl<'a> Course<'a> {
+impl<'a> Narrative<'a> {
     /// `None` if the run passed. `evidence` holds indices of its events.
     pub(super) fn new(
         plan: &'a Plan,
