@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use crate::ablate::finding::Finding;
-use crate::check::Scope;
+use crate::check::{DEFAULT_MEMORY_MIB, Scope};
 use crate::design::change::Change;
 use crate::design::setting::SettingSet;
 use crate::parallel;
@@ -35,7 +35,7 @@ impl Default for Options<'_> {
             pairs: false,
             trial: None,
             threads: parallel::cores(),
-            memory_mib_max: 4096,
+            memory_mib_max: DEFAULT_MEMORY_MIB,
             stop: None,
             progress: &|_| (),
         }

@@ -96,6 +96,9 @@ use search::{Deadlocks, End, Found, Limits, search, search_with_cache};
 use space::Space;
 use system::System;
 
+/// The default memory limit of a search.
+pub const DEFAULT_MEMORY_MIB: usize = 4096;
+
 /// Options for [`check`].
 pub struct Options<'a> {
     /// The number of search threads.
@@ -123,7 +126,7 @@ impl Default for Options<'_> {
     fn default() -> Self {
         Self {
             threads: parallel::cores(),
-            memory_mib_max: 4096,
+            memory_mib_max: DEFAULT_MEMORY_MIB,
             reductions: Reductions::all(),
             assumptions: Assumptions::none(),
             checks_settling: true,

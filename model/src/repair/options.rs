@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use crate::check::Scope;
+use crate::check::{DEFAULT_MEMORY_MIB, Scope};
 use crate::parallel;
 use crate::trial::Trial;
 
@@ -38,7 +38,7 @@ impl Default for Options<'_> {
             repairs_max: 3,
             changes_max: 8,
             threads: parallel::cores(),
-            memory_mib_max: 4096,
+            memory_mib_max: DEFAULT_MEMORY_MIB,
             stop: None,
             progress: &|_| (),
         }

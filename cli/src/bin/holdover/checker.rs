@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use holdover::events::design::refusal::refusal;
 use holdover_cli::jobs::Jobs;
-use holdover_model::check::{Assumptions, Options, Reductions, is_claimed};
+use holdover_model::check::{Assumptions, DEFAULT_MEMORY_MIB, Options, Reductions, is_claimed};
 use holdover_model::design::guarantee::Guarantee;
 use holdover_model::invariant::InvariantId;
 
@@ -18,7 +18,7 @@ pub(crate) struct CheckerFlags {
     #[command(flatten)]
     jobs: Jobs,
     /// Memory limit for the search, in MiB.
-    #[arg(long, value_name = "N", default_value_t = 4096)]
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_MEMORY_MIB)]
     memory_mib: usize,
     /// Disable a state-space reduction. The search visits more states and reaches the same verdict.
     #[arg(long, value_name = "NAME")]

@@ -1,7 +1,7 @@
 //! Scope and resource limits of model-checking searches.
 
 use holdover_cli::jobs::Jobs;
-use holdover_model::check::Scope;
+use holdover_model::check::{DEFAULT_MEMORY_MIB, Scope};
 use holdover_model::design::Design;
 
 use crate::Problem;
@@ -16,7 +16,7 @@ pub(crate) struct SearchFlags {
     #[command(flatten)]
     jobs: Jobs,
     /// Memory limit for each job, in MiB.
-    #[arg(long, value_name = "N", default_value_t = 4096)]
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_MEMORY_MIB)]
     memory_mib: usize,
     #[command(flatten)]
     bounds: BoundFlags,
