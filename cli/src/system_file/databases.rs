@@ -68,14 +68,12 @@ fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<D
         }
         database = database.needs_operator(column, values.iter());
     }
-    // A file may have had a rule of its own with one of these names before they were built in.
-    let is_on = |rule: DefaultRule, setting: Option<bool>| {
-        setting != Some(false) && file.rules.iter().all(|own| own.name != rule.name())
-    };
+    // On a database, `true` only asks for exact data: released files may have it beside a rule of that name.
+    let opt_out = |setting: Option<bool>| setting.filter(|is_on| !is_on);
     Ok(database
-        .same_data(is_on(DefaultRule::SameData, host.same_data))
-        .effect_recorded(is_on(DefaultRule::EffectRecorded, host.effect_recorded))
-        .work_finishes(is_on(DefaultRule::WorkFinishes, host.work_finishes))
+        .same_data(file.is_on(DefaultRule::SameData, opt_out(host.same_data)))
+        .effect_recorded(file.is_on(DefaultRule::EffectRecorded, opt_out(host.effect_recorded)))
+        .work_finishes(file.is_on(DefaultRule::WorkFinishes, opt_out(host.work_finishes)))
         .exact_data(
             [host.same_data, host.effect_recorded, host.work_finishes].contains(&Some(true)),
         ))

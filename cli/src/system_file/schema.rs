@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
+use holdover::stand_in::DefaultRule;
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde::Deserialize;
@@ -236,6 +237,14 @@ pub(super) enum Service {
     Stripe,
     Model,
     Smtp,
+}
+
+impl SystemFile {
+    /// Whether a default rule applies to a host with this setting. A file may have had a rule of its own with
+    /// the same name before that one was built in.
+    pub(super) fn is_on(&self, rule: DefaultRule, setting: Option<bool>) -> bool {
+        setting.unwrap_or_else(|| self.rules.iter().all(|own| own.name != rule.name()))
+    }
 }
 
 impl Host {

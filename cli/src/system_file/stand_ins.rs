@@ -57,13 +57,9 @@ pub(super) fn all(
             let plain = stand_in(blank, host, &mut descriptions).map_err(locate)?;
             let endpoint = webhooks::endpoint(file, host).map_err(locate)?;
             let plain = endpoint.into_iter().fold(plain, StandIn::webhooks);
-            // A file may have had a rule of its own with one of these names before they were built in.
-            let is_on = |rule: DefaultRule, setting: Option<bool>| {
-                setting.unwrap_or_else(|| file.rules.iter().all(|own| own.name != rule.name()))
-            };
             let plain = plain
-                .work_finishes(is_on(DefaultRule::WorkFinishes, host.work_finishes))
-                .same_data(is_on(DefaultRule::SameData, host.same_data))
+                .work_finishes(file.is_on(DefaultRule::WorkFinishes, host.work_finishes))
+                .same_data(file.is_on(DefaultRule::SameData, host.same_data))
                 .exact_data(host.same_data == Some(true));
             all.push(if has_tls { plain.tls(holdover_tls::Tls) } else { plain });
         }
