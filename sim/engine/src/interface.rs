@@ -15,6 +15,8 @@ pub enum Interface {
 #[derive(Clone, Copy)]
 pub enum Setting {
     AllowAbsent,
+    /// An instruction, with its verb.
+    DeclareWebhook,
     Ext4,
     FaultModel,
     Forward,
@@ -33,6 +35,9 @@ impl Interface {
     pub fn name_of(self, setting: Setting) -> &'static str {
         let (in_file, in_rust) = match setting {
             Setting::AllowAbsent => ("`allow-absent = true`", "`Rule::allow_absent`"),
+            Setting::DeclareWebhook => {
+                ("list it in its client's `webhooks`", "use `Environment::with_webhook`")
+            }
             Setting::Ext4 => ("`faults.filesystem = \"ext4\"`", "`Environment::filesystem`"),
             Setting::FaultModel => ("`[faults]`", "the `Environment`"),
             Setting::Forward => ("`forward`", "`Program::forward`"),

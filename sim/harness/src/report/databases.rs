@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use holdover_history::rows::ROWS_MAX;
 
-use crate::interface::Interface;
+use crate::interface::{Interface, Setting};
 use crate::stand_in::facts::Fact;
 use crate::sweep::Results;
 
@@ -29,6 +29,7 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
     lines
 }
 
+#[deny(clippy::wildcard_enum_match_arm, reason = "a new fact must not be dropped in silence")]
 fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<String> {
     let skipped = |reason: &str| format!("did not compare {tables} on {host}, because {reason}");
     Some(match fact {
@@ -58,11 +59,7 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
             "note: after some faults, the work on {tables} never finished, because the later `{request}` came first"
         ),
         Fact::SecondRequest => {
-            let remedy = if interface.is_file() {
-                "list it in its client's `webhooks`"
-            } else {
-                "use `Environment::with_webhook`"
-            };
+            let remedy = interface.name_of(Setting::DeclareWebhook);
             format!(
                 "note: a copy of {tables} to {host} changed rows again. same-data takes it for a second \
                  request, because it has no idempotency key. If it is a webhook, {remedy}"
@@ -77,7 +74,30 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::UnjudgedRace { reason } => {
             format!("warning: a race on {host} was not judged, because {reason}")
         }
-        _ => return None,
+        // The verdict has the first of these, and `stand_ins::remark` accounts for the others.
+        Fact::UnreadStore
+        | Fact::Received(_)
+        | Fact::Route
+        | Fact::MatchedRoute
+        | Fact::DeclaredHarmless
+        | Fact::Uncounted
+        | Fact::CountVaries
+        | Fact::RepeatsWithoutFaults
+        | Fact::NoReference
+        | Fact::RetryDiffers
+        | Fact::FailedGuess { .. }
+        | Fact::MisleadingGuess { .. }
+        | Fact::Question(_)
+        | Fact::RecordedFailure { .. }
+        | Fact::RecordedState
+        | Fact::OtherResponse { .. }
+        | Fact::Overtaken { .. }
+        | Fact::UnhandledWebhook { .. }
+        | Fact::Fallback
+        | Fact::Notice(_)
+        | Fact::NoHandledWebhook
+        | Fact::WaitingBuyer
+        | Fact::LostWebhook => return None,
     })
 }
 

@@ -118,6 +118,7 @@ fn roles(facts: &Facts, host: &str, operations_max: usize, interface: Interface)
     Some(format!("{host} counted {lists}. To change that, set {setting}"))
 }
 
+#[deny(clippy::wildcard_enum_match_arm, reason = "a new fact must not be dropped in silence")]
 fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Option<String> {
     let request = format!("`{operation}` to {host}");
     let route = if interface.is_file() {
@@ -134,6 +135,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         )
     };
     Some(match fact {
+        // Roles, notices, questions and databases have their own lines. A matched route needs none.
         Fact::Received(_)
         | Fact::MatchedRoute
         | Fact::Notice(_)
