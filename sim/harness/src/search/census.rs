@@ -315,6 +315,13 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub(crate) fn attach(world: &mut World) -> Self {
+        let capture = Capture::default();
+        capture.attach(world);
+        Self::attach_beside(capture, world)
+    }
+
+    /// Like [`attach`](Self::attach), for a world whose traffic `capture` already records.
+    pub(crate) fn attach_beside(capture: Capture, world: &mut World) -> Self {
         let guests = BTreeSet::from_iter(world.guests());
         let programs = BTreeSet::from_iter(world.programs());
         let clients = BTreeSet::from_iter(world.busy_clients());
@@ -333,9 +340,7 @@ impl Recorder {
             ..Census::default()
         };
         let recording = Recording { census, unready, ..Recording::default() };
-        let recorder =
-            Self { recording: Arc::new(Mutex::new(recording)), capture: Capture::default() };
-        recorder.capture.attach(world);
+        let recorder = Self { recording: Arc::new(Mutex::new(recording)), capture };
         let watcher = recorder.clone();
         world.watch(move |sight| watcher.sees(sight));
         let tap = recorder.clone();

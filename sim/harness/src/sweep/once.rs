@@ -84,7 +84,8 @@ impl Once {
                     }
                 });
                 if is_fault_free && !world.programs().is_empty() {
-                    let _ = census_sender.send(census::Recorder::attach(world));
+                    let capture = observers.0.capture.clone();
+                    let _ = census_sender.send(census::Recorder::attach_beside(capture, world));
                 }
                 watch(world);
             })?;

@@ -96,7 +96,7 @@ impl Capture {
 
     /// The calls of the run, named as in `labels`.
     pub(crate) fn calls(&self, labels: &Labels) -> Vec<Call> {
-        self.selected_calls(labels, |_| true, &mut Decoded::default())
+        self.selected_calls(labels, |_| true, None)
     }
 
     /// The calls of the run, with labels that no other traffic affects.
@@ -112,7 +112,7 @@ impl Capture {
     fn selected_unlabelled_calls(&self, is_wanted: impl Fn(&SentPacket) -> bool) -> Vec<Call> {
         // A codec's panic leaves the other connections intact.
         let mut decoded = self.unlabelled.lock().unwrap_or_else(PoisonError::into_inner);
-        self.selected_calls(&Labels::default(), is_wanted, &mut decoded)
+        self.selected_calls(&Labels::default(), is_wanted, Some(&mut decoded))
     }
 
     /// Like [`calls_of`](Self::calls_of), with the operations that a host's requests show together.
@@ -120,14 +120,14 @@ impl Capture {
         let is_own = |packet: &SentPacket| *packet.from == *host || *packet.to == *host;
         let mut packets = self.masked_packets();
         packets.retain(is_own);
-        self.selected_calls(&Labels::of(&packets), is_own, &mut Decoded::default())
+        self.selected_calls(&Labels::of(&packets), is_own, None)
     }
 
     fn selected_calls(
         &self,
         labels: &Labels,
         is_wanted: impl Fn(&SentPacket) -> bool,
-        decoded: &mut Decoded,
+        decoded: Option<&mut Decoded>,
     ) -> Vec<Call> {
         let mut arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
         self.mask(arrivals.iter_mut().map(|(_, arrival)| &mut arrival.packet));

@@ -136,7 +136,7 @@ pub(super) fn of(
     arrived: &[(usize, ArrivedPacket)],
     labels: &Labels,
     is_wanted: impl Fn(&SentPacket) -> bool,
-    decoded: &mut Decoded,
+    mut decoded: Option<&mut Decoded>,
 ) -> Vec<Call> {
     let arrivals = arrived.iter().map(|(sent_count, ArrivedPacket { packet, end })| {
         (*sent_count, peer(sender(packet)), (0, packet), *end)
@@ -159,7 +159,10 @@ pub(super) fn of(
             traffic.end = traffic.end.or(end.map(|end| (packet.at_ns, end)));
         }
     }
-    let calls = connections.iter().flat_map(|(id, traffic)| decoded.calls(*id, traffic, labels));
+    let calls = connections.iter().flat_map(|(id, traffic)| match &mut decoded {
+        Some(decoded) => decoded.calls(*id, traffic, labels),
+        None => traffic.calls(*id, labels),
+    });
     let mut calls: Vec<_> = calls.collect();
     calls.sort_by_key(|call| (call.sent_ns, call.packets.as_ref().map(|packets| *packets.start())));
     join_relayed(&mut calls);

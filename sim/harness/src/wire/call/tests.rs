@@ -40,13 +40,13 @@ fn calls(parts: &[&[u8]]) -> Vec<String> {
             call.response.map_or("-".into(), |response| response.kind)
         )
     };
-    decode(&packets, &arrivals, &mut Decoded::default()).into_iter().map(describe).collect()
+    decode(&packets, &arrivals, None).into_iter().map(describe).collect()
 }
 
 fn decode(
     sent: &[SentPacket],
     arrived: &[(usize, ArrivedPacket)],
-    known: &mut Decoded,
+    known: Option<&mut Decoded>,
 ) -> Vec<Call> {
     of(sent, arrived, &Labels::default(), |_| true, known)
 }
@@ -55,8 +55,8 @@ fn decode(
 fn a_connection_is_decoded_again_whenever_its_traffic_has_changed() {
     let mut known = Decoded::default();
     let mut assert_is_fresh = |sent: &[SentPacket], arrived: &[(usize, ArrivedPacket)]| {
-        let fresh = decode(sent, arrived, &mut Decoded::default());
-        assert_eq!(format!("{:?}", decode(sent, arrived, &mut known)), format!("{fresh:?}"));
+        let fresh = decode(sent, arrived, None);
+        assert_eq!(format!("{:?}", decode(sent, arrived, Some(&mut known))), format!("{fresh:?}"));
     };
     let (packets, arrivals) = traffic(&[b">GET a\r\n", b"$-1\r\n", b">DEL a\r\n"]);
     for count in 1..=packets.len() {
@@ -79,7 +79,7 @@ fn a_body_that_follows_a_reset_is_not_received() {
     ]);
     let head = &mut arrivals[1].1;
     (head.packet.data, head.end) = (Bytes::new(), Some(StreamEnd::Reset));
-    let call = decode(&packets, &arrivals, &mut Decoded::default()).remove(0);
+    let call = decode(&packets, &arrivals, None).remove(0);
     assert!(call.response.is_some() && call.received.is_none(), "{call:?}");
     assert_eq!(call.end, Some((1, StreamEnd::Reset)));
 }
