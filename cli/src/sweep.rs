@@ -383,9 +383,8 @@ fn execute(
     let mut saving = Ok(());
     let Reports { html, json: prints_json, cases, .. } = &arguments.reports;
     if cases.are_wanted() || is_shard {
-        let mut explained = regressions.add_to(Results::unstarted(""));
-        terminal::explain_corpus(&sweep.system, &regressions.replayed, &mut explained);
-        draft.update(|draft| draft.results.take_corpus_from(explained));
+        let explained = terminal::explain_corpus(&sweep.system, &regressions.replayed);
+        draft.update(|draft| draft.results.corpus = explained);
     }
     for example in examples(arguments, &outcome) {
         // A report costs further runs, so it is made before the draft is locked.

@@ -20,7 +20,7 @@ use crate::rule::account::Account;
 use crate::run::{FailureSite, Finding};
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
-use crate::sweep::records::{ClassRecord, Shrinking};
+use crate::sweep::records::{ClassRecord, ReplayRecord, Shrinking};
 use crate::sweep::{
     Divergence, Example, Outcome, Replayed, Results, Shown, Standing, Sweep, is_unheard,
     system_caveats,
@@ -187,10 +187,11 @@ pub(super) fn finding_report(
     consequence(finding.class(), &finding.explanation(), page) + &run_details(system, shown, page)
 }
 
-/// Adds its report and source line to each saved plan of `results` that has failed again. Each costs a run.
+/// The records of saved plans. Each that has failed again has its report and source line, which cost a run.
 #[doc(hidden)]
-pub fn explain_corpus(system: &AnySystem, replayed: &[Replayed], results: &mut Results) {
-    for (record, Replayed { shown, .. }) in results.corpus.iter_mut().zip(replayed) {
+pub fn explain_corpus(system: &AnySystem, replayed: &[Replayed]) -> Vec<ReplayRecord> {
+    let mut records: Vec<_> = replayed.iter().map(ReplayRecord::of).collect();
+    for (record, Replayed { shown, .. }) in records.iter_mut().zip(replayed) {
         if let Some(finding) = &shown.run.finding
             && record.has_failed
         {
@@ -198,6 +199,7 @@ pub fn explain_corpus(system: &AnySystem, replayed: &[Replayed], results: &mut R
             record.source = super::explanation::source(system, shown);
         }
     }
+    records
 }
 
 fn failure_report(

@@ -68,7 +68,7 @@ pub use into_sweep::IntoSweep;
 pub use once::Once;
 pub use outcome::{Failure, Outcome};
 #[doc(hidden)]
-pub use records::ClassRecord;
+pub use records::{ClassRecord, ReplayRecord};
 #[doc(hidden)]
 pub use results::Results;
 pub(crate) use seeds::from_environment;

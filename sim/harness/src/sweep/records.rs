@@ -63,7 +63,7 @@ impl DivergenceRecord {
 
 /// The replay of a plan from the corpus.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ReplayRecord {
+pub struct ReplayRecord {
     pub(crate) file: PathBuf,
     pub(crate) system: String,
     pub(crate) expected: Expected,

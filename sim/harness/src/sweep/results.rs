@@ -136,7 +136,9 @@ pub struct Results {
     pub(crate) failures: Vec<FailureRecord>,
     /// Each divergence, after the index of its run.
     pub(crate) divergences: Vec<(u64, DivergenceRecord)>,
-    pub(crate) corpus: Vec<ReplayRecord>,
+    /// The replays of the regression corpus.
+    #[doc(hidden)]
+    pub corpus: Vec<ReplayRecord>,
     /// The number of plans in the corpus that belong to each other system.
     #[serde(default)]
     pub other_systems: BTreeMap<String, u64>,
@@ -210,12 +212,6 @@ impl Results {
     /// Adds the replays of the regression corpus.
     pub fn add_corpus(&mut self, replayed: &[Replayed]) {
         self.corpus.extend(replayed.iter().map(ReplayRecord::of));
-    }
-
-    /// Replaces the replays of the regression corpus.
-    #[doc(hidden)]
-    pub fn take_corpus_from(&mut self, other: Self) {
-        self.corpus = other.corpus;
     }
 
     /// Whether a signal before its last run, or a panic, stopped the sweep.
