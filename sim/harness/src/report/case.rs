@@ -195,12 +195,7 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         let why = format!("the search is partial: it tried {tried}");
         let came = match results.untried() {
             0 => Came::Passed,
-            _ if results.found_nothing()
-                && !results.has_failed_replay()
-                && results.misses_depth() =>
-            {
-                Came::failed(why)
-            }
+            _ if results.misses_depth() => Came::failed(why),
             _ => Came::Skipped { why },
         };
         cases.push(Case::new(group, "core-faults-are-tried", "Every core fault is tried.", came));

@@ -10,6 +10,7 @@ use crate::count::counted;
 use crate::rule::{MissingReceipt, is_subscription_of};
 use crate::run::FailureSite;
 use crate::sweep::results::{Ending, Results};
+use crate::sweep::verdict::Verdict;
 
 impl Results {
     /// Summarises the missed coverage, the caveats and the verdict.
@@ -190,7 +191,8 @@ fn bound(results: &Results) -> String {
 fn verdict(results: &Results) -> String {
     let Results { definition, counts, wall, planned_runs, .. } = results;
     let (runs, events) = (counts.runs, counts.events);
-    let (name, rate) = (one_line(&definition.system), results.runs_per_second());
+    let heading = format!("{} {}", results.verdict().word(), one_line(&definition.system));
+    let rate = results.runs_per_second();
     let decimals = if rate < 10.0 { 2 } else { 0 };
     let effort = format!(
         "{}, {} in {:.1} s, {rate:.decimals$} runs per second",
@@ -199,41 +201,15 @@ fn verdict(results: &Results) -> String {
         wall.as_secs_f64()
     );
     if let Some(reason) = results.missing_evidence() {
-        let verdict = if results.was_interrupted() { "STOPPED" } else { "FAILS" };
-        return format!("{effort}; no failure\n{verdict} {name}: {}", one_line(&reason));
+        return format!("{effort}; no failure\n{heading}: {}", one_line(&reason));
     }
     if let Some(shard) = results.part().filter(|_| results.holds()) {
         return format!(
-            "{effort}; no failure\nPARTIAL {name}: shard {shard} is complete; `holdover merge` gives the verdict"
+            "{effort}; no failure\n{heading}: shard {shard} is complete; `holdover merge` gives the verdict"
         );
     }
     if results.found_nothing() {
-        let bound = bound(results);
-        let assumptions = one_line(&definition.assumptions);
-        let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
-        let claim = match core_faults::core_faults(results) {
-            Some(tried) if results.has_gap() => {
-                let others = core_faults::other_runs(results);
-                format!("PARTIAL {name}: no {failure} in {tried}\nalso tried {others}")
-            }
-            Some(tried) => format!("HOLDS {name}: {tried}, {}", core_faults::other_runs(results)),
-            None if results.has_gap() => format!("PARTIAL {name}: no {failure}"),
-            None => format!("HOLDS {name}"),
-        };
-        let mut remaining =
-            core_faults::remaining(results).map(|line| format!("\n{line}")).unwrap_or_default();
-        for line in unchecked_work(results) {
-            let _ = write!(remaining, "\n{line}");
-        }
-        if let Some(line) = super::databases::unread_stores(results) {
-            let _ = write!(remaining, "\n{}", one_line(&line));
-        }
-        if let Some(count) = questions::count(results) {
-            let _ = write!(remaining, "\nNOT SETTLED: {count}, which the lines above would answer");
-        }
-        return format!(
-            "{effort}; no {failure}. {bound}\n{claim}, assuming {assumptions}{remaining}"
-        );
+        return format!("{effort}; {}", without_failure(results, &heading));
     }
     let mut text = effort + "\n";
     if let Some(tried) = core_faults::tried(results).filter(|_| results.part().is_none()) {
@@ -242,7 +218,7 @@ fn verdict(results: &Results) -> String {
     if let Some((_, first)) = results.divergences.first() {
         let _ = writeln!(
             text,
-            "FAILS {name}: {} of {runs} runs are nondeterministic, first seed {}",
+            "{heading}: {} of {runs} runs are nondeterministic, first seed {}",
             results.divergences.len(),
             first.seed
         );
@@ -254,19 +230,43 @@ fn verdict(results: &Results) -> String {
         let _ = writeln!(text, "INCOMPLETE: {why} after {runs} of {planned_runs} runs");
     }
     if results.has_failed_replay() {
-        let _ = writeln!(text, "FAILS {name}: a saved plan still fails");
+        let _ = writeln!(text, "{heading}: a saved plan still fails");
     }
     for first in results.bugs() {
         let same = results.failures_like(&first.finding, first.run);
         let _ = writeln!(
             text,
-            "FAILS {name}: {} in {same} of {runs} runs, first in {}{}",
+            "{heading}: {} in {same} of {runs} runs, first in {}{}",
             one_line(&first.finding),
             first.origin,
             one_line(&FailureSite::suffix(results.failure_site(first.run)))
         );
     }
     text.trim_end().into()
+}
+
+/// The claim of a whole sweep that has found nothing, and then its limits.
+fn without_failure(results: &Results, heading: &str) -> String {
+    let is_partial = results.verdict() == Verdict::Partial;
+    let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
+    let others = core_faults::other_runs(results);
+    let claim = match core_faults::core_faults(results) {
+        Some(tried) if is_partial => format!(": no {failure} in {tried}\nalso tried {others}"),
+        Some(tried) => format!(": {tried}, {others}"),
+        None if is_partial => format!(": no {failure}"),
+        None => String::new(),
+    };
+    let mut lines = vec![
+        format!("no {failure}. {}", bound(results)),
+        format!("{heading}{claim}, assuming {}", one_line(&results.definition.assumptions)),
+    ];
+    lines.extend(core_faults::remaining(results));
+    lines.extend(unchecked_work(results));
+    lines.extend(super::databases::unread_stores(results).as_deref().map(one_line));
+    if let Some(count) = questions::count(results) {
+        lines.push(format!("NOT SETTLED: {count}, which the lines above would answer"));
+    }
+    lines.join("\n")
 }
 
 /// A line for each part of the application that the sweep could not test.

@@ -50,7 +50,7 @@ impl Results {
     /// Whether the user has asked for a depth, and the sweep has not finished it.
     pub(crate) fn misses_depth(&self) -> bool {
         self.definition.scope.depth.is_some()
-            && self.part().is_none()
+            && self.decides_coverage()
             && self.untried_in_scope() > 0
     }
 }

@@ -25,13 +25,25 @@ pub(crate) const INACTIVE: &str =
 pub(crate) const ONLY_FALLIBLE_CLIENTS: &str =
     "the clients may fail under faults, and no rule or assertion decides instead. Add a rule";
 
-#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Verdict {
     Holds,
     Partial,
     Stopped,
     Fails,
+}
+
+impl Verdict {
+    /// The word that starts its line in a summary.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Holds => "HOLDS",
+            Self::Partial => "PARTIAL",
+            Self::Stopped => "STOPPED",
+            Self::Fails => "FAILS",
+        }
+    }
 }
 
 impl Outcome {
@@ -68,8 +80,7 @@ impl Results {
 
     /// The reason why a sweep without failures still does not pass, if any.
     pub(crate) fn shortfall(&self) -> Option<String> {
-        let depth =
-            self.definition.scope.depth.filter(|_| self.found_nothing() && self.misses_depth());
+        let depth = self.definition.scope.depth.filter(|_| self.misses_depth());
         self.missing_evidence().or(depth.map(|depth| format!("the depth `{depth}` is unfinished")))
     }
 

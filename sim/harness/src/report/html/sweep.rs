@@ -12,6 +12,7 @@ use crate::report::summary::known;
 use crate::report::{clients, core_faults};
 use crate::run::FailureSite;
 use crate::search::Origin;
+use crate::sweep::verdict::Verdict;
 use crate::sweep::{ClassRecord, Example, Outcome, Results, Tried};
 use crate::trace::Trace;
 
@@ -33,28 +34,7 @@ pub fn sweep(outcome: &Outcome, examples: &[Example]) -> String {
 #[doc(hidden)]
 pub fn of_results(results: &Results) -> String {
     let system = escaped(&results.definition.system);
-    let findings: Vec<_> = results.first_failures().map(|one| escaped(&one.finding)).collect();
-    let is_partial = results.holds() && results.part().is_none() && results.has_gap();
-    let verdict = match findings.as_slice() {
-        [] if is_partial => "no failure in a partial search".to_owned(),
-        [] if results.holds() && known(results).next().is_some() => {
-            "only known failures".to_owned()
-        }
-        [] if results.holds() => results.part().map_or_else(
-            || "all rules held".into(),
-            |shard| format!("no failure in shard {shard}"),
-        ),
-        [] => "the sweep did not pass".to_owned(),
-        [one] => format!("{one} is broken"),
-        several => format!("{} are broken", several.join(", ")),
-    };
-    let class = if is_partial {
-        "partial"
-    } else if results.holds() {
-        "holds"
-    } else {
-        "broken"
-    };
+    let (class, verdict) = headline(results);
     let mut page = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
@@ -75,6 +55,28 @@ pub fn of_results(results: &Results) -> String {
     faults(&mut page, results);
     situations(&mut page, results);
     page + "</body>\n</html>\n"
+}
+
+/// The style of the page's header, and the verdict in words.
+fn headline(results: &Results) -> (&'static str, String) {
+    if !results.holds() {
+        let findings: Vec<_> =
+            results.first_failures().map(|first| escaped(&first.finding)).collect();
+        let words = match findings.as_slice() {
+            [] => "the sweep did not pass".into(),
+            [finding] => format!("{finding} is broken"),
+            several => format!("{} are broken", several.join(", ")),
+        };
+        return ("broken", words);
+    }
+    match results.part() {
+        None if results.verdict() == Verdict::Partial => {
+            ("partial", "no failure in a partial search".into())
+        }
+        _ if known(results).next().is_some() => ("holds", "only known failures".into()),
+        Some(shard) => ("holds", format!("no failure in shard {shard}")),
+        None => ("holds", "all rules held".into()),
+    }
 }
 
 /// The reasons, other than failures, for which the sweep has not passed.
