@@ -17,6 +17,10 @@ use crate::{Problem, Verdict, output, picture, say};
 
 #[derive(clap::Args, Clone)]
 pub(crate) struct Reports {
+    /// Exit with 0 only if every core fault of the chosen sites was tried, no question is open, and no
+    /// blind spot withholds HOLDS.
+    #[arg(long)]
+    pub(crate) strict: bool,
     /// Write a self-contained HTML report with the timelines of the failures.
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
@@ -47,6 +51,9 @@ impl Reports {
         results: &mut Results,
         json: &dyn Fn(&Results) -> String,
     ) -> Result<Verdict, Problem> {
+        if self.strict {
+            results.make_strict();
+        }
         let mut rendered = self.render(results, json);
         if rendered.has_panicked {
             results.note_panic();

@@ -232,7 +232,12 @@ impl Arguments {
 
     fn limit_by_default(&self) -> Option<DefaultLimit> {
         let has_length = self.seeds.is_some() || self.duration.is_some() || self.shard().is_some();
-        self.default_limit.filter(|_| !has_length && !self.choice.is_given())
+        // A strict sweep could not pass with only its first plans.
+        if has_length || self.choice.is_given() || self.reports.strict {
+            None
+        } else {
+            self.default_limit
+        }
     }
 
     fn is_range(&self) -> bool {

@@ -136,6 +136,20 @@ fn every_report_shows_an_unfinished_search() {
 }
 
 #[test]
+fn a_strict_sweep_or_merge_passes_only_with_its_chosen_sites_finished() {
+    require_python!();
+    let folder = shop("after", "'lose-request'", true);
+    let path = folder.path();
+    let finished = output(path, "sweep --depth effects --strict", 0);
+    assert!(finished.contains("FINISHED: no failure at the chosen sites"), "{finished}");
+    output(path, "sweep --seeds 2 --store results", 0);
+    for command in ["sweep --seeds 2 --strict", "merge results --strict"] {
+        let unfinished = output(path, command, 1);
+        assert!(unfinished.contains("does not pass with 7 untried core faults"), "{unfinished}");
+    }
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_chosen_depth_must_be_finished_by_a_sweep_or_its_shards() {
     let folder = shop("after", "'lose-request', 'lose-response'", true);

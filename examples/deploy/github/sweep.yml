@@ -38,7 +38,7 @@ jobs:
       - run: pipx install vendor/holdover-*_"$(uname -m)".whl
       - uses: actions/download-artifact@v7
         with: { pattern: shard-*, path: results, merge-multiple: true }
-      - run: holdover merge results --html report.html --junit report.xml
+      - run: holdover merge results --strict --html report.html --junit report.xml
       - uses: actions/upload-artifact@v6
         if: always()
         with:

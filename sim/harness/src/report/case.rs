@@ -107,6 +107,11 @@ pub fn of_results(results: &Results) -> Vec<Case> {
     let mut cases: Vec<_> =
         results.corpus.iter().map(|one| of_replay(one, !one.has_failed)).collect();
     cases.extend(of_rules(results, &format!("{name}.rules")));
+    if results.is_strict && results.decides_coverage() {
+        let meaning = "The chosen sites are finished, and nothing else withholds HOLDS.";
+        let came = results.strict_shortfall().map_or(Came::Passed, Came::failed);
+        cases.push(Case::new(&format!("{name}.rules"), "nothing-is-left-open", meaning, came));
+    }
     cases.extend(results.definition.blind_spots.iter().chain(&results.late_blind_spots()).map(
         |spot| {
             let why = spot.note(results.definition.interface);

@@ -52,6 +52,8 @@ mod summary;
 #[doc(hidden)]
 pub mod table;
 pub mod terminal;
+#[cfg(test)]
+mod tests;
 pub mod timeline;
 mod transcript;
 

@@ -266,6 +266,11 @@ fn without_failure(results: &Results, heading: &str) -> String {
     if let Some(count) = questions::count(results) {
         lines.push(format!("NOT SETTLED: {count}, which the lines above would answer"));
     }
+    if let Some(reason) = results.strict_shortfall() {
+        lines.push(one_line(&format!("NOT PASSED: {reason}")));
+    } else if is_partial && results.open_points().is_empty() {
+        lines.push(format!("FINISHED: no {failure} at the chosen sites, and nothing to settle"));
+    }
     lines.join("\n")
 }
 

@@ -41,6 +41,7 @@ mod seeds;
 #[doc(hidden)]
 pub mod shard;
 mod shown;
+mod strict;
 mod strikes;
 mod tally;
 mod unshrunk;

@@ -123,6 +123,9 @@ impl Ending {
 pub struct Results {
     pub(crate) definition: Definition,
     pub(crate) shard: Option<Shard>,
+    /// See [`Sweep::strict`]. Shards need not agree: one strict shard makes their merge strict.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_strict: bool,
     pub(crate) planned_runs: u64,
     pub(crate) ending: Ending,
     pub(crate) wall: Duration,
@@ -159,6 +162,7 @@ impl Results {
         Self {
             definition: Definition { system: system.into(), ..Definition::default() },
             shard: None,
+            is_strict: false,
             planned_runs: 0,
             ending: Ending::Interrupted,
             wall: Duration::ZERO,
@@ -190,6 +194,7 @@ impl Results {
         let unheard = outcome.unheard.iter().map(|event| (event.clone(), false));
         Self {
             definition: Definition::of(&outcome.sweep, outcome.matrix_cells),
+            is_strict: outcome.sweep.system.is_strict,
             planned_runs,
             ending: Ending::of(outcome, planned_runs),
             wall: outcome.wall,

@@ -36,7 +36,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    pub(super) fn new(situations: &[Situation]) -> Self {
+    pub(crate) fn new(situations: &[Situation]) -> Self {
         let unreached =
             |one: &Situation| Reached { name: one.name().to_owned(), runs: 0, first: None };
         Self {
@@ -61,7 +61,7 @@ impl Tally {
         }
     }
 
-    pub(super) fn add_activity(&mut self, more: Activity) {
+    pub(crate) fn add_activity(&mut self, more: Activity) {
         if let Some(activity) = &mut self.activity {
             activity.add(more);
         }

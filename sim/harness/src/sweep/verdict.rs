@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
+use crate::count::counted;
 use crate::interface::Setting;
 use crate::rule::{Closest, MissingReceipt, Subscription, comparable_output, is_subscription_of};
 use crate::run::Finding;
@@ -48,7 +49,8 @@ impl Verdict {
 
 impl Outcome {
     /// Whether the sweep passed: no run failed, every required situation was reached, and the sweep
-    /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped).
+    /// was not [idle](Self::is_idle), [silent](Self::is_silent) or [stopped](Self::was_stopped). A
+    /// [strict](super::Sweep::strict) sweep must also leave nothing open.
     pub fn holds(&self) -> bool {
         self.found_nothing() && Results::without_caveats(self).holds()
     }
@@ -81,10 +83,11 @@ impl Results {
     /// The reason why a sweep without failures still does not pass, if any.
     pub(crate) fn shortfall(&self) -> Option<String> {
         let depth = self.definition.scope.depth.filter(|_| self.misses_depth());
-        self.missing_evidence().or(depth.map(|depth| format!("the depth `{depth}` is unfinished")))
+        let unfinished = depth.map(|depth| format!("the depth `{depth}` is unfinished"));
+        self.missing_evidence().or_else(|| self.strict_shortfall()).or(unfinished)
     }
 
-    /// The [shortfall](Self::shortfall), unless it is only an unfinished depth.
+    /// The [shortfall](Self::shortfall), unless it is only an unfinished depth or a strict sweep's open point.
     pub(crate) fn missing_evidence(&self) -> Option<String> {
         Some(if !self.found_nothing() {
             return None;
@@ -144,7 +147,7 @@ impl Results {
         } else if !self.found_nothing() {
             Verdict::Fails
         } else if self.missing_evidence().is_none() {
-            // Only the requested depth is unfinished.
+            // Only the requested depth is unfinished, or a strict sweep has left something open.
             Verdict::Partial
         } else if self.was_interrupted() {
             Verdict::Stopped
@@ -310,16 +313,34 @@ impl Results {
     }
 
     /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
-    pub(crate) fn has_gap(&self) -> bool {
-        self.untried() > 0
-            || self.lacks_rule()
-            || self.missing_receipts().next().is_some()
-            || !self.late_blind_spots().is_empty()
-            || !self.in_process_clients().is_empty()
-            || !self.questions().is_empty()
-            || self
-                .stand_in_facts()
-                .any(|(.., fact)| matches!(fact, Fact::NoHandledWebhook | Fact::WaitingBuyer))
+    fn has_gap(&self) -> bool {
+        self.untried() > 0 || !self.reservations().is_empty()
+    }
+
+    /// Names all that withholds `HOLDS`, apart from untried core faults.
+    pub(super) fn reservations(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        if let count @ 1.. = self.questions().len() {
+            names.push(counted(count, "open question"));
+        }
+        if self.lacks_rule() {
+            names.push("no rule".into());
+        }
+        for MissingReceipt { rule, kind } in self.missing_receipts() {
+            names.push(format!("a missing receipt `{kind}` for {rule}"));
+        }
+        names.extend(self.late_blind_spots().iter().map(BlindSpot::title));
+        for client in self.in_process_clients() {
+            names.push(format!("in-process work of {client}"));
+        }
+        for (host, _, fact) in self.stand_in_facts() {
+            if *fact == Fact::NoHandledWebhook {
+                names.push(format!("no accepted webhook of {host}"));
+            } else if *fact == Fact::WaitingBuyer {
+                names.push(format!("an unpaid Checkout Session of {host}"));
+            }
+        }
+        names
     }
 
     /// The absent receipts on whose loss the pass of some run rests.

@@ -41,8 +41,9 @@ pub struct AnySystem {
     pub(crate) references: ReferenceCache,
     /// The kinds of receipt that each workload logs without faults.
     pub(crate) logged_kinds: Memo<BTreeSet<EventKind>>,
-    /// A setting of the sweep, which cannot gain a field.
+    /// Two settings of the sweep, which cannot gain a field.
     pub(crate) scope: Scope,
+    pub(crate) is_strict: bool,
     pub(super) horizon: Horizon,
 }
 
@@ -239,6 +240,7 @@ impl<S: System> From<S> for AnySystem {
             references: ReferenceCache::default(),
             logged_kinds: Memo::default(),
             scope: Scope::default(),
+            is_strict: false,
             horizon: Horizon::default(),
         }
     }

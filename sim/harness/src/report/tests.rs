@@ -1,0 +1,151 @@
+//! The verdict of literal results in each report, with and without strictness.
+
+use std::collections::BTreeSet;
+
+use holdover_history::rules::Doubt;
+
+use super::case::{self, Came};
+use super::html;
+use crate::interface::Interface;
+use crate::run::Activity;
+use crate::search::{BlindSpot, CoreSize, ListedSite, Shard};
+use crate::stand_in::facts::Fact;
+use crate::stand_in::question::Question;
+use crate::sweep::results::Ending;
+use crate::sweep::verdict::Verdict;
+use crate::sweep::{Results, Tally};
+use crate::system::Depth;
+
+/// A sweep that has tried the first of two core faults, which is at an effect, and then `others`.
+fn sweep(depth: Option<Depth>, others: &[u64], fact: Option<Fact>) -> Results {
+    let site = |depth, index| ListedSite {
+        depth,
+        role: "app".into(),
+        peer: Some("api".into()),
+        hosts: BTreeSet::new(),
+        label: "POST /charges".into(),
+        faults: vec![(index, "lose a response".into())],
+    };
+    let mut activity = Activity::default();
+    activity.has_acted = true;
+    activity.core_results = [0].iter().chain(others).map(|index| (*index, false)).collect();
+    activity.core_faults = activity.core_results.len() as u64;
+    activity.stand_ins.extend(fact.map(|fact| ("api".into(), "POST /charges".into(), fact)));
+
+    let mut results = Results { ending: Ending::Complete, ..Results::unstarted("shop") };
+    results.definition.interface = Interface::SystemFile;
+    results.definition.scope.depth = depth;
+    results.definition.core = Some(CoreSize { sites: 2, total: 2, equivalent: 0, runs: 2 });
+    results.definition.sites = [site(Depth::Effects, 0), site(Depth::Workload, 1)].into();
+    results.counts.runs = activity.core_faults;
+    results.counts.runs_with_faults = activity.core_faults;
+    results.counts.situations = Tally::new(&[]);
+    results.counts.situations.add_activity(activity);
+    results
+}
+
+fn at_effects(fact: Option<Fact>) -> Results {
+    sweep(Some(Depth::Effects), &[], fact)
+}
+
+fn question() -> Fact {
+    Fact::Question(Box::new(Question {
+        doubt: Doubt::Rows,
+        rule: "same-data".into(),
+        route: None,
+        site: None,
+        faults: vec!["a response was lost".into()],
+        evidence: "a row was added twice".into(),
+    }))
+}
+
+fn strict(mut results: Results) -> Results {
+    results.make_strict();
+    results
+}
+
+fn last_line(results: &Results) -> String {
+    results.summary().lines().last().unwrap().into()
+}
+
+/// Whether the sweep passes by its exit code, by its test cases and by its page.
+fn passes(results: &Results) -> [bool; 3] {
+    [
+        results.holds(),
+        case::of_results(results).iter().all(|case| !matches!(case.came, Came::Failed { .. })),
+        !html::of_results(results).contains("the sweep did not pass"),
+    ]
+}
+
+#[test]
+fn the_last_line_tells_an_open_question_from_a_finished_depth() {
+    assert!(last_line(&at_effects(None)).starts_with("FINISHED: "));
+    assert!(last_line(&at_effects(Some(question()))).starts_with("NOT SETTLED: 1 open question"));
+}
+
+#[test]
+fn a_strict_sweep_passes_once_its_chosen_sites_are_finished() {
+    for (results, verdict) in [
+        (at_effects(None), Verdict::Partial),
+        (at_effects(Some(Fact::UnreadStore)), Verdict::Partial),
+        (sweep(None, &[1], None), Verdict::Holds),
+    ] {
+        let results = strict(results);
+        assert_eq!(passes(&results), [true; 3]);
+        assert_eq!(results.verdict(), verdict);
+    }
+}
+
+#[test]
+fn an_open_point_fails_only_a_strict_sweep() {
+    let mut in_process = at_effects(None);
+    let spot = BlindSpot::InProcess { client: "tests".into(), hosts: vec!["api".into()] };
+    in_process.definition.blind_spots.push(spot);
+    let mut without_rule = at_effects(None);
+    without_rule.definition.interface = Interface::Rust;
+    for (results, point) in [
+        (at_effects(Some(question())), "1 open question"),
+        (at_effects(Some(Fact::NoHandledWebhook)), "no accepted webhook of api"),
+        (at_effects(Some(Fact::WaitingBuyer)), "an unpaid Checkout Session of api"),
+        (in_process, "in-process work of tests"),
+        (without_rule, "no rule"),
+        (sweep(None, &[], None), "1 untried core fault"),
+    ] {
+        assert_eq!(passes(&results), [true; 3], "{point}");
+        assert!(!results.summary().contains("FINISHED"), "{point}");
+        let results = strict(results);
+        assert_eq!(passes(&results), [false; 3], "{point}");
+        assert_eq!(results.verdict(), Verdict::Partial);
+        assert_eq!(
+            last_line(&results),
+            format!("NOT PASSED: a strict sweep does not pass with {point}")
+        );
+    }
+}
+
+#[test]
+fn a_strict_shard_leaves_the_decision_to_the_merge() {
+    let mut results = strict(at_effects(Some(question())));
+    results.shard = Some(Shard::resolve("1/2").unwrap());
+    assert_eq!(passes(&results), [true; 3]);
+    let stored: Results = serde_json::from_str(&serde_json::to_string(&results).unwrap()).unwrap();
+    assert!(!Results { shard: None, ..stored }.holds());
+}
+
+#[test]
+fn a_strict_rust_sweep_needs_something_to_check() {
+    for has_assertion in [false, true] {
+        let shop = crate::system("shop", move |world| {
+            world.client("buyer", move || async move {
+                holdover_engine::point("at-the-till").await;
+                holdover_engine::emit("order");
+                if has_assertion {
+                    holdover_engine::ensure!("open", true, "the shop is closed");
+                }
+            });
+        });
+        let sweep = shop.sweep().runs(5);
+        assert!(sweep.clone().run().holds());
+        assert_eq!(sweep.strict().run().holds(), has_assertion);
+    }
+}
