@@ -28,6 +28,7 @@ const CRATES: &[(&str, Parents)] = &[
     ("reference/src", Parents::Ignore),
     ("sim/engine/src", Parents::Ignore),
     ("sim/harness/src", Parents::Ignore),
+    ("sim/history/src", Parents::Ignore),
     ("sim/logs/src", Parents::Ignore),
     ("sim/process/src", Parents::Ignore),
     ("sim/src", Parents::Ignore),

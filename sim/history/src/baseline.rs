@@ -13,7 +13,8 @@ use crate::history::History;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
-use crate::rows::layout::{Layout, TableId, id_of};
+use crate::rows::layout::Layout;
+use crate::rows::mask::{TableId, id_of};
 use crate::text::{common, group};
 use crate::workload::Workload;
 

@@ -14,7 +14,7 @@ use crate::rows::table::Table;
 use crate::rows::write::{RowWrite, statements};
 use crate::text::Words;
 use crate::transaction::transactions;
-use crate::webhook::{SentEvent, settle_copies};
+use crate::webhook::event::{SentEvent, settle_copies};
 
 /// What an observer has recorded of a run.
 #[derive(Default)]

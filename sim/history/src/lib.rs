@@ -6,6 +6,7 @@
 //! Tests should depend on `holdover`. Everything here exists for the other holdover crates, and may change
 //! in any release.
 
+mod alignment;
 mod baseline;
 #[doc(hidden)]
 pub mod cause;
@@ -32,11 +33,11 @@ mod workload;
 
 #[doc(hidden)]
 pub use self::{
+    alignment::{Alignment, Bound},
     baseline::Baseline,
     history::{History, Observed},
     operation::{Delivery, Host, HostKind, Kind, Operation, Reply, Store},
     outside::{OutsideWrite, Sending},
     transaction::transactions,
     webhook::{EventState, SentEvent},
-    workload::{Alignment, Bound},
 };

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::WebhookStyle;
-use holdover_wire::http1::Head;
 use holdover_wire::{Request, ResponseClass, expects_redelivery};
 
 /// The part that a host plays.
@@ -135,13 +134,6 @@ impl Operation {
     /// Whether its server has to take a copy of it for the same request.
     pub fn expects_redelivery(&self) -> bool {
         self.webhook.is_some() || expects_redelivery(self.sent.iter().map(|data| &**data))
-    }
-
-    /// The id that a webhook has in a header. Two events may differ in nothing else.
-    pub(crate) fn event_id(&self) -> Option<String> {
-        let names = self.webhook?.id_headers();
-        let head = Head::of_request(self.sent.first()?)?;
-        names.iter().find_map(|name| head.header(name)).map(Into::into)
     }
 
     /// The name of the other end.

@@ -3,6 +3,7 @@
 use crate::operation::Operation;
 use crate::outside::Sending;
 use crate::text::{Words, words_of};
+use crate::webhook::event::event_id;
 
 /// One attempt of a client's write.
 pub(crate) struct ClientRequest {
@@ -18,7 +19,7 @@ impl ClientRequest {
     pub(crate) fn of(call: usize, operation: &Operation, is_substitute: bool) -> Self {
         let is_copy = operation.delivery.packet.is_none() && !is_substitute;
         let mut tokens = words_of(&operation.sent);
-        tokens.extend(operation.event_id());
+        tokens.extend(event_id(operation));
         Self { call, sending: Sending::of(operation), tokens, is_copy }
     }
 

@@ -3,14 +3,11 @@
 //! Tables are multisets of masked rows, so neither their order nor their ids matter. An extra row and a missing one
 //! that have the same key, mostly the same values or no other candidate are two versions of one row.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::layout::{
-    Layout, MASK, Masked, Noise, TableId, TableLayout, id_of, issued_ids, tables_by_id,
-};
+use super::mask::{MASK, Masked, TableId, TableLayout, id_of};
 use super::table::{Column, Row, Table, date_of};
-use crate::history::History;
 use crate::text::surplus;
 
 /// Pairing is quadratic, so further rows stay extra or missing.
@@ -70,7 +67,7 @@ pub struct TableDifference {
 }
 
 impl TableDifference {
-    fn of(table: &Table, rows: Vec<RowDifference>) -> Option<Self> {
+    pub(super) fn of(table: &Table, rows: Vec<RowDifference>) -> Option<Self> {
         let (role, path) = id_of(table);
         (!rows.is_empty()).then(|| Self { role, path, name: table.name.clone(), rows })
     }
@@ -79,56 +76,6 @@ impl TableDifference {
     pub fn id(&self) -> TableId {
         (Arc::clone(&self.role), self.path.clone())
     }
-}
-
-/// The compared tables that differ. `None` unless as much was read of both runs.
-pub(crate) fn between(
-    run: &History,
-    reference: &History,
-    layout: &Layout,
-) -> Option<Vec<TableDifference>> {
-    let own = tables_by_id(run)?;
-    let usual = tables_by_id(reference)?;
-    let has_shifted_ids = serial_ids(&own) != serial_ids(&usual);
-    let issued = issued_ids([run, reference]);
-    let noise = Noise { replicas: &run.replicas, has_shifted_ids, issued: &issued };
-    let mut differences = Vec::new();
-    for (id, layout) in &layout.compared {
-        // A reference with fewer requests may never create the table.
-        let Some(usual) = usual.get(id) else { continue };
-        let own = own.get(id).map_or(&[][..], Vec::as_slice);
-        if own.iter().any(|table| table.extent != usual[0].extent) {
-            return None;
-        }
-        let usual_rows = layout.mask(usual, noise);
-        let rows = differing_rows(&layout.mask(own, noise), &usual_rows, layout);
-        differences.extend(TableDifference::of(usual[0], rows));
-    }
-    for link in &layout.links {
-        // A row is named by its values, so a difference in those would be reported twice.
-        if differences.iter().any(|table| link.joins(&table.id())) {
-            continue;
-        }
-        let sides = [&own, &usual].map(|tables| link.rows(tables, &layout.compared, noise));
-        if let [Some(own_rows), Some(usual_rows)] = sides {
-            let rows = differing_rows(&own_rows, &usual_rows, &layout.compared[&link.child]);
-            differences.extend(TableDifference::of(usual[&link.child][0], rows));
-        }
-    }
-    Some(differences)
-}
-
-fn serial_ids<'a>(
-    all: &BTreeMap<TableId, Vec<&'a Table>>,
-) -> BTreeSet<(&'a str, &'a Option<String>)> {
-    let mut ids = BTreeSet::new();
-    for table in all.values().flatten() {
-        for row in &table.rows {
-            let serials = table.columns.iter().zip(row).filter(|(column, _)| column.is_serial);
-            ids.extend(serials.map(|(_, value)| (table.name.as_str(), value)));
-        }
-    }
-    ids
 }
 
 pub(super) fn differing_rows(

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::layout::{TableId, id_of};
+use super::mask::{TableId, id_of};
 use super::write::RowWrite;
 use crate::cause::{self, Rhythm};
 use crate::history::History;

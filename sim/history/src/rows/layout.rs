@@ -1,152 +1,20 @@
-//! The parts of each table on which a workload's fault-free runs agree.
-//!
-//! A column is compared by its values if all runs end with the same ones. Otherwise it is compared only by whether
-//! it is `NULL`, or not at all. Numeric ids never have their values compared, because a rollback changes them in a
-//! correct system too. A table whose number of rows varies is left out.
+//! The tables and links on which a workload's fault-free runs agree, and the comparison of two runs by those.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use holdover_standin::words;
-
+use super::difference::{TableDifference, differing_rows};
 use super::links::{self, Link};
-use super::table::{Column, Extent, Row, Table, date_of};
-use crate::comparison::{hide_replicas, is_generated, replace_words};
+use super::mask::{Noise, TableId, TableLayout, id_of};
+use super::table::Table;
 use crate::history::History;
 use crate::text::group;
-
-/// Stands for a value that is not compared.
-pub(super) const MASK: &str = "*";
-
-/// Within a text, a number with this many digits is taken for a Unix time.
-const TIME_DIGITS_MIN: usize = 10;
-
-/// The role that has a table, and its path without generated parts. Replicas share it.
-pub type TableId = (Arc<str>, String);
-
-pub(crate) fn id_of(table: &Table) -> TableId {
-    (Arc::clone(&table.role), replace_words(&table.path, is_generated))
-}
-
-/// How much of a column is compared. A later one compares less.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Precision {
-    Value,
-    Presence,
-    Nothing,
-}
-
-/// The compared columns of one table.
-#[derive(Clone, Debug)]
-pub(crate) struct TableLayout(Vec<(String, Precision)>);
-
-/// A row as it was read, and its compared values in the order of the layout.
-pub(super) struct Masked<'a> {
-    pub(super) table: &'a Table,
-    pub(super) row: &'a Row,
-    pub(super) values: Row,
-}
-
-/// What a comparison of two runs must overlook in any text.
-#[derive(Clone, Copy)]
-pub(super) struct Noise<'a> {
-    pub(super) replicas: &'a [String],
-    /// Whether the runs have different serial ids, which a text may quote.
-    pub(super) has_shifted_ids: bool,
-    /// The ids that stand-ins have issued. They are equal without faults, but not after a retry.
-    pub(super) issued: &'a BTreeSet<u32>,
-}
-
-impl TableLayout {
-    /// `runs` has the replicas of the table in each run.
-    fn learn(runs: &[Vec<&Table>], noise: Noise<'_>) -> Option<Self> {
-        let model = runs[0][0];
-        let agrees = |layout: &Self| {
-            let sorted = |tables: &Vec<&Table>| {
-                let rows = layout.mask(tables, noise).into_iter().map(|masked| masked.values);
-                let mut rows: Vec<_> = rows.collect();
-                rows.sort();
-                rows
-            };
-            let first = sorted(&runs[0]);
-            runs[1..].iter().all(|tables| sorted(tables) == first)
-        };
-        let is_alike = |table: &&Table| table.extent == model.extent;
-        if model.extent == Extent::TooLarge || !runs.iter().flatten().all(is_alike) {
-            return None;
-        }
-        let mut columns = Vec::new();
-        for column in &model.columns {
-            let precisions = [Precision::Value, Precision::Presence, Precision::Nothing];
-            let precision = precisions
-                .into_iter()
-                .skip(usize::from(is_id(column, &runs[0])))
-                .find(|precision| agrees(&Self(vec![(column.name.clone(), *precision)])))?;
-            columns.push((column.name.clone(), precision));
-        }
-        Some(Self(columns)).filter(agrees)
-    }
-
-    pub(super) fn columns(&self) -> impl Iterator<Item = &String> {
-        self.0.iter().map(|(name, _)| name)
-    }
-
-    pub(super) fn mask<'a>(&self, replicas: &[&'a Table], noise: Noise<'_>) -> Vec<Masked<'a>> {
-        let mut rows = Vec::new();
-        for table in replicas {
-            let place = |name: &String| table.columns.iter().position(|own| own.name == *name);
-            let places: Vec<_> = self.columns().map(place).collect();
-            for row in &table.rows {
-                let values = self.0.iter().zip(&places).map(|((_, precision), place)| {
-                    let value = row.get((*place)?)?.as_deref()?;
-                    match precision {
-                        Precision::Value => Some(mask_value(value, noise)),
-                        Precision::Presence => Some(MASK.into()),
-                        Precision::Nothing => None,
-                    }
-                });
-                rows.push(Masked { table, row, values: values.collect() });
-            }
-        }
-        rows
-    }
-}
-
-/// Whether a column has numbers that name a row, whether or not its schema says so.
-fn is_id(column: &Column, replicas: &[&Table]) -> bool {
-    let has_only_numbers = replicas.iter().all(|table| {
-        let place = table.columns.iter().position(|own| own.name == column.name);
-        let mut values = table.rows.iter().filter_map(|row| row.get(place?)?.as_ref());
-        values.all(|value| value.parse::<i64>().is_ok())
-    });
-    column.is_serial || column.may_refer() && has_only_numbers
-}
-
-pub(super) fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {
-    runs.into_iter().flat_map(|run| &run.writes).filter_map(|write| write.write.issued).collect()
-}
-
-fn mask_value(value: &str, noise: Noise<'_>) -> String {
-    if date_of(value).is_some() {
-        return value.into();
-    }
-    let is_text = value.parse::<f64>().is_err();
-    let is_masked = |word: &str| {
-        if word.parse::<f64>().is_err() {
-            return is_generated(word);
-        }
-        let digits = words::tokens(word).next().map_or(0, str::len);
-        words::numbers(word).any(|number| noise.issued.contains(&number))
-            || is_text && (digits >= TIME_DIGITS_MIN || noise.has_shifted_ids)
-    };
-    replace_words(&hide_replicas(value, noise.replicas), is_masked)
-}
 
 /// The tables that fault-free runs have.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Layout {
     pub(crate) compared: BTreeMap<TableId, TableLayout>,
-    pub(super) links: Vec<Link>,
+    links: Vec<Link>,
 }
 
 impl Layout {
@@ -173,16 +41,67 @@ impl Layout {
         self.links.retain(|link| learned.links.contains(link));
         self.compared.retain(|id, table| {
             let Some(other) = learned.compared.get(id) else { return false };
-            for (name, precision) in &mut table.0 {
-                let same = other.0.iter().find(|(own, _)| own == name);
-                *precision = same.map_or(Precision::Nothing, |(_, own)| *own).max(*precision);
-            }
+            table.narrow(other);
             true
         });
     }
 }
 
 /// The replicas of each table of a run, if its rows were read.
-pub(super) fn tables_by_id(run: &History) -> Option<BTreeMap<TableId, Vec<&Table>>> {
+fn tables_by_id(run: &History) -> Option<BTreeMap<TableId, Vec<&Table>>> {
     Some(group(run.tables.as_ref()?, |table| id_of(table)))
+}
+
+/// The compared tables that differ. `None` unless as much was read of both runs.
+pub(crate) fn differences(
+    run: &History,
+    reference: &History,
+    layout: &Layout,
+) -> Option<Vec<TableDifference>> {
+    let own = tables_by_id(run)?;
+    let usual = tables_by_id(reference)?;
+    let has_shifted_ids = serial_ids(&own) != serial_ids(&usual);
+    let issued = issued_ids([run, reference]);
+    let noise = Noise { replicas: &run.replicas, has_shifted_ids, issued: &issued };
+    let mut differences = Vec::new();
+    for (id, layout) in &layout.compared {
+        // A reference with fewer requests may never create the table.
+        let Some(usual) = usual.get(id) else { continue };
+        let own = own.get(id).map_or(&[][..], Vec::as_slice);
+        if own.iter().any(|table| table.extent != usual[0].extent) {
+            return None;
+        }
+        let usual_rows = layout.mask(usual, noise);
+        let rows = differing_rows(&layout.mask(own, noise), &usual_rows, layout);
+        differences.extend(TableDifference::of(usual[0], rows));
+    }
+    for link in &layout.links {
+        // A row is named by its values, so a difference in those would be reported twice.
+        if differences.iter().any(|table| link.joins(&table.id())) {
+            continue;
+        }
+        let sides = [&own, &usual].map(|tables| link.rows(tables, &layout.compared, noise));
+        if let [Some(own_rows), Some(usual_rows)] = sides {
+            let rows = differing_rows(&own_rows, &usual_rows, &layout.compared[&link.child]);
+            differences.extend(TableDifference::of(usual[&link.child][0], rows));
+        }
+    }
+    Some(differences)
+}
+
+fn serial_ids<'a>(
+    all: &BTreeMap<TableId, Vec<&'a Table>>,
+) -> BTreeSet<(&'a str, &'a Option<String>)> {
+    let mut ids = BTreeSet::new();
+    for table in all.values().flatten() {
+        for row in &table.rows {
+            let serials = table.columns.iter().zip(row).filter(|(column, _)| column.is_serial);
+            ids.extend(serials.map(|(_, value)| (table.name.as_str(), value)));
+        }
+    }
+    ids
+}
+
+fn issued_ids<'a>(runs: impl IntoIterator<Item = &'a History>) -> BTreeSet<u32> {
+    runs.into_iter().flat_map(|run| &run.writes).filter_map(|write| write.write.issued).collect()
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use holdover_wire::field_name;
 
 use super::difference::differing_rows;
-use super::layout::{Masked, Noise, TableId, TableLayout};
+use super::mask::{Masked, Noise, TableId, TableLayout};
 use super::table::{Column, Extent, Table, date_of, names_table};
 
 /// The replicas of each table of a run.

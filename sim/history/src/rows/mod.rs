@@ -1,17 +1,18 @@
 //! The committed rows of a run's databases, and the writes that changed them.
 
-pub(crate) mod difference;
+mod difference;
 pub(crate) mod housekeeping;
 pub(crate) mod kinds;
 pub(crate) mod layout;
 mod links;
+pub(crate) mod mask;
 pub mod sqlite;
 pub(crate) mod table;
 mod teardown;
 pub(crate) mod write;
 
 pub use difference::{Fields, RowDifference, TableDifference};
-pub use layout::TableId;
+pub use mask::TableId;
 pub use table::{Column, Extent, ROWS_MAX, Row, Table, date_of, is_bookkeeping_table, names_table};
 pub use teardown::teardown_ns;
 pub use write::{RowWrite, changes};

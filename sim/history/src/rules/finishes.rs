@@ -18,13 +18,13 @@ pub use super::recorded::Ending;
 use super::recorded::ending;
 use super::rows::recorded_in_file;
 use super::violation::is_declared_effect;
+use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Operation, SiteName};
 use crate::outside::{OutsideWrite, list_item};
 use crate::text::{Words, common, group, request_line};
-use crate::workload::Alignment;
 
 /// The writes of servers that have landed, by route. A repeated update counts once.
 fn landed(history: &History) -> BTreeMap<&str, Vec<&OutsideWrite>> {

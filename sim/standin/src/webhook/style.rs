@@ -102,15 +102,21 @@ impl WebhookStyle {
     /// The style whose signature a header has, or the id of whose repeatable event.
     #[doc(hidden)]
     pub fn of_header(name: &str) -> Option<Self> {
-        Some(match &*name.to_ascii_lowercase() {
-            "stripe-signature" => Self::Stripe,
-            "x-hub-signature" | "x-hub-signature-256" => Self::GitHub,
-            "x-shopify-hmac-sha256" | "x-shopify-webhook-id" => Self::Shopify,
-            "x-slack-signature" => Self::Slack,
-            "x-twilio-signature" => Self::Twilio,
-            "webhook-signature" | "svix-signature" | "webhook-id" | "svix-id" => Self::Standard,
-            _ => return None,
+        let has_name = |headers: &[&str]| headers.iter().any(|own| own.eq_ignore_ascii_case(name));
+        Self::ALL.into_iter().find(|style| {
+            has_name(style.signature_headers()) || style.repeats() && has_name(style.id_headers())
         })
+    }
+
+    fn signature_headers(self) -> &'static [&'static str] {
+        match self {
+            Self::Stripe => &["stripe-signature"],
+            Self::GitHub => &["x-hub-signature", "x-hub-signature-256"],
+            Self::Shopify => &["x-shopify-hmac-sha256"],
+            Self::Slack => &["x-slack-signature"],
+            Self::Twilio => &["x-twilio-signature"],
+            Self::Standard => &["webhook-signature", "svix-signature"],
+        }
     }
 
     /// The headers that may have an event's id, in lower case.

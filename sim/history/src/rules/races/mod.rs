@@ -23,7 +23,7 @@ use crate::outside::effects;
 use crate::race;
 use crate::rows::layout::Layout;
 use crate::rows::table::is_side_table;
-use crate::rows::{TableDifference, difference, is_bookkeeping_table};
+use crate::rows::{TableDifference, is_bookkeeping_table, layout};
 use crate::text::{Words, common, words_of};
 use reply::Reply;
 
@@ -335,7 +335,7 @@ impl<'a> RaceJudge<'a> {
     }
 
     fn gap(&self, run: &History, order: &History) -> Option<Gap> {
-        let mut tables = difference::between(run, order, &self.layout)?;
+        let mut tables = layout::differences(run, order, &self.layout)?;
         tables.retain(|table| !is_bookkeeping_table(&table.name));
         if !tables.is_empty() {
             let claims = Claims::of(order);

@@ -20,8 +20,8 @@ use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
-use crate::rows::layout::{TableId, id_of};
-use crate::rows::{RowWrite, Table, TableDifference, difference, is_bookkeeping_table};
+use crate::rows::mask::{TableId, id_of};
+use crate::rows::{RowWrite, Table, TableDifference, is_bookkeeping_table, layout};
 use claims::Claims;
 use comparison::Comparison;
 
@@ -117,13 +117,13 @@ pub fn differing_tables(
     reference: &History,
     baseline: &Baseline,
 ) -> Option<BTreeSet<TableId>> {
-    let differences = difference::between(run, reference, &baseline.layout)?;
+    let differences = layout::differences(run, reference, &baseline.layout)?;
     Some(differences.iter().map(TableDifference::id).collect())
 }
 
 /// Whether a row that differs from the reference waits for a person.
 pub fn has_waiting_row(run: &History, reference: &History, baseline: &Baseline) -> bool {
-    difference::between(run, reference, &baseline.layout)
+    layout::differences(run, reference, &baseline.layout)
         .is_some_and(|tables| tables.iter().any(values::waits))
 }
 
@@ -172,7 +172,7 @@ pub fn judge<'a>(
     }
     let claims = Claims::of(bounds.most);
     let against = |reference| {
-        let mut tables = difference::between(run, reference, &baseline.layout)?;
+        let mut tables = layout::differences(run, reference, &baseline.layout)?;
         for table in &mut tables {
             claims.drop_bookkeeping(table);
         }

@@ -17,7 +17,7 @@ use crate::cause::{self, Job};
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
-use crate::rows::{RowWrite, TableDifference, difference, is_bookkeeping_table};
+use crate::rows::{RowWrite, TableDifference, is_bookkeeping_table, layout};
 use crate::rules::violation::Doubt;
 
 /// The last words in the names of tables whose rows say how a call went, and not what it achieved.
@@ -112,7 +112,7 @@ pub(super) fn violations<'a>(
         if table.is_some() || missing_effects <= missing_records {
             return None;
         }
-        let against_least = difference::between(run, least, &baseline.layout)?;
+        let against_least = layout::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
         Some(violation(RowBreach::Unfounded(effect), table, true, None))
     })

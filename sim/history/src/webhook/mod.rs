@@ -3,46 +3,19 @@
 //! Every attempt at one event is the same request. A provider that retries turns a failed attempt into a late one, so
 //! the event's work stays owed. One that gives up does not, and then no reference has the run's requests.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+pub(crate) mod event;
 
-use bytes::Bytes;
-use holdover_standin::{Miss, WebhookStyle, words};
-use holdover_wire::ResponseClass;
+use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_standin::words;
 
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::operation::{HostKind, Operation, Reply, SiteName};
+use crate::operation::{HostKind, Operation, SiteName};
 use crate::outside::OutsideWrite;
-use crate::text::{Words, body_of, response_status};
-
-/// An event of a stand-in.
-#[derive(Clone, Debug)]
-pub struct SentEvent {
-    /// The stand-in.
-    pub host: Arc<str>,
-    /// Such as `payment.succeeded`.
-    pub kind: String,
-    /// The bytes of each attempt that had a connection.
-    pub attempts: Vec<Bytes>,
-    /// The way in which its last failed attempt ended.
-    pub miss: Option<Miss>,
-    /// What has become of it.
-    pub state: EventState,
-}
-
-/// The progress of an event's delivery.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum EventState {
-    /// No attempt has ended, or the last one got no response and a retry is due.
-    Due,
-    /// The endpoint has answered the last attempt with an error.
-    Refused,
-    /// The provider has given up, and the faults may be to blame.
-    Lost,
-    /// The endpoint has accepted it.
-    Acknowledged,
-}
+use crate::text::{Words, body_of};
+use event::{EventKey, is_acknowledged, is_of_test, is_same_event, is_served};
+pub use event::{EventState, SentEvent};
 
 impl History {
     /// An event that the provider has given up on, although references handle it.
@@ -127,53 +100,6 @@ fn completions(run: &History) -> BTreeMap<(SiteName, usize), Completion> {
     completions
 }
 
-fn is_served(call: &Operation) -> bool {
-    call.delivery.served.as_ref().is_some_and(|class| !matches!(class, ResponseClass::Error(_)))
-}
-
-fn is_acknowledged(call: &Operation) -> bool {
-    call.delivery.reply.as_ref().is_some_and(|one| !matches!(one.class, ResponseClass::Error(_)))
-}
-
-/// Whether a client sends it in the place of a provider that retries.
-fn is_of_test(call: &Operation) -> bool {
-    call.host.kind == HostKind::Client && call.webhook.is_some_and(WebhookStyle::repeats)
-}
-
-/// Each attempt has a signature of its own, so only their ids and bodies are equal.
-fn is_same_event(one: &Operation, other: &Operation) -> bool {
-    one.host.name == other.host.name
-        && one.site == other.site
-        && one.event_id() == other.event_id()
-        && body_of(&one.sent) == body_of(&other.sent)
-}
-
-/// Gives the copies of a test's webhooks the outcomes that a provider would see, and returns the indices of those that
-/// count as the test's own attempts. One that the test never sent stays uncertain, because a reference cannot have it
-/// without the requests before it.
-pub(crate) fn settle_copies(operations: &mut [Operation]) -> BTreeSet<usize> {
-    let mut substitutes = BTreeSet::new();
-    for index in 0..operations.len() {
-        let copy = &operations[index];
-        if !is_of_test(copy) || copy.delivery.packet.is_some() || !is_served(copy) {
-            continue;
-        }
-        let originals: Vec<_> = operations
-            .iter()
-            .filter(|call| call.delivery.packet.is_some() && is_same_event(call, copy))
-            .collect();
-        if originals.iter().any(|call| is_acknowledged(call)) {
-            continue;
-        }
-        let served = copy.delivery.served.clone().filter(|_| !originals.is_empty());
-        let kind = response_status(&copy.returned).unwrap_or_default().to_string();
-        operations[index].delivery.reply =
-            served.map(|class| Reply { at_ns: copy.end_ns(), class, kind });
-        substitutes.insert(index);
-    }
-    substitutes
-}
-
 /// The indices of a test's webhooks that its provider would deliver again, one for each event. `is_expected` says
 /// whether the test means a webhook to be refused like this.
 pub fn unacknowledged(run: &History, is_expected: impl Fn(&Operation) -> bool) -> Vec<usize> {
@@ -252,7 +178,7 @@ pub fn unsent(run: &History, twin: &History) -> Vec<usize> {
             let alike = history.operations.iter().filter(|call| {
                 is_of_test(call) && call.at_ns <= until_ns && numbers_of(call).is_superset(&issued)
             });
-            alike.map(|call| (call.event_id(), body_of(&call.sent))).collect::<BTreeSet<_>>().len()
+            alike.map(EventKey::of).collect::<BTreeSet<_>>().len()
         };
         !issued.is_empty()
             && causes.iter().all(|cause| has_landed(cause) && !awaits_person(cause))
