@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::WebhookStyle;
-use holdover_wire::{Request, ResponseClass, expects_redelivery};
+use holdover_wire::{Access, Change, Request, ResponseClass, expects_redelivery};
 
 /// The part that a host plays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,6 +54,8 @@ pub struct Operation {
     pub peer: Option<Host>,
     /// The request without its values, if it is decoded and does more than set up a connection.
     pub request: Option<Arc<Request>>,
+    /// What it does to a store, if its codec says so. The search leaves this out.
+    pub access: Option<Arc<Access>>,
     /// Whether it reads or changes data, unlike a handshake or a savepoint.
     pub is_work: bool,
     /// Whether it may change the peer's data, now or at a later commit.
@@ -150,6 +152,10 @@ impl Operation {
     pub fn shares_target(&self, other: &Self) -> bool {
         let requests = self.request.as_ref().zip(other.request.as_ref());
         requests.is_some_and(|(own, other)| !own.target.is_empty() && own.target == other.target)
+    }
+
+    pub(crate) fn change(&self) -> Change {
+        self.access.as_ref().map_or(Change::Unknown, |access| access.change)
     }
 
     pub(crate) fn goes_to(&self, kind: HostKind) -> bool {

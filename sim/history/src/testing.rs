@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_standin::{Api, Definition, Now, Route};
-use holdover_wire::{Request, ResponseClass};
+use holdover_wire::{Access, Change, Request, ResponseClass, postgres};
 
 use crate::{
     Baseline, Delivery, History, Host, HostKind, Kind, Observed, Operation, OutsideWrite, Reply,
@@ -68,6 +68,7 @@ impl Script {
             is_work: true,
             writes: request.writes,
             request: Some(Arc::new(request)),
+            access: None,
             is_idle: false,
             webhook: None,
             at_ns,
@@ -158,7 +159,17 @@ impl Script {
         request.shape = statement.split('|').next().unwrap().into();
         request.target = words[1].into();
         request.writes = words[0] != "SELECT";
+        let change = match &*words[0].to_uppercase() {
+            "SELECT" => Change::Read,
+            "INSERT" => Change::Add,
+            "UPDATE" => Change::Set,
+            "DELETE" => Change::Delete,
+            "DROP" | "TRUNCATE" => Change::Clear,
+            _ => Change::Unknown,
+        };
+        let access = Access { change, ..postgres::PROTOCOL.access.unwrap()(&request, "db".into()) };
         let index = self.send([from, "db"], request, statement.into());
+        self.observed.operations[index].access = Some(access.into());
         self.observed.operations[index].delivery.store = Some(Store::Sql);
         let class = if rows == 0 { ResponseClass::Empty } else { ResponseClass::Success };
         self.answer(index, class, "", Link::Works);
@@ -167,7 +178,9 @@ impl Script {
     /// Like [`sql`](Self::sql), for a store that has keys instead of tables.
     pub(crate) fn redis(&mut self, from: &str, command: &str, results: usize) {
         self.sql(from, command, results);
-        self.observed.operations.last_mut().unwrap().delivery.store = Some(Store::Other);
+        let call = self.observed.operations.last_mut().unwrap();
+        call.delivery.store = Some(Store::Other);
+        call.access = None;
     }
 
     /// A script of Redis, whose keys are not known.

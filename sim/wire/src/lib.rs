@@ -7,6 +7,7 @@
 //! * `RequestFault` is the table of what a proxy can do to a request.
 //! * An `Interceptor` does that on a connection that must stay open.
 
+mod access;
 mod body;
 mod bounded_map;
 mod buffer;
@@ -39,6 +40,7 @@ mod words;
 pub use self::outage::{Outage, OutageKind};
 #[doc(hidden)]
 pub use self::{
+    access::{Access, Change},
     codec::{Codec, Frame, FrameKind, Side, StreamId},
     connection::{Connection, Paired},
     fault::{GATEWAY_TIMEOUT, Harm, RETRY_AFTER, RequestFault},

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use holdover_events::text::one_line;
 use sha2::{Digest as _, Sha256};
 
+use crate::access::{Access, Change, names};
 use crate::response::Fingerprint;
 use crate::store_error::Refusal;
 
@@ -54,6 +55,7 @@ pub(crate) struct Aside {
     pub(crate) parameters: Option<Arc<Parameters>>,
     refusals: Vec<Refusal>,
     pub(crate) is_grpc: bool,
+    change: Change,
 }
 
 /// The path or key with which a request's shape starts. Other requests may show that a part is a value.
@@ -168,6 +170,27 @@ impl Request {
         self
     }
 
+    /// What it does to its target. Equal requests may differ in this, as `DROP TABLE` and `DROP INDEX` do in a pipeline.
+    pub fn change(&self) -> Change {
+        self.aside.change
+    }
+
+    pub(crate) fn with_change(mut self, change: Change) -> Self {
+        self.aside.change = change;
+        self
+    }
+
+    /// Its access to the store with this role, without any field.
+    pub(crate) fn access(&self, store: Arc<str>) -> Access {
+        Access {
+            store,
+            collection: self.target.clone(),
+            change: self.change(),
+            fields: Vec::new(),
+            mentions: names(&self.shape).map(str::to_lowercase).collect(),
+        }
+    }
+
     /// Changes the labels or the shape, and keeps the released ones for stored plans.
     pub(crate) fn refined(self, refine: impl FnOnce(&mut Self)) -> Self {
         let mut refined = self.clone();
@@ -188,7 +211,16 @@ impl Request {
         let is_refined = parts.iter().any(|part| part.aside.released.is_some());
         let released = parts.iter().filter(|_| is_refined).map(|part| part.released().clone());
         let released = Self::join(released.collect()).map(Arc::new);
-        Some(Self { aside: Aside { released, ..Aside::default() }, ..Self::join(parts)? })
+        let change = Self::joint_change(&parts);
+        Some(Self { aside: Aside { released, change, ..Aside::default() }, ..Self::join(parts)? })
+    }
+
+    /// The first change that is known to write, or else that of the first part which is not set-up.
+    fn joint_change(parts: &[Self]) -> Change {
+        let write =
+            parts.iter().find(|part| part.change().is_direct() || part.change() == Change::Clear);
+        let first = parts.iter().find(|part| !part.is_setup);
+        write.or(first).map_or(Change::Unknown, Self::change)
     }
 
     fn join(mut parts: Vec<Self>) -> Option<Self> {

@@ -10,6 +10,7 @@ use holdover_history::{
     Delivery, History, Host, HostKind, Kind, Observed, Operation, OutsideWrite, Reply, Store,
 };
 use holdover_standin::{Answered, Write};
+use holdover_wire::{Access, Change};
 
 use super::is_inspector;
 use crate::stand_in::StandIn;
@@ -127,6 +128,8 @@ struct Converter<'a> {
     hosts: BTreeMap<&'a str, Host>,
     webhook_sources: &'a WebhookSources,
     sites: BTreeMap<SiteKey, usize>,
+    /// Each is decoded once, by its store's role and its request.
+    accesses: BTreeMap<(Arc<str>, Arc<Request>, Change), Arc<Access>>,
     connections: BTreeMap<ConnectionId, usize>,
 }
 
@@ -151,6 +154,7 @@ impl<'a> Converter<'a> {
             hosts: hosts.iter().map(host).collect(),
             webhook_sources,
             sites: BTreeMap::new(),
+            accesses: BTreeMap::new(),
             connections: BTreeMap::new(),
         }
     }
@@ -164,6 +168,7 @@ impl<'a> Converter<'a> {
             request.as_ref().map_or(!is_decoded, |one| one.writes || !one.target.is_empty());
         let key = (Arc::clone(&sender.role), Arc::clone(&recipient.role), request.clone());
         let site = number(&mut self.sites, key);
+        let access = self.access(call, &recipient.role);
         let delivery = self.delivery(call);
         let webhook = self
             .webhook_sources
@@ -181,6 +186,7 @@ impl<'a> Converter<'a> {
             host,
             peer: Some(peer),
             request,
+            access,
             is_work,
             writes: call.request.writes || !is_decoded,
             is_idle: delivery.served == Some(ResponseClass::Empty),
@@ -193,6 +199,19 @@ impl<'a> Converter<'a> {
             returned: response.map(|response| response.data.clone()).unwrap_or_default(),
             delivery,
         }
+    }
+
+    fn access(&mut self, call: &Call, store: &Arc<str>) -> Option<Arc<Access>> {
+        if call.is_push {
+            return None;
+        }
+        let decode = call.protocol?.access?;
+        let key = (Arc::clone(store), Arc::clone(&call.request), call.request.change());
+        let access = self
+            .accesses
+            .entry(key)
+            .or_insert_with(|| decode(&call.request, Arc::clone(store)).into());
+        Some(Arc::clone(access))
     }
 
     fn delivery(&mut self, call: &Call) -> Delivery {

@@ -2,7 +2,7 @@
 
 use crate::cause::{self, Rhythm, Step};
 use crate::history::History;
-use crate::operation::{HostKind, Kind, Operation, Store};
+use crate::operation::{HostKind, Kind, Operation};
 use crate::text::request_line;
 
 /// A worker takes at most this many further steps while it does one job.
@@ -73,7 +73,7 @@ impl<'a> Contender<'a> {
 }
 
 pub(super) fn is_statement(call: &Operation) -> bool {
-    call.kind == Kind::Call && call.delivery.store == Some(Store::Sql)
+    call.access.is_some()
 }
 
 /// The requests of a run that were answered, in order.

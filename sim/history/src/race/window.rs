@@ -6,7 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::contender::{Contender, is_statement};
+use holdover_wire::Change;
+
+use super::contender::Contender;
 use super::disorder::{Disorder, cause_of};
 use crate::cause::{self, Rhythm};
 use crate::history::History;
@@ -53,15 +55,9 @@ fn bare_name(table: &str) -> String {
     table.rsplit('.').next().unwrap_or_default().replace(['"', '`'], "").to_lowercase()
 }
 
-/// A `SELECT` that locks rows or calls a function also counts as a write, but its result decides the next step.
+/// A query that calls a function also counts as a write, but its result decides the next step.
 fn changes_data(call: &Operation) -> bool {
-    call.request.as_ref().is_some_and(|one| one.writes && !one.text.starts_with("SELECT"))
-}
-
-fn names_in(statement: &Operation) -> Words {
-    let shape = statement.request.as_ref().map_or("", |request| &request.shape);
-    let names = shape.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-    names.map(str::to_lowercase).collect()
+    call.request.as_ref().is_some_and(|request| request.writes) && call.change() != Change::Read
 }
 
 /// The names in the statements that workers send without any request.
@@ -74,10 +70,10 @@ pub fn polled_names(history: &History) -> Words {
         step.host.kind == HostKind::Server
             && step.parent.is_none()
             && workers.contains(&step.host.name)
-            && is_statement(step)
+            && step.request.is_some()
             && seen.insert(step.site)
     });
-    own.flat_map(|step| names_in(step)).collect()
+    own.flat_map(|step| &step.access).flat_map(|access| access.mentions.clone()).collect()
 }
 
 impl<'a> Footprint<'a> {
@@ -87,24 +83,24 @@ impl<'a> Footprint<'a> {
         let mut statements = Vec::new();
         let mut written = Vec::new();
         let mut read_tables = Words::new();
-        for &call in contender.calls.iter().filter(|call| is_statement(&operations[**call])) {
+        for &call in &contender.calls {
             let statement = &operations[call];
-            let (Some(request), Some(store)) = (&statement.request, &statement.peer) else {
+            let (Some(request), Some(access)) = (&statement.request, &statement.access) else {
                 continue;
             };
-            let names = names_in(statement);
+            let names = access.mentions.clone();
             let mut values = words_of(&statement.sent);
             let text = request.shape.to_lowercase();
             values.retain(|value| !text.contains(&value.to_lowercase()));
             let is_read = contender.is_claim(call) || !changes_data(statement);
             statements.push(Statement { call, names, values, is_read });
-            if request.target.is_empty() || !is_compared(&store.role, &request.target) {
+            if access.collection.is_empty() || !is_compared(&access.store, &access.collection) {
                 continue;
             }
             if request.writes {
-                written.push((bare_name(&request.target), call));
+                written.push((bare_name(&access.collection), call));
             } else {
-                read_tables.insert(bare_name(&request.target));
+                read_tables.insert(bare_name(&access.collection));
             }
         }
         let start = contender.start();
@@ -129,7 +125,7 @@ impl<'a> Footprint<'a> {
     pub fn updates_any(&self, names: &Words) -> bool {
         let operations = &self.contender.history.operations;
         let mut updates =
-            self.written.iter().filter(|(_, call)| !operations[*call].label().contains("INSERT"));
+            self.written.iter().filter(|(_, call)| operations[*call].change() != Change::Add);
         updates.any(|(table, _)| names.contains(table))
     }
 

@@ -1,15 +1,9 @@
 //! Finds the moment at which a test runner starts to remove its data.
 
-use memchr::memmem;
+use holdover_wire::Change;
 
 use crate::history::History;
-use crate::operation::{HostKind, Operation, Store};
-
-/// Some of these have no label, because they count as setting up a schema.
-const REMOVALS: [&str; 4] = ["DROP DATABASE ", "DROP SCHEMA ", "DROP TABLE ", "TRUNCATE "];
-
-/// A statement's keywords are within this many bytes of its packet's start.
-const HEAD_BYTES_MAX: usize = 64;
+use crate::operation::{HostKind, Operation};
 
 /// The time of the first statement with which a client removes tables, after the clients' last other write.
 pub fn teardown_ns(run: &History) -> Option<u64> {
@@ -20,11 +14,5 @@ pub fn teardown_ns(run: &History) -> Option<u64> {
 }
 
 fn is_removal(call: &Operation) -> bool {
-    let has_keywords = |packet: &[u8]| {
-        let head = packet[..packet.len().min(HEAD_BYTES_MAX)].to_ascii_uppercase();
-        REMOVALS.iter().any(|keywords| memmem::find(&head, keywords.as_bytes()).is_some())
-    };
-    call.host.kind == HostKind::Client
-        && call.delivery.store == Some(Store::Sql)
-        && call.sent.first().is_some_and(|packet| has_keywords(packet))
+    call.host.kind == HostKind::Client && call.change() == Change::Clear
 }

@@ -4,13 +4,11 @@
 use std::sync::Arc;
 
 use holdover_standin::words;
+use holdover_wire::{Access, Change};
 
 use super::table::{Extent, Row, Table, date_of, names_table};
-use crate::operation::{Host, Kind, Operation, Store};
+use crate::operation::{Host, Operation};
 use crate::text::{Words, is_name, surplus, words_of};
-
-/// The statements whose label names the table that they change.
-const DIRECT_VERBS: [&str; 4] = ["INSERT ", "UPDATE ", "DELETE ", "MERGE "];
 
 /// A write that has changed rows.
 #[derive(Clone, Debug)]
@@ -19,7 +17,7 @@ pub struct RowWrite {
     pub writer: Host,
     /// The role of the host that has the table.
     pub store: Arc<str>,
-    /// The table or function that it names.
+    /// The collection of its access or, if that is a partition, its table.
     pub table: String,
     /// The index of its statement. A write to a file has none.
     pub call: Option<usize>,
@@ -27,8 +25,8 @@ pub struct RowWrite {
     pub label: String,
     /// The time at which it was made.
     pub at_ns: u64,
-    /// Whether it calls a function or a procedure, which may write any table.
-    pub(crate) is_indirect: bool,
+    /// What its codec or its file says that it does.
+    pub(crate) access: Arc<Access>,
     /// Tells it from other writes with the same label.
     pub(crate) shape: String,
     /// The values that look written rather than generated, such as `paid`.
@@ -36,14 +34,14 @@ pub struct RowWrite {
 }
 
 impl RowWrite {
-    /// Whether it is an update or an upsert that names this column before its `WHERE`.
+    /// Whether it may set this column of an existing row.
     pub(crate) fn assigns(&self, column: &str) -> bool {
-        let parts = self.shape.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-        let rest = parts.skip_while(|word| {
-            !word.eq_ignore_ascii_case("SET") && !word.eq_ignore_ascii_case("UPDATE")
-        });
-        rest.take_while(|word| !word.eq_ignore_ascii_case("WHERE"))
-            .any(|word| word.eq_ignore_ascii_case(column))
+        self.access.fields.iter().any(|field| field.eq_ignore_ascii_case(column))
+    }
+
+    /// Whether it may write any table, as a function or a procedure does.
+    pub(crate) fn is_indirect(&self) -> bool {
+        !self.access.change.is_direct()
     }
 
     /// Whether it names the table with this role and path.
@@ -59,9 +57,8 @@ pub(crate) fn statements(
 ) -> Vec<RowWrite> {
     let mut writes = Vec::new();
     for (index, call) in operations.iter().enumerate() {
-        let (Some(request), Some(peer)) = (&call.request, &call.peer) else { continue };
-        let is_sql = call.kind == Kind::Call && call.delivery.store == Some(Store::Sql);
-        if !is_sql || !call.is_write() || call.is_idle || !is_committed(index) {
+        let (Some(request), Some(access)) = (&call.request, &call.access) else { continue };
+        if !call.is_write() || call.is_idle || !is_committed(index) {
             continue;
         }
         // Only the first execution of a prepared statement has its text.
@@ -70,12 +67,12 @@ pub(crate) fn statements(
         names.retain(|word| is_name(word) && !syntax.contains(&word.to_lowercase()));
         writes.push(RowWrite {
             writer: call.host.clone(),
-            store: Arc::clone(&peer.role),
-            table: request.target.clone(),
+            store: Arc::clone(&access.store),
+            table: access.collection.clone(),
             call: Some(index),
             label: request.text.clone(),
             at_ns: call.at_ns,
-            is_indirect: !DIRECT_VERBS.iter().any(|verb| request.text.contains(verb)),
+            access: Arc::clone(access),
             shape: request.shape.clone(),
             names,
         });
@@ -93,7 +90,14 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
             continue;
         }
         let mut removed = surplus(earlier, &table.rows, |row| *row);
-        let mut add = |verb: &str, shape: String, values: Vec<&String>| {
+        let mut add = |verb: &str, change, fields: Vec<String>, values: Vec<&String>| {
+            let access = Access {
+                store: Arc::clone(&table.role),
+                collection: table.path.clone(),
+                change,
+                fields,
+                mentions: Words::new(),
+            };
             let tokens = values.into_iter().flat_map(|value| words::tokens(value));
             found.push(RowWrite {
                 writer: writer.clone(),
@@ -102,8 +106,8 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
                 call: None,
                 label: format!("{verb} {}", table.name),
                 at_ns,
-                is_indirect: false,
-                shape,
+                shape: access.fields.join(", "),
+                access: access.into(),
                 names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
             });
         };
@@ -116,18 +120,14 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
                     !column.is_time && new.as_deref().and_then(date_of).is_none()
                 });
                 let (columns, values): (Vec<_>, Vec<_>) =
-                    changed.map(|((column, new), _)| (column.name.as_str(), new)).unzip();
-                add(
-                    "UPDATE",
-                    format!("SET {}", columns.join(", ")),
-                    values.into_iter().flatten().collect(),
-                );
+                    changed.map(|((column, new), _)| (column.name.clone(), new)).unzip();
+                add("UPDATE", Change::Set, columns, values.into_iter().flatten().collect());
             } else {
-                add("INSERT", String::new(), row.iter().flatten().collect());
+                add("INSERT", Change::Add, Vec::new(), row.iter().flatten().collect());
             }
         }
         for _ in removed {
-            add("DELETE", String::new(), Vec::new());
+            add("DELETE", Change::Delete, Vec::new(), Vec::new());
         }
     }
     found

@@ -13,6 +13,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     name: "JSON-RPC",
     is_store: false,
     has_statements: false,
+    access: None,
     is_multiplexed: false,
     faults: &[],
     detect: |client, _| match (client.trim_ascii_start(), Scanner::default().end(client)) {

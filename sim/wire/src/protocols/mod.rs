@@ -10,9 +10,16 @@ pub mod postgres;
 pub mod redis;
 pub mod smtp;
 
+use std::sync::Arc;
+
+use crate::access::Access;
 use crate::codec::{Codec, Detection};
 use crate::fault::RequestFault;
 use crate::interceptor::Interceptor;
+use crate::request::Request;
+
+/// Describes what a request does to the store with this role.
+type DecodeAccess = fn(&Request, Arc<str>) -> Access;
 
 /// The facts about a protocol on which the search and the reports depend.
 #[derive(Debug)]
@@ -23,6 +30,8 @@ pub struct Protocol {
     pub is_store: bool,
     /// Whether the shape of a request is a statement without values, which a report may show.
     pub has_statements: bool,
+    /// Without it, its requests count neither as writes to rows nor as steps of a race.
+    pub access: Option<DecodeAccess>,
     /// Whether its streams are independent. Otherwise, the requests of one instant are one pipeline, and
     /// a fault can take a request only on an idle connection.
     pub is_multiplexed: bool,

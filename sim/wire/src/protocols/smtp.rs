@@ -31,6 +31,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     name: "SMTP",
     is_store: false,
     has_statements: false,
+    access: None,
     is_multiplexed: false,
     faults: &[],
     detect,

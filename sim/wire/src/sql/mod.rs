@@ -1,5 +1,6 @@
 //! SQL statements, labelled by verb and table.
 
+pub(crate) mod access;
 pub(crate) mod conflicts;
 pub(crate) mod isolation;
 mod lexer;
@@ -8,6 +9,7 @@ pub(crate) mod mysql;
 #[cfg(test)]
 mod tests;
 
+use crate::access::Change;
 use crate::request::{Boundary, Request};
 
 const SETUP: [&str; 10] = [
@@ -53,7 +55,12 @@ pub(crate) fn request(query: &[u8]) -> Request {
     let words = lexer::words(&String::from_utf8_lossy(query));
     let words: Vec<_> = words.iter().map(String::as_str).collect();
     let statements = words.split(|word| *word == ";").filter_map(statement).collect();
-    Request::pipeline(statements).unwrap_or_else(|| Request::new("empty query", true))
+    let request =
+        Request::pipeline(statements).unwrap_or_else(|| Request::new("empty query", true));
+    if request.change() == Change::Unknown && words.first().is_some_and(|verb| is(verb, "DO")) {
+        return request.with_change(access::change_of_block(query));
+    }
+    request
 }
 
 fn statement(all_words: &[&str]) -> Option<Request> {
@@ -71,12 +78,14 @@ fn statement(all_words: &[&str]) -> Option<Request> {
     let plain = |text: &str, writes| Request { writes, ..Request::new(text, is_setup) };
     let request = match &*verb {
         "WITH" | "INSERT" | "UPDATE" | "DELETE" | "MERGE" | "SELECT" => {
-            write(&words).or_else(|| read(&words)).unwrap_or_else(|| plain(&verb, false))
+            let query = || read(&words).unwrap_or_else(|| plain(&verb, false));
+            write(&words).unwrap_or_else(|| query().with_change(Change::Read))
         }
         "CALL" | "COPY" | "EXECUTE" if words.len() > 1 => {
             plain(&format!("{verb} {}", words[1]), true)
         }
-        "TRUNCATE" | "NOTIFY" | "DO" => plain(&verb, true),
+        _ if access::clears(&words) => plain(&verb, !is_setup).with_change(Change::Clear),
+        "NOTIFY" | "DO" => plain(&verb, true),
         "BEGIN" | "START" => plain(&verb, false).with_longer_text(&shape.to_ascii_uppercase()),
         _ => plain(&verb, false),
     };
@@ -108,11 +117,14 @@ fn write(words: &[&str]) -> Option<Request> {
     let mut starts = (0..words.len()).filter(|at| *at == 0 || ["(", ")"].contains(&words[at - 1]));
     starts.find_map(|at| {
         let verb = words[at].to_ascii_uppercase();
-        let (table, rest) = match &*verb {
-            "UPDATE" => words.get(at + 1..)?.split_first()?,
-            "INSERT" | "DELETE" | "MERGE" => words.get(at + 2..)?.split_first()?,
+        let (change, table_at) = match &*verb {
+            "UPDATE" => (Change::Set, at + 1),
+            "MERGE" => (Change::Set, at + 2),
+            "INSERT" => (Change::Add, at + 2),
+            "DELETE" => (Change::Delete, at + 2),
             _ => return None,
         };
+        let (table, rest) = words.get(table_at..)?.split_first()?;
         let (text, outer) = (format!("{verb} {table}"), outermost(rest));
         let filter = |count| labelled(" WHERE ", &tested_columns(clause(&outer, "WHERE")), count);
         let longer_texts = match (&*verb, rest) {
@@ -130,7 +142,11 @@ fn write(words: &[&str]) -> Option<Request> {
             }),
             _ => [1, 2, 3].map(|count| format!("{text}{}", filter(count))),
         };
-        Some(Request { longer_texts, target: (*table).into(), ..Request::new(text, false) })
+        Some(Request {
+            longer_texts,
+            target: (*table).into(),
+            ..Request::new(text, false).with_change(change)
+        })
     })
 }
 

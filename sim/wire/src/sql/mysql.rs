@@ -2,6 +2,7 @@
 
 use super::lexer::{self, VALUE, quoted_length};
 use super::{is, statement};
+use crate::access::Change;
 use crate::request::Request;
 
 /// The words between a verb and its table.
@@ -77,6 +78,10 @@ fn mysql_statement(words: &[&str]) -> Option<Request> {
     let mut request = statement(&[head, tail].concat())?;
     for text in request.longer_texts.iter_mut().chain([&mut request.text]) {
         *text = text.replacen(head[0], &verb, 1);
+    }
+    // These may overwrite any column of an existing row.
+    if matches!(&*verb, "REPLACE" | "LOAD") {
+        request = request.with_change(Change::Unknown);
     }
     Some(Request { shape: lexer::join(words), ..request })
 }

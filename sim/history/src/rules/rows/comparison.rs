@@ -1,5 +1,7 @@
 //! Weighs the rows that differ against the counts of the writes that set them.
 
+use holdover_wire::Change;
+
 use super::claims::Claims;
 use super::values::{self, Reading};
 use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables};
@@ -195,7 +197,8 @@ impl<'a> Comparison<'a, '_> {
         let sets_a_column = |write: &&RowWrite| {
             table.rows.iter().flat_map(|row| &row.columns).any(|column| write.assigns(column))
         };
-        let guilt = |write: &&RowWrite| (sets_a_column(write), !write.label.starts_with("DELETE"));
+        let guilt =
+            |write: &&RowWrite| (sets_a_column(write), write.access.change != Change::Delete);
         let write = repeated.iter().copied().max_by_key(guilt);
         let write = write.or_else(|| kinds::writes_to(most, table).max_by_key(guilt));
         let evidence = values::Evidence {

@@ -101,7 +101,7 @@ pub fn compared_writes(baseline: &Baseline) -> impl Iterator<Item = &RowWrite> {
         match own().find(|(table, _)| write.goes_to(&table.role, &table.path)) {
             Some((_, is_compared)) => is_compared,
             // A function may write any table.
-            None => write.is_indirect && own().any(|(_, is_compared)| is_compared),
+            None => write.is_indirect() && own().any(|(_, is_compared)| is_compared),
         }
     })
 }

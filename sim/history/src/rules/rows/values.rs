@@ -120,7 +120,7 @@ fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence
     // The write to a file does not list its times.
     let is_time = own.or(usual).and_then(date_of).is_some();
     let may_set = |write: &&RowWrite| {
-        write.assigns(column) || write.is_indirect || is_time && write.call.is_none()
+        write.assigns(column) || write.is_indirect() || is_time && write.call.is_none()
     };
     if evidence.repeated.iter().any(may_set) {
         let may_be_bookkeeping = match own.zip(usual) {

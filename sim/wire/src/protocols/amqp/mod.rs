@@ -19,6 +19,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     name: "AMQP",
     is_store: true,
     has_statements: false,
+    access: None,
     is_multiplexed: true,
     faults: &[],
     detect: |client, _| Detection::of_prefix(PREFACE, client),

@@ -23,6 +23,7 @@ pub const PROTOCOL: Protocol = Protocol {
     name: "HTTP/1",
     is_store: false,
     has_statements: false,
+    access: None,
     is_multiplexed: false,
     faults: RequestFault::HTTP,
     detect: |client, _| match reader::has_request_line(client) {

@@ -21,6 +21,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     name: "HTTP/2",
     is_store: false,
     has_statements: false,
+    access: None,
     is_multiplexed: true,
     faults: RequestFault::HTTP,
     detect: |client, _| Detection::of_prefix(PREFACE, client),

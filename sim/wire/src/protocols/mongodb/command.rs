@@ -1,6 +1,7 @@
 //! Commands, labelled by name and collection, and told apart by the fields that they test and change.
 
 use super::bson::{Document, Value};
+use crate::access::Change;
 use crate::identifier::without_values;
 use crate::request::{Boundary, Request};
 
@@ -84,7 +85,14 @@ impl<'a> Message<'a> {
             });
         let outlines = filter.into_iter().chain(change).map(|part| outline(part, DEPTH_MAX));
         let shape = std::iter::once(text.clone()).chain(outlines).collect::<Vec<_>>().join(" ");
-        Request { longer_texts, shape, target, writes, ..Request::new(text, false) }
+        let request = Request { longer_texts, shape, target, writes, ..Request::new(text, false) };
+        request.with_change(match name {
+            "insert" => Change::Add,
+            "update" => Change::Set,
+            "delete" => Change::Delete,
+            _ if writes => Change::Unknown,
+            _ => Change::Read,
+        })
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     name: "MySQL",
     is_store: true,
     has_statements: true,
+    access: Some(crate::sql::access::of),
     is_multiplexed: false,
     faults: &[
         Refuse(StoreError::Deadlock),

@@ -37,6 +37,7 @@ pub const PROTOCOL: Protocol = Protocol {
     name: "PostgreSQL",
     is_store: true,
     has_statements: true,
+    access: Some(sql::access::of),
     is_multiplexed: false,
     faults: &[
         Refuse(StoreError::Deadlock),

@@ -29,6 +29,7 @@ pub const PROTOCOL: Protocol = Protocol {
     name: "Redis",
     is_store: true,
     has_statements: false,
+    access: None,
     is_multiplexed: false,
     faults: &[Refuse(StoreError::Loading), Refuse(StoreError::ReadOnly)],
     detect: |client, _| command::detect(client),

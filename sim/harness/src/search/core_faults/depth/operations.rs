@@ -49,6 +49,7 @@ fn operation(occurrence: &Occurrence<'_>, site: usize, census: &Census) -> Opera
         host,
         peer,
         request: occurrence.key.request().cloned(),
+        access: None,
         is_work: occurrence.is_work(),
         writes: occurrence.writes(),
         is_idle: occurrence.is_idle(),
