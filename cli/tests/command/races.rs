@@ -72,6 +72,20 @@ fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
 }
 
 #[test]
+fn the_name_of_a_table_hides_no_race() {
+    require_python!();
+    for (mode, code, part) in [
+        ("sqlite saves-all", 1, "`yoga_sessions` on web ends as in neither of their orders"),
+        ("sqlite", 0, "HOLDS club"),
+    ] {
+        let folder = club(mode, "deposit rename");
+        let program = include_str!("rows/club.py").replace("members", "yoga_sessions");
+        fs::write(folder.path().join("club.py"), program).unwrap();
+        assert_sweep(folder.path(), code, &[part]);
+    }
+}
+
+#[test]
 fn one_ticket_may_not_be_accepted_twice() {
     require_python!();
     let parts = ["both succeeded, although `", "admits only one of them in sequence"];

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use holdover_standin::{Api, Definition, Now, Route};
+use holdover_standin::{Api, Definition, Now, Route, WebhookStyle};
 use holdover_wire::{Access, Change, Request, ResponseClass, postgres};
 
+use crate::rows::{Column, Extent, Table};
 use crate::{
     Baseline, Delivery, History, Host, HostKind, Kind, Observed, Operation, OutsideWrite, Reply,
     Store,
@@ -128,6 +129,23 @@ impl Script {
         }
     }
 
+    /// A request that holdover sends in the place of `user`. `response` is a status and a body, or empty if none comes.
+    pub(crate) fn contender(&mut self, text: &str, webhook: Option<WebhookStyle>, response: &str) {
+        let (index, _) = self.send_http(["user", "web"], text);
+        self.observed.operations[index].delivery.packet = None;
+        self.observed.operations[index].webhook = webhook;
+        if let Some((status, body)) = response.split_at_checked(3) {
+            let class = if status < "400" {
+                ResponseClass::Success
+            } else {
+                ResponseClass::Error(status.into())
+            };
+            self.answer(index, class, body, Link::Works);
+            self.observed.operations[index].returned =
+                vec![format!("HTTP/1.1 {status} -\r\n\r\n{body}").into()];
+        }
+    }
+
     pub(crate) fn call(&mut self, from: &str, text: &str, link: Link) -> Option<u32> {
         self.call_to([from, "api"], text, link)
     }
@@ -218,4 +236,34 @@ pub(crate) fn history(routes: &[Route], write: impl FnOnce(&mut Script)) -> Hist
 
 pub(crate) fn baseline(routes: &[Route], write: impl Fn(&mut Script)) -> Baseline {
     Baseline::learn((0..2).map(|_| Arc::new(history(routes, &write))).collect())
+}
+
+/// `name: column column`, and then each row after a comma. `id` is a serial key, and `review` waits for a person.
+fn table(text: &str) -> Table {
+    let (name, rest) = text.split_once(": ").unwrap();
+    let mut lines = rest.split(", ").map(|line| line.split(' '));
+    let column = |name: &str| Column {
+        name: name.into(),
+        is_key: name == "id",
+        is_serial: name == "id",
+        waiting_values: vec!["review".into()],
+        ..Column::default()
+    };
+    let value = |text: &str| (text != "NULL").then(|| text.to_owned());
+    Table {
+        role: "db".into(),
+        path: format!("app.public.{name}"),
+        name: name.into(),
+        partitions: vec![format!("app.public.{name}_1")],
+        columns: lines.next().unwrap().map(column).collect(),
+        rows: lines.map(|values| values.map(value).collect()).collect(),
+        extent: Extent::Whole,
+    }
+}
+
+/// A history that ends with these [tables](table).
+pub(crate) fn run(tables: &[&str], write: impl FnOnce(&mut Script)) -> History {
+    let mut run = history(&[], write);
+    run.set_tables(tables.iter().map(|text| table(text)).collect());
+    run
 }

@@ -14,6 +14,7 @@ use crate::cause::{self, Rhythm};
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::RowWrite;
+use crate::rows::table::bare_name;
 use crate::text::{Words, words_of};
 
 /// The gap between a contender's read of a table and its next write.
@@ -48,11 +49,6 @@ pub struct Footprint<'a> {
     /// The compared tables of files that it has changed.
     file_tables: Words,
     request_values: Words,
-}
-
-/// A table's name without its schema and quotes.
-fn bare_name(table: &str) -> String {
-    table.rsplit('.').next().unwrap_or_default().replace(['"', '`'], "").to_lowercase()
 }
 
 /// A query that calls a function also counts as a write, but its result decides the next step.

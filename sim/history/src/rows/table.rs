@@ -111,6 +111,11 @@ pub fn names_table(name: &str, path: &str) -> bool {
     rest.is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
+/// A table's name without its schema and quotes.
+pub(crate) fn bare_name(table: &str) -> String {
+    table.rsplit('.').next().unwrap_or_default().replace(['"', '`'], "").to_lowercase()
+}
+
 /// Whether a table's name suggests that faults may rightly add or leave rows, as in `audit_log`. It is a guess.
 pub fn is_bookkeeping_table(name: &str) -> bool {
     field_name::split(name).last().is_some_and(|word| words::is_among(word, BOOKKEEPING_TABLES))

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_history::race::{self, Contender, Disorder, Footprint, Window};
+use holdover_history::rows::is_bookkeeping_table;
 use holdover_history::{HostKind, Operation};
 use holdover_wire::Request;
 
 use super::arrangement::Arrangement;
 use super::stage::{Scene, Stage};
-use crate::database::Database;
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::policy::Policy;
@@ -36,7 +36,21 @@ pub(crate) struct Candidate {
     pub(crate) packet: Trigger,
     /// Whether the statements of the two have a value in common, such as the key of a row.
     pub(crate) shares_value: bool,
+    /// Whether the two contend only for a table that is named like a log or a store of sessions.
+    pub(crate) is_on_bookkeeping: bool,
+    key: RaceKey,
 }
+
+/// Only one of the races that have this in common is tried.
+#[derive(PartialEq, Eq)]
+struct RaceKey {
+    /// Those of the held contender, its write and its rival.
+    sites: [SiteName; 3],
+    is_disorder: bool,
+}
+
+/// Selects tables by the role of their store and their name.
+type TableFilter<'a> = &'a dyn Fn(&str, &str) -> bool;
 
 /// A contender with its run and its number as a rival.
 struct Entrant<'a> {
@@ -58,15 +72,8 @@ impl<'a> Entrant<'a> {
         scene: &'a Scene,
         contenders: Vec<Contender<'a>>,
         skipped_count: usize,
-        databases: &[Database],
+        is_raced: TableFilter<'_>,
     ) -> Vec<Self> {
-        let is_compared = |role: &str, table: &str| {
-            databases.iter().any(|database| {
-                database.has_role(role)
-                    && database.has_rule(DefaultRule::SameData)
-                    && database.is_effect_table(table)
-            })
-        };
         let mut counts = BTreeMap::new();
         let numbered = (skipped_count + 1..).zip(contenders).filter(|(_, contender)| {
             let count = counts.entry(site_name(contender.start())).or_insert(0);
@@ -76,7 +83,7 @@ impl<'a> Entrant<'a> {
         let entrant = |(number, contender)| Self {
             scene,
             number,
-            footprint: Footprint::of(contender, &is_compared),
+            footprint: Footprint::of(contender, is_raced),
         };
         numbered.map(entrant).collect()
     }
@@ -96,11 +103,34 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
     let references = References { system, plan, hosts: Vec::new(), pulse: Arc::default(), wait };
     let Some(stage) = Stage::of(&references) else { return Vec::new() };
     let databases = system.databases(&plan.work);
+    let is_compared = |role: &str, table: &str| {
+        databases.iter().any(|database| {
+            database.has_role(role)
+                && database.has_rule(DefaultRule::SameData)
+                && !database.ignores_table(table)
+        })
+    };
+    let is_result =
+        |role: &str, table: &str| is_compared(role, table) && !is_bookkeeping_table(table);
+    let mut chosen = Vec::new();
+    add_races(&stage, &is_result, &mut chosen);
+    // A name is only a guess, so it postpones a race but never omits one.
+    let result_count = chosen.len();
+    if stage.whole.history.row_writes.iter().any(|write| is_bookkeeping_table(&write.table)) {
+        add_races(&stage, &is_compared, &mut chosen);
+    }
+    for candidate in &mut chosen[result_count..] {
+        candidate.is_on_bookkeeping = true;
+    }
+    chosen
+}
+
+fn add_races(stage: &Stage<'_>, is_raced: TableFilter<'_>, chosen: &mut Vec<Candidate>) {
     let whole = &stage.whole;
     let request_count = stage.requests.len();
-    let requests = Entrant::sample(whole, race::requests(&whole.history), 0, &databases);
-    let jobs = Entrant::sample(whole, race::jobs(&whole.history), request_count, &databases);
-    let cuts = cuts(&stage, &requests, !jobs.is_empty());
+    let requests = Entrant::sample(whole, race::requests(&whole.history), 0, is_raced);
+    let jobs = Entrant::sample(whole, race::jobs(&whole.history), request_count, is_raced);
+    let cuts = cuts(stage, &requests, !jobs.is_empty());
     let mut pairs = Vec::new();
     for (index, one) in requests.iter().enumerate() {
         pairs.extend(requests[..index].iter().map(|other| [other, one]));
@@ -113,8 +143,7 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
         pairs.extend(others.map(|other| [other, job]));
     }
     let later_jobs = cuts.iter().map(|(request, scene)| {
-        let mut jobs =
-            Entrant::sample(scene, race::jobs(&scene.history), request_count, &databases);
+        let mut jobs = Entrant::sample(scene, race::jobs(&scene.history), request_count, is_raced);
         jobs.retain(|job| job.start_ns() >= request.start_ns());
         (*request, jobs)
     });
@@ -122,7 +151,7 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
     for (request, jobs) in &later_jobs {
         pairs.extend(jobs.iter().map(|job| [*request, job]));
     }
-    best(&pairs)
+    add_best(&pairs, chosen);
 }
 
 /// The requests that change a table which workers read, each with the run that lacks it.
@@ -144,8 +173,8 @@ fn cuts<'a, 'b>(
     scenes.flatten().collect()
 }
 
-/// Of the pairs with the same sites, the one whose statements share the most values, and then the closest.
-fn best(pairs: &[[&Entrant<'_>; 2]]) -> Vec<Candidate> {
+/// Of the pairs with the same sites, adds the one whose statements share the most values, and then the closest.
+fn add_best(pairs: &[[&Entrant<'_>; 2]], chosen: &mut Vec<Candidate>) {
     let mut all = Vec::new();
     for &[one, other] in pairs {
         for [held, rival] in [[one, other], [other, one]] {
@@ -156,24 +185,26 @@ fn best(pairs: &[[&Entrant<'_>; 2]]) -> Vec<Candidate> {
     all.sort_by_key(|(held, rival, window)| {
         (Reverse(window.shared_count), held.start_ns().abs_diff(rival.start_ns()))
     });
-    let mut sites = BTreeSet::new();
-    let mut chosen = Vec::new();
     for (held, rival, window) in &all {
         let write = &held.scene.history.operations[window.held];
-        let names = [held.contender().start(), write, rival.contender().start()].map(site_name);
-        let key = (names, Disorder::of(held.contender(), window.held, rival.contender()).is_some());
+        let sites = [held.contender().start(), write, rival.contender().start()].map(site_name);
+        let is_disorder = Disorder::of(held.contender(), window.held, rival.contender()).is_some();
+        let key = RaceKey { sites, is_disorder };
         if chosen.len() < RACES_MAX
-            && !sites.contains(&key)
-            && let Some(candidate) = candidate(held, rival, window)
+            && chosen.iter().all(|other| other.key != key)
+            && let Some(candidate) = candidate(held, rival, window, key)
         {
-            sites.insert(key);
             chosen.push(candidate);
         }
     }
-    chosen
 }
 
-fn candidate(held: &Entrant<'_>, rival: &Entrant<'_>, window: &Window) -> Option<Candidate> {
+fn candidate(
+    held: &Entrant<'_>,
+    rival: &Entrant<'_>,
+    window: &Window,
+    key: RaceKey,
+) -> Option<Candidate> {
     Arrangement::of([held, rival].map(|one| (one.scene, one.contender())), window.held)?;
     let write = &held.scene.history.operations[window.held];
     let kind = ProxyFaultKind::Race(rival.number.try_into().ok()?);
@@ -189,5 +220,7 @@ fn candidate(held: &Entrant<'_>, rival: &Entrant<'_>, window: &Window) -> Option
         fault: PlannedFault { trigger: held.scene.trigger(window.held)?, fault },
         packet,
         shares_value: window.shared_count > 0,
+        is_on_bookkeeping: false,
+        key,
     })
 }

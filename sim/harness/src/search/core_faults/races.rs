@@ -18,6 +18,9 @@ const RANK: usize = 1;
 /// Two statements without a common value probably touch different rows.
 const UNRELATED_RANK: usize = 3;
 
+/// A race on a log or a store of sessions is usually harmless.
+const BOOKKEEPING_RANK: usize = 5;
+
 /// The cells of a fault-free plan, whose run has `all` these occurrences.
 pub(super) fn cells(
     all: &[Occurrence<'_>],
@@ -39,7 +42,13 @@ pub(super) fn cells(
             *count += 1;
             let cell = Cell {
                 kind: CoreFault::Race(*count - 1),
-                rank: if candidate.shares_value { RANK } else { UNRELATED_RANK },
+                rank: if candidate.is_on_bookkeeping {
+                    BOOKKEEPING_RANK
+                } else if candidate.shares_value {
+                    RANK
+                } else {
+                    UNRELATED_RANK
+                },
                 faults: vec![environment.fit(candidate.fault)?],
                 at_us: site.site.at_us,
                 depth: site.relation.depth,

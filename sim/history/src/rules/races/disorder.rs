@@ -49,7 +49,8 @@ impl RaceJudge<'_> {
         let (breach, is_doubtful) = match (table, effects) {
             (Some(table), _) if !is_skipped(table) => (RaceBreach::Rows, is_doubtful(table)),
             (_, Some(effects)) => (effects, self.style(run, 1).is_none()),
-            (table, None) => (RaceBreach::Rows, is_doubtful(table?)),
+            (Some(table), None) => (RaceBreach::Rows, is_doubtful(table)),
+            (None, None) => return self.bookkeeping_disorder(run, usual),
         };
         let is_doubtful = is_doubtful || self.has_third_party(run, table);
         let doubt = is_doubtful.then_some(Doubt::Race);

@@ -6,6 +6,7 @@
 //!
 //! An order has the index of the contender that comes first in it.
 
+mod bookkeeping;
 mod disorder;
 mod reply;
 
@@ -61,6 +62,7 @@ pub struct RaceViolation {
 }
 
 /// The parts of a race's runs that are compared.
+#[derive(Clone)]
 pub struct RaceJudge<'a> {
     baseline: &'a Baseline,
     /// The bytes of each contender that is a request.
@@ -72,6 +74,16 @@ pub struct RaceJudge<'a> {
     varying_routes: Words,
     /// The words that a response may only echo.
     sent_words: Words,
+    scope: Scope,
+}
+
+/// The data that is compared together.
+#[derive(Clone, Copy)]
+enum Scope {
+    /// The effects and most tables.
+    Results,
+    /// See [`bookkeeping`].
+    Bookkeeping,
 }
 
 /// The differences between the run and one order.
@@ -98,6 +110,7 @@ impl<'a> RaceJudge<'a> {
             baseline,
             requests,
             span_ns,
+            scope: Scope::Results,
             layout: baseline.layout.clone(),
             varying_routes: routes.map(|(route, _)| route.clone()).collect(),
             sent_words: baseline.runs.first().map(|run| run.sent_words()).unwrap_or_default(),
@@ -123,12 +136,28 @@ impl<'a> RaceJudge<'a> {
 
     /// Whether nothing tells a run from an order, so that the other one is not needed.
     pub fn is_like(&self, run: &History, order: &History) -> bool {
-        self.gap(run, order).is_some_and(|gap| gap.is_empty())
+        let has_no_gap = |judge: &Self| judge.gap(run, order).is_some_and(|gap| gap.is_empty());
+        has_no_gap(self)
+            && has_no_gap(&self.of_bookkeeping())
             && self.replies(run) == self.replies(order)
     }
 
     /// Compares a run with its two serial orders. `alone` gives the run of only the contender with an index.
     pub fn violation(
+        &self,
+        run: &History,
+        orders: [&History; 2],
+        alone: &dyn Fn(usize) -> Option<Arc<History>>,
+    ) -> Option<RaceViolation> {
+        let results = self.violation_in_scope(run, orders, alone);
+        if results.as_ref().is_some_and(|violation| violation.doubt.is_none()) {
+            return results;
+        }
+        let both = results.into_iter().chain(self.bookkeeping_violation(run, orders, alone));
+        both.min_by_key(|violation| violation.doubt)
+    }
+
+    fn violation_in_scope(
         &self,
         run: &History,
         orders: [&History; 2],
@@ -336,7 +365,16 @@ impl<'a> RaceJudge<'a> {
 
     fn gap(&self, run: &History, order: &History) -> Option<Gap> {
         let mut tables = layout::differences(run, order, &self.layout)?;
-        tables.retain(|table| !is_bookkeeping_table(&table.name));
+        let mut routes = Vec::new();
+        match self.scope {
+            Scope::Results => {
+                tables.retain(|table| !is_bookkeeping_table(&table.name));
+                routes = self.differing_routes(run, order);
+            }
+            Scope::Bookkeeping => tables.retain(|table| {
+                is_bookkeeping_table(&table.name) && !bookkeeping::is_unread_log(table, run)
+            }),
+        }
         if !tables.is_empty() {
             let claims = Claims::of(order);
             tables.retain_mut(|table| {
@@ -344,7 +382,7 @@ impl<'a> RaceJudge<'a> {
                 !table.rows.is_empty()
             });
         }
-        Some(Gap { tables, routes: self.differing_routes(run, order) })
+        Some(Gap { tables, routes })
     }
 
     fn differing_routes(&self, one: &History, other: &History) -> Vec<String> {

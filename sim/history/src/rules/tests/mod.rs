@@ -2,6 +2,7 @@
 
 mod effects;
 mod marked;
+mod races;
 mod requests;
 mod rows;
 mod work;

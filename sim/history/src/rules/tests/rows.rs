@@ -2,41 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::rows::{Column, Extent, Table};
 use crate::rules::Doubt;
 use crate::rules::rows::{self, Bounds, RowBreach};
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
-use crate::testing::{Script, history};
+use crate::testing::{Script, history, run};
 use crate::{Baseline, History};
-
-/// `name: column column`, and then each row after a comma. `id` is a serial key, and `review` waits for a person.
-fn table(text: &str) -> Table {
-    let (name, rest) = text.split_once(": ").unwrap();
-    let mut lines = rest.split(", ").map(|line| line.split(' '));
-    let column = |name: &str| Column {
-        name: name.into(),
-        is_key: name == "id",
-        is_serial: name == "id",
-        waiting_values: vec!["review".into()],
-        ..Column::default()
-    };
-    let value = |text: &str| (text != "NULL").then(|| text.to_owned());
-    Table {
-        role: "db".into(),
-        path: format!("app.public.{name}"),
-        name: name.into(),
-        partitions: vec![format!("app.public.{name}_1")],
-        columns: lines.next().unwrap().map(column).collect(),
-        rows: lines.map(|values| values.map(value).collect()).collect(),
-        extent: Extent::Whole,
-    }
-}
-
-fn run(tables: &[&str], write: impl FnOnce(&mut Script)) -> History {
-    let mut run = history(&[], write);
-    run.set_tables(tables.iter().map(|text| table(text)).collect());
-    run
-}
 
 /// One request, whose handler sends these statements. `charge` is a call to the stand-in.
 fn handles<'a>(link: Link, steps: &'a [&str]) -> impl Fn(&mut Script) + 'a {

@@ -1,0 +1,108 @@
+//! Races on the tables that are named like bookkeeping, such as `django_session`, but also `yoga_sessions`.
+//!
+//! A store of sessions lets the last writer win, and a log records each retry. So these tables are judged apart from
+//! the others, and a difference is a question. It fails only if it is a lost amount: both orders end with one number,
+//! but the run has the number that one contender leaves alone.
+
+use std::sync::Arc;
+
+use holdover_wire::Change;
+
+use super::{RaceBreach, RaceJudge, RaceViolation, Scope};
+use crate::history::History;
+use crate::rows::table::bare_name;
+use crate::rows::{RowDifference, TableDifference};
+use crate::rules::rows::values::is_counter_of_attempts;
+use crate::rules::violation::Doubt;
+
+impl RaceJudge<'_> {
+    pub(super) fn of_bookkeeping(&self) -> Self {
+        Self { scope: Scope::Bookkeeping, ..self.clone() }
+    }
+
+    pub(super) fn bookkeeping_violation(
+        &self,
+        run: &History,
+        orders: [&History; 2],
+        alone: &dyn Fn(usize) -> Option<Arc<History>>,
+    ) -> Option<RaceViolation> {
+        let judge = self.of_bookkeeping();
+        let mut violation = judge.violation_in_scope(run, orders, alone)?;
+        // If the results show the order, the responses must agree only with those.
+        if violation.breach != RaceBreach::Rows && !self.gap(orders[0], orders[1])?.is_empty() {
+            return None;
+        }
+        match judge.table_with_lost_amount(run, orders, alone) {
+            Some(table) => violation.table = Some(table),
+            None => violation.doubt = Some(Doubt::Race),
+        }
+        Some(violation)
+    }
+
+    /// A question about a row that a webhook out of order has overwritten. Further rows may only log its deliveries.
+    pub(super) fn bookkeeping_disorder(
+        &self,
+        run: &History,
+        usual: &History,
+    ) -> Option<RaceViolation> {
+        let is_overwritten = |table: &TableDifference| {
+            let mut writes =
+                run.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
+            writes.any(|write| columns(table).any(|column| write.assigns(column)))
+        };
+        let table =
+            self.of_bookkeeping().gap(run, usual)?.tables.into_iter().find(is_overwritten)?;
+        Some(RaceViolation {
+            breach: RaceBreach::Rows,
+            order: 0,
+            table: Some(table),
+            doubt: Some(Doubt::Race),
+        })
+    }
+
+    fn table_with_lost_amount(
+        &self,
+        run: &History,
+        orders: [&History; 2],
+        alone: &dyn Fn(usize) -> Option<Arc<History>>,
+    ) -> Option<TableDifference> {
+        let is_lost = |table: &TableDifference, column: &String| {
+            let is_as_alone = |alone: Arc<History>| self.agree_on([run, &alone], table, column);
+            table.rows.iter().any(|row| differs_in_amount(row, column))
+                && self.agree_on(orders, table, column)
+                && (0..2).filter_map(alone).any(is_as_alone)
+        };
+        let mut tables = self.gap(run, orders[1])?.tables.into_iter();
+        tables.find(|table| columns(table).any(|column| is_lost(table, column)))
+    }
+
+    /// Whether two runs have the same rows of a table, with equal values in one column.
+    fn agree_on(&self, runs: [&History; 2], table: &TableDifference, column: &String) -> bool {
+        let Some(gap) = self.gap(runs[0], runs[1]) else { return false };
+        let same = gap.tables.iter().filter(|other| other.id() == table.id());
+        same.flat_map(|other| &other.rows)
+            .all(|row| !row.columns.is_empty() && !row.columns.contains(column))
+    }
+}
+
+/// Whether statements add rows to a table, and do nothing else with it. A file does not show its reads.
+pub(super) fn is_unread_log(table: &TableDifference, run: &History) -> bool {
+    let name = bare_name(&table.name);
+    let accesses = run.operations.iter().filter(|call| call.is_work).flat_map(|call| &call.access);
+    let mut own = accesses
+        .filter(|access| access.store == table.role && access.mentions.contains(&name))
+        .peekable();
+    own.peek().is_some()
+        && own.all(|access| access.change == Change::Add && access.fields.is_empty())
+}
+
+fn columns(table: &TableDifference) -> impl Iterator<Item = &String> {
+    table.rows.iter().flat_map(|row| &row.columns)
+}
+
+fn differs_in_amount(row: &RowDifference, column: &String) -> bool {
+    let is_number = |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
+    row.columns.contains(column)
+        && row.values_of(column).into_iter().all(is_number)
+        && !is_counter_of_attempts(column)
+}
