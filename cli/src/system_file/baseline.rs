@@ -102,10 +102,8 @@ impl Baseline {
         {
             return None;
         }
-        let rules = self.system.rules(&plan.work).ok()?;
-        let declared = rules.demands().into_iter().map(|rule| rule.name);
-        let of_rows = run.heard.iter().filter_map(|(entry, _)| DefaultRule::subscribed_as(entry));
-        let names: BTreeSet<_> = declared.chain(of_rows.map(|rule| rule.name().into())).collect();
+        let demands = run.demands(&self.system, &plan.work);
+        let names: BTreeSet<_> = demands.into_iter().map(|rule| rule.name).collect();
         Some(names.into_iter().collect())
     }
 

@@ -11,6 +11,8 @@ mod baseline;
 #[doc(hidden)]
 pub mod cause;
 #[doc(hidden)]
+pub mod check;
+#[doc(hidden)]
 pub mod comparison;
 mod compensation;
 mod history;

@@ -300,8 +300,8 @@ impl Judge for OutsideCheck {
         Some(Comparison::new(&self.history(), &calls).has_open_job())
     }
 
-    fn review(&mut self, world: &World) -> Result<(), Broken> {
-        let Some((entries, calls)) = self.marked_calls(world) else { return Ok(()) };
+    fn review_all(&mut self, world: &World) -> Vec<Broken> {
+        let Some((entries, calls)) = self.marked_calls(world) else { return Vec::new() };
         let writers = entries
             .iter()
             .zip(&calls)
@@ -311,17 +311,19 @@ impl Judge for OutsideCheck {
         let comparison = Comparison::new(&history, &calls);
         let overwrites =
             if self.survey.has_overwrites() { comparison.ordered_overwrites() } else { Vec::new() };
-        let violation = if let Some((call, violation)) = comparison.repetition() {
-            Some(self.repeated(entries[call], &violation))
-        } else if let Some((call, missing)) = comparison.loss() {
-            Some(lost(entries[call], missing))
-        } else {
-            let overwrite = overwrites.iter().find(|one| one.is_stale);
-            overwrite.map(|one| stale(&entries, one, calls[one.last.0].is_deferred))
-        };
+        let mut violations = Vec::new();
+        if let Some((call, violation)) = comparison.repetition() {
+            violations.push(self.repeated(entries[call], &violation));
+        }
+        if let Some((call, missing)) = comparison.loss() {
+            violations.push(lost(entries[call], missing));
+        }
+        if let Some(overwrite) = overwrites.iter().find(|overwrite| overwrite.is_stale) {
+            violations.push(stale(&entries, overwrite, calls[overwrite.last.0].is_deferred));
+        }
         self.compared = compared;
         self.has_ordered_updates = !overwrites.is_empty();
-        violation.map_or(Ok(()), Err)
+        violations
     }
 
     fn heard(&self) -> Vec<(String, bool)> {

@@ -287,7 +287,7 @@ fn compare_reads(
         } else if let Ok(reference) = Reference::learn(&expected, &[], &[]) {
             let difference = |diff| Difference { read, expected: expected[0].0.into(), diff };
             let reference = reference.in_any_order();
-            reference.compare(&observed.text, clocks).map_err(difference)?;
+            reference.compare(&observed.text, clocks).map_err(|found| difference(found.text))?;
             is_compared |= reference.is_empty() || reference.has_stable_value();
         }
         is_compared |= expected.iter().any(|(text, _)| *text == observed.text);

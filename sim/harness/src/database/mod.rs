@@ -14,12 +14,7 @@
 //! let shop = shop.database(orders);
 //! ```
 
-mod contrast;
-mod credential;
 mod definition;
-pub(crate) mod race_wording;
-mod row_table;
-pub(crate) mod wording;
 
 pub use definition::Database;
 pub(crate) use definition::Engine;

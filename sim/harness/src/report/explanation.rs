@@ -85,7 +85,10 @@ impl Analysis {
             let mut notes =
                 Vec::from_iter(narrative.and_then(|narrative| narrative.other_faults()));
             notes.extend(filesystem::needed(system, plan, run, HANG_AFTER));
-            let statement = run.finding.as_ref().map(|finding| statement(system, plan, finding));
+            let statement = run
+                .finding
+                .as_ref()
+                .map(|finding| statement(finding, run.statement(system, &plan.work)));
             let mut advice = Vec::from_iter(clients::advice(system, run));
             advice
                 .extend(run.finding.as_ref().and_then(|finding| would_help(system, plan, finding)));
@@ -99,9 +102,9 @@ pub fn grounds(system: &AnySystem, shown: &Shown) -> Vec<usize> {
     shown.run.evidence(system, &shown.saved.plan.work)
 }
 
-fn statement(system: &AnySystem, plan: &Plan, finding: &Finding) -> String {
+fn statement(finding: &Finding, meaning: Option<String>) -> String {
     let class = finding.class();
-    match finding.meaning(system, &plan.work) {
+    match meaning {
         Some(meaning) => format!("This breaks `{class}`: {meaning}"),
         None => format!("This breaks `{class}`."),
     }

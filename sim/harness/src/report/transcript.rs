@@ -105,11 +105,11 @@ impl Transcript {
             sent.line = record.and_then(|record| located.sending_line(record));
         }
         transcript.locations = located.locations;
-        if let Some((stopped, conversation)) =
-            activity.stopped_work.zip(transcript.conversation.as_mut())
+        if let Some((diagnosis, conversation)) =
+            activity.diagnosis.zip(transcript.conversation.as_mut())
         {
             transcript.has_listed_steps = true;
-            for (step, line) in stopped.steps.iter().zip(stopped.source_lines(system)) {
+            for (step, line) in diagnosis.steps.iter().zip(diagnosis.source_lines(system)) {
                 let calls = calls_of(step, conversation);
                 for call in &calls {
                     conversation.require(*call);

@@ -161,6 +161,12 @@ pub trait Judge {
         Ok(())
     }
 
+    /// Like [`review`](Self::review), with every violation, so that a known one hides no other.
+    #[doc(hidden)]
+    fn review_all(&mut self, world: &World) -> Vec<Broken> {
+        Vec::from_iter(self.review(world).err())
+    }
+
     /// Whether a job may not have made its writes yet. `None` if the rule knows no jobs. Otherwise the run waits for
     /// them, and checks `work-finishes` only if one stays open.
     #[doc(hidden)]
@@ -305,8 +311,8 @@ impl Rules {
         self.0.iter_mut().filter_map(|judge| judge.inspection()).collect()
     }
 
-    pub(crate) fn review(&mut self, world: &World) -> Result<(), Broken> {
-        self.0.iter_mut().try_for_each(|judge| judge.review(world))
+    pub(crate) fn review(&mut self, world: &World) -> Vec<Broken> {
+        self.0.iter_mut().flat_map(|judge| judge.review_all(world)).collect()
     }
 
     /// See [`Judge::has_open_job`].

@@ -1,15 +1,16 @@
-//! Receipts that are absent when a run ends: the wait for them, and whether the run explains them.
+//! Receipts that are absent when a run ends, and whether the run explains them.
 
 use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use holdover_events::event::{Event, EventKind};
 
+use super::execution::Execution;
 use super::receipt_loss::{Calls, first_loss};
-use super::{Execution, Finding, WATCH_FOR, run_with, watchdog};
+use super::side_run::side_run;
+use super::{Finding, run_with};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::rule::Circumstances;
@@ -20,51 +21,40 @@ use crate::world::{Order, Pulse};
 /// The time that a fault-free workload gets for its background jobs.
 const WORKLOAD_US: u64 = 60_000_000;
 
-impl Execution {
-    /// Gives the operations for which no client waits the time to settle.
-    pub(super) fn wait_for_receipts(&mut self, deadline: Duration) -> Result<(), Finding> {
-        while self.world.now() < deadline && self.runner.rules.borrow().await_receipt() {
-            self.advance(|world| world.wait_for(WATCH_FOR))?;
-        }
-        Ok(())
+pub(super) fn check_absences(execution: &Execution<'_>) -> Result<(), Finding> {
+    let Execution { system, plan, world, runner, .. } = execution;
+    if system.skips_verdict() {
+        return Ok(());
     }
-
-    pub(super) fn check_absences(&self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
-        if system.skips_verdict() {
-            return Ok(());
-        }
-        let pulse = self.world.pulse();
-        // Few runs need their traffic, so a second run records it. That costs too much with programs.
-        let calls = LazyCell::new(|| {
-            if self.world.programs().is_empty() { calls_in(system, plan, &pulse) } else { None }
-        });
-        let circumstances = Circumstances {
-            first_loss: &|kind| {
-                let faults = self.world.faults_fired();
-                Some(first_loss(kind, &faults, &self.world.records(), calls.as_ref())?.after_events)
-            },
-            is_usually_logged: &|kind| {
-                !plan.faults.is_empty()
-                    && kinds_without_faults(system, plan, &pulse).contains(&kind)
-            },
-        };
-        self.runner.rules.borrow().check_absences(&circumstances).map_err(Finding::Broken)
-    }
+    let pulse = world.pulse();
+    // Few runs need their traffic, so a second run records it. That costs too much with programs.
+    let calls = LazyCell::new(|| {
+        if world.programs().is_empty() { calls_in(system, plan, &pulse) } else { None }
+    });
+    let circumstances = Circumstances {
+        first_loss: &|kind| {
+            let faults = world.faults_fired();
+            faults.first()?;
+            Some(first_loss(kind, &faults, &world.records(), calls.as_ref())?.after_events)
+        },
+        is_usually_logged: &|kind| {
+            !plan.faults.is_empty() && kinds_without_faults(system, plan, &pulse).contains(&kind)
+        },
+    };
+    runner.rules.borrow().check_absences(&circumstances).map_err(Finding::Broken)
 }
 
 /// Runs a plan again, for its traffic.
 fn calls_in(system: &AnySystem, plan: &Plan, pulse: &Pulse) -> Option<Calls> {
     let system = system.without_verdict().looking_ahead(LookAhead::Never);
-    let calls = watchdog::on_another_thread(|| {
+    side_run(&system, plan, pulse, |prepare| {
         let calls = Rc::<RefCell<Calls>>::default();
         let run = run_with(&system, plan, |world| {
-            pulse.follow(Some(world.pulse()));
+            prepare(world);
             Calls::watch(&calls, world);
         });
         run.is_ok().then(|| calls.take())
-    });
-    pulse.follow(None);
-    calls
+    })
 }
 
 /// The kinds of receipt that a plan's workload logs without faults. All plans of a workload share one run.
@@ -84,10 +74,8 @@ fn kinds_without_faults(
             work,
             faults: Vec::new(),
         };
-        let run = watchdog::on_another_thread(|| {
-            run_with(&system.without_verdict(), &plan, |world| pulse.follow(Some(world.pulse())))
-        });
-        pulse.follow(None);
+        let system = &system.without_verdict();
+        let run = side_run(system, &plan, pulse, |prepare| run_with(system, &plan, prepare));
         let records = run.map(|run| run.records).unwrap_or_default();
         records.iter().filter_map(|record| record.event.known()).map(Event::kind).collect()
     })

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::diagnosis::Diagnosis;
 use super::failure_site::FailureSite;
 use super::horizon::Reach;
-use super::stoppage::StoppedWork;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::stand_in::facts::Facts;
@@ -65,9 +65,9 @@ pub(crate) struct Activity {
     /// For each rule that compares with references, the number of runs with faults that it could judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) judged_runs: BTreeMap<String, u64>,
-    /// A single run's violation of `work-finishes`.
+    /// That of a single run's failure.
     #[serde(skip)]
-    pub(crate) stopped_work: Option<Box<StoppedWork>>,
+    pub(crate) diagnosis: Option<Box<Diagnosis>>,
 }
 
 impl Activity {

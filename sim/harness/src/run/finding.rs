@@ -5,7 +5,6 @@ use serde_json::Value;
 
 use crate::evidence::{EVIDENCE_IS_WHOLE, Secrets};
 use crate::rule::{Broken, Demand};
-use crate::stand_in::rules::DefaultRule;
 use crate::system::AnySystem;
 use crate::world::CLIENT_SUCCEEDS;
 
@@ -75,14 +74,6 @@ impl Finding {
         let mut demands = system.rules(work).unwrap_or_default().demands();
         demands.extend(Self::always_demanded());
         demands
-    }
-
-    /// The statement of the rule that it breaks. A run declares the rules for rows only once it has found some.
-    pub(crate) fn meaning(&self, system: &AnySystem, work: &Value) -> Option<String> {
-        let declared =
-            Self::demanded(system, work).into_iter().find(|demand| demand.name == self.class());
-        let of_rows = || Some(DefaultRule::named(self.class())?.meaning().into());
-        declared.map(|demand| demand.meaning).or_else(of_rows)
     }
 
     pub(super) fn masked(mut self, secrets: &Secrets) -> Self {

@@ -62,8 +62,6 @@ pub(crate) struct ReferencePlan {
     pub(super) has_outputs: bool,
     /// Whether other runs have its boot seed, so that boot images pay.
     pub(super) shares_boots: bool,
-    /// Whether its observation keeps the sites of its packets.
-    pub(super) has_anchors: bool,
     /// What takes the place of the rest of the workload, if that is cut short.
     pub(super) timetable: Option<Timetable>,
 }
@@ -102,7 +100,6 @@ impl ReferencePlan {
             clock_step_us: if let Timing::Clocks { by_us } = timing { by_us } else { 0 },
             has_outputs: true,
             shares_boots: index == 0,
-            has_anchors: false,
             timetable: None,
         }
     }
@@ -117,19 +114,18 @@ impl ReferencePlan {
             clock_step_us: 0,
             has_outputs: false,
             shares_boots: true,
-            has_anchors: false,
             timetable,
         }
     }
 
-    /// A run that repeats a plan without its faults, and keeps the sites of its packets.
+    /// A run that repeats a plan without its faults.
     pub(super) fn without_faults(
         plan: &Plan,
         wait: Duration,
         timetable: Option<Timetable>,
     ) -> Self {
         let plan = Plan { faults: Vec::new(), ..plan.clone() };
-        Self { has_anchors: true, ..Self::exact(plan, wait, timetable) }
+        Self::exact(plan, wait, timetable)
     }
 
     /// Adds faults on the clients' links. The workload's last request is at `last_request_ns`.

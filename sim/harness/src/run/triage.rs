@@ -185,8 +185,8 @@ impl Judge for Lenient {
         self.inner.check_absences(circumstances).or_else(|broken| self.sift(broken, None))
     }
 
-    fn review(&mut self, world: &World) -> Result<(), Broken> {
-        self.inner.review(world).or_else(|broken| self.sift(broken, None))
+    fn review_all(&mut self, world: &World) -> Vec<Broken> {
+        self.inner.review_all(world)
     }
 
     fn has_open_job(&self, world: &World) -> Option<bool> {

@@ -40,7 +40,7 @@ pub struct StandIn {
     port: Option<NonZeroU16>,
     server: Server,
     replies: Vec<ModelReply>,
-    pub(super) definition: Arc<Definition>,
+    pub(crate) definition: Arc<Definition>,
     enable_tls: Option<EnableTls>,
     pub(crate) has_rules: bool,
     /// Whether it has the rules about repeated and stale writes.

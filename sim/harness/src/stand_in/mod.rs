@@ -43,9 +43,7 @@ mod offer;
 pub(crate) mod question;
 pub(crate) mod rules;
 pub(crate) mod sender;
-pub(crate) mod stop_wording;
 mod surroundings;
-pub(crate) mod wording;
 
 pub use definition::StandIn;
 #[doc(hidden)]

@@ -19,7 +19,6 @@ use crate::policy::Policy;
 use crate::rule::{Absence, is_subscription_of};
 use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
-use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
 use crate::system::lazy_hosts::Laziness;
 use crate::wire::Site;
@@ -216,14 +215,13 @@ impl<'a> Reach<'a> {
         // An assertion on a host is not declared anywhere.
         let is_assertion =
             run.hosts.iter().any(|host| Finding::was_reported_by(explanation, &host.name));
-        let is_undeclared = is_assertion
+        let work = &self.saved.plan.work;
+        let mut demands = run.demands(system, work).into_iter().chain(Finding::always_demanded());
+        let exists = is_assertion
             || finding == HOLDOVER_BUG
-            || Finding::always_demanded().iter().any(|demand| demand.name == *finding);
-        let has_rows = DefaultRule::named(finding)
-            .is_some_and(|rule| run.heard.contains(&(rule.subscription(), true)));
-        match system.rules(&self.saved.plan.work).ok()?.absence(finding) {
-            None if has_rows => None,
-            None => (!is_undeclared).then(|| "the system has no rule of that name".into()),
+            || demands.any(|demand| demand.name == *finding);
+        match system.rules(work).ok()?.absence(finding) {
+            None => (!exists).then(|| "the system has no rule of that name".into()),
             Some(Absence::IsAllowed) => None,
             Some(_) => (self.has_event == Some(false)).then(|| "the rule receives no event".into()),
         }

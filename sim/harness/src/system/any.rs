@@ -24,8 +24,8 @@ use crate::random::Seed;
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
-use crate::stand_in::rules::Declaration;
-use crate::stand_in::{DefaultRule, StandIn};
+use crate::stand_in::StandIn;
+use crate::stand_in::rules::{Declaration, of_stand_ins};
 use crate::wire::Labels;
 use crate::world::{LinkProfile, World, WorldConfig};
 
@@ -222,9 +222,7 @@ impl<S: System> Erased for S {
 /// A system's own rules, and those of its stand-ins.
 fn all_rules<S: System>(system: &S, work: &S::Work) -> Rules {
     let own = System::rules(system, work);
-    let stand_ins = System::stand_ins(system);
-    let mut defaults = DefaultRule::ALL.to_vec();
-    defaults.retain(|rule| stand_ins.iter().any(|stand_in| stand_in.has_rule(*rule)));
+    let defaults = of_stand_ins(&System::stand_ins(system));
     if defaults.is_empty() { own } else { own.with(Rules::custom(Declaration(defaults))) }
 }
 

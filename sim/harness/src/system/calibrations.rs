@@ -1,6 +1,7 @@
 //! The results of each workload's fault-free runs, for [`Rule::same_result`](crate::rule::Rule::same_result).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::memo::Memo;
@@ -10,7 +11,7 @@ pub(crate) struct Calibration {
     /// The time that jobs need after the clients have finished.
     pub(crate) wait: Duration,
     /// For each rule, its reference or the reason why there is none.
-    pub(crate) rules: BTreeMap<String, Result<Reference, String>>,
+    pub(crate) rules: BTreeMap<String, Result<Arc<Reference>, String>>,
 }
 
 /// The calibration of each workload.
@@ -62,7 +63,7 @@ impl Calibrations {
 }
 
 /// The reason why a rule could not have failed for a changed value, if so.
-pub(crate) fn gap(reference: &Result<Reference, String>) -> Option<&str> {
+fn gap(reference: &Result<Arc<Reference>, String>) -> Option<&str> {
     match reference {
         Err(reason) => Some(reason),
         Ok(reference) if reference.is_empty() => Some("its command prints nothing without faults."),

@@ -24,7 +24,7 @@ pub(crate) struct Observation {
     pub(crate) records: Vec<Record>,
     /// For each call of a client, by the index of its operation, the trigger at its site.
     pub(crate) triggers: BTreeMap<usize, Trigger>,
-    /// The sites of its packets, if it is the fault-free run from which races are taken.
+    /// The sites of its packets.
     pub(crate) anchors: Anchors,
     /// Whether it has a database server or a SQLite file whose rows are compared.
     pub(crate) has_databases: bool,

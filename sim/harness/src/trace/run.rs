@@ -153,7 +153,7 @@ fn found(system: &AnySystem, plan: &Plan, run: &Run, place: Place) -> Option<Fou
     let finding = run.finding.as_ref()?;
     Some(Found {
         rule: finding.class().to_owned(),
-        statement: finding.meaning(system, &plan.work),
+        statement: run.statement(system, &plan.work),
         explanation: finding.explanation(),
         host: finding.host().map(str::to_owned),
         place,

@@ -30,9 +30,6 @@ use value::Kind;
 const DIFF_LINES_MAX: usize = 24;
 const LINE_CHARS_MAX: usize = 240;
 
-/// The end of a difference that has more lines.
-const CUT: &str = "\n    ...";
-
 /// Finding the shortest diff is quadratic, so it covers this many rows from the first difference.
 const DIFF_ROWS_MAX: usize = 2_000;
 
@@ -41,6 +38,22 @@ const EXAMPLES_MAX: usize = 3;
 
 /// The output of a fault-free run, and its clocks.
 type Sample<'a> = (&'a str, ClockRange);
+
+/// How an output differs from those of fault-free runs.
+#[derive(Default, PartialEq, Eq, Debug)]
+pub struct Difference {
+    /// A description that continues "the output ".
+    pub text: String,
+    /// The rows that it lacks, and its further ones. Both are empty if there are too many.
+    pub missing: Vec<String>,
+    pub added: Vec<String>,
+}
+
+impl From<String> for Difference {
+    fn from(text: String) -> Self {
+        Self { text, ..Self::default() }
+    }
+}
 
 /// The structure and values that the outputs of fault-free runs share.
 #[derive(Debug)]
@@ -117,7 +130,7 @@ impl Reference {
             if let Some(other) = samples.iter().find(|rows| rows.len() != samples[0].len()) {
                 let lines =
                     |rows: &[Row]| rows.iter().map(|row| row::text(row)).collect::<Vec<_>>();
-                return Err(diff(&lines(&samples[0]), &lines(other)));
+                return Err(diff("", &lines(&samples[0]), &lines(other)).text);
             }
             let serials = Serial::find(&samples);
             for (serial, rows) in
@@ -180,27 +193,27 @@ impl Reference {
     ///
     /// # Errors
     ///
-    /// Fails with a description of the difference, which continues "the output ".
-    pub fn compare(&self, output: &str, clocks: ClockRange) -> Result<(), String> {
+    /// Fails with the difference.
+    pub fn compare(&self, output: &str, clocks: ClockRange) -> Result<(), Difference> {
         const DIFFERS: &str = "differs from that of a fault-free run";
         let (expected, actual) = (&self.expected, self.masks.apply(output, clocks));
         let everything = 0..expected.lines.len().max(actual.lines.len());
         let sorted = |masked: &Masked| sort(&masked.lines, std::slice::from_ref(&everything));
         if sorted(expected) != sorted(&actual) {
-            let diff = if self.unordered.is_empty() {
-                diff(&expected.lines, &actual.lines)
+            let heading = format!("{DIFFERS} (- without faults, + this run):");
+            return Err(if self.unordered.is_empty() {
+                diff(&heading, &expected.lines, &actual.lines)
             } else {
-                diff(&sorted(expected), &sorted(&actual))
-            };
-            return Err(format!("{DIFFERS} (- without faults, + this run):{diff}"));
+                diff(&heading, &sorted(expected), &sorted(&actual))
+            });
         }
         let [before, after] = [expected, &actual].map(|one| sort(&one.lines, &self.unordered));
         if before != after {
-            return Err(format!(
+            let heading = format!(
                 "{DIFFERS} only in the order of its rows. If that does not matter, sort them by a \
-                 value that faults do not change (- without faults, + this run):{}",
-                diff(&before, &after)
-            ));
+                 value that faults do not change (- without faults, + this run):"
+            );
+            return Err(diff(&heading, &before, &after));
         }
         for (total @ Total { shape, value, .. }, wanted) in &expected.totals {
             let count = actual.totals.get(total).copied().unwrap_or(0);
@@ -210,10 +223,11 @@ impl Reference {
                     "{DIFFERS}: the count of {value:.LINE_CHARS_MAX$} is {count} instead of \
                      {wanted} in rows such as\n    {:.LINE_CHARS_MAX$}",
                     expected.examples[shape]
-                ));
+                )
+                .into());
             }
         }
-        actual.wrong_time.map_or(Ok(()), |time| Err(format!("{DIFFERS}: {time}")))
+        actual.wrong_time.map_or(Ok(()), |time| Err(format!("{DIFFERS}: {time}").into()))
     }
 
     /// Compares the output of a run in which some requests may be absent or half done. This reference has
@@ -221,13 +235,13 @@ impl Reference {
     ///
     /// # Errors
     ///
-    /// Fails with a description of the difference, which continues "the output ".
+    /// Fails with the difference.
     pub fn compare_between(
         &self,
         without: &Self,
         output: &str,
         clocks: ClockRange,
-    ) -> Result<(), String> {
+    ) -> Result<(), Difference> {
         let count =
             |lines: &[String], line: &String| lines.iter().filter(|other| *other == line).count();
         let actual = [self, without].map(|reference| reference.masks.apply(output, clocks).lines);
@@ -251,10 +265,11 @@ impl Reference {
         if right == found {
             return Ok(());
         }
-        Err(format!(
+        Err(diff(
             "differs from that of fault-free runs with and without the requests that failed (- without faults, \
-             + this run):{}",
-            diff(&right, &found)
+             + this run):",
+            &right,
+            &found,
         ))
     }
 }
@@ -374,8 +389,8 @@ fn sort(lines: &[String], ranges: &[Range<usize>]) -> Vec<String> {
     lines
 }
 
-/// The changed lines with one line of context, each after a line break.
-fn diff(before: &[String], after: &[String]) -> String {
+/// Adds the changed lines and one line of context to a heading, each after a line break.
+fn diff(heading: &str, before: &[String], after: &[String]) -> Difference {
     let common = before.iter().zip(after).take_while(|(one, other)| one == other).count();
     let [before, after] = [before, after].map(|lines| {
         let window = lines.iter().skip(common.saturating_sub(1)).take(DIFF_ROWS_MAX);
@@ -383,24 +398,18 @@ fn diff(before: &[String], after: &[String]) -> String {
     });
     let patch = DiffOptions::new().set_context_len(1).create_patch(&before, &after);
     let mut lines = patch.hunks().iter().flat_map(diffy::Hunk::lines);
-    let mut text = String::new();
+    let mut difference = Difference::from(heading.to_owned());
     for line in lines.by_ref().take(DIFF_LINES_MAX) {
-        let (sign, line) = match line {
-            Line::Context(line) => (' ', line.trim_end()),
-            Line::Delete(line) => ('-', line.trim_end()),
-            Line::Insert(line) => ('+', line.trim_end()),
+        let (sign, line, rows) = match line {
+            Line::Context(line) => (' ', line.trim_end(), None),
+            Line::Delete(line) => ('-', line.trim_end(), Some(&mut difference.missing)),
+            Line::Insert(line) => ('+', line.trim_end(), Some(&mut difference.added)),
         };
+        if let Some(rows) = rows {
+            rows.push(line.into());
+        }
         let cut = if line.chars().count() > LINE_CHARS_MAX { "..." } else { "" };
-        let _ = write!(text, "\n  {sign} {line:.LINE_CHARS_MAX$}{cut}");
+        let _ = write!(difference.text, "\n  {sign} {line:.LINE_CHARS_MAX$}{cut}");
     }
-    if lines.next().is_some() {
-        text.push_str(CUT);
-    }
-    text
-}
-
-/// Reads the missing and the added rows back from a description that ends with a [`diff`]. `None` if that is cut.
-pub fn changed_rows(description: &str) -> Option<[Vec<&str>; 2]> {
-    let rows = |sign| description.lines().filter_map(|line| line.strip_prefix(sign)).collect();
-    (!description.ends_with(CUT)).then(|| ["  - ", "  + "].map(rows))
+    if lines.next().is_some() { (difference.text + "\n    ...").into() } else { difference }
 }

@@ -121,7 +121,7 @@ fn a_race_decides_which_row_wins_but_not_how_many() {
 
 #[test]
 fn order_is_ignored_only_where_it_varies() {
-    let difference = learn(&["a\nb"]).compare("b\na", hour()).unwrap_err();
+    let difference = learn(&["a\nb"]).compare("b\na", hour()).unwrap_err().text;
     assert!(difference.contains("only in the order"), "{difference}");
     check(
         &[
@@ -245,7 +245,7 @@ fn a_rounded_time_moves_only_if_a_clock_can_reach_the_next_unit() {
         }
     }
     let at_noon = learn_times(|at_s| expiry("%F", DAY_S / 2 + at_s));
-    let difference = at_noon.compare("ann | 2027-01-02", hour()).unwrap_err();
+    let difference = at_noon.compare("ann | 2027-01-02", hour()).unwrap_err().text;
     assert!(difference.contains("a time is 2027-01-02 instead of 2027-01-01"), "{difference}");
 }
 
@@ -290,10 +290,11 @@ fn an_output_without_a_stable_value_is_recognised() {
 fn a_difference_is_a_short_diff_of_masked_rows() {
     let reference = learn(&["a $uuid\nb $uuid"]);
     assert_eq!(reference.ignored(), ["the values in <> in `a <uuid>`"]);
-    let difference = reference.compare(&fill("a $uuid\nb $uuid\nb $uuid", 9), hour()).unwrap_err();
+    let difference =
+        reference.compare(&fill("a $uuid\nb $uuid\nb $uuid", 9), hour()).unwrap_err().text;
     assert!(difference.ends_with("this run):\n    b <uuid>\n  + b <uuid>"), "{difference}");
     let flood = format!("{}\n", "é".repeat(1_000)).repeat(200);
-    assert!(reference.compare(&flood, hour()).unwrap_err().chars().count() < 7_000);
+    assert!(reference.compare(&flood, hour()).unwrap_err().text.chars().count() < 7_000);
 }
 
 /// Prints rows of an order, an amount, an id and a time in one of several notations.

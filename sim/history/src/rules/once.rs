@@ -19,7 +19,7 @@ use crate::outside::{OutsideWrite, effects, lasting, list_item};
 use crate::text::group;
 
 /// The reasons why an operation's duplicates may go unnoticed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Gap {
     /// Fault-free runs send varying numbers of equal requests.
     Uncounted,

@@ -107,7 +107,7 @@ pub(crate) struct Reading {
 
 /// The databases of a run. A role may have several.
 pub(crate) struct Databases {
-    all: Vec<Database>,
+    pub(super) all: Vec<Database>,
     stores: BTreeMap<Engine, Rc<dyn Store>>,
     /// For each database, the paths of its tables at the latest reading.
     paths: RefCell<Vec<Vec<String>>>,

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use holdover_history::History;
 use holdover_history::rules::late::Recurrences;
 
 use super::pacer::{Pacer, Search};
@@ -13,13 +12,13 @@ use super::skipper::{Inspections, Skipper, Stop};
 use super::violation::{Source, Violation};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
-use crate::run::references::References;
-use crate::run::{Execution, Purpose, watchdog};
+use crate::run::Purpose;
+use crate::run::side_run::side_run;
+use crate::run::trial::Trial;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::system::horizon::{Action, Control, Rerun, Symptom};
-use crate::system::lazy_hosts::Laziness;
-use crate::world::{Order, Pulse, World};
+use crate::world::{Order, Pulse};
 
 /// A late violation, and how a run came to see it.
 pub(super) struct Sighting {
@@ -46,26 +45,23 @@ fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
 fn continue_run<T: Send>(
     (system, plan): (&AnySystem, &Plan),
     pulse: &Pulse,
-    then: impl Fn(Skipper<'_>) -> T + Sync,
+    then: impl Fn(Skipper<'_, '_>) -> T + Sync,
 ) -> Option<T> {
-    let laziness = if plan.faults.is_empty() { Laziness::Shared } else { Laziness::Transient };
-    // A thread has one world at a time, and the caller's is still alive.
-    watchdog::on_another_thread(|| {
-        system.with_lazy_hosts(plan, laziness, |lazy| {
-            let prepare = |world: &mut World| {
-                lazy.attach(world);
-                pulse.follow(Some(world.pulse()));
-            };
-            let mut execution = Execution::new(system, plan, prepare).ok()?;
-            // The caller checks the state again, and an event's violation stops the world again.
-            let _ = execution.execute(system, plan, Purpose::Compare);
-            Some(then(Skipper::new(&mut execution, system, plan)))
-        })
+    side_run(system, plan, pulse, |prepare| {
+        let mut trial = Trial::new(system, plan, prepare).ok()?;
+        // The caller checks the state again, and an event's violation stops the world again.
+        let _ = trial.execute(Purpose::Compare);
+        Some(then(Skipper::new(&mut trial)))
     })
 }
 
 /// A plan's workload without faults, taken past any run's horizon.
-fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -> Arc<Control> {
+pub(in crate::run) fn control(
+    system: &AnySystem,
+    plan: &Plan,
+    pulse: &Pulse,
+    checks_state: bool,
+) -> Arc<Control> {
     let plan = &fault_free(system, plan);
     let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
     system.horizon().controls.get(key, pulse, |pulse| {
@@ -75,26 +71,9 @@ fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -
     })
 }
 
-impl Execution {
-    /// A fault-free run that lasts at least as long as this one.
-    pub(in crate::run) fn lasting_history(
-        &self,
-        references: &References<'_>,
-    ) -> Option<Arc<History>> {
-        let References { system, plan, pulse, .. } = references;
-        if self.policy.looks_ahead {
-            return control(system, plan, pulse, false).history.clone();
-        }
-        references
-            .observe(&references.twin(self.twin_length(plan, self.world.now())))
-            .history
-            .clone()
-    }
-}
-
-impl Skipper<'_> {
+impl Skipper<'_, '_> {
     pub(super) fn control(&self, checks_state: bool) -> Arc<Control> {
-        control(self.system, self.plan, &self.execution.world.pulse(), checks_state)
+        control(self.system, self.plan, &self.trial.execution.world.pulse(), checks_state)
     }
 
     fn into_control(mut self, checks_state: bool) -> Control {
@@ -117,10 +96,9 @@ impl Skipper<'_> {
             }
         }
         control.work = &control.work - &self.routine.borrow().actions_since(idle_from);
-        if self.execution.stand_ins.is_some()
-            || self.execution.databases.as_ref().is_some_and(|all| all.exist())
-        {
-            let history = self.execution.history();
+        let settings = &self.trial.execution.settings;
+        if !settings.stand_ins.is_empty() || settings.has_rows() {
+            let history = self.trial.execution.history();
             control.recurrences = Recurrences::of(&history, self.workload_records);
             control.history = (!checks_state).then(|| Arc::new(history));
         }
@@ -159,7 +137,7 @@ impl Skipper<'_> {
     /// its first skip.
     pub(super) fn rerun(&self, sighting: &Sighting, digest: [u8; 32]) -> Rerun {
         let Sighting { symptom, source, since, work: suspects, .. } = sighting;
-        let world = &self.execution.world;
+        let world = &self.trial.execution.world;
         let until = self.now();
         let Plan { seed, link, order, work, .. } = self.plan;
         let control = self.control(sighting.has_checked_state);
@@ -185,7 +163,8 @@ impl Skipper<'_> {
             let result = continue_run((self.system, self.plan), pulse, |skipper| {
                 skipper.routine.borrow_mut().suspects.clone_from(suspects);
                 // The caller may have changed its world in a way that the plan does not record.
-                (skipper.execution.world.digest() == digest).then(|| Pacer::run(skipper, &search))
+                (skipper.trial.execution.world.digest() == digest)
+                    .then(|| Pacer::run(skipper, &search))
             });
             result.flatten().unwrap_or(Rerun::Inconclusive)
         })
@@ -212,7 +191,7 @@ impl Skipper<'_> {
         };
         let workload = system.calibration_key(plan.work.clone());
         let key = format!("{rule} {site:?} {source:?} {:?} {until:?} {workload}", expiry(symptom));
-        *system.horizon().reruns.get(key, &self.execution.world.pulse(), |pulse| {
+        *system.horizon().reruns.get(key, &self.trial.execution.world.pulse(), |pulse| {
             continue_run((system, plan), pulse, |skipper| Pacer::run(skipper, &search))
                 .unwrap_or(Rerun::Inconclusive)
         })

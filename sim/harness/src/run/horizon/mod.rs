@@ -15,18 +15,18 @@ mod violation;
 
 use std::time::Duration;
 
+pub(super) use cross_check::control;
 pub(crate) use reach::Reach;
 pub(super) use routine::Routine;
 
-use super::stoppage::{Deadline, Progress};
-use super::{EVERYTHING_SETTLES, Execution, Finding, Run, is_inspector, run_with, watchdog};
+use super::execution::Execution;
+use super::side_run::side_run;
+use super::trial::Trial;
+use super::{EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with};
 use crate::fault::Fault;
-use crate::plan::Plan;
 use crate::rule::Broken;
 use crate::stand_in::DefaultRule;
-use crate::system::AnySystem;
 use crate::system::horizon::{LookAhead, Rerun, Symptom};
-use crate::system::lazy_hosts::Laziness;
 use cross_check::Sighting;
 use schedule::{HORIZON, HOUR, RECOVERY_MAX};
 use skipper::{Inspections, Skipper, Stop};
@@ -46,81 +46,70 @@ enum Overdue {
     Work,
 }
 
-impl Execution {
-    /// Continues a finished run, and replaces `run` if that changes its verdict.
-    pub(super) fn look_ahead(&mut self, system: &AnySystem, plan: &Plan, run: &mut Run) -> Reach {
-        let mode = system.horizon().look_ahead;
-        if mode == LookAhead::Never || run.faults_fired.is_empty() || !self.policy.looks_ahead {
-            return Reach::default();
-        }
-        let overdue = self.overdue(system, plan, run);
-        let is_final =
-            overdue.is_none() && (run.finding.is_some() || mode == LookAhead::ForRecovery);
-        if is_final || mode == LookAhead::IfDecisive && !self.is_decisive(system, plan, run) {
-            return Reach::default();
-        }
-        let (began, digest) = (run.simulated, run.digest);
-        self.routine.borrow_mut().forget_workload(began);
-        let skipper = Skipper::new(self, system, plan);
-        let reach = Reach::default();
-        let mut scout = Scout {
-            skipper,
-            run,
-            digest,
-            overdue,
-            has_checked_state: false,
-            checked_at: began,
-            reached: began,
-            is_distorted: false,
-            reach,
-        };
-        scout.explore(began);
-        let ahead = scout.reached.saturating_sub(began).min(HORIZON);
-        if scout.run.finding.is_some() {
-            return Reach::default();
-        }
-        let (short_runs, shortest_s) = ((ahead < HORIZON).into(), Some(ahead.as_secs()));
-        Reach { runs: 1, short_runs, shortest_s, ..scout.reach }
+/// Continues a finished run, and replaces `run` if that changes its verdict.
+pub(super) fn look_ahead(trial: &mut Trial<'_>, run: &mut Run) -> Reach {
+    let execution = &trial.execution;
+    let mode = execution.system.horizon().look_ahead;
+    if mode == LookAhead::Never || run.faults_fired.is_empty() || !trial.looks_ahead() {
+        return Reach::default();
     }
+    let overdue = overdue(trial, run);
+    let is_final = overdue.is_none() && (run.finding.is_some() || mode == LookAhead::ForRecovery);
+    if is_final || mode == LookAhead::IfDecisive && !is_decisive(execution, run) {
+        return Reach::default();
+    }
+    let (began, digest) = (run.simulated, run.digest);
+    execution.routine.borrow_mut().forget_workload(began);
+    let skipper = Skipper::new(trial);
+    let reach = Reach::default();
+    let mut scout = Scout {
+        skipper,
+        run,
+        digest,
+        overdue,
+        has_checked_state: false,
+        checked_at: began,
+        reached: began,
+        is_distorted: false,
+        reach,
+    };
+    scout.explore(began);
+    let ahead = scout.reached.saturating_sub(began).min(HORIZON);
+    if scout.run.finding.is_some() {
+        return Reach::default();
+    }
+    let (short_runs, shortest_s) = ((ahead < HORIZON).into(), Some(ahead.as_secs()));
+    Reach { runs: 1, short_runs, shortest_s, ..scout.reach }
+}
 
-    fn overdue(&self, system: &AnySystem, plan: &Plan, run: &Run) -> Option<Overdue> {
-        let Some(Finding::Broken(Broken { rule, host: None, .. })) = &run.finding else {
-            return None;
-        };
-        if self.runner.broken.borrow().is_some()
-            || !system.switches(&plan.work).allows_late_recovery
-        {
-            return None;
-        }
-        if self.is_stopped_work(run.finding.as_ref()) {
-            // An expiry could remove a doubled row, and that would be no recovery.
-            return (rule != DefaultRule::SameData.name()).then_some(Overdue::Work);
-        }
-        if rule == EVERYTHING_SETTLES || !self.runner.rules.borrow().are_settled() {
-            return Some(Overdue::Goal);
-        }
-        (self.rule_hosts > 0).then_some(Overdue::State)
+fn overdue(trial: &Trial<'_>, run: &Run) -> Option<Overdue> {
+    let Execution { system, plan, runner, rule_hosts, .. } = &trial.execution;
+    let Some(Finding::Broken(Broken { rule, host: None, .. })) = &run.finding else {
+        return None;
+    };
+    if runner.broken.borrow().is_some() || !system.switches(&plan.work).allows_late_recovery {
+        return None;
     }
+    if let Some(diagnosis) = &trial.diagnosis {
+        // An expiry could remove a doubled row, and that would be no recovery.
+        return (diagnosis.rule != DefaultRule::SameData.into()).then_some(Overdue::Work);
+    }
+    if rule == EVERYTHING_SETTLES || !runner.rules.borrow().are_settled() {
+        return Some(Overdue::Goal);
+    }
+    (*rule_hosts > 0).then_some(Overdue::State)
+}
 
-    /// Whether looking ahead would replace `run`.
-    fn is_decisive(&self, system: &AnySystem, plan: &Plan, run: &Run) -> bool {
-        let (system, pulse) = (system.looking_ahead(LookAhead::Always), self.world.pulse());
-        let whole = watchdog::on_another_thread(|| {
-            system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
-                run_with(&system, plan, |world| {
-                    lazy.attach(world);
-                    pulse.follow(Some(world.pulse()));
-                })
-            })
-        });
-        pulse.follow(None);
-        !whole.is_ok_and(|whole| (whole.digest, whole.simulated) == (run.digest, run.simulated))
-    }
+/// Whether looking ahead would replace `run`.
+fn is_decisive(Execution { system, plan, world, .. }: &Execution<'_>, run: &Run) -> bool {
+    let system = &system.looking_ahead(LookAhead::Always);
+    let whole = side_run(system, plan, &world.pulse(), |prepare| run_with(system, plan, prepare));
+    !whole.is_ok_and(|whole| (whole.digest, whole.simulated) == (run.digest, run.simulated))
 }
 
 /// A run that looks ahead.
-struct Scout<'a> {
-    skipper: Skipper<'a>,
+struct Scout<'a, 'b> {
+    skipper: Skipper<'a, 'b>,
     /// The result so far.
     run: &'a mut Run,
     /// The digest before the first skip.
@@ -136,7 +125,7 @@ struct Scout<'a> {
     reach: Reach,
 }
 
-impl Scout<'_> {
+impl Scout<'_, '_> {
     fn explore(&mut self, began: Duration) {
         let stops = schedule::stops(began);
         for stop in &stops {
@@ -161,7 +150,7 @@ impl Scout<'_> {
                 Ok(Some(violation)) => return self.report_violation(violation),
                 Err(Stop::Failed(finding)) => return self.report_failure(finding),
                 Err(Stop::Halted(halt)) => {
-                    *self.run = self.skipper.execution.result(Some(halt));
+                    *self.run = self.skipper.trial.result(Some(halt));
                     return;
                 }
                 Err(Stop::Broken(_) | Stop::Exhausted) => return,
@@ -187,13 +176,18 @@ impl Scout<'_> {
     fn step(&mut self, to: Duration, is_last: bool) -> Result<Option<Violation>, Stop> {
         let from = self.skipper.now();
         let has_news = self.skipper.advance(to)?;
-        let is_final = is_last && self.overdue.is_none() && self.skipper.execution.has_open_work();
-        if is_final && self.check_work(true) {
+        let trial = &mut *self.skipper.trial;
+        if is_last
+            && self.overdue.is_none()
+            && let Some(broken) = trial.postponed_failure()
+        {
+            let broken = broken.after_skip(&reach::remark(trial.execution.world.now(), false));
+            *self.run = trial.result(Some(Finding::Broken(broken)));
             return Ok(None);
         }
         match self.overdue {
             Some(Overdue::Work) => {
-                if (has_news || is_last) && !self.check_work(false) {
+                if (has_news || is_last) && trial.has_recovered() {
                     self.check_recovery()?;
                 }
                 Ok(None)
@@ -206,27 +200,6 @@ impl Scout<'_> {
             None if is_last => self.check_state(Inspections::Omitted),
             _ => Ok(None),
         }
-    }
-
-    /// Whether work has stopped. If it `is_new`, that becomes the run's result: a write that looked like the record
-    /// of a failure may only have postponed it.
-    fn check_work(&mut self, is_new: bool) -> bool {
-        let Skipper { execution, system, plan, .. } = &mut self.skipper;
-        let progress = if is_new {
-            execution.effect_progress(system, plan, Deadline::Passed)
-        } else {
-            execution.late_progress(system, plan)
-        };
-        let Progress::Stopped(stopped) = progress else {
-            return false;
-        };
-        if is_new {
-            let broken = execution
-                .fail_with(*stopped)
-                .after_skip(&reach::remark(execution.world.now(), false));
-            *self.run = execution.result(Some(Finding::Broken(broken)));
-        }
-        true
     }
 
     fn check_state(&mut self, inspections: Inspections) -> Result<Option<Violation>, Stop> {
@@ -244,7 +217,7 @@ impl Scout<'_> {
     }
 
     fn may_have_recovered(&self, overdue: Overdue, since: Duration) -> bool {
-        let Skipper { execution, routine, series, .. } = &self.skipper;
+        let Skipper { trial: Trial { execution, .. }, routine, series, .. } = &self.skipper;
         // A command also passes once the evidence of a bug has expired, so it needs a retry of some work.
         let has_retried = || {
             let actions = routine.borrow().actions_since(since);
@@ -266,7 +239,7 @@ impl Scout<'_> {
         self.overdue = violation.is_some().then_some(Overdue::State);
         match violation {
             Some(violation) => self.report_violation(violation),
-            None => *self.run = self.skipper.execution.result(None),
+            None => *self.run = self.skipper.trial.result(None),
         }
         Ok(())
     }
@@ -332,9 +305,9 @@ impl Scout<'_> {
         }
     }
 
-    fn report_violation(&mut self, Violation { broken, source, symptom, rows }: Violation) {
-        if let Some(rows) = rows {
-            self.skipper.execution.fail_with(*rows);
+    fn report_violation(&mut self, Violation { broken, source, symptom, diagnosis }: Violation) {
+        if diagnosis.is_some() {
+            self.skipper.trial.diagnosis = diagnosis;
         }
         self.report(Finding::Broken(broken), &self.sighting(symptom, source));
     }
@@ -363,6 +336,6 @@ impl Scout<'_> {
             Finding::Broken(broken) => Finding::Broken(broken.after_skip(&remark)),
             other => other,
         };
-        *self.run = self.skipper.execution.result(Some(finding));
+        *self.run = self.skipper.trial.result(Some(finding));
     }
 }

@@ -52,8 +52,8 @@ enum End {
     Stopped,
 }
 
-pub(super) struct Pacer<'a> {
-    skipper: Skipper<'a>,
+pub(super) struct Pacer<'a, 'b> {
+    skipper: Skipper<'a, 'b>,
     search: &'a Search<'a>,
     began: Duration,
     /// The number of steps that do not count towards the pace: those before `began`, and those of checks.
@@ -64,8 +64,8 @@ pub(super) struct Pacer<'a> {
     work_checks: u32,
 }
 
-impl<'a> Pacer<'a> {
-    pub(super) fn run(mut skipper: Skipper<'a>, search: &'a Search<'a>) -> Rerun {
+impl<'a, 'b> Pacer<'a, 'b> {
+    pub(super) fn run(mut skipper: Skipper<'a, 'b>, search: &'a Search<'a>) -> Rerun {
         let names = skipper.rules().demands().into_iter().map(|demand| demand.name);
         for other in names.filter(|name| name != search.rule) {
             skipper.drop_rule(&other);
@@ -73,7 +73,7 @@ impl<'a> Pacer<'a> {
         skipper.steps_max += 2 * UNSKIPPED_STEPS_MAX;
         let began = skipper.now();
         skipper.routine.borrow_mut().forget_workload(began);
-        let other_steps = skipper.execution.world.steps();
+        let other_steps = skipper.trial.execution.world.steps();
         let mut pacer = Self {
             skipper,
             search,
@@ -161,7 +161,7 @@ impl<'a> Pacer<'a> {
     /// Whether the pace so far lets the rerun reach `time`, and the sighting, without a skip.
     fn can_wait_until(&self, time: Duration) -> bool {
         let now = self.skipper.now();
-        let steps = self.skipper.execution.world.steps() - self.other_steps;
+        let steps = self.skipper.trial.execution.world.steps() - self.other_steps;
         let waited = now.saturating_sub(self.began);
         if waited < PACE_KNOWN_AFTER {
             return steps < UNSKIPPED_STEPS_MAX;
@@ -199,12 +199,12 @@ impl<'a> Pacer<'a> {
     }
 
     fn is_broken(&mut self) -> Result<bool, End> {
-        if !self.skipper.execution.world.busy_clients().is_empty() {
+        if !self.skipper.trial.execution.world.busy_clients().is_empty() {
             return Ok(false);
         }
-        let first_step = self.skipper.execution.world.steps();
+        let first_step = self.skipper.trial.execution.world.steps();
         let result = self.skipper.check_state(Inspections::Repeated);
-        let steps = self.skipper.execution.world.steps() - first_step;
+        let steps = self.skipper.trial.execution.world.steps() - first_step;
         self.other_steps += steps;
         self.skipper.steps_max += steps;
         Ok(self.watch_events(result)?.is_some_and(|violations| self.has_wanted(&violations)))
@@ -214,7 +214,8 @@ impl<'a> Pacer<'a> {
     /// unlike a poll or a periodic job, has only expired.
     fn is_repaired(&mut self) -> Result<bool, End> {
         let seen_at = self.skipper.now();
-        let deadline = seen_at + self.skipper.execution.settles_within.saturating_sub(FOLLOWED_FOR);
+        let deadline =
+            seen_at + self.skipper.trial.execution.settles_within.saturating_sub(FOLLOWED_FOR);
         self.check_due = None;
         while self.skipper.now() < deadline {
             self.pass_time(deadline)?;

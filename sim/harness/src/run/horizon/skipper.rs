@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use holdover_history::rules::late::Repetition;
+use holdover_history::check::{Moment, Stage};
 
 use super::routine::Routine;
 use super::violation::Violation;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
-use crate::run::{Execution, Finding};
+use crate::run::Finding;
+use crate::run::trial::Trial;
 use crate::system::AnySystem;
 use crate::system::horizon::Action;
 use crate::world::{CLIENT_SUCCEEDS, RunEnd, World, nanoseconds};
@@ -73,8 +74,8 @@ pub(super) enum Inspections {
     Omitted,
 }
 
-pub(super) struct Skipper<'a> {
-    pub(super) execution: &'a mut Execution,
+pub(super) struct Skipper<'a, 'b> {
+    pub(super) trial: &'a mut Trial<'b>,
     pub(super) system: &'a AnySystem,
     pub(super) plan: &'a Plan,
     pub(super) routine: Rc<RefCell<Routine>>,
@@ -85,23 +86,25 @@ pub(super) struct Skipper<'a> {
     pub(super) steps_max: u64,
     /// The rules that are no longer checked.
     dropped: BTreeSet<String>,
-    /// The number of records before the first skip.
+    /// The time and the number of records before the first skip.
+    from_ns: u64,
     pub(super) workload_records: usize,
     /// The number of records whose violations have been dealt with.
     judged_records: usize,
 }
 
-impl<'a> Skipper<'a> {
+impl<'a, 'b> Skipper<'a, 'b> {
     /// Continues a run after its final checks.
-    pub(super) fn new(execution: &'a mut Execution, system: &'a AnySystem, plan: &'a Plan) -> Self {
+    pub(super) fn new(trial: &'a mut Trial<'b>) -> Self {
+        let execution = &trial.execution;
         let routine = Rc::clone(&execution.routine);
         let steps_max = execution.world.steps() + STEPS_MAX;
         let judged_records = execution.world.records().len();
-        execution.looks_ahead_from_ns = nanoseconds(execution.world.now());
         let skipper = Self {
-            execution,
-            system,
-            plan,
+            system: execution.system,
+            plan: execution.plan,
+            from_ns: nanoseconds(execution.world.now()),
+            trial,
             routine,
             series: 0,
             followed: BTreeSet::new(),
@@ -111,23 +114,23 @@ impl<'a> Skipper<'a> {
             judged_records,
         };
         // Rules that have ended must receive no more events.
-        skipper.execution.runner.rules.replace(skipper.replayed_rules());
-        skipper.execution.runner.muted.replace(Some(BTreeSet::new()));
+        skipper.trial.execution.runner.rules.replace(skipper.replayed_rules());
+        skipper.trial.execution.runner.muted.replace(Some(BTreeSet::new()));
         skipper
     }
 
     pub(super) fn now(&self) -> Duration {
-        self.execution.world.now()
+        self.trial.execution.world.now()
     }
 
     pub(super) fn rules(&self) -> Rules {
         let rules = self.system.rules(&self.plan.work).unwrap_or_default();
-        self.execution.triage.apply(rules, self.system, &self.plan.work)
+        self.trial.execution.triage.apply(rules, self.system, &self.plan.work)
     }
 
     fn replayed_rules(&self) -> Rules {
         let mut rules = self.rules();
-        for record in self.execution.world.records().iter() {
+        for record in self.trial.execution.world.records().iter() {
             // Earlier violations have been dealt with.
             rules.all_see(record);
         }
@@ -146,8 +149,8 @@ impl<'a> Skipper<'a> {
 
     /// Lets the world continue after a rule's violations. Returns whether they have stopped it until now.
     fn mute(&self, rule: &str) -> bool {
-        self.execution.runner.broken.borrow_mut().take_if(|broken| broken.rule == rule);
-        self.execution.runner.muted.borrow_mut().get_or_insert_default().insert(rule.into())
+        self.trial.execution.runner.broken.borrow_mut().take_if(|broken| broken.rule == rule);
+        self.trial.execution.runner.muted.borrow_mut().get_or_insert_default().insert(rule.into())
     }
 
     /// Adds the violations by events since the last call to the result of a step.
@@ -164,9 +167,9 @@ impl<'a> Skipper<'a> {
             other => (Some(other?), None),
         };
         let mut all = Vec::from_iter(first);
-        let muted = self.execution.runner.muted.borrow().clone().unwrap_or_default();
+        let muted = self.trial.execution.runner.muted.borrow().clone().unwrap_or_default();
         let watched = &muted - &self.dropped;
-        let records = self.execution.world.records();
+        let records = self.trial.execution.world.records();
         if !watched.is_empty() && records.len() > self.judged_records {
             let mut rules = self.rules();
             for (index, record) in records.iter().enumerate() {
@@ -178,17 +181,17 @@ impl<'a> Skipper<'a> {
             all.dedup();
         }
         self.judged_records = records.len();
-        let hosts = self.execution.world.hosts();
+        let hosts = self.trial.execution.world.hosts();
         Ok((value, all.into_iter().map(|broken| Violation::of_event(broken, &hosts)).collect()))
     }
 
     pub(super) fn run(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Stop> {
-        if self.execution.world.steps() > self.steps_max
+        if self.trial.execution.world.steps() > self.steps_max
             || self.routine.borrow().restarts > RESTARTS_MAX
         {
             return Err(Stop::Exhausted);
         }
-        Ok(self.execution.advance(run)?)
+        Ok(self.trial.execution.advance(run)?)
     }
 
     /// Skips to a time, and follows any work that starts there. Returns whether there was some.
@@ -217,7 +220,7 @@ impl<'a> Skipper<'a> {
 
     fn come_to_rest(&mut self) -> Result<(), Stop> {
         let deadline = self.now() + REACTION_MAX;
-        while !self.execution.world.is_at_rest() && self.now() < deadline {
+        while !self.trial.execution.world.is_at_rest() && self.now() < deadline {
             self.run(|world| world.wait_for(RESPONSE))?;
         }
         Ok(())
@@ -225,66 +228,34 @@ impl<'a> Skipper<'a> {
 
     /// Repeats the final checks of the rules that are not dropped, and returns the violations.
     pub(super) fn check_state(&mut self, inspections: Inspections) -> Result<Vec<Violation>, Stop> {
-        let mut violations = self.check_writes();
-        let doubled = self.execution.repeated_rows(self.system, self.plan).unwrap_or_default();
-        violations.extend(doubled.into_iter().map(Violation::of_rows));
+        let mut violations = self.check_late(Stage::Effects)?;
+        violations.extend(self.check_late(Stage::Work)?);
         let mut rules = self.replayed_rules();
         let programs = rules.final_programs();
-        let commands = rules.result_commands();
         violations
             .extend(self.check_ends(rules, inspections)?.into_iter().map(Violation::of_state));
-        let within = self.execution.settles_within;
         for (rule, program) in programs {
             if !self.dropped.contains(&rule) {
-                let result =
-                    self.execution.run_final_programs(vec![(rule.clone(), program)], within);
+                let result = self.trial.check_program(&rule, program);
                 violations.extend(violation_of(&rule, result)?.map(Violation::of_state));
             }
         }
-        let run = (self.system, self.plan);
-        for (index, (rule, _)) in commands.iter().enumerate() {
+        for (index, rule) in self.trial.result_rules().iter().enumerate() {
             if !self.dropped.contains(rule) {
-                let result = self.execution.compare_result(&commands, index, run, &[]);
-                let hosts = self.execution.world.hosts();
-                let broken = violation_of(rule, result)?;
-                violations.extend(broken.map(|broken| Violation::of_result(broken, &hosts)));
+                let result =
+                    self.check_late(Stage::Output(index)).map(|new| violations.extend(new));
+                violations.extend(violation_of(rule, result)?.map(Violation::of_state));
             }
         }
         violations.retain(|violation| !self.dropped.contains(&violation.broken.rule));
         Ok(violations)
     }
 
-    fn check_writes(&mut self) -> Vec<Violation> {
-        let all = self.execution.stand_in_violations(self.system, self.plan);
-        if all.is_empty() {
-            return Vec::new();
-        }
-        let history = self.execution.history();
-        let Execution { world, triage, .. } = &*self.execution;
-        let records = world.records();
-        let hosts = world.hosts();
-        let is_control = world.faults_fired().is_empty();
-        let describe = |broken| {
-            let mut evidence =
-                crate::stand_in::rules::evidence(&broken, &records).unwrap_or_default();
-            let site = evidence.last().and_then(|last| triage.coarse_site_of(&records[*last]));
-            let retried = match evidence[..] {
-                [first, second] if first < self.workload_records => {
-                    Repetition::of_retry(&history, [first, second])
-                }
-                _ => None,
-            };
-            // A periodic job may send other values after faults, so only those of the workload are compared.
-            if !is_control {
-                evidence.retain(|index| *index < self.workload_records);
-            }
-            let writes = evidence.iter().map(|index| &records[*index]);
-            let site = site.map(|site| site.to_string());
-            let mut violation = Violation::of_writes(broken, site, writes, &hosts);
-            violation.symptom.retried = retried;
-            violation
-        };
-        all.into_iter().map(describe).collect()
+    fn check_late(&mut self, stage: Stage) -> Result<Vec<Violation>, Finding> {
+        let failures = self.trial.check_at(stage, Moment::Late { from_ns: self.from_ns })?;
+        let describe =
+            |failure| Violation::of(failure, &self.trial.execution, self.workload_records);
+        Ok(failures.into_iter().map(describe).collect())
     }
 
     /// Checks what rules in Rust check at the end: their inspections, and their own state.
@@ -315,8 +286,8 @@ impl<'a> Skipper<'a> {
         let pending = Cell::new(Some(inspection));
         let complaint = Rc::new(Cell::new(None));
         let outcome = Rc::clone(&complaint);
-        let host = self.execution.next_rule_host();
-        self.execution.world.client(&host, move || {
+        let host = self.trial.execution.next_rule_host();
+        self.trial.execution.world.client(&host, move || {
             let inspection = pending.take();
             let outcome = Rc::clone(&outcome);
             async move {
@@ -325,10 +296,10 @@ impl<'a> Skipper<'a> {
                 }
             }
         });
-        let first_step = self.execution.world.steps();
-        let result = self.execution.finish_command(&rule, self.execution.settles_within);
+        let first_step = self.trial.execution.world.steps();
+        let result = self.trial.execution.finish_command(&rule);
         // Its waits take a step for each tick, and must not shorten the horizon.
-        self.steps_max += self.execution.world.steps() - first_step;
+        self.steps_max += self.trial.execution.world.steps() - first_step;
         if let Some(broken) = violation_of(&rule, result)? {
             return Ok(Some(broken));
         }
@@ -339,7 +310,10 @@ impl<'a> Skipper<'a> {
             Some(explanation) => {
                 Some(Broken { rule, host: None, explanation, subject: Box::default() })
             }
-            None => rules.review(&self.execution.world).err(),
+            None => {
+                let mut violations = rules.review(&self.trial.execution.world).into_iter();
+                violations.find(|broken| !self.trial.execution.triage.accepts(&broken.rule, None))
+            }
         })
     }
 }

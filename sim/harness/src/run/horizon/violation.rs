@@ -2,14 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use holdover_history::comparison::{changed_rows, replace_words};
+use holdover_history::check::Evidence;
+use holdover_history::comparison::{Difference, replace_words};
+use holdover_history::rules::late::Repetition;
 use holdover_standin::Write;
 
 use crate::rule::Broken;
-use crate::run::stoppage::StoppedWork;
+use crate::run::diagnosis::Diagnosis;
+use crate::run::execution::Execution;
+use crate::run::trial::Failure;
 use crate::system::horizon::Symptom;
 use crate::wire::role_of;
-use crate::world::{HostFacts, Record};
+use crate::world::HostFacts;
 
 /// The check that has found a violation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,14 +30,13 @@ pub(super) struct Violation {
     pub(super) broken: Broken,
     pub(super) source: Source,
     pub(super) symptom: Symptom,
-    /// Set if it is about rows.
-    pub(super) rows: Option<Box<StoppedWork>>,
+    pub(super) diagnosis: Option<Box<Diagnosis>>,
 }
 
 impl Violation {
     fn new(broken: Broken, source: Source, details: BTreeSet<String>) -> Self {
         let symptom = Symptom { details, ..Symptom::of_rule(&broken.rule) };
-        Self { broken, source, symptom, rows: None }
+        Self { broken, source, symptom, diagnosis: None }
     }
 
     /// A command or an inspection reports only its first complaint, so its violations are all alike.
@@ -41,20 +44,30 @@ impl Violation {
         Self::new(broken, Source::State, BTreeSet::new())
     }
 
-    /// The details are the rows that differ. Those of the reference are the same in every run.
-    pub(super) fn of_result(broken: Broken, hosts: &[HostFacts]) -> Self {
-        let [missing, added] = changed_rows(&broken.explanation).unwrap_or_default();
-        let missing = missing.into_iter().map(|row| format!("-{row}"));
-        let added = added.into_iter().map(|row| format!("+{}", outline(row, hosts)));
-        let details = missing.chain(added).collect();
-        Self::new(broken, Source::State, details)
-    }
-
-    /// The site is the table.
-    pub(super) fn of_rows(rows: StoppedWork) -> Self {
-        let mut violation = Self::of_state(rows.broken.clone());
-        violation.symptom.site = Some(rows.site.to_string());
-        Self { rows: Some(rows.into()), ..violation }
+    /// A failure that the driver has found. The run had `workload_records` before its first skip.
+    pub(super) fn of(failure: Failure, execution: &Execution<'_>, workload_records: usize) -> Self {
+        let Failure { evidence, broken, diagnosis } = failure;
+        let mut violation = Self::of_state(broken);
+        let symptom = &mut violation.symptom;
+        match &evidence {
+            Evidence::Write(_) | Evidence::Writes { .. } => {
+                violation.source = Source::Writes;
+                add_writes(symptom, evidence.records(), execution, workload_records);
+            }
+            // The rows of the reference are the same in every run.
+            Evidence::Output(Difference { missing, added, .. }) => {
+                let hosts = execution.world.hosts();
+                symptom.details.extend(missing.iter().map(|row| format!("-{row}")));
+                symptom
+                    .details
+                    .extend(added.iter().map(|row| format!("+{}", outline(row, &hosts))));
+            }
+            Evidence::Missing { .. } | Evidence::Rows { .. } | Evidence::Race { .. } => {
+                symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
+            }
+            Evidence::Inspection(_) => {}
+        }
+        Self { diagnosis, ..violation }
     }
 
     /// The detail is the explanation, which names the key. The site of an event is only a guess, and would
@@ -63,22 +76,35 @@ impl Violation {
         let details = BTreeSet::from([outline(&broken.explanation, hosts)]);
         Self::new(broken, Source::Event, details)
     }
+}
 
-    /// `site` is that of the last of the `writes`, and their values are the details.
-    pub(super) fn of_writes<'a>(
-        broken: Broken,
-        site: Option<String>,
-        writes: impl Iterator<Item = &'a Record>,
-        hosts: &[HostFacts],
-    ) -> Self {
-        let values = |write: &Write| {
-            let values = write.parameters.values().map(|value| outline(value, hosts));
-            values.collect::<Vec<_>>().join("\0")
-        };
-        let details = writes.filter_map(|record| record.event.get()).map(values).collect();
-        let mut violation = Self::new(broken, Source::Writes, details);
-        violation.symptom.site = site;
-        violation
+/// The site is that of the last of the `writes`, which are indices of records. Their values are the details.
+fn add_writes(
+    symptom: &mut Symptom,
+    mut writes: Vec<usize>,
+    execution: &Execution<'_>,
+    workload_records: usize,
+) {
+    let Execution { world, triage, .. } = execution;
+    let records = world.records();
+    writes.sort_unstable();
+    writes.dedup();
+    let site = writes.last().and_then(|last| triage.coarse_site_of(&records[*last]));
+    symptom.site = site.map(|site| site.to_string());
+    if let [first, second] = writes[..]
+        && first < workload_records
+    {
+        symptom.retried = Repetition::of_retry(&execution.history(), [first, second]);
+    }
+    // A periodic job may send other values after faults, so only those of the workload are compared.
+    if !world.faults_fired().is_empty() {
+        writes.retain(|index| *index < workload_records);
+    }
+    let hosts = world.hosts();
+    for write in writes.iter().filter_map(|index| records[*index].event.get::<Write>()) {
+        let values: Vec<_> =
+            write.parameters.values().map(|value| outline(value, &hosts)).collect();
+        symptom.details.insert(values.join("\0"));
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The held write lands at about the same time in all three, so that other work sees as little change as possible.
 
-use holdover_history::History;
+use holdover_history::check::JobOrder;
 use holdover_history::race::{self, Contender, Disorder};
 
 use super::stage::Scene;
@@ -24,10 +24,15 @@ const TAIL_NS: u64 = 5_000_000_000;
 /// A job that is held for longer could lose its lease.
 const JOB_DELAY_NS_MAX: u64 = 3_000_000_000;
 
+#[derive(Clone)]
 enum Entry {
     Request(RecordedRequest),
     /// The link and the usual time of its first statement.
-    Job([String; 2], u64),
+    Job {
+        from: String,
+        to: String,
+        usual_ns: u64,
+    },
 }
 
 pub(super) struct Arrangement {
@@ -52,8 +57,12 @@ impl Arrangement {
             let (scene, own) = sides[index];
             let start = own.start();
             if own.is_job {
-                let link = [start.host.name.to_string(), start.peer_name()?.into()];
-                return Some(Entry::Job(link, start.at_ns));
+                let from = start.host.name.to_string();
+                return Some(Entry::Job {
+                    from,
+                    to: start.peer_name()?.into(),
+                    usual_ns: start.at_ns,
+                });
             }
             // A provider knows the ids of its own objects, and a signature covers the whole body.
             let bytes = if Disorder::of(held, call, rival).is_some() && start.webhook.is_some() {
@@ -104,7 +113,7 @@ impl Arrangement {
     pub(super) fn requests(&self) -> [Option<&RecordedRequest>; 2] {
         self.entries.each_ref().map(|entry| match entry {
             Entry::Request(request) => Some(request),
-            Entry::Job(..) => None,
+            Entry::Job { .. } => None,
         })
     }
 
@@ -135,15 +144,14 @@ impl Arrangement {
         }
     }
 
-    /// Whether a reference has its order. Another worker may take a job whose claim is held back.
-    pub(super) fn is_kept(&self, first: usize, reference: &History) -> bool {
+    /// The condition under which a reference has its order, if that ends with a job.
+    pub(super) fn job_order(&self, first: usize) -> Option<JobOrder> {
         let [_, (second, second_ns)] = self.offsets_ns(first);
-        let Entry::Job(..) = self.entries[second] else { return true };
-        let early = race::jobs(reference).into_iter().filter(|job| {
-            let claimed_ns = job.start().end_ns();
-            (self.start_ns..self.start_ns + second_ns - MARGIN_NS).contains(&claimed_ns)
-        });
-        early.count() <= usize::from(matches!(self.entries[1 - second], Entry::Job(..)))
+        let is_job = |index: usize| matches!(self.entries[index], Entry::Job { .. });
+        is_job(second).then(|| JobOrder {
+            early_ns: self.start_ns..self.start_ns + second_ns - MARGIN_NS,
+            early_jobs_max: is_job(first).into(),
+        })
     }
 
     fn timetable(
@@ -153,9 +161,11 @@ impl Arrangement {
     ) -> Timetable {
         let starts = offsets_ns.map(|(index, offset_ns)| {
             let at_ns = self.start_ns + offset_ns;
-            match &self.entries[index] {
-                Entry::Request(request) => send(request.clone(), at_ns),
-                Entry::Job(link, usual_ns) => Start::Job(link.clone(), [*usual_ns, at_ns]),
+            match self.entries[index].clone() {
+                Entry::Request(request) => send(request, at_ns),
+                Entry::Job { from, to, usual_ns } => {
+                    Start::Job { from, to, usual_ns, start_ns: at_ns }
+                }
             }
         });
         let end_ns = Some(self.span_ns()[1] + TAIL_NS);

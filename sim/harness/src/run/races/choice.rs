@@ -14,8 +14,7 @@ use super::stage::{Scene, Stage};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::policy::Policy;
-use crate::run::references::{self, References};
-use crate::run::settle_time;
+use crate::run::references::References;
 use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
 
@@ -99,8 +98,7 @@ impl<'a> Entrant<'a> {
 
 /// The races of a fault-free plan, most promising first.
 pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec<Candidate> {
-    let wait = references::wait_within(settle_time(system, plan, policy));
-    let references = References { system, plan, hosts: Vec::new(), pulse: Arc::default(), wait };
+    let references = References::new(system, plan, policy, Arc::default());
     let Some(stage) = Stage::of(&references) else { return Vec::new() };
     let databases = system.databases(&plan.work);
     let is_compared = |role: &str, table: &str| {

@@ -7,20 +7,20 @@
 mod arrangement;
 mod choice;
 mod stage;
-mod verdict;
-
-use std::time::Duration;
 
 use holdover_events::text::one_line;
+use holdover_history::check::{self, NotJudged, Remark};
 use holdover_history::race::{Contender, Disorder};
 
 use super::reference_plan::ReferencePlan;
-use super::references::{self, References};
+use super::references::References;
 use super::timetable::Timetable;
+use crate::check::wording::Contenders;
 use crate::database::Database;
 use crate::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
-use crate::stand_in::facts::Fact;
+use crate::policy::Policy;
+use crate::rule::account::StepPlace;
 use crate::system::AnySystem;
 use crate::wire::{self, site_role};
 use crate::world::{UnknownHost, World};
@@ -28,31 +28,14 @@ use arrangement::Arrangement;
 pub(crate) use choice::candidates;
 use stage::{Scene, Stage};
 
-/// The reason why a race cannot be arranged or judged.
-pub(super) struct Lack {
-    host: String,
-    reason: &'static str,
-}
-
-impl Lack {
-    pub(super) fn fact(self) -> (String, String, Fact) {
-        let fact = Fact::UnjudgedRace { reason: self.reason.into() };
-        (site_role(&self.host).into(), String::new(), fact)
-    }
-}
-
 /// A race that is ready to run.
 pub(super) struct Race {
     arrangement: Arrangement,
-    /// The way in which it takes a test's webhook out of its order, if it does.
-    disorder: Option<Disorder>,
+    pub(super) check: check::Race,
+    pub(super) contenders: Contenders,
     /// The fault-free run that has the held contender, with the indices of its read and its write.
-    scene: Scene,
-    steps: Vec<usize>,
-    /// The labels of the held contender and of its rival.
-    labels: [String; 2],
-    /// The role at the other end of the held write or request.
-    store: String,
+    pub(super) scene: Scene,
+    pub(super) steps: Vec<(usize, StepPlace)>,
     /// The sender of the held write and its recipient, and its number among the contender's writes to that host.
     /// `None` for a write to a file.
     write: Option<([String; 2], u64)>,
@@ -64,38 +47,52 @@ impl Race {
         system: &AnySystem,
         plan: &Plan,
         world: &World,
-        settles_within: Duration,
-    ) -> Result<Option<Self>, Lack> {
+    ) -> Result<Option<Self>, Remark> {
         let [planned] = &plan.faults[..] else { return Ok(None) };
         let Some(fault) = planned.fault.as_proxy() else { return Ok(None) };
         let ProxyFaultKind::Race(rival) = fault.kind else { return Ok(None) };
         if !system.databases(&plan.work).iter().any(Database::is_read) {
             return Ok(None);
         }
-        let wait = references::wait_within(settles_within);
-        let references = References { system, plan, hosts: Vec::new(), pulse: world.pulse(), wait };
-        let lack = |reason| Lack { host: fault.to.clone(), reason };
-        let stage = Stage::of(&references).ok_or(lack("the fault-free run failed"))?;
+        let references = References::new(system, plan, Policy::of(world), world.pulse());
+        let unjudged = |reason| Remark::UnjudgedRace { store: site_role(&fault.to).into(), reason };
+        let stage = Stage::of(&references).ok_or(unjudged(NotJudged::NoFaultFreeRun))?;
         let [held_scene, rival_scene] = stage.scenes(&planned.trigger, rival.into());
-        let (held, call) = held_scene
-            .contender_at(&planned.trigger)
-            .ok_or(lack("its fault is at no write of a request or a job"))?;
+        let (held, call) =
+            held_scene.contender_at(&planned.trigger).ok_or(unjudged(NotJudged::NoContender))?;
         let rival = stage
             .rival(&rival_scene, rival.into())
             .filter(|rival| rival.start().at_ns != held.start().at_ns || rival.first != held.first)
-            .ok_or(lack("the workload has no other request or job with that number"))?;
+            .ok_or(unjudged(NotJudged::NoRival))?;
         let arrangement = Arrangement::of([(&held_scene, &held), (&rival_scene, &rival)], call)
-            .ok_or(lack("no client could send those requests at once"))?;
+            .ok_or(unjudged(NotJudged::NotConcurrent))?;
         let operation = &held.history.operations[call];
         let store = operation.peer_name().unwrap_or_default();
         let link = [operation.host.name.to_string(), store.into()];
-        let read = held.read_before(call);
+        let mut steps = Vec::new();
+        if call != held.first {
+            steps.extend(held.read_before(call).map(|read| (read, StepPlace::Earlier)));
+            steps.push((call, StepPlace::Last));
+        }
+        let disorder = Disorder::of(&held, call, &rival);
         Ok(Some(Self {
+            check: check::Race {
+                requests: arrangement.requests().map(|request| Some(request?.bytes.clone())),
+                span_ns: arrangement.span_ns(),
+                disorder,
+                job_orders: [0, 1].map(|first| arrangement.job_order(first)),
+                store: site_role(store).into(),
+            },
+            contenders: Contenders {
+                labels: [&held, &rival].map(label),
+                disorder,
+                steps: steps
+                    .iter()
+                    .map(|(step, _)| held.history.operations[*step].clone())
+                    .collect(),
+            },
             arrangement,
-            disorder: Disorder::of(&held, call, &rival),
-            steps: read.into_iter().chain([call]).filter(|_| call != held.first).collect(),
-            labels: [&held, &rival].map(label),
-            store: site_role(store).into(),
+            steps,
             write: (call != held.first).then(|| (link, held.write_count(call))),
             scene: held_scene.clone(),
         }))
@@ -111,10 +108,22 @@ impl Race {
         world.plan(PlannedFault { trigger, fault: fault.clone() })
     }
 
-    fn reference(&self, timetable: Timetable) -> ReferencePlan {
+    pub(super) fn timetable(&self) -> Timetable {
+        match self.check.disorder {
+            Some(Disorder::Late) => self.arrangement.serial(1, 0),
+            Some(Disorder::Early) | None => self.arrangement.interleaved(),
+        }
+    }
+
+    /// See [`check::Reference::Serial`].
+    pub(super) fn serial(&self, first: usize, shift_ns: u64) -> ReferencePlan {
+        let timetable = Some(self.arrangement.serial(first, shift_ns));
+        ReferencePlan { timetable, ..self.scene.recipe.clone() }
+    }
+
+    pub(super) fn alone(&self, index: usize) -> ReferencePlan {
         ReferencePlan {
-            timetable: Some(timetable),
-            has_anchors: false,
+            timetable: Some(self.arrangement.alone(index)),
             ..self.scene.recipe.clone()
         }
     }

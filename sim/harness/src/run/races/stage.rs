@@ -3,38 +3,26 @@
 //! A request may keep a job from running, as a cancellation does. So a job that follows its rival is taken from a run
 //! without that request. That also leaves out the jobs which the request causes.
 
-use std::sync::Arc;
-
-use holdover_history::History;
 use holdover_history::race::{self, Contender};
 
 use crate::fault::Trigger;
 use crate::run::reference_plan::ReferencePlan;
-use crate::run::references::References;
-use crate::run::timetable::{Start, Timetable};
-use crate::run::webhooks;
-use crate::system::references::Observation;
+use crate::run::references::{Made, References};
+use crate::run::timetable::{self, Start, Timetable};
 use crate::wire::Site;
 use crate::world::RecordedRequest;
 
 /// One fault-free run.
-#[derive(Clone)]
-pub(super) struct Scene {
-    pub(super) recipe: ReferencePlan,
-    pub(super) observation: Arc<Observation>,
-    pub(super) history: Arc<History>,
-}
+pub(super) type Scene = Made;
 
 impl Scene {
     fn of(references: &References<'_>, timetable: Option<Timetable>) -> Option<Self> {
-        let recipe = ReferencePlan::without_faults(references.plan, references.wait, timetable);
-        let observation = references.observe(&recipe);
-        Some(Self { history: observation.history.clone()?, recipe, observation })
+        references.make(ReferencePlan::without_faults(references.plan, references.wait, timetable))
     }
 
     /// A client's request, for another run to send.
     pub(super) fn recorded(&self, request: usize) -> RecordedRequest {
-        webhooks::recorded(&self.observation.calls[request])
+        timetable::recorded(&self.observation.calls[request])
     }
 
     /// The trigger at a call, by its site. `None` if it has none.

@@ -6,8 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use holdover_history::{History, HostKind};
+
 use crate::fault::{Fault, PlannedFault, Trigger};
-use crate::wire::Site;
+use crate::wire::{Anchors, Site};
 
 /// A client library may repeat a request this often by itself.
 const RETRIES: u64 = 5;
@@ -35,6 +37,27 @@ pub(in crate::run) fn faults(requests: &[(&Trigger, bool)]) -> Vec<PlannedFault>
     triggers.sort();
     triggers.dedup();
     triggers.into_iter().filter_map(lose_request).collect()
+}
+
+/// The trigger at each call of a client, by the index of its operation.
+pub(in crate::run) fn request_triggers(
+    history: &History,
+    anchors: &Anchors,
+) -> BTreeMap<usize, Trigger> {
+    let requests = history
+        .operations
+        .iter()
+        .enumerate()
+        .filter(|(_, call)| call.host.kind == HostKind::Client);
+    let triggers = requests.filter_map(|(index, call)| {
+        let trigger = Trigger::BeforePacket {
+            from: call.host.name.to_string(),
+            to: call.peer_name()?.into(),
+            nth: call.delivery.packet?,
+        };
+        Some((index, anchors.anchor(&trigger)))
+    });
+    triggers.collect()
 }
 
 fn lose_request(trigger: Trigger) -> Option<PlannedFault> {

@@ -4,21 +4,21 @@
 //! from a whole one, and loses the other requests on the client's link. Most runs share a few, so all are cached.
 
 pub(super) mod denial;
+mod outputs;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::rows::teardown_ns;
-use holdover_history::{Alignment, Baseline, Bound, History, HostKind};
+use holdover_history::{Alignment, Baseline, Bound, History};
 
-use super::finding::Finding;
-use super::history::{self, is_own_call};
 use super::located::Located;
 use super::reference_plan::{DENIAL_MARGIN_US, ReferencePlan, WAIT};
 use super::timetable::Timetable;
-use super::{Execution, Purpose, Run, execute, watchdog};
-use crate::fault::{ClockRange, PlannedFault, Trigger};
+use super::{Purpose, Run, execute, settle_time, watchdog};
+use crate::fault::{ClockRange, PlannedFault};
 use crate::plan::Plan;
+use crate::policy::Policy;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::system::lazy_hosts::Laziness;
@@ -45,20 +45,32 @@ pub(super) struct References<'a> {
     pub(super) wait: Duration,
 }
 
-/// A reference that has the requests of a run.
-pub(super) struct Matched {
+/// A reference that has passed.
+#[derive(Clone)]
+pub(super) struct Made {
     pub(super) recipe: ReferencePlan,
     pub(super) observation: Arc<Observation>,
     pub(super) history: Arc<History>,
 }
 
-impl AsRef<History> for Matched {
-    fn as_ref(&self) -> &History {
-        &self.history
+impl<'a> References<'a> {
+    /// It has no hosts, which only the timings with pauses and clock steps need.
+    pub(super) fn new(
+        system: &'a AnySystem,
+        plan: &'a Plan,
+        policy: Policy,
+        pulse: Arc<Pulse>,
+    ) -> Self {
+        let wait = wait_within(settle_time(system, plan, policy));
+        Self { system, plan, hosts: Vec::new(), pulse, wait }
     }
-}
 
-impl References<'_> {
+    /// `None` if that run fails.
+    pub(super) fn make(&self, recipe: ReferencePlan) -> Option<Made> {
+        let observation = self.observe(&recipe);
+        Some(Made { history: observation.history.clone()?, recipe, observation })
+    }
+
     pub(super) fn timed(&self, index: u8) -> ReferencePlan {
         ReferencePlan::timed(self.system, self.plan, &self.hosts, index, self.wait)
     }
@@ -103,7 +115,7 @@ impl References<'_> {
         run: &History,
         baseline: &Baseline,
         bound: Bound,
-    ) -> Option<Matched> {
+    ) -> Option<Made> {
         let mut recipe = whole.clone();
         for _ in 0..=ROUNDS_MAX {
             let observation = self.observe(&recipe);
@@ -114,7 +126,7 @@ impl References<'_> {
                 .map(|(call, is_denied)| (&observation.triggers[&call], is_denied));
             let mut faults = denial::faults(&requests.collect::<Vec<_>>());
             if faults.is_empty() {
-                return alignment.is_covered(bound).then_some(Matched {
+                return alignment.is_covered(bound).then_some(Made {
                     recipe,
                     observation,
                     history,
@@ -129,22 +141,6 @@ impl References<'_> {
             recipe.deny(faults, last_ns.unwrap_or(0));
         }
         None
-    }
-
-    /// The reference with the most that `run` may have done and, if that `differs`, the one with the least.
-    /// Empty if there is none.
-    pub(super) fn both(
-        &self,
-        whole: &ReferencePlan,
-        run: &History,
-        baseline: &Baseline,
-        differs: &dyn Fn(&History) -> bool,
-    ) -> Vec<Matched> {
-        let Some(most) = self.matched(whole, run, baseline, Bound::Most) else { return Vec::new() };
-        let is_uncertain = Alignment::of(run, &most.history, baseline).uncertain_count() > 0;
-        let needs_least = is_uncertain && differs(&most.history);
-        let least = needs_least.then(|| self.matched(whole, run, baseline, Bound::Least)).flatten();
-        [most].into_iter().chain(least).collect()
     }
 }
 
@@ -258,86 +254,6 @@ pub(super) fn deny(world: &mut World, denials: &[PlannedFault]) {
 /// What a reference collects while it runs.
 #[derive(Default)]
 pub(super) struct Collected {
-    observation: Observation,
+    pub(super) observation: Observation,
     pub(super) outputs: Outputs,
-}
-
-impl Execution {
-    pub(super) fn references<'a>(&self, system: &'a AnySystem, plan: &'a Plan) -> References<'a> {
-        system.load_recordings(&self.world.digest());
-        let wait = wait_within(self.settles_within);
-        References { system, plan, hosts: self.world.hosts(), pulse: self.world.pulse(), wait }
-    }
-
-    /// Waits for the jobs of a reference, and takes its history.
-    pub(super) fn collect(
-        &mut self,
-        recipe: &ReferencePlan,
-        collected: &mut Collected,
-    ) -> Result<(), Finding> {
-        let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
-        let result = self.advance(|world| world.wait_for(wait));
-        let observation = &mut collected.observation;
-        observation.calls = self.triage.labelled_calls();
-        observation.calls.retain(is_own_call);
-        if self.world.has_failed_client() && recipe.denials.is_empty() && recipe.timetable.is_none()
-        {
-            return Err(Finding::Broken(crate::rule::Broken {
-                rule: crate::world::CLIENT_SUCCEEDS.into(),
-                host: None,
-                explanation: "a client failed".into(),
-                subject: Box::default(),
-            }));
-        }
-        // Hosts with plain timers can use up the step limit in a long wait.
-        if matches!(result, Ok(()) | Err(Finding::OutOfSteps { .. })) {
-            let mut history = self.history();
-            if let Ok(reading) = self.read_rows() {
-                if let Some(tables) = reading.tables {
-                    history.set_tables(tables);
-                }
-                observation.row_facts = reading.facts;
-            }
-            observation.has_databases = self.databases.as_ref().is_some_and(|all| all.exist());
-            if recipe.has_anchors {
-                observation.anchors = self.triage.anchors();
-            }
-            observation.triggers = self.request_triggers(&history).into_iter().collect();
-            observation.history = Some(Arc::new(history));
-        }
-        result
-    }
-
-    /// The run up to now.
-    pub(super) fn history(&self) -> History {
-        let stand_ins = self.stand_ins.as_ref().map_or(&[][..], |stand_ins| &stand_ins.all);
-        let file_writes = self.databases.as_ref().map(|all| all.file_writes()).unwrap_or_default();
-        history::of(
-            &self.world,
-            &self.triage.calls(),
-            &self.sights.borrow(),
-            stand_ins,
-            &self.webhook_sources,
-            file_writes,
-        )
-    }
-
-    /// The trigger at each call of a client, after the index of its operation.
-    pub(super) fn request_triggers(&self, history: &History) -> Vec<(usize, Trigger)> {
-        let anchors = self.triage.anchors();
-        let requests = history
-            .operations
-            .iter()
-            .enumerate()
-            .filter(|(_, call)| call.host.kind == HostKind::Client);
-        let triggers = requests.filter_map(|(index, call)| {
-            let trigger = Trigger::BeforePacket {
-                from: call.host.name.to_string(),
-                to: call.peer_name()?.into(),
-                nth: call.delivery.packet?,
-            };
-            Some((index, anchors.anchor(&trigger)))
-        });
-        triggers.collect()
-    }
 }

@@ -112,7 +112,7 @@ impl<'a> Comparison<'a, '_> {
         &self,
         lacking: Vec<&'a RowWrite>,
         tables: &[TableDifference],
-        judgement: &mut Judgement<'a>,
+        judgement: &mut Judgement,
     ) {
         let reference = self.bounds.least.unwrap_or(self.bounds.most);
         let causes = tables.iter().filter_map(|table| {
@@ -145,9 +145,9 @@ impl<'a> Comparison<'a, '_> {
                     .iter()
                     .any(|other| has_new_word(other) && !is_bookkeeping_table(&other.name)));
         judgement.violations.push(RowViolation {
-            breach: RowBreach::Unfinished(lacking),
+            breach: RowBreach::Unfinished(lacking.into_iter().cloned().collect()),
             table: table.clone(),
-            write: Some(write),
+            write: Some(write.clone()),
             is_against_least: self.bounds.least.is_some(),
             doubt: (is_minor || is_unclear || self.has_skipped(write, table, reference))
                 .then_some(Doubt::Rows),
@@ -186,7 +186,7 @@ impl<'a> Comparison<'a, '_> {
         &self,
         table: &TableDifference,
         is_unfinished: bool,
-        judgement: &mut Judgement<'a>,
+        judgement: &mut Judgement,
     ) {
         let Self { run, bounds: Bounds { most, has_copy, .. }, baseline, .. } = *self;
         let repeated = self.repeated_writes(table);
@@ -229,7 +229,7 @@ impl<'a> Comparison<'a, '_> {
         judgement.violations.push(RowViolation {
             breach,
             table,
-            write,
+            write: write.cloned(),
             is_against_least: false,
             doubt,
         });

@@ -38,7 +38,7 @@ pub struct Bounds<'a> {
 
 /// The ways in which rows can be wrong.
 #[derive(Debug)]
-pub enum RowBreach<'a> {
+pub enum RowBreach {
     /// A change was made twice, or an older one was made again.
     Repeated,
     /// A request and its copy have interleaved.
@@ -48,22 +48,22 @@ pub enum RowBreach<'a> {
     /// The writes do not show why the rows differ.
     Unexplained,
     /// These writes of the reference never happened.
-    Unfinished(Vec<&'a RowWrite>),
+    Unfinished(Vec<RowWrite>),
     /// This effect of the reference has landed, and the rows do not say so.
-    Unrecorded(&'a OutsideWrite),
+    Unrecorded(Box<OutsideWrite>),
     /// The rows say that this effect has landed, and it has not.
-    Unfounded(&'a OutsideWrite),
+    Unfounded(Box<OutsideWrite>),
 }
 
 /// A table that ends wrong.
 #[derive(Debug)]
-pub struct RowViolation<'a> {
+pub struct RowViolation {
     /// What is wrong.
-    pub breach: RowBreach<'a>,
+    pub breach: RowBreach,
     /// The rows that differ.
     pub table: TableDifference,
     /// The write that sets those rows in the reference, if it is known.
-    pub write: Option<&'a RowWrite>,
+    pub write: Option<RowWrite>,
     /// Whether that reference is [`Bounds::least`].
     pub is_against_least: bool,
     /// The guess that would make the run acceptable, if there is one.
@@ -72,9 +72,9 @@ pub struct RowViolation<'a> {
 
 /// The result of a comparison.
 #[derive(Default, Debug)]
-pub struct Judgement<'a> {
+pub struct Judgement {
     /// Those that break a rule, or raise a question.
-    pub violations: Vec<RowViolation<'a>>,
+    pub violations: Vec<RowViolation>,
     /// The tables in which the run has recorded a failure, or a failed attempt has left rows.
     pub recorded: Vec<TableDifference>,
     /// The tables with a row that waits for a person.
@@ -161,12 +161,12 @@ pub fn has_late_repetition(run: &History, since_ns: u64, baseline: &Baseline) ->
 }
 
 /// Compares the tables that are `selected`. `None` unless the rows of all runs were read.
-pub fn judge<'a>(
+pub fn judge(
     run: &History,
-    bounds: Bounds<'a>,
+    bounds: Bounds<'_>,
     baseline: &Baseline,
     selected: &BTreeSet<TableId>,
-) -> Option<Judgement<'a>> {
+) -> Option<Judgement> {
     if selected.is_empty() {
         return Some(Judgement::default());
     }

@@ -68,10 +68,10 @@ fn landed(run: &History, model: &OutsideWrite) -> usize {
 }
 
 /// The first effect on whose record the run and its reference disagree.
-pub(super) fn violations<'a>(
-    comparison: &Comparison<'a, '_>,
+pub(super) fn violations(
+    comparison: &Comparison<'_, '_>,
     against_most: &[TableDifference],
-) -> Option<RowViolation<'a>> {
+) -> Option<RowViolation> {
     let Comparison { run, bounds, baseline, .. } = *comparison;
     let kinds = &baseline.write_kinds;
     records(bounds.most, baseline).into_iter().find_map(|(effect, record)| {
@@ -84,7 +84,7 @@ pub(super) fn violations<'a>(
         let violation = |breach, table: &TableDifference, is_against_least, doubt| RowViolation {
             breach,
             table: table.clone(),
-            write: Some(record),
+            write: Some(record.clone()),
             is_against_least,
             doubt,
         };
@@ -105,7 +105,12 @@ pub(super) fn violations<'a>(
             } else {
                 doubt(comparison, table, is_owed)
             };
-            return Some(violation(RowBreach::Unrecorded(effect), table, false, doubt));
+            return Some(violation(
+                RowBreach::Unrecorded(effect.clone().into()),
+                table,
+                false,
+                doubt,
+            ));
         }
         // If the request was acknowledged, `work-finishes` reports the missing effect.
         let least = bounds.least.filter(|least| landed(run, effect) >= landed(least, effect))?;
@@ -114,7 +119,7 @@ pub(super) fn violations<'a>(
         }
         let against_least = layout::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
-        Some(violation(RowBreach::Unfounded(effect), table, true, None))
+        Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, None))
     })
 }
 

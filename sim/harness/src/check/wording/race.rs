@@ -5,45 +5,59 @@ use holdover_history::Operation;
 use holdover_history::race::Disorder;
 use holdover_history::rules::races::{RaceBreach, RaceViolation};
 
-use super::row_table;
-use super::wording::{ORDER_REMEDY, ignore_entry, settings_place};
+use super::rows::{ORDER_REMEDY, ignore_entry, settings_place};
+use super::stops::describe;
+use super::{Words, row_table};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::account::numbered;
 use crate::stand_in::question::ignore_line;
-use crate::stand_in::stop_wording::describe;
 
 /// The held contender and its rival.
 const NAMES: [&str; 2] = ["A", "B"];
 
-pub(crate) struct RaceWording<'a> {
-    pub(crate) violation: &'a RaceViolation,
+pub(crate) struct Contenders {
     /// The held contender and its rival.
-    pub(crate) labels: &'a [String; 2],
+    pub(crate) labels: [String; 2],
     pub(crate) disorder: Option<Disorder>,
-    /// Their statuses in the run, with A first, and with B first.
-    pub(crate) statuses: [[Option<u16>; 2]; 3],
     /// The held contender's read, if that is known, and its write. Empty for a file.
-    pub(crate) steps: Vec<&'a Operation>,
-    pub(crate) table_name: &'a str,
+    pub(crate) steps: Vec<Operation>,
+}
+
+pub(super) struct RaceWording<'a> {
+    pub(super) violation: &'a RaceViolation,
+    pub(super) contenders: &'a Contenders,
+    /// Their statuses in the run, with A first, and with B first.
+    pub(super) statuses: &'a [[Option<u16>; 2]; 3],
+    pub(super) table: &'a str,
     /// The host's name in the system's definition.
-    pub(crate) host: &'a str,
-    pub(crate) interface: Interface,
-    pub(crate) secrets: &'a Secrets,
+    pub(super) host: &'a str,
+    pub(super) interface: Interface,
+    pub(super) secrets: &'a Secrets,
 }
 
 impl RaceWording<'_> {
-    pub(crate) fn evidence(&self) -> String {
+    pub(super) fn words(&self) -> Words {
+        Words {
+            host: self.host.into(),
+            subject: self.entry(),
+            route: None,
+            problem: self.evidence(),
+            remedies: vec![self.advice()],
+        }
+    }
+
+    fn evidence(&self) -> String {
         let RaceViolation { breach, order, table, .. } = self.violation;
-        let [held, rival] = self.labels;
+        let [held, rival] = &self.contenders.labels;
         let contenders = if held == rival {
             format!("A and B, each {held},")
         } else {
             format!("{held} (A) and {rival} (B)")
         };
-        let place = format!("`{}` on {}", one_line(self.table_name), self.host);
+        let place = format!("`{}` on {}", one_line(self.table), self.host);
         let problem = match breach {
-            RaceBreach::Rows if self.disorder.is_some() => {
+            RaceBreach::Rows if self.contenders.disorder.is_some() => {
                 format!("{place} ends otherwise than in the test's order")
             }
             RaceBreach::Rows => format!("{place} ends as in neither of their orders"),
@@ -68,7 +82,7 @@ impl RaceWording<'_> {
         };
         let rows = table.as_ref().map(|table| row_table::rows(table, self.secrets));
         let rows = rows.map_or(".".into(), |rows| format!(":{rows}"));
-        match self.disorder {
+        match self.contenders.disorder {
             Some(Disorder::Early) => {
                 let steps = self.numbered_steps();
                 return format!(
@@ -91,8 +105,8 @@ impl RaceWording<'_> {
         )
     }
 
-    pub(crate) fn advice(&self) -> String {
-        let remedy = match self.disorder {
+    fn advice(&self) -> String {
+        let remedy = match self.contenders.disorder {
             Some(Disorder::Early) => {
                 "If a handler cannot do its work yet, respond with an error, or store the event and handle it later. \
                  The caller's write must not undo the handler's."
@@ -111,13 +125,13 @@ impl RaceWording<'_> {
     }
 
     /// The narrowest entry of `ignore` that accepts the run.
-    pub(crate) fn entry(&self) -> String {
-        self.violation.table.as_ref().map_or_else(|| self.table_name.into(), ignore_entry)
+    fn entry(&self) -> String {
+        self.violation.table.as_ref().map_or_else(|| self.table.into(), ignore_entry)
     }
 
     fn numbered_steps(&self) -> String {
         let waited = |write| format!("A's write, {}, waited while B ran", describe(write));
-        numbered(match self.steps[..] {
+        numbered(match &self.contenders.steps[..] {
             [read, write] => vec![format!("A read with {}", describe(read)), waited(write)],
             [write] => vec![waited(write)],
             _ => vec!["B started while A was writing to the file".into()],

@@ -1,20 +1,25 @@
 //! The explanation of work that has stopped, with the remedy that fits.
 
 use holdover_events::text::one_line;
+use holdover_history::check::Stopped;
 use holdover_history::rules::finishes::{Remedy, Stop};
 use holdover_history::{History, Kind, Operation, OutsideWrite};
 
+use super::Words;
 use crate::interface::Interface;
 use crate::rule::account::{StepPlace, numbered};
-use crate::rule::with_remedies;
 
 pub(crate) struct StopWording<'a> {
-    pub(crate) stop: &'a Stop,
-    pub(crate) history: &'a History,
-    pub(crate) reference: &'a History,
+    stop: &'a Stop,
+    history: &'a History,
+    reference: &'a History,
 }
 
-impl StopWording<'_> {
+impl<'a> StopWording<'a> {
+    pub(crate) fn of(Stopped { stop, run, reference }: &'a Stopped) -> Self {
+        Self { stop, history: run, reference }
+    }
+
     /// The steps that are listed, each with its index in the reference.
     pub(crate) fn steps(&self) -> Vec<(usize, StepPlace)> {
         let Stop { request, acknowledged, last_step, missing_step, .. } = *self.stop;
@@ -25,7 +30,7 @@ impl StopWording<'_> {
     }
 
     /// The problem of a missing write to a stand-in, and the numbered steps.
-    pub(crate) fn evidence(&self, missing: &OutsideWrite) -> String {
+    fn evidence(&self, missing: &OutsideWrite) -> String {
         let OutsideWrite { write, host, .. } = missing;
         format!(
             "`{}` never took effect on {host}, and nothing reported a failure:{}\n  Without faults, {host} receives {}.",
@@ -101,7 +106,7 @@ impl StopWording<'_> {
         }
     }
 
-    pub(crate) fn explanation(&self, missing: &OutsideWrite, interface: Interface) -> String {
+    pub(super) fn words(&self, missing: &OutsideWrite, interface: Interface) -> Words {
         let host = &missing.host;
         let exemption = if interface.is_file() {
             format!(
@@ -111,7 +116,7 @@ impl StopWording<'_> {
             "use `StandIn::work_finishes(false)` or a `KnownFailure`".into()
         };
         let exemption = format!("If this write may be lost, {exemption}.");
-        with_remedies(&self.evidence(missing), &[self.remedy(), &exemption])
+        Words::of_write(missing, self.evidence(missing), vec![self.remedy().into(), exemption])
     }
 }
 

@@ -2,27 +2,28 @@
 
 use std::sync::Arc;
 
-use holdover_history::History;
+use holdover_history::check::RuleId;
 
 use super::failure_site::FailureSite;
 use super::reference_plan::ReferencePlan;
+use super::references::{self, Made};
 use crate::fault::{Fault, PlannedFault, Trigger};
-use crate::rule::Broken;
 use crate::rule::account::StepPlace;
+use crate::system::AnySystem;
 use crate::wire::Request;
+use crate::world::guest::{FaultLocation, SourceLine};
 
-/// A violation of `work-finishes`, or of another rule for rows.
+/// The site and the steps of a failure that no event of its run shows.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct StoppedWork {
-    pub(super) broken: Broken,
+pub(crate) struct Diagnosis {
+    pub(super) rule: RuleId,
     pub(super) site: FailureSite,
     /// The reference, which has all the steps that the explanation lists.
-    pub(super) recipe: ReferencePlan,
+    recipe: ReferencePlan,
     pub(crate) steps: Vec<WorkStep>,
     /// A harmless fault at each of those steps.
-    pub(super) probes: Vec<PlannedFault>,
-    pub(super) last_step_us: u64,
-    pub(super) is_of_rows: bool,
+    probes: Vec<PlannedFault>,
+    last_step_us: u64,
 }
 
 /// A step that an explanation lists, in terms that are the same in every run.
@@ -34,16 +35,15 @@ pub(crate) struct WorkStep {
     pub(crate) request: Option<Arc<Request>>,
 }
 
-impl StoppedWork {
-    /// `listed` has indices of operations in the `reference`, which `recipe` makes.
+impl Diagnosis {
+    /// `listed` has indices of operations in the `reference`.
     pub(super) fn new(
-        broken: Broken,
+        rule: RuleId,
         site: FailureSite,
-        recipe: &ReferencePlan,
-        reference: &History,
+        reference: &Made,
         listed: &[(usize, StepPlace)],
     ) -> Self {
-        let steps = || listed.iter().map(|(index, _)| &reference.operations[*index]);
+        let steps = || listed.iter().map(|(index, _)| &reference.history.operations[*index]);
         let work_steps = steps().zip(listed).map(|(step, (_, place))| WorkStep {
             place: *place,
             role: Arc::clone(&step.host.role),
@@ -60,29 +60,35 @@ impl StoppedWork {
             PlannedFault { trigger, fault: Fault::Late { from, to, extra_us: 1 } }
         });
         Self {
-            broken,
+            rule,
             site,
-            recipe: recipe.clone(),
+            recipe: reference.recipe.clone(),
             steps: work_steps.collect(),
             probes: probes.collect(),
             last_step_us: steps().map(|step| step.at_ns / 1_000).max().unwrap_or(0),
-            is_of_rows: false,
         }
     }
-}
 
-/// The state of a run's work at one moment.
-pub(super) enum Progress {
-    /// It has finished, has failed on record, or cannot be judged.
-    Settled,
-    /// Some write is missing, and may still come.
-    Open,
-    Stopped(Box<StoppedWork>),
-}
-
-/// Whether the work has had its time.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Deadline {
-    Ahead,
-    Passed,
+    /// The source line of each step of the explanation. Finding them takes a run.
+    pub(crate) fn source_lines(&self, system: &AnySystem) -> Vec<Option<SourceLine>> {
+        if self.probes.is_empty() {
+            return Vec::new();
+        }
+        let locate = |instrumented: &[String]| {
+            references::locate(system, &self.recipe, &self.probes, self.last_step_us, instrumented)
+        };
+        let (mut located, planned) = locate(&[]);
+        let step = |plan_index| planned.iter().position(|own| *own == Some(plan_index));
+        if !located.uninstrumented.is_empty() {
+            let (instrumented, _) = locate(&located.uninstrumented);
+            located.complete(&instrumented, |index| Some(&self.probes[step(index)?].trigger));
+        }
+        let line = |probe| {
+            let is_own = |location: &&FaultLocation| {
+                located.faults[location.fired_index].plan_index.and_then(step) == Some(probe)
+            };
+            Some(located.locations.iter().find(is_own)?.line.clone())
+        };
+        (0..self.probes.len()).map(line).collect()
+    }
 }

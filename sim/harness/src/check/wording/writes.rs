@@ -4,13 +4,11 @@ use holdover_history::OutsideWrite;
 use holdover_history::rules::{Breach, Violation};
 use holdover_standin::{Basis, Change, Role};
 
-use super::definition::StandIn;
-use super::offer::Offer;
-use super::question::toml_key;
-use super::rules::{self, DefaultRule};
+use super::Words;
+use crate::check::settings::Settings;
 use crate::interface::{Interface, Setting};
-use crate::rule::{Broken, with_remedies};
-use crate::world::Record;
+use crate::stand_in::Offer;
+use crate::stand_in::question::toml_key;
 
 const RECONCILE: &str = "reconcile before retrying: ask the API whether the first request has landed, \
     and do not send it again while it may still be under way";
@@ -18,22 +16,19 @@ const RECONCILE: &str = "reconcile before retrying: ask the API whether the firs
 const STABLE: &str =
     "Derive it from the intent, such as the order's id, or store it before the first attempt";
 
-pub(crate) struct Wording<'a> {
-    pub(crate) stand_ins: &'a [StandIn],
-    pub(crate) interface: Interface,
+pub(super) struct WriteWording<'a> {
+    pub(super) settings: &'a Settings,
+    pub(super) interface: Interface,
 }
 
-impl Wording<'_> {
-    pub(crate) fn broken(&self, violation: &Violation<'_>, records: &[Record]) -> Broken {
-        let offer = self.offer(violation).unwrap_or_default();
-        let explanation =
-            with_remedies(&Self::evidence(violation), &[&self.remedy(violation), &offer]);
-        let writes = violation.pair.iter().filter_map(|write| write.record);
-        rules::broken(DefaultRule::of(&violation.breach), explanation, writes, records)
+impl WriteWording<'_> {
+    pub(super) fn words(&self, violation: &Violation<'_>) -> Words {
+        let remedies = vec![self.remedy(violation), self.offer(violation).unwrap_or_default()];
+        Words::of_write(violation.pair[1], Self::evidence(violation), remedies)
     }
 
     /// The problem, and the two requests.
-    pub(crate) fn evidence(violation: &Violation<'_>) -> String {
+    fn evidence(violation: &Violation<'_>) -> String {
         let [first, second] = violation.pair.map(|one| one.write.request());
         let [one, other] = violation.pair.map(|OutsideWrite { write, sending, .. }| {
             if write.is_mail() {
@@ -116,7 +111,7 @@ impl Wording<'_> {
     }
 
     fn against_repetition(&self, [first, second]: [&OutsideWrite; 2]) -> String {
-        let stand_in = self.stand_ins.iter().find(|one| *one.name == *second.host);
+        let stand_in = self.settings.stand_in(&second.host);
         let keys = stand_in.and_then(|one| one.definition.idempotency.as_ref());
         let setting = self.interface.name_of(Setting::Idempotency);
         let [first, second] = [&first.write, &second.write];

@@ -10,12 +10,11 @@ use holdover_standin::{List, Miss, NoticeKind};
 use holdover_wire::http1::Head;
 
 use super::Execution;
-use super::finding::Finding;
-use super::reference_plan::ReferencePlan;
 use crate::fault::ProxyFaultKind;
-use crate::plan::Plan;
+use crate::run::finding::Finding;
+use crate::run::reference_plan::ReferencePlan;
+use crate::run::timetable::recorded;
 use crate::stand_in::facts::{Fact, Facts};
-use crate::system::AnySystem;
 use crate::wire::{Call, site_role};
 use crate::world::{RecordedRequest, nanoseconds};
 
@@ -26,18 +25,7 @@ const REDELIVERY_WAITS: [Duration; 3] =
 /// The time that a handler has for its response.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A client's request, for holdover to send.
-pub(super) fn recorded(call: &Call) -> RecordedRequest {
-    let (client, server, _) = call.connection;
-    RecordedRequest {
-        hosts: [call.client.to_string(), call.server.to_string()],
-        addresses: [client, server],
-        bytes: call.data.clone(),
-        prefers_replica: false,
-    }
-}
-
-impl Execution {
+impl Execution<'_> {
     /// Waits until each event of a stand-in has had an attempt without faults. Later retries happen while the rules
     /// give the work its time.
     pub(super) fn wait_for_webhooks(
@@ -56,34 +44,33 @@ impl Execution {
     }
 
     /// Whether holdover takes over the webhooks that a test has failed to deliver.
-    pub(super) fn stands_in_for_tests(&self, system: &AnySystem, plan: &Plan) -> bool {
+    pub(super) fn stands_in_for_tests(&self) -> bool {
         !self.world.faults_fired().is_empty()
-            && (system.switches(&plan.work).redelivers_webhooks
+            && (self.system.switches(&self.plan.work).redelivers_webhooks
                 || self.webhook_sources.has_listed())
-            && system.environment().has_proxy_fault(ProxyFaultKind::RetryRequest)
+            && self.system.environment().has_proxy_fault(ProxyFaultKind::RetryRequest)
     }
 
     /// Delivers a test's webhooks as its provider would, which does not give up when the test does.
-    pub(super) fn deliver_for_tests(
-        &mut self,
-        system: &AnySystem,
-        plan: &Plan,
-    ) -> Result<(), Finding> {
+    pub(super) fn deliver_for_tests(&mut self) -> Result<(), Finding> {
         // The default rules take a webhook that was never sent for absent. The system's own cannot.
         let has_own_check = !self.runner.rules.borrow().are_settled()
-            || system.rules(&plan.work).is_ok_and(|mut rules| !rules.final_programs().is_empty());
-        if has_own_check && self.stand_ins.is_some() && self.world.has_failed_client() {
-            for request in self.unsent_webhooks(system, plan) {
+            || self
+                .system
+                .rules(&self.plan.work)
+                .is_ok_and(|mut rules| !rules.final_programs().is_empty());
+        if has_own_check && !self.settings.stand_ins.is_empty() && self.world.has_failed_client() {
+            for request in self.unsent_webhooks() {
                 self.deliver(&request)?;
             }
         }
-        self.redeliver(system, plan)
+        self.redeliver()
     }
 
     /// Repeats a test's webhooks until they are acknowledged.
-    pub(super) fn redeliver(&mut self, system: &AnySystem, plan: &Plan) -> Result<(), Finding> {
+    pub(in crate::run) fn redeliver(&mut self) -> Result<(), Finding> {
         for wait in REDELIVERY_WAITS {
-            let requests = self.unacknowledged_webhooks(system, plan);
+            let requests = self.unacknowledged_webhooks();
             if requests.is_empty() {
                 break;
             }
@@ -101,9 +88,9 @@ impl Execution {
         self.advance(|world| world.run_until_true(deadline, |world| !world.has_unanswered_copy()))
     }
 
-    fn unacknowledged_webhooks(&self, system: &AnySystem, plan: &Plan) -> Vec<RecordedRequest> {
+    fn unacknowledged_webhooks(&self) -> Vec<RecordedRequest> {
         let mut calls = self.triage.calls();
-        calls.retain(super::history::is_own_call);
+        calls.retain(crate::run::history::is_own_call);
         let hosts = self.world.hosts();
         let is_webhook = |call: &Call| {
             hosts.iter().any(|host| host.is_client && *host.name == *call.client)
@@ -112,7 +99,7 @@ impl Execution {
         if !calls.iter().any(is_webhook) {
             return Vec::new();
         }
-        let references = self.references(system, plan);
+        let references = self.references();
         let open = webhook::unacknowledged(&self.history(), |call| {
             call.delivery.served.is_some()
                 && references
@@ -124,8 +111,8 @@ impl Execution {
         open.into_iter().map(|index| recorded(&calls[index])).collect()
     }
 
-    fn unsent_webhooks(&self, system: &AnySystem, plan: &Plan) -> Vec<RecordedRequest> {
-        let references = self.references(system, plan);
+    fn unsent_webhooks(&self) -> Vec<RecordedRequest> {
+        let references = self.references();
         let has_webhook = |history: &Arc<History>| {
             history
                 .operations
@@ -135,14 +122,15 @@ impl Execution {
         if !references.observe(&references.timed(0)).history.as_ref().is_some_and(has_webhook) {
             return Vec::new();
         }
-        let twin = references.observe(&ReferencePlan::without_faults(plan, references.wait, None));
+        let twin =
+            references.observe(&ReferencePlan::without_faults(self.plan, references.wait, None));
         let unsent = twin.history.iter().flat_map(|twin| webhook::unsent(&self.history(), twin));
         unsent.map(|index| recorded(&twin.calls[index])).collect()
     }
 
     /// What a summary says of the webhooks of stand-ins and clients.
-    pub(super) fn webhook_facts(&self, system: &AnySystem, plan: &Plan) -> Facts {
-        let mut facts = self.delivery_facts(system, plan);
+    pub(in crate::run) fn webhook_facts(&self) -> Facts {
+        let mut facts = self.delivery_facts();
         facts.extend(self.listed_webhook_facts());
         facts
     }
@@ -179,13 +167,13 @@ impl Execution {
     }
 
     /// Notes the events that are not handled without faults, and one that the faults have lost.
-    fn delivery_facts(&self, system: &AnySystem, plan: &Plan) -> Facts {
-        let stand_ins = self.stand_ins.iter().flat_map(|stand_ins| &stand_ins.all);
+    fn delivery_facts(&self) -> Facts {
+        let stand_ins = self.settings.stand_ins.iter();
         let senders: Vec<_> = stand_ins.filter(|one| one.webhook_style().is_some()).collect();
-        if senders.is_empty() || system.skips_verdict() {
+        if senders.is_empty() || self.system.skips_verdict() {
             return Facts::new();
         }
-        let baseline = self.references(system, plan).baseline();
+        let baseline = self.references().baseline();
         // Building a history decodes all traffic, and most runs need none here.
         let history = LazyCell::new(|| self.history());
         let usual: &History = match baseline.runs.first() {

@@ -1,11 +1,13 @@
 //! The explanation of rows that differ from those of a reference.
 
 use holdover_events::text::one_line;
+use holdover_history::check::Compared;
 use holdover_history::rows::{RowWrite, TableDifference};
 use holdover_history::rules::rows::{RowBreach, RowViolation};
 
-use super::credential;
 use super::row_table::{self, VALUE_CHARS_MAX};
+use super::stops::StopWording;
+use super::{Words, credential};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::account::numbered;
@@ -14,27 +16,28 @@ use crate::stand_in::question::{ignore_line, toml_key};
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
     your own call. Write only if the stored state is older, or lock the row and fetch the current state from the provider.";
 
-/// The reference with which a run was compared.
-#[derive(Clone, Copy)]
-pub(crate) enum Compared {
-    SameRequests,
-    WithFailedRequests,
-    WithoutFailedRequests,
-    WithCopyInSequence,
-}
-
-pub(crate) struct RowWording<'a> {
-    pub(crate) violation: &'a RowViolation<'a>,
-    pub(crate) compared: Compared,
+pub(super) struct RowWording<'a> {
+    pub(super) violation: &'a RowViolation,
+    pub(super) compared: Compared,
     /// The host's name in the system's definition.
-    pub(crate) host: &'a str,
-    pub(crate) interface: Interface,
-    pub(crate) secrets: &'a Secrets,
+    pub(super) host: &'a str,
+    pub(super) interface: Interface,
+    pub(super) secrets: &'a Secrets,
 }
 
 impl RowWording<'_> {
+    pub(super) fn words(&self, stop: Option<&StopWording<'_>>) -> Words {
+        Words {
+            host: self.host.into(),
+            subject: ignore_entry(&self.violation.table),
+            route: None,
+            problem: self.evidence(stop.map(StopWording::numbered_steps)),
+            remedies: vec![self.advice(stop.map(StopWording::remedy))],
+        }
+    }
+
     /// The problem and the rows. `steps` are those of work that has stopped, if they are known.
-    pub(crate) fn evidence(&self, steps: Option<String>) -> String {
+    fn evidence(&self, steps: Option<String>) -> String {
         let RowViolation { breach, table, write, .. } = self.violation;
         let place = format!("`{}` on {}", one_line(&table.name), self.host);
         let problem = match breach {
@@ -72,13 +75,13 @@ impl RowWording<'_> {
             Compared::WithoutFailedRequests => "lacks the requests that the client saw fail",
             Compared::WithCopyInSequence => "has the request and its copy in sequence",
         };
-        let steps = steps.or(write.map(writer)).unwrap_or_default();
+        let steps = steps.or(write.as_ref().map(writer)).unwrap_or_default();
         let rows = row_table::rows(table, self.secrets);
         format!("{problem}:{rows}{steps}\n  The reference is a fault-free run that {reference}.")
     }
 
     /// The remedy, unless it depends on the step at which work has stopped, and the line that accepts the rows.
-    pub(crate) fn advice(&self, stop_remedy: Option<&str>) -> String {
+    fn advice(&self, stop_remedy: Option<&str>) -> String {
         let remedy = match self.violation.breach {
             RowBreach::Repeated => {
                 "Make the write safe to repeat: store the id of its request or job under a unique key, in the \
@@ -99,7 +102,7 @@ impl RowWording<'_> {
             }
             RowBreach::Unfounded(_) => "Record an effect only once the API has confirmed it.",
         };
-        let ignore = ignore_line(&self.entry(), self.interface);
+        let ignore = ignore_line(&ignore_entry(&self.violation.table), self.interface);
         let lines = match self.waiting_line() {
             Some(waiting) => format!("`{waiting}` or `{ignore}`"),
             None => format!("`{ignore}`"),
@@ -108,13 +111,8 @@ impl RowWording<'_> {
         format!("{remedy}\nIf these rows are intended, add {lines} to {place}.")
     }
 
-    /// The narrowest entry of `ignore` that accepts the rows.
-    pub(crate) fn entry(&self) -> String {
-        ignore_entry(&self.violation.table)
-    }
-
     /// The line that declares a state of these rows to wait for a person, if they have one.
-    pub(crate) fn waiting_line(&self) -> Option<String> {
+    fn waiting_line(&self) -> Option<String> {
         let RowViolation { breach, table, .. } = self.violation;
         if !matches!(breach, RowBreach::Unfinished(_) | RowBreach::Unrecorded(_)) {
             return None;

@@ -1,0 +1,58 @@
+//! The stand-ins and stores of a run, with the user's settings of their rules.
+
+use holdover_history::check::{self, DefaultRule, Place};
+
+use super::store::Databases;
+use crate::database::Database;
+use crate::stand_in::StandIn;
+
+pub(crate) struct Settings {
+    pub(crate) stand_ins: Vec<StandIn>,
+    pub(crate) databases: Option<Databases>,
+}
+
+impl Settings {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.stand_ins.is_empty() && self.databases.is_none()
+    }
+
+    pub(crate) fn has_rows(&self) -> bool {
+        self.databases.as_ref().is_some_and(Databases::exist)
+    }
+
+    pub(super) fn stand_in(&self, host: &str) -> Option<&StandIn> {
+        self.stand_ins.iter().find(|stand_in| stand_in.name == host)
+    }
+
+    pub(super) fn database(&self, role: &str, table: &str) -> Option<&Database> {
+        self.databases.as_ref()?.of_table(role, table)
+    }
+}
+
+impl check::Settings for Settings {
+    fn has_rule(&self, rule: DefaultRule, place: Place<'_>) -> bool {
+        match place {
+            Place::StandIn(host) => self.stand_in(host).is_some_and(|api| api.has_rule(rule)),
+            Place::Table(host, table) => {
+                self.database(host, table).is_some_and(|store| store.has_rule(rule))
+            }
+        }
+    }
+
+    fn is_exact(&self, place: Place<'_>) -> bool {
+        match place {
+            Place::StandIn(host) => self.stand_in(host).is_some_and(|api| api.has_exact_data),
+            Place::Table(host, table) => {
+                self.database(host, table).is_some_and(|store| store.is_exact)
+            }
+        }
+    }
+
+    fn compares_table(&self, role: &str, table: &str) -> bool {
+        self.database(role, table).is_some_and(|store| !store.ignores_table(table))
+    }
+
+    fn has_waiting_states(&self) -> bool {
+        self.databases.iter().flat_map(|databases| &databases.all).any(Database::has_waiting_states)
+    }
+}

@@ -1,0 +1,152 @@
+//! Puts the results of the checks into words: failures, questions, notes and remarks.
+
+mod contrast;
+mod credential;
+mod race;
+pub(crate) mod remarks;
+mod row_table;
+mod rows;
+mod stops;
+mod writes;
+
+use holdover_history::OutsideWrite;
+use holdover_history::check::{Anomaly, Evidence, Excuse, Excused};
+use holdover_history::rules::Violation;
+
+use super::settings::Settings;
+use crate::interface::Interface;
+use crate::rule::{Broken, with_remedies};
+use crate::stand_in::facts::Fact;
+use crate::stand_in::question::Question;
+use crate::world::World;
+pub(crate) use race::Contenders;
+use race::RaceWording;
+use rows::RowWording;
+pub(crate) use stops::StopWording;
+use writes::WriteWording;
+
+pub(crate) struct Wording<'a> {
+    pub(crate) settings: &'a Settings,
+    pub(crate) world: &'a World,
+    pub(crate) interface: Interface,
+    /// Those of the run's race, if it has one.
+    pub(crate) contenders: Option<&'a Contenders>,
+}
+
+/// The description of some evidence.
+#[derive(Default)]
+struct Words {
+    host: String,
+    /// The operation, table or column under which a summary lists it.
+    subject: String,
+    /// The request of the route that the user has written for it, if any.
+    route: Option<String>,
+    problem: String,
+    remedies: Vec<String>,
+}
+
+impl Words {
+    fn of_write(
+        OutsideWrite { host, write, .. }: &OutsideWrite,
+        problem: String,
+        remedies: Vec<String>,
+    ) -> Self {
+        let subject = write.operation.clone();
+        Self { host: host.to_string(), subject, route: write.route.clone(), problem, remedies }
+    }
+}
+
+impl Wording<'_> {
+    pub(crate) fn failure(&self, anomaly: &Anomaly) -> Broken {
+        let Words { problem, remedies, .. } = self.words(&anomaly.evidence);
+        let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
+        let explanation =
+            if remedies.is_empty() { problem } else { with_remedies(&problem, &remedies) };
+        let subject =
+            crate::stand_in::rules::subject(&anomaly.evidence.records(), &self.world.records());
+        Broken {
+            rule: anomaly.rule.name().into(),
+            host: None,
+            explanation,
+            subject: subject.into(),
+        }
+    }
+
+    /// The question or note, after its host and subject.
+    pub(crate) fn fact(
+        &self,
+        Excused { anomaly, excuse, site }: &Excused,
+    ) -> Option<(String, String, Fact)> {
+        let Words { host, mut subject, route, problem, .. } = self.words(&anomaly.evidence);
+        let faults = self.world.faults_fired().iter().map(|fired| fired.fault.past()).collect();
+        let table = anomaly.evidence.table();
+        if let Some(table) = table
+            && !matches!(excuse, Excuse::Guess(_))
+        {
+            subject = table.into();
+        }
+        let fact = match (excuse.clone(), table) {
+            (Excuse::Guess(doubt), _) => {
+                let rule = anomaly.rule.name().into();
+                let site = site.clone();
+                Fact::Question(
+                    Question { doubt, rule, route, site, faults, evidence: problem }.into(),
+                )
+            }
+            (Excuse::RecordedFailure { label, host, is_in_file }, _) => {
+                let record = format!("`{label}` {} {host}", if is_in_file { "on" } else { "to" });
+                Fact::RecordedFailure { record, faults }
+            }
+            (Excuse::RecordedState, Some(_)) => Fact::RecordedRow,
+            (Excuse::RecordedState, None) => Fact::RecordedState,
+            (Excuse::OtherResponse(request), _) => Fact::OtherResponse { request },
+            (Excuse::Cancelled(request), Some(_)) => Fact::OvertakenRow { request },
+            (Excuse::Cancelled(request), None) => Fact::Overtaken { request },
+            (Excuse::Declared, Some(_)) => Fact::WaitingRow,
+            // The row that waits has a note of its own.
+            (Excuse::Declared, None) => return None,
+        };
+        Some((host, subject, fact))
+    }
+
+    fn words(&self, evidence: &Evidence) -> Words {
+        let Self { settings, interface, .. } = *self;
+        let secrets = &self.world.secrets();
+        let host_of =
+            |role, table| settings.database(role, table).map_or(role, |store| &store.host);
+        match evidence {
+            Evidence::Write(write) => {
+                let problem = format!(
+                    "{} on {} differs from fault-free runs",
+                    write.write.request(),
+                    write.host
+                );
+                Words::of_write(write, problem, Vec::new())
+            }
+            Evidence::Writes { breach, pair } => {
+                let violation =
+                    Violation { breach: breach.clone(), pair: pair.each_ref(), doubt: None };
+                WriteWording { settings, interface }.words(&violation)
+            }
+            Evidence::Missing { write, stopped } => {
+                StopWording::of(stopped).words(write, interface)
+            }
+            Evidence::Rows { violation, compared, stopped, .. } => {
+                let host = host_of(&violation.table.role, &violation.table.path);
+                let wording =
+                    RowWording { violation, compared: *compared, host, interface, secrets };
+                wording.words(stopped.as_ref().map(StopWording::of).as_ref())
+            }
+            Evidence::Race { violation, store, table, statuses } => {
+                let contenders = self.contenders.expect("only a race has this evidence");
+                let host = host_of(store, table);
+                RaceWording { violation, contenders, statuses, table, host, interface, secrets }
+                    .words()
+            }
+            Evidence::Output(difference) => {
+                Words { problem: format!("the output {}", difference.text), ..Words::default() }
+            }
+            Evidence::Inspection(problem) => Words { problem: problem.clone(), ..Words::default() },
+        }
+    }
+}

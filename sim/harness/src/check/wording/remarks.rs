@@ -1,0 +1,71 @@
+//! The stored facts about what the checks have left out.
+
+use holdover_history::Baseline;
+use holdover_history::check::{NotJudged, Remark};
+use holdover_history::rows::Extent;
+use holdover_history::rules::rows;
+
+use crate::check::store::Databases;
+use crate::stand_in::facts::{Fact, Facts};
+
+/// `tables` gives the facts of [`Remark::Tables`].
+pub(crate) fn facts(remark: Remark, tables: impl FnOnce() -> Facts) -> Facts {
+    let (host, subject, fact) = match remark {
+        Remark::Tables => return tables(),
+        Remark::Gap { host, operation, gap } => (host, operation, gap.into()),
+        Remark::RetryDiffers { host, operation } => (host, operation, Fact::RetryDiffers),
+        Remark::NoReference { host } => (host, String::new(), Fact::NoReference),
+        Remark::DriftingTable((role, path)) => (role, path, Fact::DriftingTable),
+        Remark::SecondRequest { server, request } => (server, request, Fact::SecondRequest),
+        Remark::UnjudgedRace { store, reason } => {
+            (store, String::new(), Fact::UnjudgedRace { reason: clause(reason).into() })
+        }
+    };
+    Facts::from([(host.to_string(), subject, fact)])
+}
+
+fn clause(reason: NotJudged) -> &'static str {
+    match reason {
+        NotJudged::NoReference => "no fault-free run has its requests",
+        NotJudged::UnreadRows => "the rows could not be read",
+        NotJudged::UnknownSender => "a missing write has no decoded request",
+        NotJudged::OutOfTime => "it reached a limit before its work had had its time",
+        NotJudged::NoFaultFreeRun => "the fault-free run failed",
+        NotJudged::NoContender => "its fault is at no write of a request or a job",
+        NotJudged::NoRival => "the workload has no other request or job with that number",
+        NotJudged::NotConcurrent => "no client could send those requests at once",
+        NotJudged::FailedOrder => "one of its serial orders failed",
+        NotJudged::BrokenOrder => "it breaks a rule, but so does one of its serial orders",
+        NotJudged::JobTaken => "another worker took its job in one of the serial orders",
+        NotJudged::Unanswered => "a request got no response",
+    }
+}
+
+/// What is compared, and what is not.
+pub(crate) fn of_tables(databases: &Databases, baseline: &Baseline) -> Facts {
+    let mut facts = Facts::new();
+    let written: Vec<_> = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes).collect();
+    for (table, is_compared) in rows::tables(baseline) {
+        let fact = if table.extent == Extent::TooLarge {
+            Fact::LargeTable
+        } else if rows::is_housekeeping(table, baseline) {
+            Fact::HousekeepingTable
+        } else if !is_compared {
+            Fact::VaryingTable
+        } else if written.iter().any(|write| write.goes_to(&table.role, &table.path)) {
+            Fact::ComparedTable
+        } else {
+            continue;
+        };
+        facts.insert((table.role.to_string(), table.name.clone(), fact));
+    }
+    for call in baseline.runs.iter().take(1).flat_map(|run| &run.operations) {
+        if let Some(store) = call.peer.as_ref().filter(|store| !databases.has_server(&store.role))
+            && call.delivery.store.is_some()
+            && call.is_write()
+        {
+            facts.insert((store.role.to_string(), String::new(), Fact::UnreadStore));
+        }
+    }
+    facts
+}

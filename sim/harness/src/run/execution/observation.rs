@@ -1,0 +1,86 @@
+//! What can be read from a run in progress: its history, its rows and the means to make its references.
+
+use std::sync::Arc;
+
+use holdover_history::History;
+
+use super::Execution;
+use crate::check::store::{Databases, Reading};
+use crate::run::Finding;
+use crate::run::history::{self, is_own_call};
+use crate::run::reference_plan::ReferencePlan;
+use crate::run::references::{References, denial::request_triggers};
+use crate::stand_in::Write;
+use crate::system::references::Observation;
+
+impl<'a> Execution<'a> {
+    pub(in crate::run) fn references(&self) -> References<'a> {
+        self.system.load_recordings(&self.world.digest());
+        let references = References::new(self.system, self.plan, self.policy, self.world.pulse());
+        References { hosts: self.world.hosts(), ..references }
+    }
+
+    /// Whether a stand-in has received more than plain reads.
+    pub(in crate::run) fn has_outside_write(&self) -> bool {
+        self.sights.borrow().has_unwatched_request()
+            || self.world.records().iter().any(|record| record.event.get::<Write>().is_some())
+    }
+
+    /// The run up to now.
+    pub(in crate::run) fn history(&self) -> History {
+        history::of(
+            &self.world,
+            &self.triage.calls(),
+            &self.sights.borrow(),
+            &self.settings.stand_ins,
+            &self.webhook_sources,
+            self.settings.databases.iter().flat_map(Databases::file_writes).collect(),
+        )
+    }
+
+    pub(in crate::run) fn read_rows(&mut self) -> Result<Reading, Finding> {
+        let settings = std::rc::Rc::clone(&self.settings);
+        let Some(databases) = &settings.databases else { return Ok(Reading::default()) };
+        let reader = databases.start_reading(&mut self.world);
+        self.advance(|world| reader.wait(world))?;
+        Ok(databases.finish_reading(&reader))
+    }
+
+    /// Waits for the jobs of a reference, and takes its history.
+    pub(in crate::run) fn collect(
+        &mut self,
+        recipe: &ReferencePlan,
+        observation: &mut Observation,
+    ) -> Result<(), Finding> {
+        let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
+        let result = self.advance(|world| world.wait_for(wait));
+        observation.calls = self.triage.labelled_calls();
+        observation.calls.retain(is_own_call);
+        if self.world.has_failed_client() && recipe.denials.is_empty() && recipe.timetable.is_none()
+        {
+            return Err(Finding::Broken(crate::rule::Broken {
+                rule: crate::world::CLIENT_SUCCEEDS.into(),
+                host: None,
+                explanation: "a client failed".into(),
+                subject: Box::default(),
+            }));
+        }
+        // Hosts with plain timers can use up the step limit in a long wait.
+        if matches!(result, Ok(()) | Err(Finding::OutOfSteps { .. })) {
+            let mut history = self.history();
+            if let Ok(reading) = self.read_rows() {
+                if let Some(tables) = reading.tables {
+                    history.set_tables(tables);
+                }
+                observation.row_facts = reading.facts;
+            }
+            observation.has_databases = self.settings.has_rows();
+
+            observation.anchors = self.triage.anchors();
+
+            observation.triggers = request_triggers(&history, &observation.anchors);
+            observation.history = Some(Arc::new(history));
+        }
+        result
+    }
+}

@@ -1,0 +1,59 @@
+//! Follows a timetable in place of the rest of the workload.
+
+use std::time::Duration;
+
+use super::Execution;
+use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::run::Finding;
+use crate::run::timetable::{Start, Timetable};
+use crate::world::nanoseconds;
+
+/// The longest wait for a response, and for the faults that healing cannot cut short.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+impl Execution<'_> {
+    /// Runs the workload up to a timetable, and then to its end.
+    pub(in crate::run) fn follow(&mut self, timetable: &Timetable) -> Result<(), Finding> {
+        let Timetable { stop_ns, starts, end_ns } = timetable;
+        let heal_at =
+            end_ns.map_or(Duration::from_micros(self.plan.heal_at_us), Duration::from_nanos);
+        self.world.heal_at(heal_at);
+        for start in starts {
+            if let Start::Job { from, to, usual_ns, start_ns } = start.clone()
+                && start_ns > usual_ns
+            {
+                let trigger = Trigger::At { at_us: usual_ns.saturating_sub(1) / 1_000 };
+                let fault = Fault::Late { from, to, extra_us: (start_ns - usual_ns) / 1_000 };
+                // Both hosts are those of a run with the same workload.
+                let _ = self.world.plan(PlannedFault { trigger, fault });
+            }
+        }
+        self.advance(|world| world.run_until(Duration::from_nanos(stop_ns.saturating_sub(1))))?;
+        self.world.stop_clients();
+        for start in starts {
+            let (Start::Request(request, at_ns) | Start::NextRequest(request, at_ns)) = start
+            else {
+                continue;
+            };
+            if let Start::NextRequest(..) = start {
+                let deadline = self.world.now() + PATIENCE;
+                self.advance(|world| {
+                    world.run_until_true(deadline, |world| !world.has_unanswered_copy())
+                })?;
+            }
+            self.wait_until(*at_ns)?;
+            self.world.send_recorded(request);
+        }
+        self.wait_until(end_ns.unwrap_or(0))?;
+        self.world.heal();
+        let deadline = self.world.now() + PATIENCE;
+        self.advance(|world| world.run_until_true(deadline, |world| !world.has_lingering_faults()))
+    }
+
+    fn wait_until(&mut self, at_ns: u64) -> Result<(), Finding> {
+        match at_ns.saturating_sub(nanoseconds(self.world.now())) {
+            0 => Ok(()),
+            wait_ns => self.advance(|world| world.wait_for(Duration::from_nanos(wait_ns))),
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! What a run reports of its checks.
+
+use holdover_history::check::{DefaultRule, RuleId};
+
+use super::Trial;
+use crate::check::wording::{Wording, remarks};
+use crate::rule::comparable_output;
+use crate::run::execution::Execution;
+use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
+use crate::stand_in::facts::Facts;
+use crate::stand_in::rules::evidence;
+
+impl Trial<'_> {
+    /// The run up to now.
+    pub(in crate::run) fn result(&self, finding: Option<Finding>) -> Run {
+        let mut run = self.execution.result(finding);
+        let mut subscriptions = Vec::new();
+        for rule in self.driver.checked_rules() {
+            subscriptions.push(match rule {
+                RuleId::Default(rule) => rule.subscription(),
+                RuleId::Named(rule) => comparable_output(rule),
+            });
+        }
+        subscriptions.sort();
+        for subscription in subscriptions {
+            match run.heard.iter_mut().find(|(declared, _)| *declared == subscription) {
+                Some((_, was_received)) => *was_received = true,
+                None => run.heard.push((subscription, true)),
+            }
+        }
+        run
+    }
+
+    /// The activity until the final checks began, or else until now.
+    pub(in crate::run) fn take_activity(&mut self) -> Activity {
+        let Execution { world, runner, .. } = &self.execution;
+        self.activity.take().unwrap_or_else(|| Activity::of(world, &runner.rules.borrow()))
+    }
+
+    pub(in crate::run) fn add_results(&mut self, run: &Run, activity: &mut Activity) {
+        let Execution { system, plan, settings, triage, .. } = &self.execution;
+        if !settings.is_empty() {
+            activity.stand_ins.extend(self.facts(run));
+        }
+        let class = run.finding.as_ref().map(Finding::class);
+        activity.diagnosis =
+            self.diagnosis.take_if(|diagnosis| class == Some(diagnosis.rule.name()));
+        activity.failure_site = match &activity.diagnosis {
+            Some(diagnosis) => Some(diagnosis.site.clone()),
+            None => triage.failure_site(run, system, &plan.work),
+        };
+        if !run.faults_fired.is_empty() {
+            for (rule, is_judged) in self.driver.judged_rules() {
+                activity.judged_runs.insert(rule.name().into(), is_judged.into());
+            }
+        }
+        activity.known_sites = triage.matched.borrow().clone();
+        activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
+    }
+
+    fn facts(&self, run: &Run) -> Facts {
+        let Execution { system, settings, world, facts: watch, .. } = &self.execution;
+        let remarks = self.driver.remarks().chain(&self.race_remark);
+        let mut facts: Facts = remarks
+            .flat_map(|remark| remarks::facts(remark.clone(), || self.table_facts()))
+            .collect();
+        let mut watch = watch.borrow_mut();
+        let mut repeated_ns = 0..0;
+        let records = world.records();
+        if let Some(Finding::Broken(broken)) = &run.finding
+            && let Some(&[first, second]) = evidence(broken, &records).as_deref()
+        {
+            if broken.rule == DefaultRule::EffectOnce.name() {
+                repeated_ns = records[first].at_ns..records[second].at_ns;
+            }
+        } else if let Some(finding) = &run.finding {
+            // No program has failed if a rule rejects what it did.
+            let is_of_program = finding.host().is_some() || finding.is_saved_as(EVERYTHING_SETTLES);
+            if is_of_program && run.faults_fired.is_empty() {
+                watch.blame_latest_guess(finding.host(), world);
+            }
+        } else if !run.faults_fired.is_empty() {
+            watch.excuse_effects();
+            // Only a run that passes has shown how its work ends.
+            let contenders = self.race.as_ref().map(|race| &race.contenders);
+            let wording = Wording { settings, world, interface: system.interface(), contenders };
+            facts.extend(self.driver.excused().filter_map(|excused| wording.fact(excused)));
+        }
+        for (host, subject, fact) in facts {
+            watch.add(&host, &subject, fact);
+        }
+        watch.finish(world, &repeated_ns)
+    }
+
+    fn table_facts(&self) -> Facts {
+        let references = self.execution.references();
+        let mut facts = references.observe(&references.timed(0)).row_facts.clone();
+        if let Some(databases) = &self.execution.settings.databases {
+            facts.extend(remarks::of_tables(databases, &references.baseline()));
+        }
+        facts
+    }
+}

@@ -1,0 +1,346 @@
+//! A run in progress and its references, as the driver and its checks see them.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_history::check::{
+    self, Anomaly, Complaint, DefaultRule, Evidence, Halt, Output, PartialOutput, ReadRows,
+    Reference, Seed, Status, Stopped,
+};
+use holdover_history::rows::teardown_ns;
+use holdover_history::{Baseline, Bound, History, comparison};
+
+use crate::check::settings::Settings;
+use crate::check::wording::{StopWording, Wording};
+use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::rule::account::StepPlace;
+use crate::rule::{Broken, ResultCommand};
+use crate::run::diagnosis::Diagnosis;
+use crate::run::execution::Execution;
+use crate::run::history::is_own_call;
+use crate::run::races::Race;
+use crate::run::reference_plan::{ReferencePlan, WAIT};
+use crate::run::references::denial::{self, request_triggers};
+use crate::run::references::{Made, References, deny};
+use crate::run::side_run::side_run;
+use crate::run::timetable::Timetable;
+use crate::run::{FailureSite, Finding, Purpose, execute, history_beyond_horizon};
+use crate::system::calibrations::Calibration;
+use crate::system::horizon::LookAhead;
+use crate::world::World;
+
+/// An anomaly that fails its run.
+pub(in crate::run) struct Failure {
+    pub(in crate::run) evidence: Evidence,
+    pub(in crate::run) broken: Broken,
+    pub(in crate::run) diagnosis: Option<Box<Diagnosis>>,
+}
+
+pub(super) struct View<'a, 'b> {
+    execution: RefCell<&'a mut Execution<'b>>,
+    settings: Rc<Settings>,
+    commands: &'a [(String, ResultCommand)],
+    race: Option<&'a Race>,
+    is_isolated: bool,
+    references: OnceCell<References<'b>>,
+    /// The references that checks have received.
+    made: RefCell<Vec<Made>>,
+    /// The checks share it until the world advances.
+    history: RefCell<Option<Arc<History>>>,
+    /// The finding behind the latest [`Halt`].
+    halt: Cell<Option<Finding>>,
+}
+
+impl<'a, 'b> View<'a, 'b> {
+    pub(super) fn new(
+        execution: &'a mut Execution<'b>,
+        commands: &'a [(String, ResultCommand)],
+        race: Option<&'a Race>,
+        is_isolated: bool,
+    ) -> Self {
+        Self {
+            settings: Rc::clone(&execution.settings),
+            execution: RefCell::new(execution),
+            commands,
+            race,
+            is_isolated,
+            references: OnceCell::new(),
+            made: RefCell::default(),
+            history: RefCell::default(),
+            halt: Cell::default(),
+        }
+    }
+
+    pub(super) fn into_halt(self) -> Finding {
+        self.halt.take().expect("only the run halts its checks")
+    }
+
+    pub(super) fn failure(&self, anomaly: Anomaly) -> Failure {
+        let Execution { system, settings, world, .. } = &**self.execution.borrow();
+        let contenders = self.race.map(|race| &race.contenders);
+        let broken = Wording { settings, world, interface: system.interface(), contenders }
+            .failure(&anomaly);
+        Failure {
+            broken,
+            diagnosis: self.diagnosis(&anomaly).map(Box::new),
+            evidence: anomaly.evidence,
+        }
+    }
+
+    fn diagnosis(&self, Anomaly { rule, evidence, .. }: &Anomaly) -> Option<Diagnosis> {
+        let (reference, steps) = match evidence {
+            Evidence::Missing { stopped, .. } | Evidence::Rows { stopped: Some(stopped), .. } => {
+                (self.made(&stopped.reference), StopWording::of(stopped).steps())
+            }
+            Evidence::Rows { violation, reference, .. } => {
+                // Under another rule, the write may be missing, and its occurrences belong to other rows.
+                let is_data = *rule == DefaultRule::SameData.into();
+                let place = if is_data { StepPlace::Occurrences } else { StepPlace::Last };
+                let steps = violation.write.iter().filter_map(|write| Some((write.call?, place)));
+                (self.made(reference), steps.collect())
+            }
+            Evidence::Race { .. } => (self.race?.scene.clone(), self.race?.steps.clone()),
+            Evidence::Write(_)
+            | Evidence::Writes { .. }
+            | Evidence::Output(_)
+            | Evidence::Inspection(_) => return None,
+        };
+        Some(Diagnosis::new(rule.clone(), self.site(evidence)?, &reference, &steps))
+    }
+
+    fn site(&self, evidence: &Evidence) -> Option<FailureSite> {
+        let Execution { world, triage, .. } = &**self.execution.borrow();
+        match evidence {
+            Evidence::Writes { pair, .. } => {
+                if let Some(record) = pair[1].record {
+                    return triage.site_of(&world.records()[record]);
+                }
+                let mut calls = triage.labelled_calls();
+                calls.retain(is_own_call);
+                Some(FailureSite::of_call(&calls[pair[1].call?], &calls))
+            }
+            Evidence::Missing { stopped: Stopped { stop, reference, .. }, .. } => {
+                let calls = &self.made(reference).observation.calls;
+                Some(FailureSite::of_call(&calls[stop.site], calls))
+            }
+            Evidence::Rows { .. } | Evidence::Race { .. } => {
+                evidence.table().map(FailureSite::of_table)
+            }
+            Evidence::Write(_) | Evidence::Output(_) | Evidence::Inspection(_) => None,
+        }
+    }
+
+    /// `rule` is the one whose command the step runs, if any.
+    fn advance<T>(
+        &self,
+        rule: Option<&str>,
+        step: impl FnOnce(&mut Execution<'b>) -> Result<T, Finding>,
+    ) -> Result<T, Halt> {
+        self.history.take();
+        step(&mut self.execution.borrow_mut()).map_err(|finding| {
+            let halt = match finding {
+                Finding::OutOfSteps { .. } | Finding::OutOfMemory { .. } => Halt::Limit,
+                _ if rule == Some(finding.class()) => Halt::Command,
+                _ => Halt::Failure,
+            };
+            self.halt.set(Some(finding));
+            halt
+        })
+    }
+
+    fn references(&self) -> &References<'b> {
+        self.references.get_or_init(|| self.execution.borrow().references())
+    }
+
+    fn made(&self, history: &Arc<History>) -> Made {
+        let all = self.made.borrow();
+        let made = all.iter().find(|made| Arc::ptr_eq(&made.history, history));
+        made.expect("a check has only the references that it has asked for").clone()
+    }
+
+    fn whole(&self, seed: Seed) -> ReferencePlan {
+        match seed {
+            Seed::Shared => self.references().timed(0),
+            Seed::Own { until } => {
+                self.references().twin(until.map_or(Duration::ZERO, |last| self.length(last)))
+            }
+        }
+    }
+
+    /// The time for which a reference must last to show what happens by the time `last`.
+    fn length(&self, last: Duration) -> Duration {
+        let Execution { plan, settles_within, .. } = **self.execution.borrow();
+        // Skipped time has a control of its own.
+        let longest = Duration::from_micros(plan.heal_at_us) + 2 * settles_within;
+        // Rounding lets the candidates of a shrinking share the run.
+        Duration::from_secs((last.min(longest) + WAIT).as_secs().next_power_of_two())
+    }
+
+    fn calibration(&self) -> Arc<Calibration> {
+        let rules: Vec<_> = self.commands.iter().map(|(rule, _)| rule.clone()).collect();
+        self.references().calibration(&rules, self.execution.borrow().settles_within)
+    }
+}
+
+impl check::Run for View<'_, '_> {
+    fn settings(&self) -> &dyn check::Settings {
+        &*self.settings
+    }
+
+    fn status(&self) -> Status {
+        let execution = self.execution.borrow();
+        let faults = execution.world.faults_fired();
+        // Data that expires by design differs after a quiet period.
+        let mut proxy_faults = faults.iter().filter_map(|fired| fired.fault.as_proxy());
+        let was_quiet =
+            proxy_faults.any(|fault| matches!(fault.kind, ProxyFaultKind::QuietPeriod(_)));
+        Status {
+            has_faults: !faults.is_empty(),
+            has_failed_client: execution.world.has_failed_client(),
+            has_outside_write: execution.has_outside_write(),
+            has_rows: self.settings.has_rows() && !was_quiet,
+            outlasts_clients: execution.policy.outlasts_clients,
+            has_jobs: execution.has_jobs(),
+            is_short: execution.world.now() < WAIT,
+        }
+    }
+
+    fn history(&self) -> Arc<History> {
+        let build = || self.execution.borrow().history().into();
+        Arc::clone(self.history.borrow_mut().get_or_insert_with(build))
+    }
+
+    fn read_rows(&self) -> Option<ReadRows> {
+        let references = self.references();
+        let tables = self.advance(None, Execution::read_rows).ok()?.tables;
+        let mut history = self.execution.borrow().history();
+        // If a client has removed its tables, the plan is repeated up to that moment.
+        if let Some(teardown_ns) = teardown_ns(&history) {
+            let timetable = Some(Timetable::ending_before(teardown_ns));
+            let cut = ReferencePlan::exact(references.plan.clone(), references.wait, timetable);
+            return Some(ReadRows { history: references.make(cut)?.history, is_cut_short: true });
+        }
+        history.set_tables(tables?);
+        Some(ReadRows { history: history.into(), is_cut_short: false })
+    }
+
+    fn output(&self, rule: usize) -> Result<Output, Halt> {
+        let (rule, command) = &self.commands[rule];
+        self.advance(Some(rule), |execution| {
+            let text = execution.output(rule, command)?;
+            Ok(Output { text, clocks: execution.world.clock_range() })
+        })
+    }
+
+    fn inspect(&self) -> Result<Vec<Complaint>, Halt> {
+        self.advance(None, Execution::inspect)?;
+        let Execution { world, runner, .. } = &**self.execution.borrow();
+        let violations = runner.rules.borrow_mut().review(world).into_iter();
+        Ok(violations
+            .map(|Broken { rule, explanation, .. }| Complaint { rule, explanation })
+            .collect())
+    }
+
+    fn has_open_job(&self) -> Option<bool> {
+        let Execution { world, runner, .. } = &**self.execution.borrow();
+        runner.rules.borrow().have_open_job(world)
+    }
+
+    fn wait(&self, fifths: u32) -> Result<(), Halt> {
+        let wait = self.execution.borrow().settles_within * fifths / 5;
+        self.advance(None, |execution| execution.advance(|world| world.wait_for(wait)))
+    }
+
+    fn is_known(&self, anomaly: &Anomaly) -> bool {
+        let triage = &self.execution.borrow().triage;
+        let rule = anomaly.rule.name();
+        triage.has_entry(rule) && triage.accepts_at(rule, self.site(&anomaly.evidence).as_ref())
+    }
+
+    fn site_name(&self, anomaly: &Anomaly) -> Option<String> {
+        Some(self.site(&anomaly.evidence)?.entry(&BTreeSet::new()))
+    }
+}
+
+impl check::References for View<'_, '_> {
+    fn baseline(&self) -> Arc<Baseline> {
+        self.references().baseline()
+    }
+
+    fn get(&self, reference: Reference<'_>) -> Option<Arc<History>> {
+        let references = self.references();
+        let Execution { system, plan, world, triage, policy, .. } = &**self.execution.borrow();
+        let made = match reference {
+            Reference::Whole(seed) => references.make(self.whole(seed)),
+            Reference::SameRequests { seed, run, baseline, bound } => {
+                references.matched(&self.whole(seed), run, baseline, bound)
+            }
+            Reference::WithCopy { plain, run, request } => {
+                let trigger = request_triggers(run, &triage.anchors()).remove(&request)?;
+                let call = &run.operations[request];
+                let kind = ProxyFaultKind::DuplicateRequest;
+                let fault = ProxyFault::new(&*call.host.name, call.peer_name()?, kind).into();
+                let mut recipe = self.made(plain).recipe;
+                recipe.deny([PlannedFault { trigger, fault }], plain.last_request_ns());
+                references.make(recipe)
+            }
+            Reference::Prolonged => {
+                let until = self.length(world.now());
+                references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })
+            }
+            Reference::Lasting if policy.looks_ahead => {
+                return history_beyond_horizon(system, plan, &references.pulse);
+            }
+            Reference::Lasting => references.make(references.twin(self.length(world.now()))),
+            Reference::Serial { first, shift_ns } => {
+                references.make(self.race?.serial(first, shift_ns))
+            }
+            Reference::Alone(index) => references.make(self.race?.alone(index)),
+        }?;
+        let history = Arc::clone(&made.history);
+        self.made.borrow_mut().push(made);
+        Some(history)
+    }
+
+    fn stops_without(&self, run: &History, requests: &[usize]) -> bool {
+        if self.is_isolated {
+            return true;
+        }
+        let References { system, plan, pulse, .. } = self.references();
+        let triggers = request_triggers(run, &self.execution.borrow().triage.anchors());
+        let all = triggers.iter().map(|(call, trigger)| (trigger, requests.contains(call)));
+        let denials = denial::faults(&all.collect::<Vec<_>>());
+        let key = format!("{} {plan:?} {denials:?}", system.calibration_key(plan.work.clone()));
+        *system.references.isolations.get(key, pulse, |pulse| {
+            let system = &system.looking_ahead(LookAhead::ForRecovery);
+            let finding = side_run(system, plan, pulse, |prepare| {
+                let prepare = |world: &mut World| {
+                    prepare(world);
+                    deny(world, &denials);
+                };
+                execute(system, plan, prepare, Purpose::Isolate, |_, _| ()).ok()?.0.finding
+            });
+            finding.is_some_and(|finding| finding.class() == DefaultRule::WorkFinishes.name())
+        })
+    }
+
+    fn usual_output(
+        &self,
+        rule: &str,
+        part: Option<(&History, Bound)>,
+    ) -> Option<Arc<comparison::Reference>> {
+        let calibration = self.calibration();
+        let Some((run, bound)) = part else { return calibration.rules.get(rule)?.clone().ok() };
+        let references = self.references();
+        references.learn(references.partial(run, bound, calibration.wait).flatten(), rule)
+    }
+
+    fn partial_output(&self, rule: &str, run: &History, bound: Bound) -> Option<PartialOutput> {
+        let made = self.references().partial(run, bound, self.calibration().wait).next()??;
+        let text = made.observation.outputs.as_ref().map(|(outputs, _)| outputs[rule].clone());
+        Some(PartialOutput { history: made.history, text })
+    }
+}

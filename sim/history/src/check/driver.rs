@@ -1,0 +1,292 @@
+//! The one place in which an anomaly becomes a failure, a question or a note.
+//!
+//! An anomaly must outlast the waits of its stage, and also show against the run's own seed. The first of these
+//! then applies:
+//!
+//! 1. Its check has given an excuse other than a guess: a note.
+//! 2. It is a known failure: the run continues.
+//! 3. Its check finds a [costly excuse](Check::excuse): a note.
+//! 4. A guess excuses it: a question.
+//! 5. Otherwise the run fails.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::look::{Check, Look, Moment, Run};
+use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::rule::{DefaultRule, RuleId};
+use super::table::{self, IfHalted, LONG_WAIT, SHORT_WAIT, Setup, Stage};
+use crate::rules::keys;
+
+/// An anomaly that has not failed its run. It is a question if its excuse is a guess, and otherwise a note.
+pub struct Excused {
+    pub anomaly: Anomaly,
+    pub excuse: Excuse,
+    /// For a question, the site of a known failure that would accept it.
+    pub site: Option<String>,
+}
+
+/// The checks of one run, and what they have found.
+pub struct Driver {
+    ledgers: Vec<Ledger>,
+    /// The index of the check that has failed the run.
+    failed: Option<usize>,
+    has_finished_jobs: bool,
+}
+
+/// One check and its results.
+struct Ledger {
+    stage: Stage,
+    check: Box<dyn Check>,
+    /// The results of the latest look. Later work may undo them.
+    rules: BTreeMap<RuleId, Result<(), NotJudged>>,
+    excused: Vec<Excused>,
+    lacks_write: bool,
+    /// The results of all looks.
+    checked_rules: BTreeSet<RuleId>,
+    remarks: BTreeSet<Remark>,
+}
+
+/// A check that has not settled.
+enum Unsettled<'a> {
+    /// Its anomalies get more time before they are confirmed.
+    Open(Look<'a>, Outcome),
+    Failed(Anomaly),
+}
+
+impl Driver {
+    pub fn new(setup: Setup) -> Self {
+        Self::with_checks(table::checks(setup))
+    }
+
+    pub(super) fn with_checks(checks: Vec<(Stage, Box<dyn Check>)>) -> Self {
+        let ledgers = checks.into_iter().map(|(stage, check)| Ledger {
+            stage,
+            check,
+            rules: BTreeMap::new(),
+            excused: Vec::new(),
+            lacks_write: false,
+            checked_rules: BTreeSet::new(),
+            remarks: BTreeSet::new(),
+        });
+        Self { ledgers: ledgers.collect(), failed: None, has_finished_jobs: false }
+    }
+
+    fn of_stage(&self, stage: Stage) -> Vec<usize> {
+        (0..self.ledgers.len()).filter(|index| self.ledgers[*index].stage == stage).collect()
+    }
+
+    /// Gives background jobs the time to recover before the first stage. `is_quiet` if they have already had some.
+    pub fn wait_for_jobs(&mut self, run: &dyn Run, is_quiet: bool) -> Result<(), Halt> {
+        let mut has_open_job = run.has_open_job();
+        let is_blind = has_open_job.is_none() && !self.of_stage(Stage::Inspection).is_empty();
+        if is_blind && !is_quiet && run.status().has_faults {
+            return run.wait(SHORT_WAIT);
+        }
+        for wait in [SHORT_WAIT, LONG_WAIT] {
+            if has_open_job == Some(true) {
+                run.wait(wait)?;
+                has_open_job = run.has_open_job();
+            }
+        }
+        self.has_finished_jobs = has_open_job == Some(false);
+        Ok(())
+    }
+
+    /// Makes the checks of a stage until they settle or their time is over, and returns the first failure.
+    pub fn check(&mut self, stage: Stage, run: &dyn Run) -> Result<Option<Anomaly>, Halt> {
+        let schedule = stage.schedule();
+        let mut waits = schedule.waits.iter();
+        loop {
+            let wait = waits.next();
+            let moment = if wait.is_some() { Moment::Early } else { Moment::Deadline };
+            let Some((index, unsettled)) = self.first_unsettled(stage, run, moment)? else {
+                return Ok(None);
+            };
+            let is_final =
+                matches!(&unsettled, Unsettled::Failed(failure) if !failure.may_be_mended);
+            if let Some(wait) = wait
+                && !is_final
+            {
+                match (run.wait(*wait), schedule.if_halted) {
+                    (Ok(()), _) => continue,
+                    (Err(_), IfHalted::Stands) | (Err(Halt::Limit), IfHalted::StandsAtLimit) => {}
+                    (Err(Halt::Limit), IfHalted::NotJudgedAtLimit) => {
+                        self.give_up(stage);
+                        return Ok(None);
+                    }
+                    (Err(halt), _) => return Err(halt),
+                }
+            }
+            self.failed = Some(index);
+            return Ok(match unsettled {
+                Unsettled::Failed(failure) => Some(failure),
+                Unsettled::Open(look, outcome) => {
+                    self.ledgers[index].decide(look, outcome)?.into_iter().next()
+                }
+            });
+        }
+    }
+
+    fn first_unsettled<'a>(
+        &mut self,
+        stage: Stage,
+        run: &'a dyn Run,
+        moment: Moment,
+    ) -> Result<Option<(usize, Unsettled<'a>)>, Halt> {
+        let may_wait = moment == Moment::Early && stage.schedule().waits_for_suspects;
+        for index in self.of_stage(stage) {
+            let ledger = &mut self.ledgers[index];
+            let look = Look::at(run, moment, self.has_finished_jobs);
+            let outcome = ledger.judge(&look)?;
+            let is_open = |anomaly: &Anomaly| anomaly.is_suspect() && anomaly.may_be_mended;
+            if may_wait && outcome.anomalies.iter().any(is_open) {
+                return Ok(Some((index, Unsettled::Open(look, outcome))));
+            }
+            if let Some(failure) = ledger.decide(look, outcome)?.into_iter().next() {
+                return Ok(Some((index, Unsettled::Failed(failure))));
+            }
+        }
+        Ok(None)
+    }
+
+    fn give_up(&mut self, stage: Stage) {
+        for index in self.of_stage(stage) {
+            for result in self.ledgers[index].rules.values_mut() {
+                *result = Err(NotJudged::OutOfTime);
+            }
+        }
+    }
+
+    /// Makes the checks of a stage once, and returns all failures.
+    pub fn check_at(
+        &mut self,
+        stage: Stage,
+        run: &dyn Run,
+        moment: Moment,
+    ) -> Result<Vec<Anomaly>, Halt> {
+        let mut failures = Vec::new();
+        for index in self.of_stage(stage) {
+            failures.extend(self.failures(index, run, moment)?);
+        }
+        Ok(failures)
+    }
+
+    fn failures(
+        &mut self,
+        index: usize,
+        run: &dyn Run,
+        moment: Moment,
+    ) -> Result<Vec<Anomaly>, Halt> {
+        let look = Look::at(run, moment, self.has_finished_jobs);
+        let ledger = &mut self.ledgers[index];
+        let outcome = ledger.judge(&look)?;
+        ledger.decide(look, outcome)
+    }
+
+    /// The rejected key that explains why a client has failed or hangs, if there is one.
+    pub fn root_cause(&mut self, run: &dyn Run) -> Option<Anomaly> {
+        let index = *self.of_stage(Stage::Effects).first()?;
+        keys::reuses(&run.history()).next()?;
+        let mut failures = self.failures(index, run, Moment::Deadline).ok()?.into_iter();
+        failures.find(|failure| failure.rule == DefaultRule::OneIntentPerKey.into())
+    }
+
+    /// Whether skipped time has mended the run's failure. A failure stands until a look shows that.
+    pub fn has_recovered(&mut self, run: &dyn Run) -> bool {
+        self.failed.is_some_and(|index| {
+            self.failures(index, run, Moment::Recovery).is_ok_and(|failures| failures.is_empty())
+                && self.ledgers[index].rules.values().all(Result::is_ok)
+        })
+    }
+
+    /// The failure of work that was excused, and is still missing after skipped time. A write that looked like the
+    /// record of a failure may only have postponed the work.
+    pub fn postponed_failure(&mut self, run: &dyn Run) -> Option<Anomaly> {
+        let index = self.ledgers.iter().position(|ledger| ledger.lacks_write)?;
+        self.failures(index, run, Moment::Recovery).ok()?.into_iter().next()
+    }
+
+    pub fn excused(&self) -> impl Iterator<Item = &Excused> {
+        self.ledgers.iter().flat_map(|ledger| &ledger.excused)
+    }
+
+    pub fn remarks(&self) -> impl Iterator<Item = &Remark> {
+        self.ledgers.iter().flat_map(|ledger| &ledger.remarks)
+    }
+
+    /// The rules that the workload could break.
+    pub fn checked_rules(&self) -> impl Iterator<Item = &RuleId> {
+        self.ledgers.iter().flat_map(|ledger| &ledger.checked_rules)
+    }
+
+    /// Each rule that applies, and whether some check could judge this run by it.
+    pub fn judged_rules(&self) -> BTreeMap<&RuleId, bool> {
+        let mut judged = BTreeMap::new();
+        for (rule, result) in self.ledgers.iter().flat_map(|ledger| &ledger.rules) {
+            *judged.entry(rule).or_default() |= result.is_ok();
+        }
+        judged
+    }
+}
+
+impl Ledger {
+    fn judge(&mut self, look: &Look<'_>) -> Result<Outcome, Halt> {
+        let mut outcome = self.check.judge(look, look.run)?;
+        // A late look seeks only new damage, so it takes nothing back.
+        if !matches!(look.moment, Moment::Late { .. }) {
+            self.rules.clear();
+            self.excused.clear();
+            self.lacks_write = outcome.anomalies.iter().any(lacks_write);
+        }
+        // Only a run shows that there are rows, and so that their rules exist.
+        let has_tables = outcome.remarks.contains(&Remark::Tables);
+        for (rule, result) in outcome.rules.drain(..) {
+            if result.is_ok() || has_tables {
+                self.checked_rules.insert(rule.clone());
+            }
+            let earlier = self.rules.entry(rule).or_insert(result);
+            *earlier = earlier.or(result);
+        }
+        self.remarks.extend(outcome.remarks.drain(..));
+        Ok(outcome)
+    }
+
+    /// Confirms the anomalies, keeps those that are excused, and returns the failures.
+    fn decide(&mut self, mut look: Look<'_>, mut outcome: Outcome) -> Result<Vec<Anomaly>, Halt> {
+        if let Some(seed) = outcome.confirmation
+            && outcome.anomalies.iter().any(Anomaly::is_suspect)
+        {
+            look.seed = seed;
+            outcome = self.judge(&look)?;
+        }
+        let mut failures = Vec::new();
+        for anomaly in outcome.anomalies {
+            let mut excuse = anomaly.excuse.clone();
+            if anomaly.is_suspect() {
+                if look.run.is_known(&anomaly) {
+                    continue;
+                }
+                excuse = self.check.excuse(&anomaly, &look, look.run).or(excuse);
+            }
+            self.lacks_write &= excuse != Some(Excuse::Declared);
+            let Some(excuse) = excuse else {
+                if let RuleId::Default(_) = anomaly.rule {
+                    self.checked_rules.insert(anomaly.rule.clone());
+                }
+                failures.push(anomaly);
+                continue;
+            };
+            let site =
+                if let Excuse::Guess(_) = excuse { look.run.site_name(&anomaly) } else { None };
+            self.excused.push(Excused { anomaly, excuse, site });
+        }
+        Ok(failures)
+    }
+}
+
+/// Whether a stand-in lacks a write that the run's requests call for.
+fn lacks_write(anomaly: &Anomaly) -> bool {
+    matches!(anomaly.evidence, Evidence::Missing { .. })
+        || matches!(anomaly.excuse, Some(Excuse::RecordedFailure { .. }))
+}

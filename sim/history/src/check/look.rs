@@ -1,0 +1,165 @@
+//! A check, and what it can see of a run.
+
+use std::cell::OnceCell;
+use std::sync::Arc;
+
+use holdover_engine::fault::ClockRange;
+
+use super::anomaly::{Anomaly, Excuse};
+use super::outcome::{Halt, NotJudged, Outcome};
+use super::references::{References, Seed};
+use super::rule::DefaultRule;
+use crate::history::History;
+
+/// Compares a run with its references. A check neither waits nor decides what becomes of an anomaly.
+pub trait Check {
+    /// Returns every difference, with its excuse if that is evident.
+    fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt>;
+
+    /// Returns an excuse that costs a run or a read. The driver asks only before it would fail or ask a question.
+    fn excuse(&self, _: &Anomaly, _: &Look<'_>, _: &dyn References) -> Option<Excuse> {
+        None
+    }
+}
+
+/// A run in progress. Reading its rows, output or state takes simulated time, and enters its digest.
+pub trait Run: References {
+    fn settings(&self) -> &dyn Settings;
+
+    fn status(&self) -> Status;
+
+    /// The run up to now, without rows.
+    fn history(&self) -> Arc<History>;
+
+    /// `None` if a store cannot be read.
+    fn read_rows(&self) -> Option<ReadRows>;
+
+    /// Runs the command of the `same-result` rule with this index.
+    fn output(&self, rule: usize) -> Result<Output, Halt>;
+
+    /// Lets the rules that inspect the state do so.
+    fn inspect(&self) -> Result<Vec<Complaint>, Halt>;
+
+    /// Whether such a rule still awaits the writes of a job. `None` if none knows of jobs.
+    fn has_open_job(&self) -> Option<bool>;
+
+    /// Continues for this many fifths of the settle timeout.
+    fn wait(&self, fifths: u32) -> Result<(), Halt>;
+
+    /// Whether the system lists an anomaly as a known failure.
+    fn is_known(&self, anomaly: &Anomaly) -> bool;
+
+    /// The site of a known failure that would accept an anomaly.
+    fn site_name(&self, anomaly: &Anomaly) -> Option<String>;
+}
+
+/// A stand-in by its name, or a table by its store's role and its name.
+#[derive(Clone, Copy)]
+pub enum Place<'a> {
+    StandIn(&'a str),
+    Table(&'a str, &'a str),
+}
+
+/// The user's settings of stand-ins and stores.
+pub trait Settings {
+    fn has_rule(&self, rule: DefaultRule, place: Place<'_>) -> bool;
+
+    /// Whether no guess may excuse a difference in its data.
+    fn is_exact(&self, place: Place<'_>) -> bool;
+
+    fn compares_table(&self, role: &str, table: &str) -> bool;
+
+    /// Whether any row can wait for a person.
+    fn has_waiting_states(&self) -> bool;
+}
+
+/// The facts about a run that need no history, which is costly to build.
+#[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
+pub struct Status {
+    pub has_faults: bool,
+    pub has_failed_client: bool,
+    /// Whether a stand-in has received more than plain reads.
+    pub has_outside_write: bool,
+    /// Whether the run has rows that can be compared.
+    pub has_rows: bool,
+    /// Whether its servers may work on after its clients have ended.
+    pub outlasts_clients: bool,
+    /// Whether the system declares background jobs.
+    pub has_jobs: bool,
+    /// Whether it is shorter than its references.
+    pub is_short: bool,
+}
+
+pub struct ReadRows {
+    pub history: Arc<History>,
+    /// Whether the rows were read before a client removed them, so that late work was not waited for.
+    pub is_cut_short: bool,
+}
+
+pub struct Output {
+    pub text: String,
+    pub clocks: ClockRange,
+}
+
+/// A violation that an inspection reports.
+pub struct Complaint {
+    pub rule: String,
+    pub explanation: String,
+}
+
+/// The time of a look.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Moment {
+    /// The work may still get more time.
+    Early,
+    /// The work has had its time.
+    Deadline,
+    /// Time has been skipped since `from_ns`, and a late retry may have done new damage.
+    Late { from_ns: u64 },
+    /// Time has been skipped, and the work that was missing may have been done.
+    Recovery,
+}
+
+impl Moment {
+    pub(super) fn follows_skip(self) -> bool {
+        matches!(self, Self::Late { .. } | Self::Recovery)
+    }
+}
+
+/// A run at one moment. A confirmation sees the same rows as the comparison before it.
+pub struct Look<'a> {
+    pub(super) run: &'a dyn Run,
+    pub(super) settings: &'a dyn Settings,
+    pub(super) status: Status,
+    pub(super) moment: Moment,
+    /// The seed of the references to compare with.
+    pub(super) seed: Seed,
+    /// Whether an inspecting rule has found the writes of all jobs.
+    pub(super) has_finished_jobs: bool,
+    rows: OnceCell<Option<ReadRows>>,
+}
+
+impl<'a> Look<'a> {
+    pub(super) fn at(run: &'a dyn Run, moment: Moment, has_finished_jobs: bool) -> Self {
+        let status = run.status();
+        Self {
+            run,
+            settings: run.settings(),
+            status,
+            moment,
+            seed: Seed::Shared,
+            has_finished_jobs,
+            rows: OnceCell::new(),
+        }
+    }
+
+    /// A run without faults or skipped time is not compared, because such runs define what is right.
+    pub(super) fn is_compared(&self) -> bool {
+        self.status.has_faults || self.moment.follows_skip()
+    }
+
+    pub(super) fn rows(&self) -> Result<&ReadRows, NotJudged> {
+        self.rows.get_or_init(|| self.run.read_rows()).as_ref().ok_or(NotJudged::UnreadRows)
+    }
+}

@@ -1,0 +1,36 @@
+//! The check loop: what is compared with fault-free runs, and what becomes of each difference.
+//!
+//! A [`Check`] compares one [`Look`] at a run with its [`References`], and returns each difference as an [`Anomaly`].
+//! The [`Driver`] alone waits, confirms an anomaly with the run's own seed, and makes it a failure, a question or a note.
+//!
+//! For example, a worker is killed before it sends a report. `LostWork` finds the missing write. The driver gives the
+//! run its settle timeout, and looks again. The write is also missing beside a fault-free run of the same seed, and has no
+//! [`Excuse`], so the run fails.
+//!
+//! Nothing here performs I/O. The harness implements [`Run`], [`References`] and [`Settings`].
+
+mod anomaly;
+mod driver;
+mod effects;
+mod inspection;
+mod look;
+mod lost_work;
+mod outcome;
+mod race;
+mod references;
+mod row_references;
+mod rows;
+mod rule;
+mod same_result;
+mod table;
+#[cfg(test)]
+mod tests;
+
+pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
+pub use driver::{Driver, Excused};
+pub use look::{Check, Complaint, Look, Moment, Output, Place, ReadRows, Run, Settings, Status};
+pub use outcome::{Halt, NotJudged, Remark};
+pub use race::{JobOrder, Race};
+pub use references::{PartialOutput, Reference, References, Seed};
+pub use rule::{DefaultRule, RuleId};
+pub use table::{Setup, Stage};

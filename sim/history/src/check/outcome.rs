@@ -1,0 +1,99 @@
+//! The result of one check at one moment.
+
+use std::sync::Arc;
+
+use super::anomaly::Anomaly;
+use super::references::Seed;
+use super::rule::RuleId;
+use crate::rows::TableId;
+use crate::rules::once::Gap;
+
+/// The default is the outcome of a check that does not apply.
+#[derive(Default)]
+pub struct Outcome {
+    /// Each rule that applies, and whether this run could have broken it.
+    pub(super) rules: Vec<(RuleId, Result<(), NotJudged>)>,
+    pub(super) anomalies: Vec<Anomaly>,
+    pub(super) remarks: Vec<Remark>,
+    /// The seed that must confirm the anomalies, if the references had others than the run.
+    pub(super) confirmation: Option<Seed>,
+}
+
+impl Outcome {
+    /// The outcome of a comparison that judges all of these rules, or none.
+    pub(super) fn of(
+        rules: impl IntoIterator<Item = impl Into<RuleId>>,
+        comparison: Result<Vec<Anomaly>, NotJudged>,
+    ) -> Self {
+        let result = comparison.as_ref().map(|_| ()).map_err(|reason| *reason);
+        Self {
+            rules: rules.into_iter().map(|rule| (rule.into(), result)).collect(),
+            anomalies: comparison.unwrap_or_default(),
+            ..Self::default()
+        }
+    }
+}
+
+/// The reason why a run says nothing about a rule.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum NotJudged {
+    NoReference,
+    UnreadRows,
+    /// No decoded request is behind a missing write.
+    UnknownSender,
+    /// A limit of the simulation has ended the run before its work had had its time.
+    OutOfTime,
+    /// The rest are about races.
+    NoFaultFreeRun,
+    NoContender,
+    NoRival,
+    NotConcurrent,
+    FailedOrder,
+    BrokenOrder,
+    JobTaken,
+    Unanswered,
+}
+
+/// The reason why a run cannot continue.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Halt {
+    /// It has used up its steps or its memory.
+    Limit,
+    /// The command of the rule that is being checked has failed.
+    Command,
+    /// Something else has failed, such as an assertion.
+    Failure,
+}
+
+/// A limit of the comparison, which the summary names.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Remark {
+    /// Duplicates of a fault-free effect may go unnoticed.
+    Gap {
+        host: Arc<str>,
+        operation: String,
+        gap: Gap,
+    },
+    /// A retry was rejected, because a time or nonce in it had changed.
+    RetryDiffers {
+        host: Arc<str>,
+        operation: String,
+    },
+    /// Too few fault-free runs have passed to judge the writes to this host.
+    NoReference {
+        host: Arc<str>,
+    },
+    /// The run has rows, so the summary lists the tables that are compared and those that are not.
+    Tables,
+    /// Time alone changes this table.
+    DriftingTable(TableId),
+    /// A copy of a client's request changes rows even in sequence.
+    SecondRequest {
+        server: Arc<str>,
+        request: String,
+    },
+    UnjudgedRace {
+        store: Arc<str>,
+        reason: NotJudged,
+    },
+}

@@ -1,0 +1,147 @@
+//! The check of a race: the run must end as one of the serial orders of its two contenders does.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::look::{Check, Look, Place};
+use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::references::{Reference, References};
+use super::rule::DefaultRule;
+use crate::history::History;
+use crate::race::{self, Disorder};
+use crate::rows::is_bookkeeping_table;
+use crate::rules::races::{RaceJudge, RaceViolation};
+
+const RULE: DefaultRule = DefaultRule::SameData;
+
+/// An order is repeated this much later, which reveals the columns that have a time.
+const SHIFT_NS: u64 = 1_300_000_000;
+
+/// A race between a held contender and its rival. An order has the index of its first contender.
+#[derive(Clone)]
+pub struct Race {
+    /// The bytes of each contender that is a request.
+    pub requests: [Option<Bytes>; 2],
+    /// The times between which the race takes place.
+    pub span_ns: [u64; 2],
+    /// The way in which it takes a test's webhook out of its order, if it does.
+    pub disorder: Option<Disorder>,
+    /// For each order that ends with a job.
+    pub job_orders: [Option<JobOrder>; 2],
+    /// The role at the other end of the held write or request.
+    pub store: Arc<str>,
+}
+
+/// The condition under which a reference has its order. Another worker may take a job whose claim is held back.
+#[derive(Clone)]
+pub struct JobOrder {
+    /// The time before the second contender is due.
+    pub early_ns: Range<u64>,
+    /// The number of jobs that may be claimed in that time.
+    pub early_jobs_max: usize,
+}
+
+impl JobOrder {
+    fn is_kept(&self, reference: &History) -> bool {
+        let jobs = race::jobs(reference).into_iter();
+        let early = jobs.filter(|job| self.early_ns.contains(&job.start().end_ns()));
+        early.count() <= self.early_jobs_max
+    }
+}
+
+impl Check for Race {
+    fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
+        let anomalies = self.compare(look, references).map(Vec::from_iter);
+        let remark = anomalies.as_ref().err().map(|reason| self.unjudged(*reason));
+        Ok(Outcome { remarks: Vec::from_iter(remark), ..Outcome::of([RULE], anomalies) })
+    }
+}
+
+impl Race {
+    /// The remark that excuses the violation of one of the system's own rules, which may expect the order in which
+    /// the test sends its requests. `passes` says whether an order breaks no rule.
+    pub fn excuse_own_rule(&self, passes: impl Fn(usize) -> bool) -> Option<Remark> {
+        let is_cause = passes(0) && (self.disorder.is_some() || passes(1));
+        (!is_cause).then(|| self.unjudged(NotJudged::BrokenOrder))
+    }
+
+    fn unjudged(&self, reason: NotJudged) -> Remark {
+        Remark::UnjudgedRace { store: Arc::clone(&self.store), reason }
+    }
+
+    fn compare(
+        &self,
+        look: &Look<'_>,
+        references: &dyn References,
+    ) -> Result<Option<Anomaly>, NotJudged> {
+        let run = &*look.rows()?.history;
+        let baseline = references.baseline();
+        let requests = self.requests.each_ref().map(Option::as_ref);
+        let mut judge = RaceJudge::new(&baseline, requests, self.span_ns);
+        let serial = |judge: &RaceJudge<'_>, first, shift_ns| {
+            let order = references.get(Reference::Serial { first, shift_ns });
+            order.filter(|order| judge.is_complete(order)).ok_or(NotJudged::FailedOrder)
+        };
+        let alone = |index| references.get(Reference::Alone(index));
+        let mut orders = Vec::new();
+        if self.disorder.is_none() {
+            orders.push(serial(&judge, 1, 0)?);
+            // Most races end like this, and then need no other reference.
+            if judge.is_like(run, &orders[0]) {
+                return Ok(None);
+            }
+        }
+        // A webhook is compared only with the test's order.
+        orders.insert(0, serial(&judge, 0, 0)?);
+        let usual = [&*orders[0], &*orders[orders.len() - 1]];
+        let violation = |judge: &RaceJudge<'_>| match self.disorder {
+            Some(disorder) => judge.disorder_violation(disorder, [run, usual[0]], &|| alone(0)),
+            None => judge.violation(run, usual, &alone),
+        };
+        if violation(&judge).is_none() {
+            let is_judged = self.disorder.is_some() || judge.is_complete(run);
+            return if is_judged { Ok(None) } else { Err(NotJudged::Unanswered) };
+        }
+        for (first, order) in orders.iter().enumerate() {
+            let jobs = self.job_orders[first].as_ref();
+            if self.disorder.is_none() && jobs.is_some_and(|jobs| !jobs.is_kept(order)) {
+                return Err(NotJudged::JobTaken);
+            }
+            let shifted = serial(&judge, first, SHIFT_NS)?;
+            judge.narrow(&[Arc::clone(order), shifted]);
+        }
+        let statuses = [run, usual[0], usual[1]].map(|history| judge.statuses(history));
+        Ok(violation(&judge).and_then(|violation| self.anomaly(look, run, violation, statuses)))
+    }
+
+    /// `None` if the user has turned the comparison of its table off.
+    fn anomaly(
+        &self,
+        look: &Look<'_>,
+        run: &History,
+        violation: RaceViolation,
+        statuses: [[Option<u16>; 2]; 3],
+    ) -> Option<Anomaly> {
+        let (store, table) = if let Some(table) = &violation.table {
+            (Arc::clone(&table.role), table.name.clone())
+        } else {
+            // Only effects or responses differ, so the table is the one for which the two have contended.
+            let writes = run.row_writes.iter().filter(|write| {
+                write.at_ns >= self.span_ns[0]
+                    && look.settings.compares_table(&write.store, &write.table)
+            });
+            let write = writes.min_by_key(|write| is_bookkeeping_table(&write.table))?;
+            (Arc::clone(&write.store), write.table.clone())
+        };
+        let place = Place::Table(&store, &table);
+        if !look.settings.has_rule(RULE, place) {
+            return None;
+        }
+        let doubt = if look.settings.is_exact(place) { None } else { violation.doubt };
+        let evidence = Evidence::Race { violation, store, table, statuses };
+        Some(Anomaly::new(RULE, evidence, doubt.map(Excuse::Guess)))
+    }
+}

@@ -1,0 +1,86 @@
+//! The fault-free runs for which a check may ask.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::anomaly::{Excuse, Stopped};
+use crate::baseline::Baseline;
+use crate::comparison;
+use crate::history::History;
+use crate::rules::finishes::{Ending, Stoppage};
+use crate::workload::Bound;
+
+/// The seed of a reference.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Seed {
+    /// That of the baseline's first run. All runs of a workload share such a reference.
+    Shared,
+    /// The run's own, so that the clients draw the same workload. The reference shows what happens `until` a time.
+    Own { until: Option<Duration> },
+}
+
+/// A run in which the servers see no fault.
+#[derive(Clone, Copy)]
+pub enum Reference<'a> {
+    /// It has the whole workload.
+    Whole(Seed),
+    /// It has only the requests of `run`.
+    SameRequests { seed: Seed, run: &'a History, baseline: &'a Baseline, bound: Bound },
+    /// The reference `plain`, in which a request of `run` is delivered again once its server has handled it.
+    WithCopy { plain: &'a Arc<History>, run: &'a History, request: usize },
+    /// The shared reference, with its rows at about the run's present time.
+    Prolonged,
+    /// It has the calls of all the time that the run may reach, including skipped time.
+    Lasting,
+    /// The contenders of the run's race in sequence, from the one with the index `first`, and `shift_ns` later.
+    Serial { first: usize, shift_ns: u64 },
+    /// Only the contender with this index.
+    Alone(usize),
+}
+
+/// A reference that has only the requests of a run, and the output of a rule's command there.
+pub struct PartialOutput {
+    pub history: Arc<History>,
+    pub text: Option<String>,
+}
+
+/// Makes the references of one run. Each may cost a run, so a check asks only for those that it needs.
+pub trait References {
+    fn baseline(&self) -> Arc<Baseline>;
+
+    /// `None` if that run fails, or its clients cannot be brought to send those requests.
+    fn get(&self, reference: Reference<'_>) -> Option<Arc<History>>;
+
+    /// Whether the run's work also stops if the servers never receive the requests with these indices.
+    fn stops_without(&self, run: &History, requests: &[usize]) -> bool;
+
+    /// What the outputs of a rule's command have in common, after the whole workload or the requests of a run.
+    fn usual_output(
+        &self,
+        rule: &str,
+        part: Option<(&History, Bound)>,
+    ) -> Option<Arc<comparison::Reference>>;
+
+    fn partial_output(&self, rule: &str, run: &History, bound: Bound) -> Option<PartialOutput>;
+}
+
+/// Finds where work has stopped. `find` takes further fault-free runs, whose writes record no failure.
+pub(super) fn stoppage(
+    references: &dyn References,
+    find: impl Fn(&[&History]) -> Stoppage,
+) -> Stoppage {
+    let stoppage = find(&[]);
+    if !matches!(stoppage.ending, Ending::Recorded(_)) {
+        return stoppage;
+    }
+    // The record may be housekeeping that starts after the other references have ended.
+    references.get(Reference::Lasting).map_or(stoppage, |lasting| find(&[&lasting]))
+}
+
+/// The excuse of work that finishes without the requests that came after it.
+pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Option<Excuse> {
+    let Stopped { stop, run, .. } = stopped;
+    let first = &run.operations[*stop.overtakers.first()?];
+    let is_cancelled = !references.stops_without(run, &stop.overtakers);
+    is_cancelled.then(|| Excuse::Cancelled(first.label().into()))
+}

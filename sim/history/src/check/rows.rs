@@ -1,0 +1,195 @@
+//! The check of the rules for rows.
+//!
+//! A table counts only if it differs at every look, and if time alone does not change it. After skipped time, only a
+//! doubled change is new damage.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::anomaly::{Anomaly, Evidence, Excuse, Stopped};
+use super::look::{Check, Look, Moment, Place, ReadRows};
+use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::references::{Reference, References, Seed, cancellation, stoppage};
+use super::row_references::RowReferences;
+use super::rule::DefaultRule;
+use crate::baseline::Baseline;
+use crate::operation::HostKind;
+use crate::rows::{TableDifference, TableId};
+use crate::rules::Doubt;
+use crate::rules::finishes::{self, Ending};
+use crate::rules::rows::{self, Judgement, RowBreach, RowViolation};
+
+#[derive(Default)]
+pub(super) struct Rows {
+    /// The rules that could fail. `None` before the first look.
+    rules: Option<Vec<DefaultRule>>,
+    /// The tables that have differed at every look. `None` before the first.
+    suspects: Option<BTreeSet<TableId>>,
+}
+
+impl Check for Rows {
+    fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
+        if !look.status.has_rows {
+            return Ok(Outcome::default());
+        }
+        let baseline = references.baseline();
+        let mut remarks = vec![Remark::Tables];
+        let mut rules = Vec::new();
+        let is_compared = if let Moment::Late { from_ns } = look.moment {
+            rows::has_late_repetition(&look.run.history(), from_ns, &baseline)
+        } else {
+            rules.clone_from(self.rules.get_or_insert_with(|| applicable_rules(look, &baseline)));
+            look.is_compared() && !rules.is_empty()
+        };
+        let anomalies =
+            if is_compared { self.compare(look, references, &mut remarks) } else { Ok(Vec::new()) };
+        let confirmation = Some(Seed::Own { until: None });
+        Ok(Outcome { remarks, confirmation, ..Outcome::of(rules, anomalies) })
+    }
+
+    fn excuse(
+        &self,
+        anomaly: &Anomaly,
+        _: &Look<'_>,
+        references: &dyn References,
+    ) -> Option<Excuse> {
+        let Evidence::Rows { stopped, .. } = &anomaly.evidence else { return None };
+        cancellation(stopped.as_ref()?, references)
+    }
+}
+
+impl Rows {
+    fn compare(
+        &mut self,
+        look: &Look<'_>,
+        references: &dyn References,
+        remarks: &mut Vec<Remark>,
+    ) -> Result<Vec<Anomaly>, NotJudged> {
+        let baseline = &references.baseline();
+        let read = look.rows()?;
+        let run = &*read.history;
+        let is_late = matches!(look.moment, Moment::Late { .. });
+        let compared =
+            RowReferences::of(run, look.seed, references).ok_or(NotJudged::NoReference)?;
+        remarks.extend(compared.remark.clone());
+        let mut tables = compared.differing_tables(run, baseline).ok_or(NotJudged::UnreadRows)?;
+        if let Some(suspects) = &self.suspects
+            && !is_late
+        {
+            tables.retain(|table| suspects.contains(table));
+        }
+        if look.moment == Moment::Deadline && !tables.is_empty() {
+            let drifting = &drifting_tables(references).unwrap_or_default() & &tables;
+            tables = &tables - &drifting;
+            remarks.extend(drifting.into_iter().map(Remark::DriftingTable));
+        }
+        let Judgement { mut violations, recorded, waiting } =
+            rows::judge(run, compared.bounds(), baseline, &tables).ok_or(NotJudged::UnreadRows)?;
+        if !look.moment.follows_skip() {
+            self.suspects = Some(tables);
+        }
+        let comparison = Comparison { look, references, read, compared };
+        let mut anomalies = Vec::new();
+        if is_late {
+            violations.retain(|violation| matches!(violation.breach, RowBreach::Repeated));
+        } else {
+            for (tables, excuse) in [(recorded, Excuse::RecordedState), (waiting, Excuse::Declared)]
+            {
+                anomalies
+                    .extend(tables.into_iter().map(|table| comparison.excused(table, &excuse)));
+            }
+        }
+        violations.retain(|RowViolation { breach, table, .. }| {
+            look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
+        });
+        anomalies.extend(violations.into_iter().map(|violation| comparison.anomaly(violation)));
+        Ok(anomalies)
+    }
+}
+
+/// The tables that a fault-free run changes if it lasts as long as this one.
+fn drifting_tables(references: &dyn References) -> Option<BTreeSet<TableId>> {
+    let short = references.get(Reference::Whole(Seed::Shared))?;
+    let long = references.get(Reference::Prolonged)?;
+    rows::differing_tables(&long, &short, &references.baseline())
+}
+
+fn applicable_rules(look: &Look<'_>, baseline: &Baseline) -> Vec<DefaultRule> {
+    let applies = |rule: &DefaultRule| {
+        let mut writes = rows::compared_writes(baseline).filter(|write| {
+            look.settings.has_rule(*rule, Place::Table(&write.store, &write.table))
+        });
+        match rule {
+            DefaultRule::EffectRecorded => writes.next().is_some() && rows::has_records(baseline),
+            DefaultRule::WorkFinishes => writes.any(|write| write.writer.kind == HostKind::Server),
+            _ => writes.next().is_some(),
+        }
+    };
+    DefaultRule::OF_ROWS.into_iter().filter(applies).collect()
+}
+
+fn rule_of(breach: &RowBreach) -> DefaultRule {
+    match breach {
+        RowBreach::Repeated
+        | RowBreach::Interleaved
+        | RowBreach::Reordered
+        | RowBreach::Unexplained => DefaultRule::SameData,
+        RowBreach::Unfinished(_) => DefaultRule::WorkFinishes,
+        RowBreach::Unrecorded(_) | RowBreach::Unfounded(_) => DefaultRule::EffectRecorded,
+    }
+}
+
+struct Comparison<'a> {
+    look: &'a Look<'a>,
+    references: &'a dyn References,
+    read: &'a ReadRows,
+    compared: RowReferences,
+}
+
+impl Comparison<'_> {
+    fn excused(&self, table: TableDifference, excuse: &Excuse) -> Anomaly {
+        let breach = RowBreach::Unexplained;
+        let violation =
+            RowViolation { breach, table, write: None, is_against_least: false, doubt: None };
+        Anomaly { excuse: Some(excuse.clone()), ..self.anomaly(violation) }
+    }
+
+    fn anomaly(&self, violation: RowViolation) -> Anomaly {
+        let rule = rule_of(&violation.breach);
+        let run = &self.read.history;
+        let (reference, compared) = self.compared.behind(&violation);
+        let mut excuse = self.doubt(&violation).map(Excuse::Guess);
+        let mut stopped = None;
+        if let RowBreach::Unfinished(writes) = &violation.breach
+            && writes.iter().any(|write| write.call.is_some())
+        {
+            let goals: Vec<_> = writes.iter().filter_map(|write| write.call).collect();
+            let baseline = self.references.baseline();
+            let stoppage = stoppage(self.references, |usual| {
+                finishes::stoppage(run, reference, &goals, &baseline, usual)
+            });
+            if let Ending::Recorded(_) = stoppage.ending {
+                excuse = Some(Excuse::RecordedState);
+            }
+            stopped = stoppage.stops.into_iter().next().map(|stop| Stopped {
+                stop,
+                run: Arc::clone(run),
+                reference: Arc::clone(reference),
+            });
+        }
+        // Waiting would not lower a count of attempts.
+        let may_be_mended = excuse.is_none() || !matches!(violation.breach, RowBreach::Repeated);
+        let reference = Arc::clone(reference);
+        let evidence = Evidence::Rows { violation: violation.into(), reference, compared, stopped };
+        Anomaly { may_be_mended, ..Anomaly::new(rule, evidence, excuse) }
+    }
+
+    fn doubt(&self, violation: &RowViolation) -> Option<Doubt> {
+        if self.look.settings.is_exact(Place::Table(&violation.table.role, &violation.table.path)) {
+            return None;
+        }
+        let may_finish_late =
+            self.read.is_cut_short && rule_of(&violation.breach) != DefaultRule::SameData;
+        violation.doubt.or(may_finish_late.then_some(Doubt::Rows))
+    }
+}

@@ -1,0 +1,95 @@
+//! The table of checks: the switch and stage of each, and how each stage waits.
+//!
+//! The order of checks and their waits enter the digests of runs.
+
+use super::effects::Effects;
+use super::inspection::Inspection;
+use super::look::Check;
+use super::lost_work::LostWork;
+use super::race::Race;
+use super::rows::Rows;
+use super::rule::DefaultRule;
+use super::same_result::SameResult;
+
+/// What a run has that can be checked.
+#[derive(Default)]
+pub struct Setup {
+    /// The rules that some stand-in has.
+    pub stand_in_rules: Vec<DefaultRule>,
+    pub has_stores: bool,
+    pub has_inspections: bool,
+    /// The names of the `same-result` rules.
+    pub result_rules: Vec<String>,
+    pub race: Option<Race>,
+}
+
+pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
+    let has_rule = |rule| setup.stand_in_rules.contains(&rule);
+    let mut checks = Vec::<(Stage, Box<dyn Check>)>::new();
+    if has_rule(DefaultRule::EffectOnce) {
+        let compares_data = has_rule(DefaultRule::SameData);
+        checks.push((Stage::Effects, Box::new(Effects { compares_data })));
+    }
+    if setup.has_inspections {
+        checks.push((Stage::Inspection, Box::new(Inspection)));
+    }
+    for (index, rule) in setup.result_rules.into_iter().enumerate() {
+        checks.push((Stage::Output(index), Box::new(SameResult::new(rule, index))));
+    }
+    if has_rule(DefaultRule::WorkFinishes) {
+        checks.push((Stage::Work, Box::new(LostWork)));
+    }
+    if setup.has_stores {
+        checks.push((Stage::Work, Box::<Rows>::default()));
+    }
+    if let Some(race) = setup.race {
+        checks.push((Stage::Race, Box::new(race)));
+    }
+    checks
+}
+
+/// The checks that share their waits. Each is made once the earlier ones have settled, as rows follow from effects.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Stage {
+    Effects,
+    Inspection,
+    /// The `same-result` rule with this index.
+    Output(usize),
+    Work,
+    Race,
+}
+
+/// In fifths of the settle timeout. Most work recovers in the short wait, and the rest may need a lease to expire.
+pub(super) const SHORT_WAIT: u32 = 1;
+pub(super) const LONG_WAIT: u32 = 4;
+
+pub(super) struct Schedule {
+    pub(super) waits: &'static [u32],
+    /// Whether any suspect anomaly gets these waits. Otherwise a known failure or a question gets none.
+    pub(super) waits_for_suspects: bool,
+    pub(super) if_halted: IfHalted,
+}
+
+/// What becomes of an anomaly if its run halts during a wait.
+#[derive(Clone, Copy)]
+pub(super) enum IfHalted {
+    Stands,
+    /// Any other halt than a limit is the run's result.
+    StandsAtLimit,
+    NotJudgedAtLimit,
+}
+
+impl Stage {
+    pub(super) fn schedule(self) -> Schedule {
+        const BOTH: &[u32] = &[SHORT_WAIT, LONG_WAIT];
+        let (waits, waits_for_suspects, if_halted) = match self {
+            Self::Effects => (BOTH, false, IfHalted::Stands),
+            Self::Inspection => (&[LONG_WAIT][..], false, IfHalted::StandsAtLimit),
+            Self::Output(_) => (BOTH, true, IfHalted::StandsAtLimit),
+            Self::Work => (BOTH, true, IfHalted::NotJudgedAtLimit),
+            // The orders of a race are compared at one time.
+            Self::Race => (&[][..], false, IfHalted::Stands),
+        };
+        Schedule { waits, waits_for_suspects, if_halted }
+    }
+}

@@ -1,0 +1,102 @@
+//! Repeated and missing writes to stand-ins.
+
+use std::sync::Arc;
+
+use holdover_standin::Fate;
+
+use super::{Literal, stand_in_driver, verdict, with_row};
+use crate::History;
+use crate::check::{DefaultRule, Reference, Seed, Stage};
+use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
+use crate::testing::history;
+
+/// An order whose handler makes these attempts at its charge, and may then store a state.
+fn order(attempts: &[Link], state: Option<&str>) -> Arc<History> {
+    with_row("state", state.unwrap_or("new"), |script| {
+        script.request("POST /orders mug", Works, |script| {
+            for link in attempts {
+                script.call("web", r#"POST /charges {"item":"mug"}"#, *link);
+            }
+            if let Some(state) = state {
+                script.sql("web", &format!("UPDATE users SET state | {state} mug"), 1);
+            }
+            ""
+        });
+    })
+}
+
+fn paid() -> Arc<History> {
+    order(&[Works], Some("paid"))
+}
+
+fn judge(stage: Stage, run: &Literal) -> String {
+    verdict(&mut stand_in_driver(), stage, run)
+}
+
+fn has_own_seed(reference: Reference<'_>) -> bool {
+    matches!(reference, Reference::Whole(seed) | Reference::SameRequests { seed, .. } if seed != Seed::Shared)
+}
+
+#[test]
+fn a_second_charge_fails_unless_the_runs_seed_has_it_without_faults() {
+    let twice = order(&[LosesResponse, Works], Some("paid"));
+    let run = Literal::new(&paid(), &[&twice]);
+    assert_eq!(judge(Stage::Effects, &run), "fails: effect-once");
+    assert_eq!(judge(Stage::Effects, &run.with_reference(has_own_seed, Some(&twice))), "");
+    let retried = order(&[LosesRequest, Works], Some("paid"));
+    assert_eq!(judge(Stage::Effects, &Literal::new(&paid(), &[&retried])), "");
+}
+
+#[test]
+fn only_a_rejected_key_is_the_cause_of_a_clients_failure() {
+    let cause = |is_rejected| {
+        let mut run = history(&[], |script| {
+            script.call("web", r#"POST /charges {"item":"mug"}"#, Works);
+            script.call("web", r#"POST /charges {"item":"pen"}"#, Works);
+        });
+        if is_rejected {
+            run.writes[1].write.fate = Fate::KeyReused(run.writes[0].write.serial);
+        }
+        Some(stand_in_driver().root_cause(&Literal::new(&paid(), &[&run.into()]))?.rule)
+    };
+    assert_eq!(cause(true), Some(DefaultRule::OneIntentPerKey.into()));
+    assert_eq!(cause(false), None);
+}
+
+#[test]
+fn a_missing_charge_fails_unless_it_comes_in_time() {
+    let lost = order(&[LosesRequest], None);
+    let run = || Literal::new(&paid(), &[&lost]);
+    assert_eq!(judge(Stage::Work, &run()), "fails: work-finishes");
+    assert_eq!(judge(Stage::Work, &Literal::new(&paid(), &[&lost, &lost, &paid()])), "");
+    assert_eq!(judge(Stage::Work, &run().with_reference(has_own_seed, Some(&lost))), "");
+    assert_eq!(
+        judge(Stage::Work, &run().with_reference(|_| true, None)),
+        "unjudged: work-finishes"
+    );
+    assert_eq!(
+        judge(Stage::Work, &Literal { disabled: vec![DefaultRule::WorkFinishes], ..run() }),
+        ""
+    );
+}
+
+#[test]
+fn a_recorded_failure_is_examined_again_after_skipped_time() {
+    let recorded = Literal::new(&paid(), &[&order(&[LosesRequest], Some("failed"))]);
+    let mut driver = stand_in_driver();
+    assert_eq!(verdict(&mut driver, Stage::Work, &recorded), "notes: work-finishes");
+    assert!(driver.postponed_failure(&recorded).is_none());
+    let silent = Literal::new(&paid(), &[&order(&[LosesRequest], None)]);
+    assert!(driver.postponed_failure(&silent).is_some());
+}
+
+#[test]
+fn a_row_that_waits_for_a_person_excuses_its_effect() {
+    let waiting =
+        with_row("state", "review", |script| script.request("POST /orders mug", Works, |_| ""));
+    let run = Literal::new(&paid(), &[&waiting]);
+    let mut driver = stand_in_driver();
+    assert_eq!(verdict(&mut driver, Stage::Work, &run), "notes: work-finishes");
+    assert!(driver.postponed_failure(&run).is_none());
+    assert_eq!(run.reads.get(), 1);
+}

@@ -1,0 +1,209 @@
+//! The driver and the checks, on literal histories.
+
+mod driver;
+mod effects;
+mod race;
+mod rows;
+mod same_result;
+
+use std::cell::{Cell, RefCell};
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_engine::fault::ClockRange;
+
+use super::{
+    Anomaly, Complaint, DefaultRule, Driver, Excuse, Halt, Output, PartialOutput, Place, ReadRows,
+    Reference, References, Run, Settings, Setup, Stage, Status,
+};
+use crate::rows::{Column, Extent, Table};
+use crate::testing::{Script, history};
+use crate::{Baseline, Bound, History, comparison};
+
+type Override = Box<dyn Fn(Reference<'_>) -> Option<Option<Arc<History>>>>;
+
+/// A run without a world. Each wait takes it to its next history or output, if it has another.
+#[derive(Default)]
+struct Literal {
+    histories: Vec<Arc<History>>,
+    outputs: Vec<Result<&'static str, Halt>>,
+    status: Status,
+    /// Its first run is every reference for which `other` has no answer.
+    baseline: Arc<Baseline>,
+    other: Option<Override>,
+    known: Vec<&'static str>,
+    disabled: Vec<DefaultRule>,
+    is_exact: bool,
+    /// The number of waits that its job needs.
+    job_waits: Option<usize>,
+    halt: Option<Halt>,
+    waits: RefCell<Vec<u32>>,
+    reads: Cell<usize>,
+}
+
+impl Literal {
+    fn new(usual: &Arc<History>, histories: &[&Arc<History>]) -> Self {
+        Self {
+            histories: histories.iter().map(|history| Arc::clone(history)).collect(),
+            status: Status {
+                has_faults: true,
+                has_outside_write: true,
+                has_rows: true,
+                ..Status::default()
+            },
+            baseline: Baseline::learn(vec![Arc::clone(usual); 2]).into(),
+            ..Self::default()
+        }
+    }
+
+    fn with_reference(
+        self,
+        is_wanted: fn(Reference<'_>) -> bool,
+        history: Option<&Arc<History>>,
+    ) -> Self {
+        let history = history.cloned();
+        let earlier = self.other;
+        let other = move |reference: Reference<'_>| {
+            if is_wanted(reference) { Some(history.clone()) } else { earlier.as_ref()?(reference) }
+        };
+        Self { other: Some(Box::new(other)), ..self }
+    }
+
+    fn current<T: Clone>(&self, all: &[T]) -> T {
+        all[self.waits.borrow().len().min(all.len() - 1)].clone()
+    }
+}
+
+fn clocks() -> ClockRange {
+    ClockRange::shifted(0, Duration::from_secs(60))
+}
+
+impl Run for Literal {
+    fn settings(&self) -> &dyn Settings {
+        self
+    }
+
+    fn status(&self) -> Status {
+        self.status
+    }
+
+    fn history(&self) -> Arc<History> {
+        self.current(&self.histories)
+    }
+
+    fn read_rows(&self) -> Option<ReadRows> {
+        self.reads.set(self.reads.get() + 1);
+        let history = self.history();
+        history.tables.is_some().then_some(ReadRows { history, is_cut_short: false })
+    }
+
+    fn output(&self, _: usize) -> Result<Output, Halt> {
+        Ok(Output { text: self.current(&self.outputs)?.into(), clocks: clocks() })
+    }
+
+    /// Each word of the output is a broken rule.
+    fn inspect(&self) -> Result<Vec<Complaint>, Halt> {
+        let rules = self.current(&self.outputs)?.split_whitespace();
+        Ok(rules.map(|rule| Complaint { rule: rule.into(), explanation: String::new() }).collect())
+    }
+
+    fn has_open_job(&self) -> Option<bool> {
+        Some(self.waits.borrow().len() < self.job_waits?)
+    }
+
+    fn wait(&self, fifths: u32) -> Result<(), Halt> {
+        self.waits.borrow_mut().push(fifths);
+        self.halt.map_or(Ok(()), Err)
+    }
+
+    fn is_known(&self, anomaly: &Anomaly) -> bool {
+        self.known.contains(&anomaly.rule.name())
+    }
+
+    fn site_name(&self, anomaly: &Anomaly) -> Option<String> {
+        anomaly.evidence.table().map(Into::into)
+    }
+}
+
+impl Settings for Literal {
+    fn has_rule(&self, rule: DefaultRule, _: Place<'_>) -> bool {
+        !self.disabled.contains(&rule)
+    }
+
+    fn is_exact(&self, _: Place<'_>) -> bool {
+        self.is_exact
+    }
+
+    fn compares_table(&self, _: &str, _: &str) -> bool {
+        true
+    }
+
+    fn has_waiting_states(&self) -> bool {
+        true
+    }
+}
+
+impl References for Literal {
+    fn baseline(&self) -> Arc<Baseline> {
+        Arc::clone(&self.baseline)
+    }
+
+    fn get(&self, reference: Reference<'_>) -> Option<Arc<History>> {
+        let other = self.other.as_ref().and_then(|other| other(reference));
+        other.unwrap_or_else(|| self.baseline.runs.first().cloned())
+    }
+
+    fn stops_without(&self, _: &History, _: &[usize]) -> bool {
+        true
+    }
+
+    fn usual_output(
+        &self,
+        _: &str,
+        _: Option<(&History, Bound)>,
+    ) -> Option<Arc<comparison::Reference>> {
+        Some(comparison::Reference::learn(&[("ann paid", clocks())], &[], &[]).unwrap().into())
+    }
+
+    fn partial_output(&self, _: &str, _: &History, _: Bound) -> Option<PartialOutput> {
+        None
+    }
+}
+
+/// A history whose table `users` ends with one row. The value `review` waits for a person.
+fn with_row(column: &str, value: &str, write: impl FnOnce(&mut Script)) -> Arc<History> {
+    let key = Column { name: "id".into(), is_key: true, ..Column::default() };
+    let other =
+        Column { name: column.into(), waiting_values: vec!["review".into()], ..Column::default() };
+    let mut run = history(&[], write);
+    run.set_tables(vec![Table {
+        role: "db".into(),
+        path: "app.public.users".into(),
+        name: "users".into(),
+        partitions: Vec::new(),
+        columns: vec![key, other],
+        rows: vec![vec![Some("1".into()), Some(value.into())]],
+        extent: Extent::Whole,
+    }]);
+    run.into()
+}
+
+fn stand_in_driver() -> Driver {
+    Driver::new(Setup { stand_in_rules: DefaultRule::ALL.into(), ..Setup::default() })
+}
+
+/// The failure of a stage, or else its questions, notes and unjudged rules. Empty if it passes.
+fn verdict(driver: &mut Driver, stage: Stage, run: &Literal) -> String {
+    match driver.check(stage, run) {
+        Err(halt) => return format!("halts: {halt:?}"),
+        Ok(Some(failure)) => return format!("fails: {}", failure.rule.name()),
+        Ok(None) => {}
+    }
+    let excused = driver.excused().map(|excused| {
+        let kind = if let Excuse::Guess(_) = excused.excuse { "asks" } else { "notes" };
+        format!("{kind}: {}", excused.anomaly.rule.name())
+    });
+    let unjudged = driver.judged_rules().into_iter().filter(|(_, is_judged)| !is_judged);
+    let unjudged = unjudged.map(|(rule, _)| format!("unjudged: {}", rule.name()));
+    excused.chain(unjudged).collect::<Vec<_>>().join(", ")
+}
