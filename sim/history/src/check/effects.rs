@@ -8,10 +8,10 @@ use super::look::{Check, Look, Place};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References, Seed};
 use super::rule::DefaultRule;
+use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rules::{self, Breach, Violation, data, keys, once, stale};
-use crate::workload::{Alignment, Bound};
 
 pub(super) struct Effects {
     /// Whether some stand-in has `same-data`.

@@ -7,12 +7,12 @@ use super::look::{Check, Look, Moment, Place};
 use super::outcome::{Halt, NotJudged, Outcome};
 use super::references::{Reference, References, Seed, cancellation, stoppage};
 use super::rule::DefaultRule;
+use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rules::finishes::{self, Ending};
 use crate::rules::{Doubt, rows};
-use crate::workload::{Alignment, Bound};
 
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
 

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::anomaly::{Excuse, Stopped};
+use crate::alignment::Bound;
 use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
 use crate::rules::finishes::{Ending, Stoppage};
-use crate::workload::Bound;
 
 /// The seed of a reference.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use super::anomaly::Compared;
 use super::outcome::Remark;
 use super::references::{Reference, References, Seed};
+use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::TableId;
 use crate::rules::copies;
 use crate::rules::rows::{self, Bounds, RowViolation};
-use crate::workload::{Alignment, Bound};
 
 pub(super) struct RowReferences {
     most: Arc<History>,

@@ -8,9 +8,9 @@ use super::look::{Check, Look, Output};
 use super::outcome::{Halt, NotJudged, Outcome};
 use super::references::References;
 use super::rule::RuleId;
+use crate::alignment::{Alignment, Bound};
 use crate::comparison::Difference;
 use crate::history::History;
-use crate::workload::{Alignment, Bound};
 
 pub(super) struct SameResult {
     rule: String,
