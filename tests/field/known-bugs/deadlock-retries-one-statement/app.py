@@ -23,7 +23,7 @@ def sql(statement, *values):
 
 
 if role == "migrate":
-    sql("CREATE DATABASE app")
+    sql("CREATE DATABASE IF NOT EXISTS app")
     sql("CREATE TABLE app.pledges (id INT PRIMARY KEY, donor INT, active BOOL, contacted DATETIME)")
     sql("CREATE TABLE app.outbox (pledge INT PRIMARY KEY, donor INT)")
     sql("CREATE TABLE app.sent (pledge INT PRIMARY KEY)")

@@ -1,0 +1,3 @@
+from framework import call
+
+call("POST", "http://web:8000/checkout", {"cart": "c7", "cents": 1200})
