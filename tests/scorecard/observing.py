@@ -75,13 +75,15 @@ def decode_run(output: str, saved_plan: str | None) -> Observation:
     if verdict is None or saved_plan is None:
         raise CaseError(f"the run has no verdict or no saved plan:\n{output}")
     expected = tomllib.loads(saved_plan)["expected"]
+    # An empty line separates the programs' output from the report.
+    report = f"\n{output}".partition("\n\n")[2].splitlines()
     in_question = IN_QUESTION.findall(output)
     observation = Observation(
         digest=expected["digest"],
         rules_in_question=in_question,
         is_incomplete=verdict[1] == "INCOMPLETE" or (verdict[1] == "PARTIAL" and not in_question),
-        # An empty line separates the programs' output from the report.
-        text=f"\n{output}".partition("\n\n")[2].splitlines(),
+        # The instructions name the binary, which differs between two builds.
+        text=[line for line in report if not line.startswith("replay with: ")],
     )
     if expected["finding"] != "none":
         observation.failures.append(Failure(expected["finding"], expected["explanation"]))
