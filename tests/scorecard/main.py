@@ -160,7 +160,7 @@ def main() -> int:
     if arguments.record:
         record(RECORDS, form, scores)
         return int(any(score.result == Result.ERROR for score in scores))
-    if any(score.change for score in scores):
+    if any(score.change and score.result != Result.ERROR for score in scores):
         print("To accept these changes, add --record.")
     return int(not all(score.is_acceptable for score in scores))
 
