@@ -39,6 +39,20 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::VaryingTable => {
             format!("note: {}", skipped("fault-free runs end with different rows"))
         }
+        Fact::VaryingColumn => {
+            format!("note: the values of {tables} on {host} vary without faults, and were left out")
+        }
+        Fact::SerialServer => {
+            let exemption = if interface.is_file() {
+                "add `without = [\"race\"]` to [faults]"
+            } else {
+                "exclude races with `Environment::without_proxy_faults`"
+            };
+            format!(
+                "warning: {host} handled the two requests of a race in sequence, so that race was not tested. Give it the \
+                 threads, processes or replicas that it has in production. If it has no more there, {exemption}"
+            )
+        }
         Fact::HousekeepingTable => {
             format!("note: {}", skipped("servers write the rows without any request"))
         }

@@ -150,6 +150,8 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::WaitingRow
         | Fact::OvertakenRow { .. }
         | Fact::SecondRequest
+        | Fact::VaryingColumn
+        | Fact::SerialServer
         | Fact::UnknownColumn
         | Fact::UnreadRows { .. }
         | Fact::UnjudgedRace { .. }

@@ -105,6 +105,7 @@ fn an_open_point_fails_only_a_strict_sweep() {
     without_rule.definition.interface = Interface::Rust;
     for (results, point) in [
         (at_effects(Some(question())), "1 open question"),
+        (at_effects(Some(Fact::SerialServer)), "a race without overlap on api"),
         (at_effects(Some(Fact::NoHandledWebhook)), "no accepted webhook of api"),
         (at_effects(Some(Fact::WaitingBuyer)), "an unpaid Checkout Session of api"),
         (in_process, "in-process work of tests"),

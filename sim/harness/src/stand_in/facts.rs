@@ -122,6 +122,10 @@ pub(crate) enum Fact {
     UnreadStore,
     /// A copy of this request to a server changed rows again, and counted as a request of its own.
     SecondRequest,
+    /// The values of this column or JSON leaf vary among fault-free runs.
+    VaryingColumn,
+    /// This server has handled the two requests of a race in sequence.
+    SerialServer,
     /// A race could not be arranged, or compared with its serial orders.
     UnjudgedRace {
         reason: String,

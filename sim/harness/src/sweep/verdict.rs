@@ -336,6 +336,8 @@ impl Results {
         for (host, _, fact) in self.stand_in_facts() {
             if *fact == Fact::NoHandledWebhook {
                 names.push(format!("no accepted webhook of {host}"));
+            } else if *fact == Fact::SerialServer {
+                names.push(format!("a race without overlap on {host}"));
             } else if *fact == Fact::WaitingBuyer {
                 names.push(format!("an unpaid Checkout Session of {host}"));
             }

@@ -267,9 +267,8 @@ impl Ledger {
                 if look.run.is_known(&anomaly) {
                     continue;
                 }
-                excuse = self.check.excuse(&anomaly, &look, look.run).or(excuse);
+                excuse = self.check.excuse(&anomaly, look.run).or(excuse);
             }
-            self.lacks_write &= excuse != Some(Excuse::Declared);
             let Some(excuse) = excuse else {
                 if let RuleId::Default(_) = anomaly.rule {
                     self.checked_rules.insert(anomaly.rule.clone());

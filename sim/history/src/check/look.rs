@@ -16,8 +16,8 @@ pub trait Check {
     /// Returns every difference, with its excuse if that is evident.
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt>;
 
-    /// Returns an excuse that costs a run or a read. The driver asks only before it would fail or ask a question.
-    fn excuse(&self, _: &Anomaly, _: &Look<'_>, _: &dyn References) -> Option<Excuse> {
+    /// Returns an excuse that costs a run. The driver asks only before it would fail or ask a question.
+    fn excuse(&self, _: &Anomaly, _: &dyn References) -> Option<Excuse> {
         None
     }
 }

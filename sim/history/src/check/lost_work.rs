@@ -11,8 +11,9 @@ use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
+use crate::rules::Doubt;
 use crate::rules::finishes::{self, Ending};
-use crate::rules::{Doubt, rows};
+use crate::rules::rows::waiting;
 
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
 
@@ -42,29 +43,26 @@ impl Check for LostWork {
         Ok(Outcome { confirmation, ..Outcome::of([RULE], anomalies) })
     }
 
-    fn excuse(
-        &self,
-        anomaly: &Anomaly,
-        look: &Look<'_>,
-        references: &dyn References,
-    ) -> Option<Excuse> {
+    fn excuse(&self, anomaly: &Anomaly, references: &dyn References) -> Option<Excuse> {
         let Evidence::Missing { stopped, .. } = &anomaly.evidence else { return None };
-        cancellation(stopped, references).or_else(|| {
-            let is_declared = anomaly.excuse.is_none() && awaits_operator(look, references);
-            is_declared.then_some(Excuse::Declared)
-        })
+        cancellation(stopped, references)
     }
 }
 
-/// Whether a row says that its work waits for a person, who then decides about its effects.
-fn awaits_operator(look: &Look<'_>, references: &dyn References) -> bool {
-    if !look.status.has_rows || !look.settings.has_waiting_states() {
-        return false;
-    }
-    let both = look.rows().ok().zip(references.get(Reference::Whole(Seed::Shared)));
-    both.is_some_and(|(run, usual)| {
-        rows::has_waiting_row(&run.history, &usual, &references.baseline())
-    })
+/// The missing writes of other jobs than those that wait for a person. `None` if no job does.
+fn beside_waiting_jobs<'a>(
+    look: &Look<'_>,
+    reference: &'a History,
+    missing: &[&OutsideWrite],
+    baseline: &Baseline,
+) -> Option<Vec<&'a OutsideWrite>> {
+    let run = &look.rows().ok()?.history;
+    waiting::unexcused(
+        run,
+        reference,
+        baseline,
+        finishes::all_missing(run, reference, missing, baseline),
+    )
 }
 
 fn compare(
@@ -93,10 +91,25 @@ fn compare(
         let excuse = request.map(|request| Excuse::OtherResponse(request.into()));
         return Ok(Vec::from_iter(excuse.map(|excuse| excused(lacking, excuse))));
     }
-    let stoppage = stoppage(references, |usual| {
+    let mut stoppage = stoppage(references, |usual| {
         finishes::stoppage_of_effects(run, &least, &missing, baseline, usual)
     });
-    let excuse = excuse_of(stoppage.ending, run);
+    let mut excuse = excuse_of(stoppage.ending.clone(), run);
+    // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
+    let is_recorded = matches!(excuse, Some(Excuse::RecordedFailure { .. }));
+    if (is_recorded || look.moment != Moment::Early)
+        && look.status.has_rows
+        && look.settings.has_waiting_states()
+        && let Some(others) = beside_waiting_jobs(look, &least, &missing, baseline)
+    {
+        if others.is_empty() {
+            return Ok(vec![excused(missing[0], Excuse::Declared)]);
+        }
+        // The write that has recorded a failure is the one that makes another job wait.
+        excuse = None;
+        missing = others;
+        stoppage = finishes::stoppage_of_effects(run, &least, &missing, baseline, &[]);
+    }
     if let Some(record @ Excuse::RecordedFailure { .. }) = excuse {
         return Ok(vec![excused(missing[0], record)]);
     }

@@ -10,6 +10,7 @@
 //! Nothing here performs I/O. The harness implements [`Run`], [`References`] and [`Settings`].
 
 mod anomaly;
+mod drawn_amounts;
 mod driver;
 mod effects;
 mod inspection;

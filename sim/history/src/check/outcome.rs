@@ -92,6 +92,8 @@ pub enum Remark {
         server: Arc<str>,
         request: String,
     },
+    /// The server with this role has handled the two requests of a race in sequence.
+    SerialServer(Arc<str>),
     UnjudgedRace {
         store: Arc<str>,
         reason: NotJudged,

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use holdover_engine::fault::RACE_HOLD_US;
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Look, Place};
@@ -55,6 +56,13 @@ impl JobOrder {
 impl Check for Race {
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
         let anomalies = self.compare(look, references).map(Vec::from_iter);
+        if anomalies.as_ref().is_ok_and(Vec::is_empty)
+            && let Some(server) =
+                look.rows().ok().and_then(|rows| self.serial_server(&rows.history))
+        {
+            let remarks = vec![Remark::SerialServer(server)];
+            return Ok(Outcome { remarks, ..Outcome::of([RULE], Err(NotJudged::NotConcurrent)) });
+        }
         let remark = anomalies.as_ref().err().map(|reason| self.unjudged(*reason));
         Ok(Outcome { remarks: Vec::from_iter(remark), ..Outcome::of([RULE], anomalies) })
     }
@@ -66,6 +74,29 @@ impl Race {
     pub fn excuse_own_rule(&self, passes: impl Fn(usize) -> bool) -> Option<Remark> {
         let is_cause = passes(0) && (self.disorder.is_some() || passes(1));
         (!is_cause).then(|| self.unjudged(NotJudged::BrokenOrder))
+    }
+
+    /// The role of the server that has left the rival waiting while its own write was held, as one with a single thread
+    /// does. A wait for a file's lock shows no traffic either, so only a write to another host counts.
+    fn serial_server(&self, run: &History) -> Option<Arc<str>> {
+        let [Some(_), Some(bytes)] = &self.requests else { return None };
+        let calls = || run.operations.iter().filter(|call| call.at_ns >= self.span_ns[0]);
+        let rival = calls()
+            .rfind(|call| call.delivery.packet.is_none() && call.sent.first() == Some(bytes))?;
+        let write = calls().find(|call| {
+            let is_held = |arrived_ns| arrived_ns >= call.at_ns + RACE_HOLD_US * 1_000;
+            call.access.is_some() && call.delivery.arrived_ns.is_some_and(is_held)
+        })?;
+        let landed_ns = write.delivery.arrived_ns?;
+        let has_acted = calls().any(|call| {
+            let may_be_rival = call.host.role == write.host.role
+                || call.delivery.store.is_some() && rival.peer_name() == Some(&call.host.name);
+            may_be_rival
+                && (rival.at_ns..landed_ns).contains(&call.at_ns)
+                && !std::ptr::eq(call, write)
+        });
+        let has_waited = (rival.at_ns..rival.end_ns()).contains(&landed_ns) && !has_acted;
+        (has_waited && self.disorder.is_none()).then(|| Arc::clone(&write.host.role))
     }
 
     fn unjudged(&self, reason: NotJudged) -> Remark {

@@ -47,12 +47,7 @@ impl Check for Rows {
         Ok(Outcome { remarks, confirmation, ..Outcome::of(rules, anomalies) })
     }
 
-    fn excuse(
-        &self,
-        anomaly: &Anomaly,
-        _: &Look<'_>,
-        references: &dyn References,
-    ) -> Option<Excuse> {
+    fn excuse(&self, anomaly: &Anomaly, references: &dyn References) -> Option<Excuse> {
         let Evidence::Rows { stopped, .. } = &anomaly.evidence else { return None };
         cancellation(stopped.as_ref()?, references)
     }

@@ -2,6 +2,7 @@
 //!
 //! The order of checks and their waits enter the digests of runs.
 
+use super::drawn_amounts::DrawnAmounts;
 use super::effects::Effects;
 use super::inspection::Inspection;
 use super::look::Check;
@@ -41,6 +42,7 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
     }
     if setup.has_stores {
         checks.push((Stage::Work, Box::<Rows>::default()));
+        checks.push((Stage::Work, Box::new(DrawnAmounts)));
     }
     if let Some(race) = setup.race {
         checks.push((Stage::Race, Box::new(race)));

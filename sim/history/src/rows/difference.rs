@@ -8,13 +8,11 @@ use std::sync::Arc;
 
 use super::mask::{MASK, Masked, TableId, TableLayout, id_of};
 use super::table::{Column, Row, Table, date_of};
+use super::varying::are_near;
 use crate::text::surplus;
 
 /// Pairing is quadratic, so further rows stay extra or missing.
 const PAIRED_ROWS_MAX: usize = 200;
-
-/// A fault, a clock step or looking ahead moves a date that follows from the present by at most this.
-const DRIFT_HOURS_MAX: i64 = 48;
 
 /// The columns of a row, each with its value as it was read.
 pub type Fields = Vec<(Column, Option<String>)>;
@@ -108,8 +106,8 @@ pub(super) fn differing_rows(
                 .map(|(name, _)| name.clone())
         });
         rows.push(RowDifference {
-            own: Some(fields(row)),
-            usual: partner.map(fields),
+            own: Some(fields(row, layout)),
+            usual: partner.map(|partner| fields(partner, layout)),
             columns: columns.collect(),
             is_copy: partner.is_none() && known.contains(&row.values),
             has_twin: is_twin(row),
@@ -119,7 +117,7 @@ pub(super) fn differing_rows(
     rows.retain(|row| row.usual.is_none() || !row.columns.is_empty());
     rows.extend(missing.into_iter().map(|row| RowDifference {
         own: None,
-        usual: Some(fields(row)),
+        usual: Some(fields(row, layout)),
         columns: Vec::new(),
         is_copy: false,
         has_twin: false,
@@ -130,7 +128,7 @@ pub(super) fn differing_rows(
 
 fn differ(own: Option<&str>, usual: Option<&str>) -> bool {
     match own.and_then(date_of).zip(usual.and_then(date_of)) {
-        Some((own, usual)) => own.duration_since(usual).as_hours().abs() > DRIFT_HOURS_MAX,
+        Some((own, usual)) => !are_near(own, usual),
         None => own != usual,
     }
 }
@@ -187,6 +185,9 @@ fn take_version<'a, 'b>(
     Some(candidates.remove(place))
 }
 
-fn fields(row: &Masked<'_>) -> Fields {
-    row.table.columns.iter().cloned().zip(row.row.iter().cloned()).collect()
+fn fields(row: &Masked<'_>, layout: &TableLayout) -> Fields {
+    let fields = row.table.columns.iter().zip(row.row).map(|(column, value)| {
+        (column.clone(), value.as_ref().map(|value| layout.shown(&column.name, value)))
+    });
+    fields.collect()
 }

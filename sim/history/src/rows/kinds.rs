@@ -49,6 +49,10 @@ impl WriteKinds {
         (role, write.label.clone(), write.shape.clone(), &write.names & &self.constants)
     }
 
+    pub(crate) fn are_alike(&self, write: &RowWrite, other: &RowWrite) -> bool {
+        self.kind(write) == self.kind(other)
+    }
+
     pub(crate) fn is_steady(&self, write: &RowWrite) -> bool {
         !self.erratic.contains(&self.kind(write))
     }
@@ -80,7 +84,10 @@ pub(crate) fn statement_count(run: &History, model: &RowWrite) -> usize {
     with_statement(run, model).count()
 }
 
-fn with_statement<'a>(run: &'a History, model: &'a RowWrite) -> impl Iterator<Item = &'a RowWrite> {
+pub(crate) fn with_statement<'a>(
+    run: &'a History,
+    model: &'a RowWrite,
+) -> impl Iterator<Item = &'a RowWrite> {
     run.row_writes.iter().filter(|write| write.shape == model.shape && write.label == model.label)
 }
 

@@ -1,15 +1,17 @@
 //! The parts of each table on which a workload's fault-free runs agree.
 //!
-//! A column is compared by its values if all runs end with the same ones. Otherwise it is compared only by whether
-//! it is `NULL`, or not at all. Numeric ids never have their values compared, because a rollback changes them in a
-//! correct system too. A table whose number of rows varies is left out.
+//! A column is compared by its values if all runs end with the same ones. Otherwise it is compared by the parts
+//! that [do not vary](super::varying), by whether it is `NULL`, or not at all. Numeric ids never have their values compared,
+//! because a rollback changes them in a correct system too. A table whose number of rows varies is left out.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover_standin::words;
+use jiff::civil::Date;
 
 use super::table::{Column, Extent, Row, Table, date_of};
+use super::varying::{Path, are_near, day_of, varying_leaves, without_leaves};
 use crate::comparison::{hide_replicas, is_generated, replace_words};
 
 /// Stands for a value that is not compared.
@@ -26,9 +28,15 @@ pub(crate) fn id_of(table: &Table) -> TableId {
 }
 
 /// How much of a column is compared. A later one compares less.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Precision {
     Value,
+    /// A JSON document, apart from these leaves.
+    OtherLeaves(BTreeSet<Path>),
+    /// A time, unless it is near one of these days.
+    OtherDays(BTreeSet<Date>),
+    /// Only whether it is `NULL`: for a number that names a row, and for any other value that varies.
+    Id,
     Presence,
     Nothing,
 }
@@ -74,11 +82,11 @@ impl TableLayout {
         }
         let mut columns = Vec::new();
         for column in &model.columns {
-            let precisions = [Precision::Value, Precision::Presence, Precision::Nothing];
-            let precision = precisions
-                .into_iter()
-                .skip(usize::from(is_id(column, &runs[0])))
-                .find(|precision| agrees(&Self(vec![(column.name.clone(), *precision)])))?;
+            let fits = |precision: &Precision| {
+                agrees(&Self(vec![(column.name.clone(), precision.clone())]))
+            };
+            let exact = if is_id(column, &runs[0]) { Precision::Id } else { Precision::Value };
+            let precision = if fits(&exact) { exact } else { coarser(column, runs).find(fits)? };
             columns.push((column.name.clone(), precision));
         }
         Some(Self(columns)).filter(agrees)
@@ -88,7 +96,42 @@ impl TableLayout {
     pub(super) fn narrow(&mut self, other: &Self) {
         for (name, precision) in &mut self.0 {
             let same = other.0.iter().find(|(own, _)| own == name);
-            *precision = same.map_or(Precision::Nothing, |(_, own)| *own).max(*precision);
+            match (precision, same.map_or(Precision::Nothing, |(_, own)| own.clone())) {
+                (Precision::OtherLeaves(own), Precision::OtherLeaves(more)) => own.extend(more),
+                (Precision::OtherDays(own), Precision::OtherDays(more)) => own.extend(more),
+                (own, other) => *own = other.max(own.clone()),
+            }
+        }
+    }
+
+    /// The columns of which no value is compared, apart from ids.
+    pub(crate) fn varying_columns(&self) -> impl Iterator<Item = &str> {
+        let varying = self.0.iter().filter(|(_, precision)| *precision >= Precision::Presence);
+        varying.map(|(name, _)| name.as_str())
+    }
+
+    /// Those columns, and the leaves that are left out, such as `wallet.receipt`.
+    pub(crate) fn left_out(&self) -> Vec<String> {
+        let mut names: Vec<_> = self.varying_columns().map(String::from).collect();
+        for (name, precision) in &self.0 {
+            if let Precision::OtherLeaves(paths) = precision {
+                names.extend(paths.iter().map(|path| format!("{name}.{}", path.join("."))));
+            }
+        }
+        names
+    }
+
+    pub(crate) fn compare_values_of(&mut self, column: &str) {
+        for (_, precision) in self.0.iter_mut().filter(|(name, _)| name == column) {
+            *precision = Precision::Value;
+        }
+    }
+
+    /// A value as rules and reports see it. A leaf that varies would look like a difference.
+    pub(super) fn shown(&self, column: &str, value: &str) -> String {
+        match self.0.iter().find(|(name, _)| name == column) {
+            Some((_, Precision::OtherLeaves(paths))) => without_leaves(value, paths, MASK),
+            _ => value.into(),
         }
     }
 
@@ -106,7 +149,11 @@ impl TableLayout {
                     let value = row.get((*place)?)?.as_deref()?;
                     match precision {
                         Precision::Value => Some(mask_value(value, noise)),
-                        Precision::Presence => Some(MASK.into()),
+                        Precision::OtherLeaves(paths) => {
+                            Some(mask_value(&without_leaves(value, paths, MASK), noise))
+                        }
+                        Precision::OtherDays(days) => Some(mask_time(value, days)),
+                        Precision::Id | Precision::Presence => Some(MASK.into()),
                         Precision::Nothing => None,
                     }
                 });
@@ -117,14 +164,37 @@ impl TableLayout {
     }
 }
 
+/// The ways to compare a column whose values vary, from the most exact.
+fn coarser(column: &Column, runs: &[Vec<&Table>]) -> impl Iterator<Item = Precision> {
+    let values: Vec<_> = runs.iter().map(|replicas| values_of(column, replicas)).collect();
+    let leaves = varying_leaves(&values).map(Precision::OtherLeaves);
+    let days: Option<_> = values[0].iter().map(|value| day_of(value)).collect();
+    leaves
+        .into_iter()
+        .chain(days.map(Precision::OtherDays))
+        .chain([Precision::Presence, Precision::Nothing])
+}
+
+/// The values of a column that are not `NULL`.
+fn values_of<'a>(column: &Column, replicas: &[&'a Table]) -> Vec<&'a str> {
+    let mut values = Vec::new();
+    for table in replicas {
+        let place = table.columns.iter().position(|own| own.name == column.name);
+        values.extend(table.rows.iter().filter_map(|row| row.get(place?)?.as_deref()));
+    }
+    values
+}
+
 /// Whether a column has numbers that name a row, whether or not its schema says so.
 fn is_id(column: &Column, replicas: &[&Table]) -> bool {
-    let has_only_numbers = replicas.iter().all(|table| {
-        let place = table.columns.iter().position(|own| own.name == column.name);
-        let mut values = table.rows.iter().filter_map(|row| row.get(place?)?.as_ref());
-        values.all(|value| value.parse::<i64>().is_ok())
-    });
-    column.is_serial || column.may_refer() && has_only_numbers
+    let is_number = |value: &&str| value.parse::<i64>().is_ok();
+    column.is_serial || column.may_refer() && values_of(column, replicas).iter().all(is_number)
+}
+
+fn mask_time(value: &str, usual_days: &BTreeSet<Date>) -> String {
+    let unusual =
+        day_of(value).filter(|day| !usual_days.iter().any(|usual| are_near(*day, *usual)));
+    unusual.map_or(MASK.into(), |day| day.to_string())
 }
 
 fn mask_value(value: &str, noise: Noise<'_>) -> String {

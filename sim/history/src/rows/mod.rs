@@ -9,6 +9,7 @@ pub(crate) mod mask;
 pub mod sqlite;
 pub(crate) mod table;
 mod teardown;
+mod varying;
 pub(crate) mod write;
 
 pub use difference::{Fields, RowDifference, TableDifference};

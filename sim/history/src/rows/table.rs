@@ -40,6 +40,10 @@ pub struct Column {
 }
 
 impl Column {
+    pub(crate) fn waits_with(&self, value: Option<&String>) -> bool {
+        value.is_some_and(|value| self.waiting_values.contains(value))
+    }
+
     /// Whether its foreign key or its name says that it has the id of something.
     pub fn may_refer(&self) -> bool {
         let is_named = |word: &String| {

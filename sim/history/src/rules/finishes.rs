@@ -95,6 +95,25 @@ pub fn missing<'a>(
     missing
 }
 
+/// All the writes of `reference` that a run lacks on the routes of its [`missing`] ones.
+pub fn all_missing<'a>(
+    history: &History,
+    reference: &'a History,
+    missing: &[&OutsideWrite],
+    baseline: &Baseline,
+) -> Vec<&'a OutsideWrite> {
+    let own = landed(history);
+    let mut all = Vec::new();
+    for (route, usual) in landed(reference) {
+        if missing.iter().any(|write| write.route() == route) {
+            all.extend(unpaired(own.get(route).map_or(&[], Vec::as_slice), &usual, baseline));
+        }
+    }
+    all.retain(|write| !is_superseded(write, reference));
+    all.sort_by_key(|write| write.at_ns);
+    all
+}
+
 /// The number of items in each list of some effects.
 fn list_sizes<'a>(writes: &[&'a OutsideWrite]) -> BTreeMap<&'a str, usize> {
     let mut sizes = BTreeMap::new();

@@ -178,7 +178,12 @@ impl Overwrite<'_> {
         // A request that was retried counts from its first attempt, and until its last.
         let older = history.requests.iter().rfind(|one| one.repeats(older))?;
         let newer = history.requests.iter().find(|one| one.repeats(newer))?;
-        Some(older.sending.was_accepted_before(&newer.sending))
+        // A server that reports a failure may have abandoned its write, which must not land after the next request's.
+        let call = &history.operations[older.call];
+        let is_abandoned = call.answered_ns.is_some_and(|answered_ns| {
+            (self.last.entry.sending.sent_ns..=newer.sending.sent_ns).contains(&answered_ns)
+        });
+        Some(is_abandoned || older.sending.was_accepted_before(&newer.sending))
     }
 
     /// Whether the stand-in had confirmed another copy of the last write before the replaced one was sent.

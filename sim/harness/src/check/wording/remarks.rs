@@ -17,6 +17,7 @@ pub(crate) fn facts(remark: Remark, tables: impl FnOnce() -> Facts) -> Facts {
         Remark::NoReference { host } => (host, String::new(), Fact::NoReference),
         Remark::DriftingTable((role, path)) => (role, path, Fact::DriftingTable),
         Remark::SecondRequest { server, request } => (server, request, Fact::SecondRequest),
+        Remark::SerialServer(role) => (role, String::new(), Fact::SerialServer),
         Remark::UnjudgedRace { store, reason } => {
             (store, String::new(), Fact::UnjudgedRace { reason: clause(reason).into() })
         }
@@ -53,6 +54,13 @@ pub(crate) fn of_tables(databases: &Databases, baseline: &Baseline) -> Facts {
         } else if !is_compared {
             Fact::VaryingTable
         } else if written.iter().any(|write| write.goes_to(&table.role, &table.path)) {
+            for column in rows::left_out(table, baseline) {
+                facts.insert((
+                    table.role.to_string(),
+                    format!("{}.{column}", table.name),
+                    Fact::VaryingColumn,
+                ));
+            }
             Fact::ComparedTable
         } else {
             continue;

@@ -23,7 +23,7 @@ impl Check for Given {
         Ok(Outcome { confirmation: Some(Seed::Own { until: None }), ..outcome })
     }
 
-    fn excuse(&self, _: &Anomaly, _: &Look<'_>, _: &dyn References) -> Option<Excuse> {
+    fn excuse(&self, _: &Anomaly, _: &dyn References) -> Option<Excuse> {
         self.costly_excuse.clone()
     }
 }

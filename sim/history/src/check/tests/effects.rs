@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use holdover_standin::Fate;
 
-use super::{Literal, stand_in_driver, verdict, with_row};
+use super::{Literal, has_own_seed, stand_in_driver, verdict, with_row};
 use crate::History;
-use crate::check::{DefaultRule, Reference, Seed, Stage};
+use crate::check::{DefaultRule, Stage};
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
-use crate::testing::history;
+use crate::testing::{history, run};
 
 /// An order whose handler makes these attempts at its charge, and may then store a state.
 fn order(attempts: &[Link], state: Option<&str>) -> Arc<History> {
@@ -31,10 +31,6 @@ fn paid() -> Arc<History> {
 
 fn judge(stage: Stage, run: &Literal) -> String {
     verdict(&mut stand_in_driver(), stage, run)
-}
-
-fn has_own_seed(reference: Reference<'_>) -> bool {
-    matches!(reference, Reference::Whole(seed) | Reference::SameRequests { seed, .. } if seed != Seed::Shared)
 }
 
 #[test]
@@ -99,4 +95,61 @@ fn a_row_that_waits_for_a_person_excuses_its_effect() {
     assert_eq!(verdict(&mut driver, Stage::Work, &run), "notes: work-finishes");
     assert!(driver.postponed_failure(&run).is_none());
     assert_eq!(run.reads.get(), 1);
+}
+
+#[test]
+fn a_row_that_waits_for_a_person_excuses_no_other_job() {
+    let ships = |states: [&str; 2], sent: &[u32]| {
+        let table = format!("orders: number state, 701 {}, 702 {}", states[0], states[1]);
+        Arc::new(run(&[&table], |script| {
+            script.request("POST /batches", Works, |script| {
+                for order in sent {
+                    script.call(
+                        "web",
+                        &format!(r#"POST /shipments {{"order":{order},"as":"shipped"}}"#),
+                        Works,
+                    );
+                }
+                ""
+            });
+        }))
+    };
+    let after = |states, sent| {
+        judge(
+            Stage::Work,
+            &Literal::new(&ships(["shipped"; 2], &[701, 702]), &[&ships(states, sent)]),
+        )
+    };
+    assert_eq!(after(["review", "shipped"], &[702]), "notes: work-finishes");
+    assert_eq!(after(["review", "review"], &[]), "notes: work-finishes");
+    assert_eq!(after(["review", "shipped"], &[]), "fails: work-finishes");
+}
+
+#[test]
+fn an_abandoned_write_must_not_land_after_the_next_request() {
+    let prices = |first_link| {
+        history(&[], |script| {
+            for (cents, link) in [(1100, first_link), (1400, Works)] {
+                let request = format!(r#"PUT /prices/mug {{"cents":{cents}}}"#);
+                script.request(&request, link, |script| {
+                    script.call("web", &request, link);
+                    ""
+                });
+            }
+        })
+    };
+    let is_stale = |lands_last: bool, has_ended: bool| {
+        let mut run = prices(LosesResponse);
+        if lands_last {
+            run.writes.reverse();
+        }
+        if !has_ended {
+            run.operations[0].answered_ns = Some(run.end_ns);
+        }
+        judge(Stage::Effects, &Literal::new(&prices(Works).into(), &[&run.into()]))
+            == "fails: no-stale-overwrite"
+    };
+    assert!(is_stale(true, true));
+    assert!(!is_stale(false, true));
+    assert!(!is_stale(true, false), "requests that overlap may come in either order");
 }

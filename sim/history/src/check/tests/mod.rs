@@ -14,10 +14,9 @@ use holdover_engine::fault::ClockRange;
 
 use super::{
     Anomaly, Complaint, DefaultRule, Driver, Excuse, Halt, Output, PartialOutput, Place, ReadRows,
-    Reference, References, Run, Settings, Setup, Stage, Status,
+    Reference, References, Run, Seed, Settings, Setup, Stage, Status,
 };
-use crate::rows::{Column, Extent, Table};
-use crate::testing::{Script, history};
+use crate::testing::{Script, run};
 use crate::{Baseline, Bound, History, comparison};
 
 type Override = Box<dyn Fn(Reference<'_>) -> Option<Option<Arc<History>>>>;
@@ -170,22 +169,9 @@ impl References for Literal {
     }
 }
 
-/// A history whose table `users` ends with one row. The value `review` waits for a person.
+/// A history whose table `users` ends with one row.
 fn with_row(column: &str, value: &str, write: impl FnOnce(&mut Script)) -> Arc<History> {
-    let key = Column { name: "id".into(), is_key: true, ..Column::default() };
-    let other =
-        Column { name: column.into(), waiting_values: vec!["review".into()], ..Column::default() };
-    let mut run = history(&[], write);
-    run.set_tables(vec![Table {
-        role: "db".into(),
-        path: "app.public.users".into(),
-        name: "users".into(),
-        partitions: Vec::new(),
-        columns: vec![key, other],
-        rows: vec![vec![Some("1".into()), Some(value.into())]],
-        extent: Extent::Whole,
-    }]);
-    run.into()
+    run(&[&format!("users: id {column}, 1 {value}")], write).into()
 }
 
 fn stand_in_driver() -> Driver {
@@ -206,4 +192,8 @@ fn verdict(driver: &mut Driver, stage: Stage, run: &Literal) -> String {
     let unjudged = driver.judged_rules().into_iter().filter(|(_, is_judged)| !is_judged);
     let unjudged = unjudged.map(|(rule, _)| format!("unjudged: {}", rule.name()));
     excused.chain(unjudged).collect::<Vec<_>>().join(", ")
+}
+
+fn has_own_seed(reference: Reference<'_>) -> bool {
+    matches!(reference, Reference::Whole(seed) | Reference::SameRequests { seed, .. } if seed != Seed::Shared)
 }

@@ -142,3 +142,19 @@ fn a_systems_own_rule_counts_only_if_both_orders_keep_it() {
         assert!(race().excuse_own_rule(|first| first != broken).is_some());
     }
 }
+
+#[test]
+fn a_race_counts_only_if_the_rival_runs_while_the_write_is_held() {
+    const LANDED_NS: u64 = 950_000_000;
+    for (statement_ns, expected) in [(LANDED_NS - 1, ""), (LANDED_NS + 1, "unjudged: same-data")] {
+        let mut run = stock("80");
+        let [_, write, rival, statement, ..] = &mut Arc::get_mut(&mut run).unwrap().operations[..]
+        else {
+            panic!("too few operations")
+        };
+        write.delivery.arrived_ns = Some(LANDED_NS);
+        statement.at_ns = statement_ns;
+        rival.answered_ns = Some(LANDED_NS + 2);
+        assert_eq!(judge(race(), &Literal::new(&stock("80"), &[&run])).unwrap(), expected);
+    }
+}

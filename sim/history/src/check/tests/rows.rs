@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::{Literal, verdict, with_row};
-use crate::History;
+use super::{Literal, has_own_seed, verdict, with_row};
 use crate::check::{DefaultRule, Driver, Moment, Reference, Remark, Setup, Stage};
 use crate::testing::Link::Works;
+use crate::{Baseline, History};
 
 /// One request, whose handler adds 100 this many times.
 fn grants(column: &str, count: usize) -> Arc<History> {
@@ -71,4 +71,28 @@ fn after_skipped_time_only_a_late_repetition_counts() {
     assert_eq!((late(&run, u64::MAX), run.reads.get()), (0, 0));
     assert_eq!(late(&run, 0), 1);
     assert_eq!(late(&Literal::new(&grants("credits", 1), &[&grants("credits", 0)]), 0), 0);
+}
+
+#[test]
+fn a_random_amount_is_compared_with_the_runs_own_seed() {
+    let buys = |amount: u32, count, total: u32| {
+        with_row("credits", &total.to_string(), |script| {
+            script.request(&format!("POST /grants {amount}"), Works, |script| {
+                for _ in 0..count {
+                    script.sql("web", &format!("UPDATE users SET credits | {amount}"), 1);
+                }
+                ""
+            });
+        })
+    };
+    let after = |count, total| {
+        let baseline = Baseline::learn(vec![buys(510, 1, 510), buys(620, 1, 620)]).into();
+        let own = buys(730, count, total);
+        let run = Literal { baseline, ..Literal::new(&own, &[&own]) };
+        judge(&run.with_reference(has_own_seed, Some(&buys(730, 1, 730))))
+    };
+    assert_eq!(after(2, 1460), "fails: same-data");
+    assert_eq!(after(3, 2190), "fails: same-data");
+    assert_eq!(after(2, 730), "");
+    assert_eq!(after(2, 915), "", "the server may draw a number of its own");
 }

@@ -9,10 +9,12 @@
 //! A difference without such evidence may be another right order of the work, so it only raises a question. A
 //! request that its client saw fail may be half done. In the tables that it writes, only what it doubles counts.
 
+pub mod amounts;
 pub(super) mod claims;
 mod comparison;
 mod unrecorded;
 pub(super) mod values;
+pub mod waiting;
 
 use std::collections::BTreeSet;
 
@@ -20,7 +22,7 @@ use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
-use crate::rows::mask::{TableId, id_of};
+use crate::rows::mask::{TableId, TableLayout, id_of};
 use crate::rows::{RowWrite, Table, TableDifference, is_bookkeeping_table, layout};
 use claims::Claims;
 use comparison::Comparison;
@@ -121,10 +123,9 @@ pub fn differing_tables(
     Some(differences.iter().map(TableDifference::id).collect())
 }
 
-/// Whether a row that differs from the reference waits for a person.
-pub fn has_waiting_row(run: &History, reference: &History, baseline: &Baseline) -> bool {
-    layout::differences(run, reference, &baseline.layout)
-        .is_some_and(|tables| tables.iter().any(values::waits))
+/// The columns and JSON leaves of a compared table whose values vary among fault-free runs.
+pub fn left_out(table: &Table, baseline: &Baseline) -> Vec<String> {
+    baseline.layout.compared.get(&id_of(table)).map(TableLayout::left_out).unwrap_or_default()
 }
 
 /// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the

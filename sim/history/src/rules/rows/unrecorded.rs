@@ -17,6 +17,7 @@ use crate::cause::{self, Job};
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
+use crate::rows::kinds::with_statement;
 use crate::rows::{RowWrite, TableDifference, is_bookkeeping_table, layout};
 use crate::rules::violation::Doubt;
 
@@ -77,8 +78,9 @@ pub(super) fn violations(
     records(bounds.most, baseline).into_iter().find_map(|(effect, record)| {
         // An effect that is missing is not a recorded one, so both counts are compared as shortfalls.
         let missing_effects = landed(bounds.most, effect).checked_sub(landed(run, effect))?;
-        let missing_records =
-            kinds.count(bounds.most, record).saturating_sub(kinds.count(run, record));
+        let missing_records = kinds
+            .count(bounds.most, record)
+            .saturating_sub(kinds.count(run, record) + other_records(comparison, effect, record));
         let is_of_record = |table: &&TableDifference| record.goes_to(&table.role, &table.path);
         let table = against_most.iter().find(is_of_record);
         let violation = |breach, table: &TableDifference, is_against_least, doubt| RowViolation {
@@ -121,6 +123,35 @@ pub(super) fn violations(
         let table = against_least.iter().find(is_of_record)?;
         Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, None))
     })
+}
+
+/// The number of the run's records that have other words than usual, as `paid` by `reconciler` instead of `checkout`. Such
+/// a write has the record's statement and one of the words that only the record has. It follows a confirmed attempt.
+fn other_records(
+    comparison: &Comparison<'_, '_>,
+    effect: &OutsideWrite,
+    record: &RowWrite,
+) -> usize {
+    let Comparison { run, bounds, baseline, .. } = *comparison;
+    let kinds = &baseline.write_kinds;
+    let mut own_words = &record.names - &bounds.most.sent_words();
+    for other in bounds.most.row_writes.iter().filter(|other| !kinds.are_alike(other, record)) {
+        own_words = &own_words - &other.names;
+    }
+    let follows_success = |write: &RowWrite| {
+        let attempt = run.writes.iter().rfind(|attempt| {
+            attempt.route() == effect.route()
+                && attempt.sending.client == write.writer.name
+                && attempt.at_ns <= write.at_ns
+        });
+        attempt.is_some_and(|attempt| attempt.sending.was_accepted())
+    };
+    let others = with_statement(run, record).filter(|write| {
+        !kinds.are_alike(write, record)
+            && !write.names.is_disjoint(&own_words)
+            && follows_success(write)
+    });
+    others.count()
 }
 
 /// Whether the rows only lack some values, and a handler of the provider's webhook has written to their table.

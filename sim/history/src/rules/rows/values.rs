@@ -3,6 +3,7 @@
 use holdover_standin::words;
 use holdover_wire::field_name;
 
+use super::amounts::is_off_by_amount;
 use crate::comparison::replace_words;
 use crate::rows::table::is_side_table;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, is_bookkeeping_table};
@@ -33,6 +34,8 @@ pub(super) struct Evidence<'a> {
     pub(super) is_queue: bool,
     /// The names that only this run has written.
     pub(super) new_names: &'a Words,
+    /// The words that the run's clients have sent.
+    pub(super) sent: &'a Words,
 }
 
 /// The meaning of a difference. A later one outweighs an earlier one.
@@ -86,8 +89,7 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
         // A job that is queued twice may still run once.
         _ if row.is_copy && row.has_content() && !evidence.is_queue => Reading::Repeated,
         _ if row.is_copy => Reading::MayBeRepeated,
-        // The other values of a row that says `failed` follow from that.
-        _ if has_word(row, evidence.new_names) => Reading::Recorded,
+        _ if has_word(row, evidence.new_names) => read_failed_row(row, evidence),
         (Some(_), Some(_)) => {
             let readings = row
                 .columns
@@ -106,6 +108,26 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
         }
         _ => Reading::Unexplained,
     }
+}
+
+/// A row that says `failed` may lack values because of that, but that is no excuse for a doubled number.
+fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
+    let readings = row.columns.iter().map(|column| {
+        let values = row.values_of(column);
+        let is_number =
+            |value: &Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
+        if !values.iter().all(is_number)
+            || read_value(column, values, evidence) != Reading::Repeated
+        {
+            Reading::Recorded
+        } else if is_off_by_amount(values, evidence.sent, evidence.further_writes) {
+            Reading::Repeated
+        } else {
+            // The number may describe the failure, as a status or a delay does.
+            Reading::MayBeRepeated
+        }
+    });
+    readings.max().unwrap_or(Reading::Recorded)
 }
 
 /// Whether a column is named like a version or a count of attempts, as `retry_count` is and `token_balance` is not.
@@ -186,9 +208,7 @@ pub(super) fn exceeds_both(row: &RowDifference, against_least: &TableDifference)
 pub(super) fn waits(table: &TableDifference) -> bool {
     let row_waits = |row: &RowDifference| {
         let mut fields = row.own.iter().flatten();
-        fields.any(|(column, value)| {
-            value.as_ref().is_some_and(|value| column.waiting_values.contains(value))
-        })
+        fields.any(|(column, value)| column.waits_with(value.as_ref()))
     };
     table.rows.iter().any(row_waits)
         && table.rows.iter().all(|row| row.columns.is_empty() || row_waits(row))

@@ -276,3 +276,83 @@ fn a_skipped_state_is_a_question_if_the_last_one_is_reached() {
         ["unfinished"]
     );
 }
+
+/// Fault-free runs end with two values of `until`, and a run that repeats its write with a third.
+fn twice_beside(usual: [&str; 2], own: &str) -> Vec<String> {
+    let side = |value, steps| acknowledged((&[&format!("users: id until, 1 {value}")], steps));
+    judge_with(&side(own, &[GRANT, GRANT]), usual.map(|value| side(value, &[GRANT])), None, false)
+}
+
+#[test]
+fn a_time_that_varies_may_move_only_as_far_as_faults_explain() {
+    for [first, second, delayed, doubled] in [
+        [
+            "2027-01-01T00:00:01",
+            "2027-01-01T00:01:02",
+            "2027-01-02T03:00:00",
+            "2027-02-01T00:00:01",
+        ],
+        ["1798761601", "1798761662", "1798858800", "1801440001"],
+        ["1798761601000", "1798761662000", "1798858800000", "1801440001000"],
+    ] {
+        assert_eq!(twice_beside([first, second], delayed), NOTHING);
+        assert_eq!(twice_beside([first, second], doubled), ["repeated"]);
+    }
+    assert_eq!(twice_beside(["1985-03-09", "1999-12-01"], "1971-06-30"), NOTHING);
+}
+
+#[test]
+fn a_random_leaf_hides_no_other_of_its_document() {
+    let wallet = |code: &str, sum: u32| format!(r#"{{"last":{{"code":"{code}"}},"sum":{sum}}}"#);
+    let judge = |sum| twice_beside([&wallet("ash", 100), &wallet("elm", 100)], &wallet("oak", sum));
+    assert_eq!(judge(100), NOTHING);
+    assert_eq!(judge(101), ["repeated?"]);
+    assert_eq!(judge(200), ["repeated"]);
+}
+
+#[test]
+fn the_columns_and_leaves_that_vary_are_named() {
+    let side = |code: &str| {
+        let table =
+            format!(r#"users: id name code data, 1 ann {code} {{"code":"{code}","sum":1}}"#);
+        Arc::new(acknowledged((&[&table], &[GRANT])))
+    };
+    let baseline = Baseline::learn(vec![side("ash"), side("elm")]);
+    let (table, _) = rows::tables(&baseline).next().unwrap();
+    assert_eq!(rows::left_out(table, &baseline), ["code", "data.code"]);
+}
+
+#[test]
+fn a_recorded_error_excuses_no_doubled_amount() {
+    let side = |row: &str, statements: &[&str]| {
+        run(&[&format!("users: id credits error, 1 {row}")], |script| {
+            script.request("POST /grants 500", Works, |script| {
+                for statement in statements {
+                    script.sql("web", statement, 1);
+                }
+                ""
+            });
+        })
+    };
+    let judge = |row| {
+        let own = side(row, &[GRANT, "UPDATE users SET error | unavailable", GRANT]);
+        judge_with(&own, [(); 2].map(|()| side("600 NULL", &[GRANT])), None, false)
+    };
+    assert_eq!(judge("1100 unavailable"), ["repeated"]);
+    assert_eq!(judge("900 unavailable"), ["repeated?"]);
+    assert_eq!(judge("600 unavailable"), NOTHING);
+}
+
+#[test]
+fn an_effect_may_be_recorded_by_another_actor() {
+    let settle = |words: &str| format!("UPDATE orders SET state actor | {words}");
+    let is_unrecorded = |words: &str| {
+        let usual: Side<'_> =
+            (&["orders: id state actor, 1 paid checkout"], &["charge", &settle("paid checkout")]);
+        let own: Side<'_> =
+            (&[&format!("orders: id state actor, 1 {words}")], &["charge", &settle(words)]);
+        judge_failed(usual, &["orders: id state actor"], own) == ["unrecorded"]
+    };
+    assert!(!is_unrecorded("paid reconciler"));
+    assert!(is_unrecorded("failed reconciler"));
+}

@@ -1,0 +1,99 @@
+//! Recognises a doubled amount by the requests of its run.
+//!
+//! A number may differ from its reference for many harmless reasons: it may be random, or a part of an error. But if a
+//! client has sent `730`, a write to `credits` has been repeated, and `credits` is off by exactly 730, then the amount was
+//! applied twice. An amount that the server computes, such as a price times a quantity, is not recognised.
+
+use super::{RowBreach, RowViolation};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::rows::mask::TableId;
+use crate::rows::{RowWrite, layout};
+use crate::text::Words;
+
+/// Whether two numbers differ by an amount among `sent`, at most this many times. A difference that is no more than
+/// the number of repetitions may only count them.
+pub(super) fn is_off_by_amount(
+    values: [Option<&str>; 2],
+    sent: &Words,
+    repetitions: usize,
+) -> bool {
+    let [Some(own), Some(usual)] = values.map(|value| whole_number(value?)) else { return false };
+    let excess = own.abs_diff(usual);
+    let repetitions = repetitions as u64;
+    let is_multiple =
+        |times: u64| excess.is_multiple_of(times) && sent.contains(&(excess / times).to_string());
+    excess > repetitions && (1..=repetitions).any(is_multiple)
+}
+
+/// A decimal column prints 730 as `730.00`.
+fn whole_number(value: &str) -> Option<i64> {
+    let (whole, fraction) = value.split_once('.').unwrap_or((value, ""));
+    if fraction.bytes().all(|digit| digit == b'0') { whole.parse().ok() } else { None }
+}
+
+/// The numbers that the run's clients have sent, and that other seeds do not.
+fn drawn_numbers(run: &History, baseline: &Baseline) -> Words {
+    let mut drawn = &run.sent_words() - &baseline.workload.constants;
+    drawn.retain(|word| word.parse::<u64>().is_ok());
+    drawn
+}
+
+/// A column that varies among seeds, and that the run has set more often than its reference.
+struct Suspect<'a> {
+    table: &'a TableId,
+    column: &'a str,
+    write: &'a RowWrite,
+    repetitions: usize,
+}
+
+fn suspects<'a>(run: &History, reference: &'a History, baseline: &'a Baseline) -> Vec<Suspect<'a>> {
+    let mut suspects = Vec::new();
+    for (table, layout) in &baseline.layout.compared {
+        for column in layout.varying_columns() {
+            let sets =
+                |write: &&RowWrite| write.assigns(column) && write.goes_to(&table.0, &table.1);
+            let Some(write) = reference.row_writes.iter().rfind(sets) else { continue };
+            let [own, usual] =
+                [run, reference].map(|side| side.row_writes.iter().filter(sets).count());
+            if own > usual
+                && baseline.has_value(table, column, |value| whole_number(value).is_some())
+            {
+                suspects.push(Suspect { table, column, write, repetitions: own - usual });
+            }
+        }
+    }
+    suspects
+}
+
+/// Whether the workload sends numbers that depend on its seed, and has columns that do.
+pub fn can_vary(baseline: &Baseline) -> bool {
+    baseline.layout.compared.values().any(|table| table.varying_columns().next().is_some())
+        && baseline.runs.first().is_some_and(|run| !drawn_numbers(run, baseline).is_empty())
+}
+
+/// Whether [`doubled`] could find anything. This needs neither the run's rows nor its own seed.
+pub fn may_be_doubled(run: &History, baseline: &Baseline) -> bool {
+    baseline.runs.first().is_some_and(|usual| !suspects(run, usual, baseline).is_empty())
+}
+
+/// The columns that have a random amount too often. The `reference` has the run's seed and requests.
+pub fn doubled(run: &History, reference: &History, baseline: &Baseline) -> Vec<RowViolation> {
+    let drawn = &drawn_numbers(run, baseline) & &reference.sent_words();
+    let violations = suspects(run, reference, baseline).into_iter().filter_map(|suspect| {
+        let Suspect { table: id, column, write, repetitions } = suspect;
+        let mut exact = baseline.layout.clone();
+        exact.compared.get_mut(id)?.compare_values_of(column);
+        let mut tables = layout::differences(run, reference, &exact)?.into_iter();
+        let mut table = tables.find(|table| table.id() == *id)?;
+        table.rows.retain(|row| is_off_by_amount(row.values_of(column), &drawn, repetitions));
+        (!table.rows.is_empty()).then(|| RowViolation {
+            breach: RowBreach::Repeated,
+            table,
+            write: Some(write.clone()),
+            is_against_least: false,
+            doubt: None,
+        })
+    });
+    violations.collect()
+}
