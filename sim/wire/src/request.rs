@@ -215,12 +215,12 @@ impl Request {
         Some(Self { aside: Aside { released, change, ..Aside::default() }, ..Self::join(parts)? })
     }
 
-    /// The first change that is known to write, or else that of the first part which is not set-up.
+    /// A removal of tables, or else the first change that is known to write, or that of the first part after the set-up.
     fn joint_change(parts: &[Self]) -> Change {
-        let write =
-            parts.iter().find(|part| part.change().is_direct() || part.change() == Change::Clear);
+        let removal = parts.iter().find(|part| part.change() == Change::Clear);
+        let write = parts.iter().find(|part| part.change().is_direct());
         let first = parts.iter().find(|part| !part.is_setup);
-        write.or(first).map_or(Change::Unknown, Self::change)
+        removal.or(write).or(first).map_or(Change::Unknown, Self::change)
     }
 
     fn join(mut parts: Vec<Self>) -> Option<Self> {

@@ -48,6 +48,7 @@ mod tests {
             ("WITH due AS (SELECT id FROM jobs) UPDATE jobs SET a = 1", Change::Set),
             ("BEGIN; SELECT 1; DELETE FROM jobs; COMMIT", Change::Delete),
             ("drop database shop", Change::Clear),
+            ("DELETE FROM notes; TRUNCATE jobs", Change::Clear),
             ("BEGIN; DROP TABLE jobs", Change::Clear),
             ("DO $$ BEGIN TRUNCATE jobs; END $$", Change::Clear),
             ("DO $$ BEGIN PERFORM 1; END $$", Change::Unknown),
