@@ -140,12 +140,13 @@ impl Stopped<'_> {
     /// The last step of a stopped job that its sender saw fail, and never repeated with success.
     fn last_open_attempt(&self) -> Option<usize> {
         let outcomes = &self.history.outcomes;
+        let given = self.history.sent_words();
         // Times have at least ten digits, and differ in each attempt.
+        let is_id =
+            |word: &str| has_digit(word) && (word.len() < 10 || word.parse::<u64>().is_err());
         let identity = |call: &Operation| -> Words {
             let words = words_of(&call.sent).into_iter();
-            words
-                .filter(|word| has_digit(word) && (word.len() < 10 || word.parse::<u64>().is_err()))
-                .collect()
+            words.filter(|word| is_id(word) || is_name(word) && given.contains(word)).collect()
         };
         (0..self.steps.len()).rev().find(|index| {
             let attempt = &self.steps[*index];

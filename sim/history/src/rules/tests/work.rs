@@ -393,3 +393,20 @@ fn in_a_shared_queue_only_a_write_about_the_lost_job_is_a_record() {
         script.redis("worker", "LPUSH dead | ann", 1);
     })));
 }
+
+#[test]
+fn the_call_of_another_job_is_no_retry() {
+    let parcels = |first_link| {
+        move |script: &mut Script| {
+            for (parcel, link) in [("mug", first_link), ("hat", Works)] {
+                script.request(&format!("POST /parcels {parcel}"), Works, |script| {
+                    script.call("web", &format!(r#"POST /labels {{"parcel":"{parcel}"}}"#), link);
+                    script.sync("web");
+                    ""
+                });
+            }
+        }
+    };
+    let (ending, _) = judge(parcels(Works), parcels(LosesRequest)).unwrap();
+    assert_eq!(ending, Ending::Unread("web".into()));
+}
