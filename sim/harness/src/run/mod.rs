@@ -255,7 +255,10 @@ fn execute(
         }
         activity.stand_ins = trial.execution.webhook_facts();
     }
-    trial.add_results(&run, &mut activity);
+    let results = own_panic::catch(|| {
+        trial.add_results(&run, &mut activity);
+        Ok(())
+    });
     let Execution { mut world, runner, .. } = trial.execution;
     // The rules have given their verdict, and must not stop the world again.
     runner.rules.take();
@@ -265,7 +268,7 @@ fn execute(
         drop(world);
         Ok(())
     });
-    run.finding = run.finding.or(teardown.err());
+    run.finding = run.finding.or(results.err()).or(teardown.err());
     Ok((run, activity))
 }
 

@@ -267,7 +267,10 @@ impl Ledger {
                 if look.run.is_known(&anomaly) {
                     continue;
                 }
-                excuse = self.check.excuse(&anomaly, look.run).or(excuse);
+                // Once the run has failed, no excuse is worth another run.
+                if failures.is_empty() {
+                    excuse = self.check.excuse(&anomaly, look.run).or(excuse);
+                }
             }
             let Some(excuse) = excuse else {
                 if let RuleId::Default(_) = anomaly.rule {

@@ -114,7 +114,13 @@ fn compare(
         return Ok(vec![excused(missing[0], record)]);
     }
     if stoppage.stops.is_empty() {
-        return Err(NotJudged::UnknownSender);
+        // Nothing shows where the work has stopped, but it may still finish.
+        let open = Anomaly::new(RULE, Evidence::Write(missing[0].clone().into()), None);
+        return if look.moment == Moment::Early {
+            Ok(vec![open])
+        } else {
+            Err(NotJudged::UnknownSender)
+        };
     }
     let anomalies = stoppage.stops.into_iter().filter_map(|stop| {
         let write = *missing.iter().find(|write| write.call == Some(stop.goal))?;

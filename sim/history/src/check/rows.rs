@@ -1,7 +1,7 @@
 //! The check of the rules for rows.
 //!
 //! A table counts only if it differs at every look, and if time alone does not change it. After skipped time, only a
-//! doubled change is new damage.
+//! doubled change is new damage, or the missing record of an effect that was overdue.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,17 +33,23 @@ impl Check for Rows {
             return Ok(Outcome::default());
         }
         let baseline = references.baseline();
-        let mut remarks = vec![Remark::Tables];
+        let mut remarks = Vec::new();
         let mut rules = Vec::new();
         let is_compared = if let Moment::Late { from_ns } = look.moment {
-            rows::has_late_repetition(&look.run.history(), from_ns, &baseline)
+            let run = look.run.history();
+            rows::has_late_repetition(&run, from_ns, &baseline)
+                || self.has_not_looked()
+                    && run.writes.last().is_some_and(|write| write.at_ns >= from_ns)
         } else {
+            remarks.push(Remark::Tables);
             rules.clone_from(self.rules.get_or_insert_with(|| applicable_rules(look, &baseline)));
             look.is_compared() && !rules.is_empty()
         };
         let anomalies =
             if is_compared { self.compare(look, references, &mut remarks) } else { Ok(Vec::new()) };
-        let confirmation = Some(Seed::Own { until: None });
+        // An early look yields only questions, and late damage is confirmed by runs that skip less time.
+        let is_final = matches!(look.moment, Moment::Deadline | Moment::Recovery);
+        let confirmation = is_final.then_some(Seed::Own { until: None });
         Ok(Outcome { remarks, confirmation, ..Outcome::of(rules, anomalies) })
     }
 
@@ -54,6 +60,11 @@ impl Check for Rows {
 }
 
 impl Rows {
+    /// Whether the run had failed before its rows were compared, and may have recovered since.
+    fn has_not_looked(&self) -> bool {
+        self.rules.is_none()
+    }
+
     fn compare(
         &mut self,
         look: &Look<'_>,
@@ -86,7 +97,10 @@ impl Rows {
         let comparison = Comparison { look, references, read, compared };
         let mut anomalies = Vec::new();
         if is_late {
-            violations.retain(|violation| matches!(violation.breach, RowBreach::Repeated));
+            violations.retain(|violation| {
+                matches!(violation.breach, RowBreach::Repeated)
+                    || self.has_not_looked() && matches!(violation.breach, RowBreach::Unrecorded(_))
+            });
         } else {
             for (tables, excuse) in [(recorded, Excuse::RecordedState), (waiting, Excuse::Declared)]
             {

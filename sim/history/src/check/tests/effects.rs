@@ -6,7 +6,7 @@ use holdover_standin::Fate;
 
 use super::{Literal, has_own_seed, stand_in_driver, verdict, with_row};
 use crate::History;
-use crate::check::{DefaultRule, Stage};
+use crate::check::{DefaultRule, Driver, Moment, Setup, Stage};
 use crate::testing::Link::{self, LosesRequest, LosesResponse, Works};
 use crate::testing::{history, run};
 
@@ -152,4 +152,15 @@ fn an_abandoned_write_must_not_land_after_the_next_request() {
     assert!(is_stale(true, true));
     assert!(!is_stale(false, true));
     assert!(!is_stale(true, false), "requests that overlap may come in either order");
+}
+
+#[test]
+fn an_overdue_effect_still_needs_its_record() {
+    let late = |state| {
+        let mut driver = Driver::new(Setup { has_stores: true, ..Setup::default() });
+        let run = Literal::new(&paid(), &[&order(&[LosesRequest, Works], state)]);
+        Some(driver.check_at(Stage::Work, &run, Moment::Late { from_ns: 0 }).unwrap().pop()?.rule)
+    };
+    assert_eq!(late(None), Some(DefaultRule::EffectRecorded.into()));
+    assert_eq!(late(Some("paid")), None);
 }
