@@ -11,6 +11,7 @@ use crate::plan::Plan;
 use crate::plan::edit::lasts_for_ever;
 use crate::run::Reach;
 use crate::search::Origin;
+use crate::stand_in::facts::Fact;
 use crate::sweep::{Once, system_caveats};
 use crate::system::AnySystem;
 use crate::wire::Labels;
@@ -46,7 +47,7 @@ fn open_end(fault: &Fault, heal_at: Microseconds) -> Option<String> {
 
 /// Reports the failure, if any, and then the verdict. `again` says how to replay the run.
 pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> String {
-    let Once { shown, missed, results, unknown_names } = once;
+    let Once { shown, missed, results, skipped_rules, unknown_names } = once;
     let (name, run, plan) = (system.name(), &shown.run, &shown.saved.plan);
     let mut lines = Vec::new();
     let mut text = match (&run.finding, &shown.divergence) {
@@ -75,6 +76,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(results.reach().map(Reach::summary));
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.unchecked_reason(rule) {
+                _ if skipped_rules.iter().any(|skipped| skipped == rule) => {
+                    format!("rule {rule}: not checked, because a race ends the workload early")
+                }
                 Some(reason) => format!("rule {rule}: not checked, because {reason}"),
                 None if results.is_in_question(rule) => {
                     format!("rule {rule}: has an open question")
@@ -93,12 +97,18 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         count => format!("with {}", counted(count, "fault")),
     };
     let effort = format!("1 run {faults}, {:.1} s simulated", run.simulated.as_secs_f64());
+    let has_unjudged_race = results
+        .stand_in_facts()
+        .any(|(.., fact)| matches!(fact, Fact::UnjudgedRace { .. } | Fact::SerialServer));
     lines.push(match (&run.finding, once.shortfall()) {
         _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
         (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
         (None, Some(shortfall)) => format!("INCOMPLETE {name}: {shortfall}"),
         (None, None) if !questions.is_empty() => {
             format!("PARTIAL {name}: {effort}; only a guess makes it acceptable")
+        }
+        (None, None) if has_unjudged_race => {
+            format!("PARTIAL {name}: {effort}; its race was not judged")
         }
         (None, None) if results.held_rules().is_empty() && known(results).next().is_none() => {
             format!("HOLDS {name}: {effort}; only the built-in checks applied")

@@ -328,6 +328,17 @@ impl Rules {
         self.0.iter_mut().filter_map(|judge| judge.result_command()).collect()
     }
 
+    /// The names of the rules that judge the end of a whole workload.
+    pub(crate) fn into_final_rules(mut self) -> Vec<String> {
+        self.0.retain_mut(|judge| {
+            judge.is_settled().is_some()
+                || judge.wants_inspection()
+                || judge.final_program().is_some()
+                || judge.result_command().is_some()
+        });
+        self.demands().into_iter().map(|demand| demand.name).collect()
+    }
+
     /// Whether every liveness goal is met.
     pub(crate) fn are_settled(&self) -> bool {
         self.0.iter().all(|judge| judge.is_settled() != Some(false))

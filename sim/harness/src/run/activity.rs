@@ -14,6 +14,7 @@ use crate::world::World;
 
 /// The activity of the system's hosts in one or more runs.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub(crate) struct Activity {
     /// Whether a host sent a packet or evaluated an assertion, or a Rust host wrote a file.
     pub(crate) has_acted: bool,
@@ -65,7 +66,10 @@ pub(crate) struct Activity {
     /// For each rule that compares with references, the number of runs with faults that it could judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) judged_runs: BTreeMap<String, u64>,
-    /// That of a single run's failure.
+    /// Whether a single run was a race, which ends its workload early.
+    #[serde(skip)]
+    pub(crate) is_race: bool,
+    /// The steps of a single run's failure.
     #[serde(skip)]
     pub(crate) diagnosis: Option<Box<Diagnosis>>,
 }

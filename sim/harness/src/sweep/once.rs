@@ -27,6 +27,8 @@ pub struct Once {
     pub(crate) missed: Vec<String>,
     /// The run as a sweep of one, which decides whether a rule was checked.
     pub(crate) results: Results,
+    /// The rules that a race leaves out.
+    pub(crate) skipped_rules: Vec<String>,
     pub(crate) unknown_names: Vec<UnknownName>,
 }
 
@@ -102,6 +104,11 @@ impl Once {
             situations: Tally::new(&[]),
             ..Counts::default()
         };
+        let skipped_rules = if activity.is_race {
+            system.rules(&plan.work)?.into_final_rules()
+        } else {
+            Vec::new()
+        };
         counts.situations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;
@@ -127,7 +134,13 @@ impl Once {
             (run, None)
         };
         let shown = Shown { saved: save_run(system, &plan, &run), run, divergence };
-        Ok(Self { shown, missed, results, unknown_names: names.try_iter().collect() })
+        Ok(Self {
+            shown,
+            missed,
+            results,
+            skipped_rules,
+            unknown_names: names.try_iter().collect(),
+        })
     }
 
     /// Whether the run passed, every fault took effect and every required rule was checked.

@@ -54,6 +54,7 @@ impl Trial<'_> {
                 activity.judged_runs.insert(rule.name().into(), is_judged.into());
             }
         }
+        activity.is_race = self.race.is_some();
         activity.known_sites = triage.matched.borrow().clone();
         activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
     }
