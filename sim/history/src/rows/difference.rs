@@ -3,7 +3,7 @@
 //! Tables are multisets of masked rows, so neither their order nor their ids matter. An extra row and a missing one
 //! that have the same key, mostly the same values or no other candidate are two versions of one row.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::mask::{MASK, Masked, TableId, TableLayout, id_of};
@@ -32,6 +32,7 @@ pub struct RowDifference {
     pub(crate) has_twin: bool,
     /// The compared values of `own`, or else of `usual`.
     pub(crate) values: Row,
+    pub(crate) documents: BTreeMap<String, [String; 2]>,
 }
 
 impl RowDifference {
@@ -41,6 +42,11 @@ impl RowDifference {
             let mut fields = fields.iter().flatten();
             fields.find(|(column, _)| column.name == name)?.1.as_deref()
         })
+    }
+
+    /// Those values without their varying leaves, if they are JSON documents that have some and still differ.
+    pub fn documents_of(&self, name: &str) -> Option<[Option<&str>; 2]> {
+        Some(self.documents.get(name)?.each_ref().map(|text| Some(text.as_str())))
     }
 
     /// Whether any compared value says more than that it is present, or that some replica wrote it. The ids of a
@@ -106,22 +112,33 @@ pub(super) fn differing_rows(
                 .map(|(name, _)| name.clone())
         });
         rows.push(RowDifference {
-            own: Some(fields(row, layout)),
-            usual: partner.map(|partner| fields(partner, layout)),
+            own: Some(fields(row)),
+            usual: partner.map(fields),
             columns: columns.collect(),
             is_copy: partner.is_none() && known.contains(&row.values),
             has_twin: is_twin(row),
             values: row.values.clone(),
+            documents: BTreeMap::new(),
         });
     }
     rows.retain(|row| row.usual.is_none() || !row.columns.is_empty());
+    for row in &mut rows {
+        for name in &row.columns {
+            if let [Some(own), Some(usual)] =
+                row.values_of(name).map(|value| layout.document(name, value?))
+            {
+                row.documents.insert(name.clone(), [own, usual]);
+            }
+        }
+    }
     rows.extend(missing.into_iter().map(|row| RowDifference {
         own: None,
-        usual: Some(fields(row, layout)),
+        usual: Some(fields(row)),
         columns: Vec::new(),
         is_copy: false,
         has_twin: false,
         values: row.values.clone(),
+        documents: BTreeMap::new(),
     }));
     rows
 }
@@ -185,9 +202,6 @@ fn take_version<'a, 'b>(
     Some(candidates.remove(place))
 }
 
-fn fields(row: &Masked<'_>, layout: &TableLayout) -> Fields {
-    let fields = row.table.columns.iter().zip(row.row).map(|(column, value)| {
-        (column.clone(), value.as_ref().map(|value| layout.shown(&column.name, value)))
-    });
-    fields.collect()
+fn fields(row: &Masked<'_>) -> Fields {
+    row.table.columns.iter().cloned().zip(row.row.iter().cloned()).collect()
 }

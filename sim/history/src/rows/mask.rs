@@ -13,6 +13,7 @@ use jiff::civil::Date;
 use super::table::{Column, Extent, Row, Table, date_of};
 use super::varying::{Path, are_near, day_of, varying_leaves, without_leaves};
 use crate::comparison::{hide_replicas, is_generated, replace_words};
+use crate::text::has_digit;
 
 /// Stands for a value that is not compared.
 pub(super) const MASK: &str = "*";
@@ -89,7 +90,17 @@ impl TableLayout {
             let precision = if fits(&exact) { exact } else { coarser(column, runs).find(fits)? };
             columns.push((column.name.clone(), precision));
         }
-        Some(Self(columns)).filter(agrees)
+        let mut layout = Self(columns);
+        if agrees(&layout) {
+            return Some(layout);
+        }
+        // A leaf may have the same values in each run, but in other rows.
+        for (_, precision) in &mut layout.0 {
+            if let Precision::OtherLeaves(_) = precision {
+                *precision = Precision::Presence;
+            }
+        }
+        Some(layout).filter(agrees)
     }
 
     /// Compares no more of any column than `other` does.
@@ -110,12 +121,23 @@ impl TableLayout {
         varying.map(|(name, _)| name.as_str())
     }
 
-    /// Those columns, and the leaves that are left out, such as `wallet.receipt`.
-    pub(crate) fn left_out(&self) -> Vec<String> {
-        let mut names: Vec<_> = self.varying_columns().map(String::from).collect();
+    /// Those columns, the fields that have a varying leaf, such as `wallet.receipt`, and the times that could be taken
+    /// for another row's.
+    pub(crate) fn left_out(&self) -> BTreeSet<String> {
+        let mut names: BTreeSet<_> = self.varying_columns().map(String::from).collect();
         for (name, precision) in &self.0 {
             if let Precision::OtherLeaves(paths) = precision {
-                names.extend(paths.iter().map(|path| format!("{name}.{}", path.join("."))));
+                // A key with a digit may be an id or a token.
+                names.extend(paths.iter().map(|path| {
+                    format!("{name}.{}", if has_digit(&path[0]) { MASK } else { &path[0] })
+                }));
+            } else if let Precision::OtherDays(days) = precision
+                && days
+                    .first()
+                    .zip(days.last())
+                    .is_some_and(|(first, last)| !are_near(*first, *last))
+            {
+                names.insert(name.clone());
             }
         }
         names
@@ -127,12 +149,13 @@ impl TableLayout {
         }
     }
 
-    /// A value as rules and reports see it. A leaf that varies would look like a difference.
-    pub(super) fn shown(&self, column: &str, value: &str) -> String {
-        match self.0.iter().find(|(name, _)| name == column) {
-            Some((_, Precision::OtherLeaves(paths))) => without_leaves(value, paths, MASK),
-            _ => value.into(),
-        }
+    /// A document without the leaves that vary. `None` if its column has none.
+    pub(super) fn document(&self, column: &str, value: &str) -> Option<String> {
+        let (_, Precision::OtherLeaves(paths)) = self.0.iter().find(|(name, _)| name == column)?
+        else {
+            return None;
+        };
+        Some(without_leaves(value, paths, MASK))
     }
 
     pub(super) fn columns(&self) -> impl Iterator<Item = &String> {
@@ -192,9 +215,11 @@ fn is_id(column: &Column, replicas: &[&Table]) -> bool {
 }
 
 fn mask_time(value: &str, usual_days: &BTreeSet<Date>) -> String {
-    let unusual =
-        day_of(value).filter(|day| !usual_days.iter().any(|usual| are_near(*day, *usual)));
-    unusual.map_or(MASK.into(), |day| day.to_string())
+    let is_unusual = |day: &Date| {
+        let nearest = [usual_days.range(..*day).next_back(), usual_days.range(*day..).next()];
+        !nearest.into_iter().flatten().any(|usual| are_near(*day, *usual))
+    };
+    day_of(value).filter(is_unusual).map_or(MASK.into(), |day| day.to_string())
 }
 
 fn mask_value(value: &str, noise: Noise<'_>) -> String {

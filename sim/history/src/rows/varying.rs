@@ -32,46 +32,51 @@ pub(super) fn are_near(day: Date, other: Date) -> bool {
 /// The keys that lead to a leaf. An array is one leaf, because its order may vary.
 pub(super) type Path = Vec<String>;
 
-fn visit(value: &mut Value, path: &mut Path, on_leaf: &mut dyn FnMut(&Path, &mut Value)) {
-    let Value::Object(fields) = value else { return on_leaf(path, value) };
-    fields.sort_keys();
-    for (key, value) in fields {
-        path.push(key.clone());
-        visit(value, path, on_leaf);
-        path.pop();
+/// The leaves that differ among the documents of several runs. `None` unless all are objects with the same keys.
+pub(super) fn varying_leaves(runs: &[Vec<&str>]) -> Option<BTreeSet<Path>> {
+    let mut documents = Vec::<Vec<Value>>::new();
+    for texts in runs {
+        documents
+            .push(texts.iter().map(|text| serde_json::from_str(text).ok()).collect::<Option<_>>()?);
     }
+    let roots: Vec<_> = documents.iter().map(|run| run.iter().collect()).collect();
+    let paths = varying_below(&Path::new(), &roots);
+    (!paths.contains(&Path::new())).then_some(paths)
 }
 
-/// The leaves that differ among the documents of several runs. `None` unless all are objects, and some leaf agrees.
-pub(super) fn varying_leaves(runs: &[Vec<&str>]) -> Option<BTreeSet<Path>> {
-    let mut leaves = BTreeMap::new();
-    for (run, documents) in runs.iter().enumerate() {
-        for document in documents {
-            let mut document = serde_json::from_str(document).ok().filter(Value::is_object)?;
-            visit(&mut document, &mut Path::new(), &mut |path, leaf| {
-                let per_run =
-                    leaves.entry(path.clone()).or_insert_with(|| vec![Vec::new(); runs.len()]);
-                per_run[run].push(leaf.to_string());
-            });
+/// An object whose keys vary is one leaf, because those keys are data.
+fn varying_below(path: &Path, runs: &[Vec<&Value>]) -> BTreeSet<Path> {
+    let mut fields = BTreeMap::new();
+    for (run, values) in runs.iter().enumerate() {
+        for (key, value) in values.iter().filter_map(|value| value.as_object()).flatten() {
+            fields.entry(key).or_insert_with(|| vec![Vec::new(); runs.len()])[run].push(value);
         }
     }
-    let leaf_count = leaves.len();
-    leaves.retain(|_, per_run| {
-        for values in per_run.iter_mut() {
-            values.sort();
-        }
-        per_run.iter().any(|values| *values != per_run[0])
-    });
-    (leaves.len() < leaf_count).then(|| leaves.into_keys().collect())
+    let has_same_keys = fields.values().flatten().all(|values| !values.is_empty());
+    if has_same_keys && runs.iter().flatten().all(|value| value.is_object()) {
+        let below = |(key, runs): (&String, Vec<_>)| {
+            varying_below(&[path.clone(), vec![key.clone()]].concat(), &runs)
+        };
+        return fields.into_iter().flat_map(below).collect();
+    }
+    let sorted = |values: &Vec<&Value>| {
+        let mut texts: Vec<_> = values.iter().map(ToString::to_string).collect();
+        texts.sort();
+        texts
+    };
+    let first = sorted(&runs[0]);
+    let varies = runs[1..].iter().any(|values| sorted(values) != first);
+    BTreeSet::from_iter(varies.then(|| path.clone()))
 }
 
 /// A document with `mask` in place of some leaves. Any other text stays as it is.
 pub(super) fn without_leaves(text: &str, paths: &BTreeSet<Path>, mask: &str) -> String {
-    let Ok(mut document) = serde_json::from_str(text) else { return text.into() };
-    visit(&mut document, &mut Path::new(), &mut |path, leaf| {
-        if paths.contains(path) {
+    let Ok(mut document) = serde_json::from_str::<Value>(text) else { return text.into() };
+    for path in paths {
+        if let Some(leaf) = path.iter().try_fold(&mut document, |value, key| value.get_mut(key)) {
             *leaf = mask.into();
         }
-    });
+    }
+    document.sort_all_objects();
     document.to_string()
 }

@@ -146,7 +146,7 @@ impl Stopped<'_> {
             |word: &str| has_digit(word) && (word.len() < 10 || word.parse::<u64>().is_err());
         let identity = |call: &Operation| -> Words {
             let words = words_of(&call.sent).into_iter();
-            words.filter(|word| is_id(word) || is_name(word) && given.contains(word)).collect()
+            words.filter(|word| is_id(word) || !has_digit(word) && given.contains(word)).collect()
         };
         (0..self.steps.len()).rev().find(|index| {
             let attempt = &self.steps[*index];

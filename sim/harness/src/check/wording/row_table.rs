@@ -28,7 +28,7 @@ pub(super) fn rows(table: &TableDifference, secrets: &Secrets) -> String {
         if credential::is_in_cell(&table.name, row, name) {
             values.map(|value| value.map_or("NULL", |_| MASKED).to_owned())
         } else {
-            cells(name, values, secrets)
+            cells(name, row.documents_of(name).unwrap_or(values), secrets)
         }
     };
     let columns = shown_columns(shown, |name| {

@@ -306,15 +306,12 @@ impl<'a, 'b> Skipper<'a, 'b> {
         // Its server's start and exit are no work that would call for another inspection.
         self.come_to_rest()?;
         self.routine.borrow_mut().take_news();
-        Ok(match complaint.take() {
-            Some(explanation) => {
-                Some(Broken { rule, host: None, explanation, subject: Box::default() })
-            }
-            None => {
-                let mut violations = rules.review(&self.trial.execution.world).into_iter();
-                violations.find(|broken| !self.trial.execution.triage.accepts(&broken.rule, None))
-            }
-        })
+        if let Some(explanation) = complaint.take() {
+            return Ok(Some(Broken { rule, host: None, explanation, subject: Box::default() }));
+        }
+        let execution = &self.trial.execution;
+        let mut violations = rules.review(&execution.world).into_iter();
+        Ok(violations.find(|broken| !execution.triage.accepts(&broken.rule, None)))
     }
 }
 

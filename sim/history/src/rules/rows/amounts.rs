@@ -4,6 +4,8 @@
 //! client has sent `730`, a write to `credits` has been repeated, and `credits` is off by exactly 730, then the amount was
 //! applied twice. An amount that the server computes, such as a price times a quantity, is not recognised.
 
+use serde_json::Value;
+
 use super::{RowBreach, RowViolation};
 use crate::baseline::Baseline;
 use crate::history::History;
@@ -24,6 +26,30 @@ pub(super) fn is_off_by_amount(
     let is_multiple =
         |times: u64| excess.is_multiple_of(times) && sent.contains(&(excess / times).to_string());
     excess > repetitions && (1..=repetitions).any(is_multiple)
+}
+
+pub(super) fn has_leaf_off_by_amount(
+    [own, usual]: [&Value; 2],
+    sent: &Words,
+    repetitions: usize,
+) -> bool {
+    let Value::Object(fields) = own else {
+        return is_off_by_amount(
+            [Some(&own.to_string()), Some(&usual.to_string())],
+            sent,
+            repetitions,
+        );
+    };
+    fields
+        .iter()
+        .any(|(key, value)| has_leaf_off_by_amount([value, &usual[key]], sent, repetitions))
+}
+
+/// The words of the clients' writes that are too long to equal a difference by chance, as an id of 5 would.
+pub(super) fn sent(run: &History) -> Words {
+    const DIGITS_MIN: usize = 3;
+    let words = run.requests.iter().flat_map(|request| &request.tokens);
+    words.filter(|word| word.len() >= DIGITS_MIN).cloned().collect()
 }
 
 /// A decimal column prints 730 as `730.00`.
@@ -83,6 +109,7 @@ pub fn doubled(run: &History, reference: &History, baseline: &Baseline) -> Vec<R
     let violations = suspects(run, reference, baseline).into_iter().filter_map(|suspect| {
         let Suspect { table: id, column, write, repetitions } = suspect;
         let mut exact = baseline.layout.clone();
+        exact.compared.retain(|other, _| other == id);
         exact.compared.get_mut(id)?.compare_values_of(column);
         let mut tables = layout::differences(run, reference, &exact)?.into_iter();
         let mut table = tables.find(|table| table.id() == *id)?;

@@ -216,7 +216,7 @@ impl<'a> Comparison<'a, '_> {
             has_failed_attempt: run.has_failed_attempt(),
             is_queue: self.claims.is_queue(table),
             new_names: self.new_names,
-            sent: &run.sent_words(),
+            sent: &super::amounts::sent(run),
         };
         let (breach, doubt) = match values::read(table, &evidence) {
             Reading::Recorded => return judgement.recorded.push(table.clone()),

@@ -124,7 +124,7 @@ pub fn differing_tables(
 }
 
 /// The columns and JSON leaves of a compared table whose values vary among fault-free runs.
-pub fn left_out(table: &Table, baseline: &Baseline) -> Vec<String> {
+pub fn left_out(table: &Table, baseline: &Baseline) -> BTreeSet<String> {
     baseline.layout.compared.get(&id_of(table)).map(TableLayout::left_out).unwrap_or_default()
 }
 

@@ -24,6 +24,9 @@ use crate::rules::violation::Doubt;
 /// The last words in the names of tables whose rows say how a call went, and not what it achieved.
 const ATTEMPT_TABLES: &str = "task delivery deliveries";
 
+/// A write with one of these words records no success.
+const FAILED_STATES: &str = "failed error dead";
+
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;
 
@@ -138,20 +141,25 @@ fn other_records(
     for other in bounds.most.row_writes.iter().filter(|other| !kinds.are_alike(other, record)) {
         own_words = &own_words - &other.names;
     }
-    let follows_success = |write: &RowWrite| {
-        let attempt = run.writes.iter().rfind(|attempt| {
+    let confirmed_attempt = |write: &RowWrite| {
+        let attempt = run.writes.iter().rposition(|attempt| {
             attempt.route() == effect.route()
                 && attempt.sending.client == write.writer.name
                 && attempt.at_ns <= write.at_ns
         });
-        attempt.is_some_and(|attempt| attempt.sending.was_accepted())
+        attempt.filter(|index| run.writes[*index].sending.was_accepted())
     };
-    let others = with_statement(run, record).filter(|write| {
-        !kinds.are_alike(write, record)
-            && !write.names.is_disjoint(&own_words)
-            && follows_success(write)
-    });
-    others.count()
+    let mut usual = BTreeSet::new();
+    let mut others = BTreeSet::new();
+    for write in with_statement(run, record) {
+        let has_failed = write.names.iter().any(|name| words::has_any(name, FAILED_STATES));
+        if kinds.are_alike(write, record) {
+            usual.extend(confirmed_attempt(write));
+        } else if !write.names.is_disjoint(&own_words) && !has_failed {
+            others.extend(confirmed_attempt(write));
+        }
+    }
+    others.difference(&usual).count()
 }
 
 /// Whether the rows only lack some values, and a handler of the provider's webhook has written to their table.

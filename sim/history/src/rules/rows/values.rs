@@ -3,7 +3,7 @@
 use holdover_standin::words;
 use holdover_wire::field_name;
 
-use super::amounts::is_off_by_amount;
+use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
 use crate::comparison::replace_words;
 use crate::rows::table::is_side_table;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, is_bookkeeping_table};
@@ -34,7 +34,7 @@ pub(super) struct Evidence<'a> {
     pub(super) is_queue: bool,
     /// The names that only this run has written.
     pub(super) new_names: &'a Words,
-    /// The words that the run's clients have sent.
+    /// The amounts that the run's clients may have sent.
     pub(super) sent: &'a Words,
 }
 
@@ -70,6 +70,8 @@ pub(super) fn has_word(row: &RowDifference, names: &Words) -> bool {
     let differing =
         fields.filter(|(column, _)| row.usual.is_none() || row.columns.contains(&column.name));
     differing
+        // Such a document has random words.
+        .filter(|(column, _)| row.documents_of(&column.name).is_none())
         .filter_map(|(_, value)| value.as_deref())
         .flat_map(words::tokens)
         .any(|word| names.contains(word))
@@ -91,10 +93,7 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
         _ if row.is_copy => Reading::MayBeRepeated,
         _ if has_word(row, evidence.new_names) => read_failed_row(row, evidence),
         (Some(_), Some(_)) => {
-            let readings = row
-                .columns
-                .iter()
-                .map(|column| read_value(column, row.values_of(column), evidence));
+            let readings = row.columns.iter().map(|column| read_column(row, column, evidence));
             readings.max().unwrap_or(Reading::Recorded)
         }
         (Some(_), None) if is_repeated && !evidence.has_failed_attempt => Reading::MayBeRepeated,
@@ -110,13 +109,37 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     }
 }
 
+/// A document with varying leaves often describes the latest attempt, so only a doubled amount in it is certain.
+fn read_column(row: &RowDifference, column: &str, evidence: &Evidence<'_>) -> Reading {
+    let Some(documents) = row.documents_of(column) else {
+        return read_value(column, row.values_of(column), evidence);
+    };
+    let [own, usual] =
+        documents.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or_default());
+    match read_value(column, documents, evidence) {
+        Reading::Repeated
+            if has_leaf_off_by_amount([&own, &usual], evidence.sent, evidence.further_writes) =>
+        {
+            Reading::Repeated
+        }
+        Reading::Repeated | Reading::MayBeRepeated => Reading::MayBeRepeated,
+        Reading::Recorded | Reading::Unexplained | Reading::Reordered | Reading::Interleaved => {
+            Reading::Unexplained
+        }
+    }
+}
+
 /// A row that says `failed` may lack values because of that, but that is no excuse for a doubled number.
 fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     let readings = row.columns.iter().map(|column| {
         let values = row.values_of(column);
         let is_number =
-            |value: &Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
-        if !values.iter().all(is_number)
+            |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
+        if row.documents_of(column).is_some()
+            && read_column(row, column, evidence) == Reading::Repeated
+        {
+            Reading::Repeated
+        } else if !values.into_iter().all(is_number)
             || read_value(column, values, evidence) != Reading::Repeated
         {
             Reading::Recorded

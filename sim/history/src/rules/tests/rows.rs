@@ -301,45 +301,80 @@ fn a_time_that_varies_may_move_only_as_far_as_faults_explain() {
     assert_eq!(twice_beside(["1985-03-09", "1999-12-01"], "1971-06-30"), NOTHING);
 }
 
+/// A request for 500 credits, whose handler sends these statements.
+fn grant(table: &str, statements: &[&str]) -> History {
+    run(&[table], |script| {
+        script.request("POST /grants/5 500", Works, |script| {
+            for statement in statements {
+                script.sql("web", statement, 1);
+            }
+            ""
+        });
+    })
+}
+
 #[test]
-fn a_random_leaf_hides_no_other_of_its_document() {
-    let wallet = |code: &str, sum: u32| format!(r#"{{"last":{{"code":"{code}"}},"sum":{sum}}}"#);
-    let judge = |sum| twice_beside([&wallet("ash", 100), &wallet("elm", 100)], &wallet("oak", sum));
-    assert_eq!(judge(100), NOTHING);
-    assert_eq!(judge(101), ["repeated?"]);
-    assert_eq!(judge(200), ["repeated"]);
+fn a_random_leaf_hides_neither_another_leaf_nor_another_column() {
+    let row = |code: &str, sum: u32, credits: u32| {
+        format!(
+            r#"users: id credits title, 1 {credits} {{"last":{{"code":"{code}"}},"sum":{sum}}}"#
+        )
+    };
+    let judge = |sum, credits| {
+        let own = grant(&row("oak", sum, credits), &[GRANT, GRANT, "UPDATE users SET title | oak"]);
+        judge_with(
+            &own,
+            ["ash", "elm"].map(|code| grant(&row(code, 500, 70), &[GRANT])),
+            None,
+            false,
+        )
+    };
+    assert_eq!(judge(500, 70), NOTHING);
+    assert_eq!(judge(530, 70), ["repeated?"]);
+    assert_eq!(judge(1000, 70), ["repeated"]);
+    assert_eq!(judge(530, 140), ["repeated"]);
+}
+
+#[test]
+fn a_leaf_that_moves_between_rows_does_not_exclude_its_table() {
+    let rows = |[first, second]: [u8; 2], credits: u32| {
+        format!(
+            r#"users: credits title, {credits} {{"a":{first},"b":{first}}}, 0 {{"a":{second},"b":0}}"#
+        )
+    };
+    let usual = [[1, 2], [2, 1]].map(|shards| grant(&rows(shards, 500), &[GRANT]));
+    assert_eq!(
+        judge_with(&grant(&rows([1, 2], 1000), &[GRANT, GRANT]), usual, None, false),
+        ["repeated"]
+    );
 }
 
 #[test]
 fn the_columns_and_leaves_that_vary_are_named() {
     let side = |code: &str| {
-        let table =
-            format!(r#"users: id name code data, 1 ann {code} {{"code":"{code}","sum":1}}"#);
+        let table = format!(
+            r#"users: id name code data, 1 ann {code} {{"code":"{code}","keys":{{"{code}":1}},"sum":1}}"#
+        );
         Arc::new(acknowledged((&[&table], &[GRANT])))
     };
     let baseline = Baseline::learn(vec![side("ash"), side("elm")]);
     let (table, _) = rows::tables(&baseline).next().unwrap();
-    assert_eq!(rows::left_out(table, &baseline), ["code", "data.code"]);
+    assert_eq!(
+        Vec::from_iter(rows::left_out(table, &baseline)),
+        ["code", "data.code", "data.keys"]
+    );
 }
 
 #[test]
 fn a_recorded_error_excuses_no_doubled_amount() {
-    let side = |row: &str, statements: &[&str]| {
-        run(&[&format!("users: id credits error, 1 {row}")], |script| {
-            script.request("POST /grants 500", Works, |script| {
-                for statement in statements {
-                    script.sql("web", statement, 1);
-                }
-                ""
-            });
-        })
-    };
+    let side =
+        |row: &str, steps: &[&str]| grant(&format!("users: id credits error, 1 {row}"), steps);
     let judge = |row| {
         let own = side(row, &[GRANT, "UPDATE users SET error | unavailable", GRANT]);
         judge_with(&own, [(); 2].map(|()| side("600 NULL", &[GRANT])), None, false)
     };
     assert_eq!(judge("1100 unavailable"), ["repeated"]);
-    assert_eq!(judge("900 unavailable"), ["repeated?"]);
+    assert_eq!(judge("605 unavailable"), ["repeated?"]);
     assert_eq!(judge("600 unavailable"), NOTHING);
 }
 
@@ -354,5 +389,5 @@ fn an_effect_may_be_recorded_by_another_actor() {
         judge_failed(usual, &["orders: id state actor"], own) == ["unrecorded"]
     };
     assert!(!is_unrecorded("paid reconciler"));
-    assert!(is_unrecorded("failed reconciler"));
+    assert!(is_unrecorded("expired reconciler") && is_unrecorded("failed checkout"));
 }
