@@ -5,6 +5,7 @@
 
 pub(super) mod denial;
 mod outputs;
+mod source_lines;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -108,7 +108,13 @@ impl<'a, 'b> View<'a, 'b> {
             | Evidence::Output(_)
             | Evidence::Inspection(_) => return None,
         };
-        Some(Diagnosis::new(rule.clone(), self.site(evidence)?, &reference, &steps))
+        Some(Diagnosis::new(
+            rule.clone(),
+            self.site(evidence)?,
+            &reference.recipe,
+            &reference.history,
+            &steps,
+        ))
     }
 
     fn site(&self, evidence: &Evidence) -> Option<FailureSite> {
