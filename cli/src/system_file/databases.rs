@@ -4,7 +4,7 @@ use holdover::database::Database;
 use holdover::stand_in::DefaultRule;
 
 use super::error::Invalid;
-use super::schema::{Host, Service, SystemFile};
+use super::schema::{Host, Names, Service, SystemFile};
 
 /// The databases of a file.
 #[derive(Clone, Default)]
@@ -38,6 +38,7 @@ fn reject_keys(host: &Host) -> Result<(), Invalid> {
     let keys = [
         ("ignore", !host.ignore.is_empty()),
         ("needs-operator", !host.needs_operator.is_empty()),
+        ("failed-states", !host.failed_states.is_empty()),
         ("same-data", host.same_data.is_some()),
         ("effect-recorded", host.effect_recorded.is_some()),
         ("work-finishes", host.work_finishes.is_some()),
@@ -59,14 +60,12 @@ fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<D
         database = database.ignore(name);
     }
     for (column, values) in &host.needs_operator {
-        if !column.contains('.') || values.is_empty() {
-            let message = format!(
-                "`needs-operator`: expected a column with its values, such as {{ \"orders.status\" = [\"review\"] }}, \
-                 found {column:?}"
-            );
-            return Err(Invalid::at("needs-operator", message));
-        }
+        check_states("needs-operator", "review", column, values)?;
         database = database.needs_operator(column, values.iter());
+    }
+    for (column, values) in &host.failed_states {
+        check_states("failed-states", "declined", column, values)?;
+        database = database.failed_states(column, values.iter());
     }
     // On a database, `true` only asks for exact data: released files may have it beside a rule of that name.
     let opt_out = |setting: Option<bool>| setting.filter(|is_on| !is_on);
@@ -77,4 +76,20 @@ fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<D
         .exact_data(
             [host.same_data, host.effect_recorded, host.work_finishes].contains(&Some(true)),
         ))
+}
+
+/// Fails unless an entry of `key` is a table's column with some values.
+fn check_states(
+    key: &'static str,
+    example: &str,
+    column: &str,
+    values: &Names,
+) -> Result<(), Invalid> {
+    if column.contains('.') && !values.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "`{key}`: expected a column with its values, such as {{ \"orders.status\" = [\"{example}\"] }}, found {column:?}"
+    );
+    Err(Invalid::at(key, message))
 }

@@ -71,8 +71,11 @@ impl Group {
             ));
         }
         let is_workload = is_client && !host.prepare;
-        let workload_keys =
-            [("may-fail", host.may_fail), ("in-process", host.in_process.is_some())];
+        let workload_keys = [
+            ("may-fail", host.may_fail),
+            ("in-process", host.in_process.is_some()),
+            ("retry-failed", host.retry_failed.is_some()),
+        ];
         if let Some((key, _)) = workload_keys.iter().find(|(_, is_set)| !is_workload && *is_set) {
             let message =
                 format!("`{key}` applies to clients without `prepare`, which run under faults");

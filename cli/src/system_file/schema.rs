@@ -98,6 +98,9 @@ pub(super) struct Host {
     /// For a database: the values in which a row waits for a person, by their column, such as "orders.status".
     #[serde(default)]
     pub(super) needs_operator: BTreeMap<String, Names>,
+    /// For a database: the values that record a failure, by their column, such as "orders.state". `*` is any value.
+    #[serde(default)]
+    pub(super) failed_states: BTreeMap<String, Names>,
     /// Makes this client a set of agents that call the tools of an MCP server.
     pub(super) mcp: Option<Mcp>,
     /// A file of SQL or Redis commands that prepares the service's data.
@@ -134,6 +137,8 @@ pub(super) struct Host {
     pub(super) may_fail: bool,
     /// Whether this client does the application's work when it writes to stand-ins and stores. By default, a sweep guesses.
     pub(super) in_process: Option<bool>,
+    /// For a client: `false` keeps holdover from sending the writes that it saw fail once more, after recovery.
+    pub(super) retry_failed: Option<bool>,
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,

@@ -91,6 +91,9 @@ pub(super) struct Work {
     /// Whether a test's signed webhooks are delivered again. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     redelivers_webhooks: bool,
+    /// Whether the writes that a client saw fail are sent again. Earlier releases' plans keep their digests without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    retries_failed: bool,
     /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     current_apis: bool,
@@ -218,6 +221,10 @@ impl ProgramSystem {
         let environment =
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
         let environment = super::webhooks::of_clients(file, &names, environment)?;
+        let retried = retried_clients(file, &names);
+        let retries_failed = !retried.is_empty();
+        let environment =
+            retried.into_iter().fold(environment, Environment::with_retries_of_failed_writes);
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
@@ -285,6 +292,7 @@ impl ProgramSystem {
                 reads_rows: !databases.servers.is_empty(),
                 slows_redis: groups.iter().any(|group| group.preset == Some(Preset::Redis)),
                 redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
+                retries_failed,
                 current_apis: stand_ins.iter().any(StandIn::has_provider),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
@@ -308,6 +316,17 @@ impl ProgramSystem {
             is_single_run: false,
         })
     }
+}
+
+/// The clients whose failed writes are sent again. Agents retry by themselves.
+fn retried_clients<'a>(file: &SystemFile, names: &'a HostNames) -> Vec<&'a str> {
+    if file.clients.values().any(|client| client.mcp.is_some()) {
+        return Vec::new();
+    }
+    let clients = file.clients.iter();
+    let retried =
+        clients.filter(|(_, client)| !client.prepare && client.retry_failed != Some(false));
+    retried.flat_map(|(name, _)| names.replicas(name)).map(String::as_str).collect()
 }
 
 impl System for ProgramSystem {
@@ -424,6 +443,7 @@ impl System for ProgramSystem {
         Switches {
             allows_late_recovery: work.late_recovery && self.settle_timeout.is_none(),
             redelivers_webhooks: work.redelivers_webhooks,
+            omits_retries: !work.retries_failed,
             uses_current_apis: work.current_apis,
         }
     }
@@ -468,6 +488,7 @@ impl System for ProgramSystem {
             "quiet_us",
             "reads_rows",
             "redelivers_webhooks",
+            "retries_failed",
             "slows_redis",
             "start_time",
             "on_timeout",

@@ -38,7 +38,8 @@ enum Standing {
     Acknowledged(usize),
     /// It succeeded with another response, which may report a failure.
     Reworded,
-    Failed,
+    /// Its client saw the attempt with this index fail.
+    Failed(usize),
     Unsent,
 }
 
@@ -118,7 +119,7 @@ impl Alignment {
         self.standings.iter().map(move |(call, standing)| {
             let is_denied = match standing {
                 Standing::Acknowledged(_) => false,
-                Standing::Reworded | Standing::Failed => bound == Bound::Least,
+                Standing::Reworded | Standing::Failed(_) => bound == Bound::Least,
                 Standing::Unsent => true,
             };
             (*call, is_denied)
@@ -128,7 +129,7 @@ impl Alignment {
     /// The number of requests that may or may not have been carried out.
     pub fn uncertain_count(&self) -> usize {
         let standings = self.standings.iter().map(|(_, standing)| standing);
-        standings.filter(|one| matches!(one, Standing::Reworded | Standing::Failed)).count()
+        standings.filter(|one| matches!(one, Standing::Reworded | Standing::Failed(_))).count()
     }
 
     /// The requests of the fault-free run that succeeded with another response in the other.
@@ -137,11 +138,19 @@ impl Alignment {
         reworded.map(|(call, _)| *call)
     }
 
+    /// Each request that its client saw fail, by the indices of its operations in the fault-free run and in the other.
+    pub(crate) fn failed(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.standings.iter().filter_map(|(call, standing)| match standing {
+            Standing::Failed(own) => Some((*call, *own)),
+            Standing::Acknowledged(_) | Standing::Reworded | Standing::Unsent => None,
+        })
+    }
+
     /// Each acknowledged request, by the indices of its operations in the fault-free run and in the other.
     pub(crate) fn acknowledged(&self) -> impl Iterator<Item = (usize, usize)> {
         self.standings.iter().filter_map(|(call, standing)| match standing {
             Standing::Acknowledged(own) => Some((*call, *own)),
-            Standing::Reworded | Standing::Failed | Standing::Unsent => None,
+            Standing::Reworded | Standing::Failed(_) | Standing::Unsent => None,
         })
     }
 }
@@ -235,7 +244,7 @@ impl Matcher<'_> {
     fn fail(&mut self, attempt: &ClientRequest, closeness: Closeness) -> bool {
         let places: Vec<_> = self.alike(attempt, closeness).collect();
         match places.iter().find(|place| self.slots[**place].1 == Standing::Unsent) {
-            Some(place) => self.slots[*place].1 = Standing::Failed,
+            Some(place) => self.slots[*place].1 = Standing::Failed(attempt.call),
             // Otherwise it is an earlier attempt of a request that was matched.
             None if places.is_empty() => return false,
             None => {}

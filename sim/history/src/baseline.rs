@@ -9,6 +9,7 @@ use std::sync::Arc;
 use holdover_standin::words;
 
 use crate::comparison::{RecordMasks, is_generated, replace_words};
+use crate::duplicate;
 use crate::history::History;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
@@ -26,6 +27,8 @@ pub struct Baseline {
     pub(crate) effects: Classes,
     /// The classes of the requests that only a guess makes repeatable.
     pub(crate) guessed: Classes,
+    /// The outlines of the effects that some of the runs duplicate. The classes count each once.
+    pub(crate) duplicated: BTreeSet<String>,
     pub(crate) workload: Workload,
     pub(crate) layout: Layout,
     pub(crate) housekeeping: BTreeSet<TableId>,
@@ -35,7 +38,10 @@ pub struct Baseline {
 impl Baseline {
     /// Compares the runs with each other.
     pub fn learn(runs: Vec<Arc<History>>) -> Self {
-        let writes: Vec<_> = runs.iter().map(|run| &run.writes[..]).collect();
+        let duplicated = duplicate::outlines(&runs);
+        let writes: Vec<_> =
+            runs.iter().map(|run| duplicate::without_copies(run, &duplicated)).collect();
+        let writes: Vec<_> = writes.iter().map(Vec::as_slice).collect();
         let guessed: Vec<_> = runs.iter().map(|run| &run.guessed[..]).collect();
         let housekeeping = housekeeping::tables(&runs);
         let mut layout = Layout::learn(&runs);
@@ -43,6 +49,7 @@ impl Baseline {
         Self {
             effects: Classes::learn(&writes),
             guessed: Classes::learn(&guessed),
+            duplicated,
             workload: Workload::learn(&runs),
             layout,
             housekeeping,
@@ -59,12 +66,8 @@ impl Baseline {
         is_such: impl Fn(&str) -> bool,
     ) -> bool {
         let tables = self.runs.iter().flat_map(|run| run.tables.iter().flatten());
-        tables.filter(|own| own.role == table.0 && id_of(own) == *table).any(|own| {
-            let place = own.columns.iter().position(|own| own.name == column);
-            place.is_some_and(|place| {
-                own.rows.iter().any(|row| row[place].as_deref().is_some_and(&is_such))
-            })
-        })
+        let own = tables.filter(|own| own.role == table.0 && id_of(own) == *table);
+        own.flat_map(|own| own.values_of(column)).any(is_such)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The history of one run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -71,6 +71,8 @@ pub struct History {
     pub(crate) requests: Vec<ClientRequest>,
     /// Their other calls to servers.
     pub(crate) reads: Vec<ClientRequest>,
+    /// The indices of the writes that holdover has sent again for a client. They are among `requests`, as copies.
+    pub(crate) retries: Vec<usize>,
     /// The outcome of each operation.
     pub(crate) outcomes: Vec<Outcome>,
     pub(crate) syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
@@ -113,7 +115,10 @@ impl History {
         let requests = requests.map(|(index, operation)| {
             ClientRequest::of(index, operation, substitutes.contains(&index))
         });
-        let (requests, reads) = requests.partition(|request| operations[request.call].writes);
+        let (requests, reads): (Vec<_>, _) =
+            requests.partition(|request| operations[request.call].writes);
+        let calls = requests.iter().map(|request| request.call);
+        let retries = calls.filter(|call| operations[*call].delivery.is_retry).collect();
         let outcomes = outcomes(&operations);
         let mut row_writes = statements(&operations, |index| outcomes[index].is_applied);
         row_writes.extend(file_writes);
@@ -126,6 +131,7 @@ impl History {
             replicas,
             requests,
             reads,
+            retries,
             outcomes,
             operations,
             writes,
@@ -157,10 +163,26 @@ impl History {
         self.tables = Some(tables);
     }
 
+    /// The values in the keys of all tables.
+    pub(crate) fn keys(&self) -> BTreeSet<&str> {
+        let mut keys = BTreeSet::new();
+        for table in self.tables.iter().flatten() {
+            let fields = table.rows.iter().flat_map(|row| table.columns.iter().zip(row));
+            let own = fields.filter(|(column, _)| column.is_key || column.is_serial);
+            keys.extend(own.filter_map(|(_, value)| value.as_deref()));
+        }
+        keys
+    }
+
     /// The time of the clients' last call to a server.
     pub fn last_request_ns(&self) -> u64 {
         let calls = self.requests.iter().chain(&self.reads);
         calls.map(|request| self.operations[request.call].at_ns).max().unwrap_or(0)
+    }
+
+    /// Whether a stand-in has received a write on the route of `model` from some time on.
+    pub(crate) fn has_write_since(&self, model: &OutsideWrite, since_ns: u64) -> bool {
+        self.writes.iter().any(|write| write.at_ns >= since_ns && write.route() == model.route())
     }
 
     /// Whether a host has synced its disk in a span of time.

@@ -15,6 +15,7 @@ pub mod check;
 #[doc(hidden)]
 pub mod comparison;
 mod compensation;
+mod duplicate;
 mod history;
 mod operation;
 mod outside;

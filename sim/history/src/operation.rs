@@ -90,6 +90,8 @@ pub struct Delivery {
     pub packet: Option<u64>,
     /// The time at which it reached the peer.
     pub arrived_ns: Option<u64>,
+    /// Whether it is such a copy, sent for a client that saw its own attempt fail.
+    pub is_retry: bool,
     /// Whether its protocol has no response to it.
     pub is_one_way: bool,
     /// Whether its effect waits for a later commit.

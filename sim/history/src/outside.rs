@@ -184,3 +184,12 @@ pub(crate) fn effects(writes: &[OutsideWrite]) -> impl Iterator<Item = &OutsideW
 pub(crate) fn lasting(writes: &[&OutsideWrite]) -> usize {
     writes.iter().filter(|write| !write.is_cancelled).count()
 }
+
+/// The number of effects on each route that were not taken back.
+pub(crate) fn landed(writes: &[OutsideWrite]) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    for effect in effects(writes).filter(|effect| !effect.is_cancelled) {
+        *counts.entry(effect.route().into()).or_default() += 1;
+    }
+    counts
+}

@@ -102,7 +102,13 @@ impl Script {
         let mut request =
             Request::new(format!("{method} {}", path.replace(char::is_numeric, "")), false);
         request.writes = method != "GET";
-        let index = self.send(ends, request, format!("{method} {path} HTTP/1.1\r\n\r\n{body}"));
+        let length = if body.is_empty() {
+            String::new()
+        } else {
+            format!("Content-Length: {}\r\n", body.len())
+        };
+        let index =
+            self.send(ends, request, format!("{method} {path} HTTP/1.1\r\n{length}\r\n{body}"));
         let headers = vec![("Content-Type".into(), "application/json".into())];
         (
             index,
@@ -129,11 +135,32 @@ impl Script {
         }
     }
 
+    /// A request that holdover sends again for `user`. `handle` returns a status and a body, or nothing if no response comes.
+    pub(crate) fn retry(&mut self, text: &str, handle: impl FnOnce(&mut Self) -> &'static str) {
+        let (index, _) = self.send_http(["user", "web"], text);
+        self.observed.operations[index].delivery.packet = None;
+        self.observed.operations[index].delivery.is_retry = true;
+        let response = handle(self);
+        self.respond(index, response);
+    }
+
+    /// A webhook of `api` to `web`.
+    pub(crate) fn webhook(&mut self, body: &str, handle: impl FnOnce(&mut Self)) {
+        let (index, _) = self.send_http(["api", "web"], &format!("POST /hooks {body}"));
+        self.observed.operations[index].webhook = Some(WebhookStyle::Standard);
+        handle(self);
+        self.respond(index, "200");
+    }
+
     /// A request that holdover sends in the place of `user`. `response` is a status and a body, or empty if none comes.
     pub(crate) fn contender(&mut self, text: &str, webhook: Option<WebhookStyle>, response: &str) {
         let (index, _) = self.send_http(["user", "web"], text);
         self.observed.operations[index].delivery.packet = None;
         self.observed.operations[index].webhook = webhook;
+        self.respond(index, response);
+    }
+
+    fn respond(&mut self, index: usize, response: &str) {
         if let Some((status, body)) = response.split_at_checked(3) {
             let class = if status < "400" {
                 ResponseClass::Success
@@ -238,7 +265,8 @@ pub(crate) fn baseline(routes: &[Route], write: impl Fn(&mut Script)) -> Baselin
     Baseline::learn((0..2).map(|_| Arc::new(history(routes, &write))).collect())
 }
 
-/// `name: column column`, and then each row after a comma. `id` is a serial key, and `review` waits for a person.
+/// `name: column column`, and then each row after a comma. `id` is a serial key, `review` waits for a person, and
+/// `declined` records a failure.
 fn table(text: &str) -> Table {
     let (name, rest) = text.split_once(": ").unwrap();
     let mut lines = rest.split(", ").map(|line| line.split(' '));
@@ -247,6 +275,7 @@ fn table(text: &str) -> Table {
         is_key: name == "id",
         is_serial: name == "id",
         waiting_values: vec!["review".into()],
+        failed_values: vec!["declined".into()],
         ..Column::default()
     };
     let value = |text: &str| (text != "NULL").then(|| text.to_owned());

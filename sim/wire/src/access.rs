@@ -46,6 +46,13 @@ pub struct Access {
     pub mentions: BTreeSet<String>,
 }
 
+impl Access {
+    /// Whether it takes the next number of a sequence.
+    pub fn draws_number(&self) -> bool {
+        self.mentions.contains("nextval")
+    }
+}
+
 /// The names and keywords in a request's shape.
 pub(crate) fn names(shape: &str) -> impl Iterator<Item = &str> {
     let parts = shape.split(|letter: char| !letter.is_alphanumeric() && letter != '_');

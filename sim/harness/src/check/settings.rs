@@ -1,5 +1,7 @@
 //! The stand-ins and stores of a run, with the user's settings of their rules.
 
+use std::collections::BTreeSet;
+
 use holdover_history::check::{self, DefaultRule, Place};
 
 use super::store::Databases;
@@ -9,6 +11,8 @@ use crate::stand_in::StandIn;
 pub(crate) struct Settings {
     pub(crate) stand_ins: Vec<StandIn>,
     pub(crate) databases: Option<Databases>,
+    /// The clients whose failed writes are sent again.
+    pub(crate) retried_clients: BTreeSet<String>,
 }
 
 impl Settings {
@@ -52,7 +56,14 @@ impl check::Settings for Settings {
         self.database(role, table).is_some_and(|store| !store.ignores_table(table))
     }
 
-    fn has_waiting_states(&self) -> bool {
-        self.databases.iter().flat_map(|databases| &databases.all).any(Database::has_waiting_states)
+    fn has_declared_states(&self) -> bool {
+        self.databases
+            .iter()
+            .flat_map(|databases| &databases.all)
+            .any(Database::has_declared_states)
+    }
+
+    fn retries(&self, client: &str) -> bool {
+        self.retried_clients.contains(client)
     }
 }

@@ -1,6 +1,6 @@
 //! The settings of a database.
 
-use holdover_history::rows::{Table, is_bookkeeping_table, names_table};
+use holdover_history::rows::{Table, names_table};
 
 use crate::stand_in::rules::DefaultRule;
 use crate::wire::site_role;
@@ -29,6 +29,8 @@ pub struct Database {
     ignored: Vec<String>,
     /// Each column with the values that wait for a person.
     waiting: Vec<(String, Vec<String>)>,
+    /// Each column with the values that record a failure.
+    failed: Vec<(String, Vec<String>)>,
     disabled: Vec<DefaultRule>,
     pub(crate) is_exact: bool,
 }
@@ -41,6 +43,7 @@ impl Database {
             port,
             ignored: Vec::new(),
             waiting: Vec::new(),
+            failed: Vec::new(),
             disabled: Vec::new(),
             is_exact: false,
         }
@@ -86,6 +89,19 @@ impl Database {
         self
     }
 
+    /// Declares that a row records the failure of its work if a column, such as `orders.state`, has one of these values.
+    /// `*` is any value but `NULL`. The row's work then need not finish, but its effects must be taken back.
+    ///
+    /// `failed`, `error` and `dead` need no declaration. A sweep asks about any other value that only faults cause.
+    pub fn failed_states(
+        mut self,
+        column: &str,
+        values: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Self {
+        self.failed.push((column.into(), values.into_iter().map(Into::into).collect()));
+        self
+    }
+
     /// Turns the rule `same-data` on or off: no change is doubled, lost or overwritten by an older one.
     pub fn same_data(self, is_checked: bool) -> Self {
         self.with_rule(DefaultRule::SameData, is_checked)
@@ -116,8 +132,8 @@ impl Database {
         self
     }
 
-    pub(crate) fn has_waiting_states(&self) -> bool {
-        !self.waiting.is_empty()
+    pub(crate) fn has_declared_states(&self) -> bool {
+        !self.waiting.is_empty() || !self.failed.is_empty()
     }
 
     pub(crate) fn has_rule(&self, rule: DefaultRule) -> bool {
@@ -152,11 +168,6 @@ impl Database {
         site_role(&self.host) == role
     }
 
-    /// Whether the search takes a statement that names this table for an effect.
-    pub(crate) fn is_effect_table(&self, name: &str) -> bool {
-        !is_bookkeeping_table(name) && !self.ignores_table(name)
-    }
-
     pub(crate) fn ignores_table(&self, path: &str) -> bool {
         self.ignored.iter().any(|entry| covers(entry, path))
     }
@@ -172,7 +183,8 @@ impl Database {
                     || columns.any(|column| is_column(entry, &table.path, &column.name))
             })
         };
-        let entries = self.ignored.iter().chain(self.waiting.iter().map(|(column, _)| column));
+        let declared = self.waiting.iter().chain(&self.failed).map(|(column, _)| column);
+        let entries = self.ignored.iter().chain(declared);
         let unused = entries.filter(|entry| !is_used(entry)).cloned().collect();
         tables.retain(|table| !self.ignores_table(&table.path));
         for table in tables {
@@ -185,9 +197,13 @@ impl Database {
             };
             table.retain_columns(|name| !is_ignored(name));
             for column in &mut table.columns {
-                let own =
-                    self.waiting.iter().filter(|(entry, _)| is_column(entry, &path, &column.name));
-                column.waiting_values = own.flat_map(|(_, values)| values.clone()).collect();
+                [column.waiting_values, column.failed_values] =
+                    [&self.waiting, &self.failed].map(|entries| {
+                        let own = entries
+                            .iter()
+                            .filter(|(entry, _)| is_column(entry, &path, &column.name));
+                        own.flat_map(|(_, values)| values.clone()).collect()
+                    });
             }
         }
         unused
@@ -228,11 +244,14 @@ mod tests {
         let database = ["audit", "jobs.attempts", "queue.*", "jbos"]
             .into_iter()
             .fold(Database::postgres("db"), Database::ignore)
-            .needs_operator("jobs.state", ["review"]);
-        assert_eq!(database.select(&mut tables), ["jbos"]);
+            .needs_operator("jobs.state", ["review"])
+            .failed_states("jobs.state", ["declined"])
+            .failed_states("jobs.stat", ["lost"]);
+        assert_eq!(database.select(&mut tables), ["jbos", "jobs.stat"]);
         let [Table { path, columns, rows, .. }] = &tables[..] else { panic!("{tables:?}") };
         assert_eq!((&**path, &rows[0][..]), ("app.public.jobs", &[Some("done".into())][..]));
         assert_eq!(columns[0].waiting_values, ["review"]);
+        assert_eq!(columns[0].failed_values, ["declined"]);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use holdover_events::text::printable_json;
 use serde::Serialize;
 
+use super::databases::{self, LeftOut};
 use super::{Page, core_faults};
 use crate::accept::{Status, Table};
 use crate::count::counted;
@@ -118,6 +119,15 @@ pub fn of_results(results: &Results) -> Vec<Case> {
             Case::new(&format!("{name}.blind-spots"), &spot.title(), "", Came::Skipped { why })
         },
     ));
+    for LeftOut { host, name: part, reason } in databases::left_out(results) {
+        let title = part.map_or(host.into(), |part| format!("{part} on {host}"));
+        cases.push(Case::new(
+            &format!("{name}.left-out"),
+            &title,
+            "",
+            Came::Skipped { why: reason },
+        ));
+    }
     let group = format!("{name}.situations");
     let missing = results.missing();
     let meaning = |name: &str| results.definition.situations.get(name).map_or("", String::as_str);

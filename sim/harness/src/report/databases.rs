@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use holdover_history::rows::ROWS_MAX;
+use holdover_history::rules::rows::given_up::ANY_VALUE;
+use serde::Serialize;
 
 use crate::interface::{Interface, Setting};
 use crate::stand_in::facts::Fact;
 use crate::sweep::Results;
 
-/// More tables of one kind are only counted.
+/// More compared tables are only counted. Whatever is left out is named.
 const TABLES_MAX: usize = 12;
 
 pub(super) fn lines(results: &Results) -> Vec<String> {
@@ -20,7 +22,9 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
         for kind in kinds {
             let tables = own().filter(|(.., fact)| fact == kind);
             let mut names: Vec<_> = tables.map(|(_, table, _)| format!("`{table}`")).collect();
-            if let more @ 1.. = names.len().saturating_sub(TABLES_MAX) {
+            if let more @ 1.. = names.len().saturating_sub(TABLES_MAX)
+                && *kind == Fact::ComparedTable
+            {
                 names.splice(TABLES_MAX.., [format!("and {more} more")]);
             }
             lines.extend(line(kind, host, &names.join(", "), results.definition.interface));
@@ -65,6 +69,28 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::RecordedRow => format!(
             "note: after some faults, {tables} on {host} had rows that record a failure, or that a failed \
              attempt had left"
+        ),
+        Fact::FailedState { state } => {
+            let value = if state == ANY_VALUE { "set".into() } else { format!("`{state}`") };
+            format!(
+                "note: after some faults, {tables} on {host} was {value}, which counts as the record of a failure"
+            )
+        }
+        Fact::ReorderedRow => format!(
+            "note: after some faults, {tables} on {host} differed only because webhooks came in another right order"
+        ),
+        Fact::UnjudgedRetry { reason } => {
+            format!(
+                "note: in some runs, the retry of {tables} to {host} was not judged, because {reason}"
+            )
+        }
+        Fact::RetryFails { status } => {
+            format!(
+                "warning: after some faults, the retry of {tables} to {host} got {status}, although its work was done"
+            )
+        }
+        Fact::UnjudgedCleanup => format!(
+            "warning: in some runs, the rows were not compared before {tables} of {host}, which may have removed a difference"
         ),
         Fact::WaitingRow => {
             format!("note: after some faults, a row of {tables} on {host} waited for a person")
@@ -122,4 +148,34 @@ pub(super) fn unread_stores(results: &Results) -> Option<String> {
     let hosts: BTreeSet<_> = unread.map(|(host, ..)| host.as_str()).collect();
     (!hosts.is_empty())
         .then(|| format!("NOT COMPARED: the data in {}", Vec::from_iter(hosts).join(", ")))
+}
+
+/// A store, table or column whose data was not compared, as `--json` has it.
+#[derive(Serialize)]
+pub(super) struct LeftOut<'a> {
+    pub(super) host: &'a str,
+    /// The table or column. `None` for a whole store.
+    pub(super) name: Option<&'a str>,
+    pub(super) reason: String,
+}
+
+/// All that the comparison of rows has left out, without a limit.
+pub(super) fn left_out(results: &Results) -> Vec<LeftOut<'_>> {
+    let entries = results.stand_in_facts().filter_map(|(host, name, fact)| {
+        let reason = match fact {
+            Fact::VaryingTable => "fault-free runs end with different rows".into(),
+            Fact::VaryingColumn => "its values vary without faults".into(),
+            Fact::HousekeepingTable => "servers write the rows without any request".into(),
+            Fact::DriftingTable => "in some runs, time alone changes the rows".into(),
+            Fact::LargeTable => format!("it has more than {ROWS_MAX} rows"),
+            Fact::UnreadStore => "holdover does not read this kind of store".into(),
+            Fact::UnreadRows { reason } => reason.clone(),
+            Fact::UnjudgedRace { reason } => format!("a race was not judged, because {reason}"),
+            Fact::UnjudgedRetry { reason } => format!("a retry was not judged, because {reason}"),
+            Fact::UnjudgedCleanup => "the rows before this clean-up had no reference".into(),
+            _ => return None,
+        };
+        Some(LeftOut { host, name: Some(name.as_str()).filter(|name| !name.is_empty()), reason })
+    });
+    entries.collect()
 }

@@ -107,6 +107,11 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         (None, None) if !questions.is_empty() => {
             format!("PARTIAL {name}: {effort}; only a guess makes it acceptable")
         }
+        (None, None) if !results.in_process_clients().is_empty() => {
+            format!(
+                "PARTIAL {name}: {effort}; no fault can reach the work in a client's own process"
+            )
+        }
         (None, None) if has_unjudged_race => {
             format!("PARTIAL {name}: {effort}; its race was not judged")
         }

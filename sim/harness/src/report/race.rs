@@ -39,6 +39,7 @@ pub(super) fn clauses(conversation: &Conversation) -> Vec<Clause> {
         let (client, requests) = (&first.client, listed(conversation, indices));
         let clause = match first.packets {
             Some(_) => format!("{client} {verb} {requests}{remark}{end}"),
+            None if first.is_retry() => format!("the user of {client} sent {requests} again"),
             None if !conversation.has_original(indices[0]) => {
                 format!("a proxy sent {client}'s {requests}")
             }
@@ -172,6 +173,9 @@ pub(super) fn redelivery(conversation: &Conversation, episode: &Episode) -> Opti
 fn repetition(call: &Call) -> Clause {
     let text = match call.packets {
         Some(_) => format!("{} sent {} to {} again", call.client, quoted(call), call.server),
+        None if call.is_retry() => {
+            format!("the user of {} sent {} again", call.client, quoted(call))
+        }
         None => format!("a proxy repeated {}'s {}", call.client, quoted(call)),
     };
     Clause { at_ns: call.arrived_ns, text }

@@ -147,6 +147,11 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::DriftingTable
         | Fact::LargeTable
         | Fact::RecordedRow
+        | Fact::FailedState { .. }
+        | Fact::ReorderedRow
+        | Fact::UnjudgedRetry { .. }
+        | Fact::RetryFails { .. }
+        | Fact::UnjudgedCleanup
         | Fact::WaitingRow
         | Fact::OvertakenRow { .. }
         | Fact::SecondRequest
@@ -196,7 +201,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         Fact::Route => format!("warning: no request matched the route `{operation}` of {host}"),
         Fact::Uncounted => format!(
             "warning: effect-once did not check {request}, because fault-free runs repeat it a varying \
-             number of times. It is periodic, the workload is random, or a race duplicates it"
+             number of times. It is periodic, or the workload is random"
         ),
         Fact::CountVaries => format!(
             "note: the number of {request} varies without faults, so effect-once finds only a repetition \

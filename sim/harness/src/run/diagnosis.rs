@@ -22,6 +22,8 @@ pub(crate) struct Diagnosis {
     /// A harmless fault at each of those steps.
     pub(super) probes: Vec<PlannedFault>,
     pub(super) last_step_us: u64,
+    /// Whether work in skipped time could still mend the failure.
+    pub(super) may_recover: bool,
 }
 
 /// A step that an explanation lists, in terms that are the same in every run.
@@ -65,6 +67,7 @@ impl Diagnosis {
             steps: work_steps.collect(),
             probes: probes.collect(),
             last_step_us: steps().map(|step| step.at_ns / 1_000).max().unwrap_or(0),
+            may_recover: false,
         }
     }
 }

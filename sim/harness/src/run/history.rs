@@ -220,6 +220,7 @@ impl<'a> Converter<'a> {
             connection: number(&mut self.connections, call.connection),
             packet: call.packets.as_ref().map(|packets| *packets.start()),
             arrived_ns: call.arrived_ns,
+            is_retry: call.is_retry(),
             is_one_way: !call.expects_response,
             is_uncommitted: call.is_uncommitted,
             store: store

@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use holdover_history::rules::cleanup::Cleanup;
+
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::is_inspector;
 use crate::run::timetable::Timetable;
 use crate::system::AnySystem;
-use crate::world::{HostFacts, LinkProfile, Order};
+use crate::world::{HostFacts, LinkProfile, Order, RecordedRequest};
 
 /// The time that a reference gives jobs which outlast their clients. The settle timeout limits it.
 pub(super) const WAIT: Duration = Duration::from_secs(60);
@@ -64,6 +66,10 @@ pub(crate) struct ReferencePlan {
     pub(super) shares_boots: bool,
     /// What takes the place of the rest of the workload, if that is cut short.
     pub(super) timetable: Option<Timetable>,
+    /// The request before which the clients stop, if they send it. [`observe`](super::references::observe) finds its time.
+    pub(super) cleanup: Option<Cleanup>,
+    /// The requests that are sent at the end.
+    pub(super) retries: Vec<RecordedRequest>,
 }
 
 impl ReferencePlan {
@@ -101,6 +107,8 @@ impl ReferencePlan {
             has_outputs: true,
             shares_boots: index == 0,
             timetable: None,
+            cleanup: None,
+            retries: Vec::new(),
         }
     }
 
@@ -115,6 +123,8 @@ impl ReferencePlan {
             has_outputs: false,
             shares_boots: true,
             timetable,
+            cleanup: None,
+            retries: Vec::new(),
         }
     }
 

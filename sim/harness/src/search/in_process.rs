@@ -3,15 +3,19 @@
 //! Clients are never killed, and nothing sends them a request twice, so the faults that repeat or interrupt work
 //! never meet it. A client's write to a stand-in or a store is taken for such work, unless it can be one of these:
 //!
-//! * **Preparation.** A server uses the same host, and the client calls a server in a protocol that is decoded.
+//! * **Preparation.** The client calls a server in a protocol that is decoded, and a server uses what it has written. At a
+//!   stand-in, that server reads the same collection or gets a webhook. In a store, the client only adds data before its
+//!   last call to a server, or removes some.
 //! * **A job for a worker.** A server uses the same store, and the client commits to one table or queue only, or to
 //!   the same tables in each transaction.
 //! * **A workload for the store itself.** The client must succeed under faults, so it was written to retry.
 //!
-//! Only the traffic of a fault-free run is known, so the first two are guesses, and the report names them. A suite that
-//! calls a server in some tests and the application in others looks like preparation. The user's word replaces them.
+//! Only the traffic of a fault-free run is known, so the first two are guesses, and the report names them. The user's
+//! word replaces them.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_wire::Change;
 
 use super::blind_spots::BlindSpot;
 use super::census::{Census, Moment};
@@ -117,6 +121,40 @@ impl<'a> Traffic<'a> {
         self.requests.iter().any(|sent| sent.to == host && !self.census.clients.contains(sent.from))
     }
 
+    /// Whether a server reads the collection to which a client has written.
+    fn is_read_by_server(&self, write: &Sent<'_>) -> bool {
+        let collection = |sent: &Sent<'a>| sent.request.map(|request| request.target.clone());
+        self.requests.iter().any(|read| {
+            read.to == write.to
+                && !self.census.clients.contains(read.from)
+                && read.write().is_none()
+                && collection(read) == write.request.map(|request| request.target.clone())
+        })
+    }
+
+    /// Whether a client's statements only add rows for its later calls to servers, or remove rows.
+    fn only_prepares(&self, client: &str) -> bool {
+        let own = || self.requests.iter().filter(|sent| sent.from == client);
+        let calls = own().filter(|sent| sent.request.is_some() && self.is_server(sent.to));
+        let last_call = calls.map(|sent| sent.index).max();
+        let statements =
+            own().filter(|sent| sent.exchange.store.is_some_and(|store| store.has_statements));
+        statements.into_iter().all(|sent| match sent.write().map(Request::change) {
+            Some(Change::Add | Change::Set) => {
+                Some(sent.index) < last_call && !self.is_server_write(sent)
+            }
+            Some(Change::Read | Change::Delete | Change::Clear | Change::Unknown) | None => true,
+        })
+    }
+
+    /// Whether a server updates rows with the same statement, so that the client runs the same code.
+    fn is_server_write(&self, write: &Sent<'_>) -> bool {
+        write.request.is_some_and(|request| request.change() == Change::Set)
+            && self.requests.iter().any(|other| {
+                !self.census.clients.contains(other.from) && other.request == write.request
+            })
+    }
+
     /// The stand-ins and stores at which a client may be doing the application's work.
     fn writes_of(&self, client: &str) -> BTreeMap<&'a str, Purpose> {
         let is_declared = match self.census.in_process.get(client) {
@@ -132,15 +170,17 @@ impl<'a> Traffic<'a> {
 
         let mut hosts = BTreeMap::new();
         let changes = own().filter(|sent| self.is_stand_in(sent.to) && self.changes_stand_in(sent));
-        for stand_in in changes.map(|sent| sent.to).collect::<BTreeSet<_>>() {
-            let sends_webhooks = self.calls_server(stand_in);
-            let is_shared = sends_webhooks || self.is_used_by_server(stand_in);
-            hosts.insert(stand_in, purpose(calls_server && is_shared));
+        for change in changes {
+            let sends_webhooks = self.calls_server(change.to);
+            let is_used = sends_webhooks || self.is_read_by_server(change);
+            let found = purpose(calls_server && is_used);
+            hosts.entry(change.to).and_modify(|own| *own = found.min(*own)).or_insert(found);
         }
 
         if is_declared || self.census.fallible.contains(client) {
             let commits: BTreeSet<_> = own().filter_map(Sent::commit).collect();
-            let is_handed_over = calls_server || commits.len() == 1;
+            let is_handed_over =
+                if calls_server { self.only_prepares(client) } else { commits.len() == 1 };
             let writes =
                 own().filter(|sent| sent.exchange.store.is_some() && sent.write().is_some());
             for store in writes.map(|sent| sent.to).collect::<BTreeSet<_>>() {

@@ -106,6 +106,22 @@ pub(crate) enum Fact {
     LargeTable,
     /// A row of it records a failure, or is left from a failed attempt.
     RecordedRow,
+    /// This column of a row has a declared or assumed state of failure.
+    FailedState {
+        state: String,
+    },
+    /// Its rows differ only because events have come in another right order.
+    ReorderedRow,
+    /// The retry of this request to a server could not be compared with a reference.
+    UnjudgedRetry {
+        reason: String,
+    },
+    /// The retry of this request got an error, although its work was done.
+    RetryFails {
+        status: u16,
+    },
+    /// The rows before this clean-up of a client could not be compared.
+    UnjudgedCleanup,
     /// A row of it waits for a person.
     WaitingRow,
     /// Its work never finished, because this later request of a client came first.

@@ -1,6 +1,7 @@
 //! Questions: the runs that only a guess makes acceptable, and the lines that settle each.
 
 use holdover_history::rules::Doubt;
+use holdover_history::rules::rows::given_up::ANY_VALUE;
 use serde::{Deserialize, Serialize};
 
 use crate::interface::Interface;
@@ -18,6 +19,28 @@ pub(crate) struct Question {
     /// The faults of the run, in the past tense.
     pub(crate) faults: Vec<String>,
     pub(crate) evidence: String,
+    /// The state that it is about, if it asks whether one records a failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) state: Option<FailedState>,
+}
+
+/// A column, such as `orders.state`, and one of its values.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) struct FailedState {
+    pub(crate) column: String,
+    pub(crate) value: String,
+}
+
+impl FailedState {
+    /// The setting that declares it, which has one name in a system file and one in Rust.
+    pub(crate) fn line(&self, [key, method]: [&str; 2], interface: Interface) -> String {
+        let Self { column, value } = self;
+        if interface.is_file() {
+            format!("{key} = {{ {} = [{value:?}] }}", toml::Value::from(&**column))
+        } else {
+            format!(".{method}({column:?}, [{value:?}])")
+        }
+    }
 }
 
 /// The line of a route that declares its class, in a system file and in Rust.
@@ -52,7 +75,29 @@ impl Question {
             }
             Doubt::Rows => format!("May `{operation}` on {host} differ like this after a fault?"),
             Doubt::Race => format!("May `{operation}` on {host} end like this after a race?"),
-            Doubt::Unrecorded => format!(
+            Doubt::FailedState => match &self.state {
+                Some(FailedState { column, value }) if value != ANY_VALUE => {
+                    format!(
+                        "Does `{column} = {value}` on {host} mean that the work has failed for good?"
+                    )
+                }
+                Some(FailedState { column, .. }) => {
+                    format!(
+                        "Does a value in `{column}` on {host} mean that the work has failed for good?"
+                    )
+                }
+                None => format!(
+                    "Does this row of `{operation}` on {host} mean that the work has failed for good?"
+                ),
+            },
+            Doubt::Uncompensated => format!(
+                "May the effect stay after `{operation}` on {host} has given up the rest of its work?"
+            ),
+            Doubt::LateWork => format!(
+                "Does {request} follow later? The run stops before the tests' clean-up, and waits only a few minutes."
+            ),
+            Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
+            Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
             ),
             Doubt::UnreadStore => format!(
@@ -63,11 +108,29 @@ impl Question {
 
     /// The lines that let the run pass.
     pub(crate) fn if_yes(&self, host: &str, operation: &str, interface: Interface) -> String {
+        if let Some(state) = &self.state {
+            let line = state.line(["failed-states", "failed_states"], interface);
+            if !interface.is_file() {
+                return line;
+            }
+            return format!(
+                "# Add this line to [hosts.{}], or its entry to that table\n{line}",
+                toml_key(host)
+            );
+        }
         let class = match self.doubt {
             Doubt::Update | Doubt::Bookkeeping => REPEATABLE,
             Doubt::NoEffect | Doubt::Notice => NO_EFFECT,
             // Another class would also hide the route's real duplicates.
-            Doubt::Reversal | Doubt::OtherEffect | Doubt::UnreadStore | Doubt::Unrecorded => {
+            Doubt::Reversal
+            | Doubt::OtherEffect
+            | Doubt::UnreadStore
+            | Doubt::Unrecorded
+            | Doubt::Lagging
+            | Doubt::FailedState
+            | Doubt::Uncompensated
+            | Doubt::LateWork
+            | Doubt::EachHost => {
                 return self.known(interface);
             }
             Doubt::Rows | Doubt::Race if interface.is_file() => {
@@ -86,15 +149,27 @@ impl Question {
     pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
         match self.doubt {
             // As an effect, the update could no longer be repeated.
-            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded | Doubt::Race
-                if interface.is_file() =>
-            {
-                format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)
+            Doubt::Bookkeeping
+            | Doubt::Rows
+            | Doubt::Unrecorded
+            | Doubt::Lagging
+            | Doubt::Race
+            | Doubt::FailedState
+            | Doubt::Uncompensated => {
+                if interface.is_file() {
+                    format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)
+                } else {
+                    ".exact_data(true)".into()
+                }
             }
-            Doubt::Bookkeeping | Doubt::Rows | Doubt::Unrecorded | Doubt::Race => {
-                ".exact_data(true)".into()
-            }
-            _ => self.route_table(host, operation, &EFFECT, interface),
+            Doubt::Update
+            | Doubt::NoEffect
+            | Doubt::Reversal
+            | Doubt::OtherEffect
+            | Doubt::Notice
+            | Doubt::UnreadStore
+            | Doubt::LateWork
+            | Doubt::EachHost => self.route_table(host, operation, &EFFECT, interface),
         }
     }
 

@@ -366,6 +366,15 @@ impl AnySystem {
         self.erased.switches(work)
     }
 
+    /// The clients whose failed writes are sent again.
+    pub(crate) fn retried_clients(&self, work: &Value) -> std::collections::BTreeSet<String> {
+        let mut clients = self.erased.environment().retried_clients;
+        if !clients.is_empty() && self.switches(work).omits_retries {
+            clients.clear();
+        }
+        clients
+    }
+
     /// See [`System::has_background_jobs`]. A stand-in's webhook is such a job.
     pub(crate) fn has_background_jobs(&self, work: &Value) -> bool {
         self.erased.has_background_jobs(work)

@@ -52,6 +52,8 @@ pub struct Environment {
     graces_us: BTreeMap<String, u64>,
     /// The requests with which a client plays a provider, after the client's name.
     pub(super) webhooks: BTreeSet<(String, String)>,
+    /// The clients whose failed writes are sent again.
+    pub(super) retried_clients: BTreeSet<String>,
 }
 
 /// One assumption of a fault model.
@@ -501,6 +503,15 @@ impl Environment {
         Route::of_webhook(request)?;
         self.webhooks.insert((client.into(), request.into()));
         Ok(self)
+    }
+
+    /// Says that the user of a client tries again. After recovery, each HTTP/1 write that `client` saw fail is sent once
+    /// more, unless the client has repeated or superseded it. The stand-ins and databases must then end as they do without
+    /// faults, with that request once or twice in sequence.
+    #[must_use]
+    pub fn with_retries_of_failed_writes(mut self, client: &str) -> Self {
+        self.retried_clients.insert(client.into());
+        self
     }
 
     /// Clamps a fault to the fault model. Returns `None` if it is excluded.

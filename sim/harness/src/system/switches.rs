@@ -8,6 +8,8 @@ pub struct Switches {
     pub allows_late_recovery: bool,
     /// Whether a client's signed webhooks are delivered again if it fails to get them through.
     pub redelivers_webhooks: bool,
+    /// Whether no failed write is sent again, whatever the environment says.
+    pub omits_retries: bool,
     /// Whether every stand-in follows its provider's current API, whatever its own setting.
     pub uses_current_apis: bool,
 }

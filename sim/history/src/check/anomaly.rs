@@ -6,8 +6,10 @@ use super::rule::RuleId;
 use crate::comparison::Difference;
 use crate::history::History;
 use crate::outside::OutsideWrite;
+use crate::rows::TableDifference;
 use crate::rules::finishes::Stop;
 use crate::rules::races::RaceViolation;
+use crate::rules::retries::FirstAttempt;
 use crate::rules::rows::RowViolation;
 use crate::rules::{Breach, Doubt};
 
@@ -18,11 +20,34 @@ pub struct Anomaly {
     pub excuse: Option<Excuse>,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
+    /// The retry after which it shows, if it follows one.
+    pub retry: Option<Arc<Retried>>,
+    /// The label of the clean-up before which it shows, if that hides it.
+    pub cleanup: Option<String>,
+}
+
+/// A write that its client saw fail, and that holdover has sent again.
+pub struct Retried {
+    /// The client's role, and the label of its request.
+    pub client: Arc<str>,
+    pub request: String,
+    /// The status of the first attempt and of the retry, for each that was answered.
+    pub statuses: [Option<u16>; 2],
+    pub first: FirstAttempt,
+    /// The rows before the retry, beside a reference without the request. Empty if they were not read.
+    pub rows: Vec<TableDifference>,
 }
 
 impl Anomaly {
     pub(super) fn new(rule: impl Into<RuleId>, evidence: Evidence, excuse: Option<Excuse>) -> Self {
-        Self { rule: rule.into(), evidence, excuse, may_be_mended: true }
+        Self {
+            rule: rule.into(),
+            evidence,
+            excuse,
+            may_be_mended: true,
+            retry: None,
+            cleanup: None,
+        }
     }
 
     /// Whether nothing but a guess excuses it.
@@ -34,7 +59,7 @@ impl Anomaly {
 /// The reason why an anomaly may be right. A guess leads to a question, and any other excuse to a note.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Excuse {
-    /// The user has declared that such a row waits for a person.
+    /// The user has declared that such a row waits for a person, or it records a failure.
     Declared,
     /// A write to a server, or to a file of `host`, has recorded the failure.
     RecordedFailure {
@@ -44,6 +69,13 @@ pub enum Excuse {
     },
     /// The object or row has a state that no reference has, such as `failed`.
     RecordedState,
+    /// A column of the row has a declared or assumed state of failure.
+    FailedState {
+        column: String,
+        state: String,
+    },
+    /// Events have come in another order that is right too.
+    OtherOrder,
     /// The client's request with this label had another response than without faults.
     OtherResponse(String),
     /// The later request with this label has cancelled the work.
@@ -114,4 +146,8 @@ pub enum Compared {
     WithFailedRequests,
     WithoutFailedRequests,
     WithCopyInSequence,
+    /// The requests that a client saw fail arrive only at the end.
+    WithLateRequests,
+    /// They are carried out, and then sent again.
+    WithRetries,
 }

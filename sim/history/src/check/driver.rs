@@ -16,7 +16,7 @@ use super::look::{Check, Look, Moment, Run};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, LONG_WAIT, SHORT_WAIT, Setup, Stage};
-use crate::rules::keys;
+use crate::rules::{Doubt, keys};
 
 /// An anomaly that has not failed its run. It is a question if its excuse is a guess, and otherwise a note.
 pub struct Excused {
@@ -42,7 +42,10 @@ struct Ledger {
     rules: BTreeMap<RuleId, Result<(), NotJudged>>,
     excused: Vec<Excused>,
     lacks_write: bool,
+    is_settled: bool,
+    is_unsure: bool,
     /// The results of all looks.
+    has_looked: bool,
     checked_rules: BTreeSet<RuleId>,
     remarks: BTreeSet<Remark>,
 }
@@ -66,6 +69,9 @@ impl Driver {
             rules: BTreeMap::new(),
             excused: Vec::new(),
             lacks_write: false,
+            is_settled: false,
+            is_unsure: false,
+            has_looked: false,
             checked_rules: BTreeSet::new(),
             remarks: BTreeSet::new(),
         });
@@ -100,7 +106,12 @@ impl Driver {
         loop {
             let wait = waits.next();
             let moment = if wait.is_some() { Moment::Early } else { Moment::Deadline };
-            let Some((index, unsettled)) = self.first_unsettled(stage, run, moment)? else {
+            let unsettled = match (self.first_unsettled(stage, run, moment), stage) {
+                (Err(Halt::Limit), Stage::Retry) => return Ok(None),
+                (other, _) => other?,
+            };
+            let Some((index, unsettled)) = unsettled else {
+                self.withdraw_settled_questions();
                 return Ok(None);
             };
             let is_final =
@@ -118,13 +129,14 @@ impl Driver {
                     (Err(halt), _) => return Err(halt),
                 }
             }
-            self.failed = Some(index);
-            return Ok(match unsettled {
+            let failure = match unsettled {
                 Unsettled::Failed(failure) => Some(failure),
                 Unsettled::Open(look, outcome) => {
                     self.ledgers[index].decide(look, outcome)?.into_iter().next()
                 }
-            });
+            };
+            self.failed = failure.is_some().then_some(index);
+            return Ok(failure);
         }
     }
 
@@ -137,6 +149,7 @@ impl Driver {
         let may_wait = moment == Moment::Early && stage.schedule().waits_for_suspects;
         for index in self.of_stage(stage) {
             let ledger = &mut self.ledgers[index];
+            ledger.check.prepare(&Look::at(run, moment, self.has_finished_jobs))?;
             let look = Look::at(run, moment, self.has_finished_jobs);
             let outcome = ledger.judge(&look)?;
             let is_open = |anomaly: &Anomaly| anomaly.is_suspect() && anomaly.may_be_mended;
@@ -148,6 +161,15 @@ impl Driver {
             }
         }
         Ok(None)
+    }
+
+    /// A row that lagged behind its effect was waiting for a retry, and that has now been judged.
+    fn withdraw_settled_questions(&mut self) {
+        if self.ledgers.iter().any(|ledger| ledger.is_settled) {
+            for ledger in self.ledgers.iter_mut().filter(|ledger| ledger.stage == Stage::Work) {
+                ledger.excused.retain(|excused| excused.excuse != Excuse::Guess(Doubt::Lagging));
+            }
+        }
     }
 
     fn give_up(&mut self, stage: Stage) {
@@ -197,6 +219,7 @@ impl Driver {
         self.failed.is_some_and(|index| {
             self.failures(index, run, Moment::Recovery).is_ok_and(|failures| failures.is_empty())
                 && self.ledgers[index].rules.values().all(Result::is_ok)
+                && !self.ledgers[index].is_unsure
         })
     }
 
@@ -205,6 +228,51 @@ impl Driver {
     pub fn postponed_failure(&mut self, run: &dyn Run) -> Option<Anomaly> {
         let index = self.ledgers.iter().position(|ledger| ledger.lacks_write)?;
         self.failures(index, run, Moment::Recovery).ok()?.into_iter().next()
+    }
+
+    /// The lost work that the run's failure has kept a check from looking for. It becomes the failure, once the first has
+    /// been mended. Other differences are left to the late looks, because rows may have expired by now.
+    pub fn overlooked_failure(&mut self, run: &dyn Run) -> Option<Anomaly> {
+        let is_lost_work = |anomaly: &Anomaly| {
+            let has_row_behind = matches!(&anomaly.evidence, Evidence::Rows { violation, .. }
+                if violation.table.rows.iter().all(|row| row.own.is_some() && row.usual.is_some()));
+            anomaly.rule == DefaultRule::WorkFinishes.into()
+                || anomaly.rule == DefaultRule::EffectRecorded.into() && has_row_behind
+        };
+        for index in self.of_stage(Stage::Work) {
+            if self.ledgers[index].has_looked {
+                continue;
+            }
+            let failures = self.failures(index, run, Moment::Recovery).ok()?;
+            self.ledgers[index].excused.retain(|excused| is_lost_work(&excused.anomaly));
+            if let Some(failure) = failures.into_iter().find(is_lost_work) {
+                self.failed = Some(index);
+                return Some(failure);
+            }
+        }
+        None
+    }
+
+    /// Withdraws the questions about rows whose work has finished in skipped time, as after a long backoff.
+    pub fn review_questions(&mut self, run: &dyn Run) {
+        let may_finish = |excused: &Excused| {
+            excused.excuse == Excuse::Guess(Doubt::FailedState) && excused.anomaly.cleanup.is_none()
+        };
+        for ledger in &mut self.ledgers {
+            if !ledger.excused.iter().any(may_finish) {
+                continue;
+            }
+            let look = Look::at(run, Moment::Recovery, self.has_finished_jobs);
+            let Ok(outcome) = ledger.check.judge(&look, run) else { return };
+            if outcome.is_unsure || outcome.rules.iter().any(|(_, result)| result.is_err()) {
+                continue;
+            }
+            let is_open = |excused: &Excused| {
+                let mut suspects = outcome.anomalies.iter().filter(|anomaly| anomaly.is_suspect());
+                suspects.any(|anomaly| anomaly.evidence.table() == excused.anomaly.evidence.table())
+            };
+            ledger.excused.retain(|excused| !may_finish(excused) || is_open(excused));
+        }
     }
 
     pub fn excused(&self) -> impl Iterator<Item = &Excused> {
@@ -235,9 +303,12 @@ impl Ledger {
         let mut outcome = self.check.judge(look, look.run)?;
         // A late look seeks only new damage, so it takes nothing back.
         if !matches!(look.moment, Moment::Late { .. }) {
+            self.has_looked = true;
             self.rules.clear();
             self.excused.clear();
             self.lacks_write = outcome.anomalies.iter().any(lacks_write);
+            self.is_settled = outcome.is_settled;
+            self.is_unsure = outcome.is_unsure;
         }
         // Only a run shows that there are rows, and so that their rules exist.
         let has_tables = outcome.remarks.contains(&Remark::Tables);
@@ -291,4 +362,8 @@ impl Ledger {
 fn lacks_write(anomaly: &Anomaly) -> bool {
     matches!(anomaly.evidence, Evidence::Missing { .. })
         || matches!(anomaly.excuse, Some(Excuse::RecordedFailure { .. }))
+        || matches!(
+            (&anomaly.evidence, &anomaly.excuse),
+            (Evidence::Write(_), Some(Excuse::Declared))
+        )
 }

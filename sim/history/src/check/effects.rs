@@ -4,14 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
-use super::look::{Check, Look, Place};
+use super::look::{Check, Look, Moment, Place};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References, Seed};
 use super::rule::DefaultRule;
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rules::{self, Breach, Violation, data, keys, once, stale};
+use crate::outside::{OutsideWrite, landed};
+use crate::rules::{self, Breach, Violation, data, duplicates, keys, once, stale};
 
 pub(super) struct Effects {
     /// Whether some stand-in has `same-data`.
@@ -44,6 +45,11 @@ impl Check for Effects {
         } else if look.is_compared() {
             let baseline = &with_own_seed(&baseline, look.seed, references);
             data_result = Comparison { look, references, run, baseline }.add_to(&mut outcome);
+        } else {
+            let mut duplicates = duplicates::violations(run, &baseline);
+            // A question describes a run with faults.
+            duplicates.retain(|violation| violation.doubt.is_none());
+            outcome.anomalies.extend(duplicates.into_iter().map(anomaly));
         }
         for (rule, applies, result) in [
             (DefaultRule::EffectOnce, is_usable && once::applies(run, &baseline), Ok(())),
@@ -96,11 +102,12 @@ fn remarks(run: &History, baseline: &Baseline, are_keys_right: bool) -> Vec<Rema
     remarks
 }
 
-fn anomaly(Violation { breach, pair, doubt }: Violation<'_>) -> Anomaly {
+pub(super) fn anomaly(Violation { breach, pair, doubt }: Violation<'_>) -> Anomaly {
     let rule = match breach {
-        Breach::Repeated { .. } | Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } => {
-            DefaultRule::EffectOnce
-        }
+        Breach::Repeated { .. }
+        | Breach::Duplicated { .. }
+        | Breach::RepeatedItem { .. }
+        | Breach::SecondEffect { .. } => DefaultRule::EffectOnce,
         Breach::SharedKey => DefaultRule::OneIntentPerKey,
         Breach::Stale { .. } => DefaultRule::NoStaleOverwrite,
         Breach::Value { .. } => DefaultRule::SameData,
@@ -121,7 +128,8 @@ impl<'a> Comparison<'a> {
     /// Adds the anomalies, and returns whether the final values of objects were compared.
     fn add_to(&self, outcome: &mut Outcome) -> Result<(), NotJudged> {
         let Self { run, baseline, .. } = *self;
-        let mut violations = once::violations(run, baseline);
+        let mut violations = duplicates::violations(run, baseline);
+        violations.extend(once::violations(run, baseline));
         violations.extend(stale::violations(run, baseline));
         let mut further = rules::repeated_by_request(run, baseline, |exceeds| self.bounds(exceeds));
         further.extend(rules::undeclared_repeats(run, baseline));
@@ -142,6 +150,11 @@ impl<'a> Comparison<'a> {
             violations.retain(|violation| violation.doubt.is_none());
             values.recorded.clear();
         }
+        if let Moment::Late { from_ns } = self.look.moment
+            && !run.retries.is_empty()
+        {
+            violations.retain(|violation| self.is_late_damage(violation.pair[1], from_ns));
+        }
         if !violations.is_empty() {
             let writes =
                 violations.iter().map(|violation| violation.pair[1]).chain(run.writes.last());
@@ -154,6 +167,21 @@ impl<'a> Comparison<'a> {
             Anomaly::new(DefaultRule::SameData, evidence, Some(Excuse::RecordedState))
         }));
         result
+    }
+
+    /// Whether a write that follows a retry is new damage. The retry has been judged, and may have counted as a second
+    /// request, whose own late work is right.
+    fn is_late_damage(&self, write: &OutsideWrite, from_ns: u64) -> bool {
+        let Self { run, baseline, references, .. } = *self;
+        let count = |history: &History| landed(&history.writes).get(write.route()).copied();
+        let is_usually_late = || {
+            let lasting = references.get(Reference::Lasting);
+            lasting.is_some_and(|lasting| {
+                baseline.runs.iter().all(|early| count(early) < count(&lasting))
+            })
+        };
+        let is_keyed = run.retries.iter().all(|retry| run.operations[*retry].expects_redelivery());
+        run.has_write_since(write, from_ns) && (is_keyed || !is_usually_late())
     }
 
     /// The fields that end as in no reference. `None` if they cannot be compared.

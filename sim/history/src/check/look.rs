@@ -10,9 +10,15 @@ use super::outcome::{Halt, NotJudged, Outcome};
 use super::references::{References, Seed};
 use super::rule::DefaultRule;
 use crate::history::History;
+use crate::rules::cleanup::Cleanup;
 
-/// Compares a run with its references. A check neither waits nor decides what becomes of an anomaly.
+/// Compares a run with its references. A check decides neither what becomes of an anomaly, nor how long it may last.
 pub trait Check {
+    /// Brings the run into the state that the next look judges. The driver omits this after skipped time.
+    fn prepare(&mut self, _: &Look<'_>) -> Result<(), Halt> {
+        Ok(())
+    }
+
     /// Returns every difference, with its excuse if that is evident.
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt>;
 
@@ -28,11 +34,28 @@ pub trait Run: References {
 
     fn status(&self) -> Status;
 
+    /// The readings that its clocks can have had.
+    fn clocks(&self) -> ClockRange;
+
     /// The run up to now, without rows.
     fn history(&self) -> Arc<History>;
 
     /// `None` if a store cannot be read.
     fn read_rows(&self) -> Option<ReadRows>;
+
+    /// The run up to now, with the rows of the latest reading if there was one.
+    fn with_latest_rows(&self) -> Arc<History>;
+
+    /// Sends the clients' requests with these indices again, each once the previous one is answered.
+    fn send_again(&self, requests: &[usize]) -> Result<(), Halt>;
+
+    /// Repeats the run until a clean-up is due, and then sends these requests again. Returns that run with its rows, and
+    /// references that stop there too. `None` if it fails.
+    fn before(
+        &self,
+        cleanup: &Cleanup,
+        requests: &[usize],
+    ) -> Option<(Arc<History>, Box<dyn References + '_>)>;
 
     /// Runs the command of the `same-result` rule with this index.
     fn output(&self, rule: usize) -> Result<Output, Halt>;
@@ -69,8 +92,11 @@ pub trait Settings {
 
     fn compares_table(&self, role: &str, table: &str) -> bool;
 
-    /// Whether any row can wait for a person.
-    fn has_waiting_states(&self) -> bool;
+    /// Whether the user has declared that some row waits for a person, or records a failure.
+    fn has_declared_states(&self) -> bool;
+
+    /// Whether the writes that a client saw fail are sent again.
+    fn retries(&self, client: &str) -> bool;
 }
 
 /// The facts about a run that need no history, which is costly to build.
@@ -89,6 +115,8 @@ pub struct Status {
     pub has_jobs: bool,
     /// Whether it is shorter than its references.
     pub is_short: bool,
+    /// Whether a retry could be judged. It cannot after a known failure or a quiet period, or with nothing to compare.
+    pub may_retry: bool,
 }
 
 pub struct ReadRows {
@@ -152,6 +180,17 @@ impl<'a> Look<'a> {
             has_finished_jobs,
             rows: OnceCell::new(),
         }
+    }
+
+    /// The look at a [repetition](Run::before) of the run that stops before a clean-up, and its references.
+    pub(super) fn before(
+        &self,
+        cleanup: &Cleanup,
+        retries: &[usize],
+    ) -> Option<(Self, Box<dyn References + 'a>)> {
+        let (history, references) = self.run.before(cleanup, retries)?;
+        let rows = OnceCell::from(Some(ReadRows { history, is_cut_short: true }));
+        Some((Self { rows, ..*self }, references))
     }
 
     /// A run without faults or skipped time is not compared, because such runs define what is right.

@@ -49,7 +49,7 @@ impl Check for LostWork {
     }
 }
 
-/// The missing writes of other jobs than those that wait for a person. `None` if no job does.
+/// The missing writes of other jobs than those that wait for a person or have failed. `None` if no job does.
 fn beside_waiting_jobs<'a>(
     look: &Look<'_>,
     reference: &'a History,
@@ -91,24 +91,37 @@ fn compare(
         let excuse = request.map(|request| Excuse::OtherResponse(request.into()));
         return Ok(Vec::from_iter(excuse.map(|excuse| excused(lacking, excuse))));
     }
+    explain(look, references, [run, &least], missing)
+}
+
+/// The anomalies of the writes of a reference that a run lacks, of which there is at least one.
+pub(super) fn explain<'a>(
+    look: &Look<'_>,
+    references: &dyn References,
+    [run, reference]: [&'a Arc<History>; 2],
+    mut missing: Vec<&'a OutsideWrite>,
+) -> Result<Vec<Anomaly>, NotJudged> {
+    let baseline = &references.baseline();
     let mut stoppage = stoppage(references, |usual| {
-        finishes::stoppage_of_effects(run, &least, &missing, baseline, usual)
+        finishes::stoppage_of_effects(run, reference, &missing, baseline, usual)
     });
     let mut excuse = excuse_of(stoppage.ending.clone(), run);
     // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
     let is_recorded = matches!(excuse, Some(Excuse::RecordedFailure { .. }));
+    let has_several_jobs = || finishes::all_missing(run, reference, &missing, baseline).len() > 1;
     if (is_recorded || look.moment != Moment::Early)
         && look.status.has_rows
-        && look.settings.has_waiting_states()
-        && let Some(others) = beside_waiting_jobs(look, &least, &missing, baseline)
+        && (look.settings.has_declared_states() || is_recorded && has_several_jobs())
+        && let Some(others) = beside_waiting_jobs(look, reference, &missing, baseline)
     {
         if others.is_empty() {
-            return Ok(vec![excused(missing[0], Excuse::Declared)]);
+            let excuse = excuse.filter(|_| is_recorded && !look.settings.has_declared_states());
+            return Ok(vec![excused(missing[0], excuse.unwrap_or(Excuse::Declared))]);
         }
-        // The write that has recorded a failure is the one that makes another job wait.
+        // The write that has recorded a failure is that of another job.
         excuse = None;
         missing = others;
-        stoppage = finishes::stoppage_of_effects(run, &least, &missing, baseline, &[]);
+        stoppage = finishes::stoppage_of_effects(run, reference, &missing, baseline, &[]);
     }
     if let Some(record @ Excuse::RecordedFailure { .. }) = excuse {
         return Ok(vec![excused(missing[0], record)]);
@@ -124,7 +137,7 @@ fn compare(
     }
     let anomalies = stoppage.stops.into_iter().filter_map(|stop| {
         let write = *missing.iter().find(|write| write.call == Some(stop.goal))?;
-        let stopped = Stopped { stop, run: Arc::clone(run), reference: Arc::clone(&least) };
+        let stopped = Stopped { stop, run: Arc::clone(run), reference: Arc::clone(reference) };
         let evidence = Evidence::Missing { write: write.clone().into(), stopped };
         Some(Anomaly::new(RULE, evidence, excuse.clone()))
     });

@@ -10,6 +10,7 @@
 //! Nothing here performs I/O. The harness implements [`Run`], [`References`] and [`Settings`].
 
 mod anomaly;
+mod cleanup;
 mod drawn_amounts;
 mod driver;
 mod effects;
@@ -19,6 +20,7 @@ mod lost_work;
 mod outcome;
 mod race;
 mod references;
+mod retry;
 mod row_references;
 mod rows;
 mod rule;
@@ -27,7 +29,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
+pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Retried, Stopped};
 pub use driver::{Driver, Excused};
 pub use look::{Check, Complaint, Look, Moment, Output, Place, ReadRows, Run, Settings, Status};
 pub use outcome::{Halt, NotJudged, Remark};

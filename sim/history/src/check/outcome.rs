@@ -17,6 +17,10 @@ pub struct Outcome {
     pub(super) remarks: Vec<Remark>,
     /// The seed that must confirm the anomalies, if the references had others than the run.
     pub(super) confirmation: Option<Seed>,
+    /// Whether it has shown what a retry makes of the rows that lagged behind their effects.
+    pub(super) is_settled: bool,
+    /// Whether a check without rules of its own could not judge the run.
+    pub(super) is_unsure: bool,
 }
 
 impl Outcome {
@@ -43,6 +47,10 @@ pub enum NotJudged {
     UnknownSender,
     /// A limit of the simulation has ended the run before its work had had its time.
     OutOfTime,
+    /// Several requests are uncertain, and no reference has the outcome of each.
+    SeveralOutcomes,
+    /// A request that holdover has sent got no response, or its credentials had expired.
+    Unanswered,
     /// The rest are about races.
     NoFaultFreeRun,
     NoContender,
@@ -51,7 +59,6 @@ pub enum NotJudged {
     FailedOrder,
     BrokenOrder,
     JobTaken,
-    Unanswered,
 }
 
 /// The reason why a run cannot continue.
@@ -94,6 +101,23 @@ pub enum Remark {
     },
     /// The server with this role has handled the two requests of a race in sequence.
     SerialServer(Arc<str>),
+    /// The retry of a request to this server was not judged.
+    UnjudgedRetry {
+        server: Arc<str>,
+        request: String,
+        reason: NotJudged,
+    },
+    /// The retry of a request got this error, although its work is done.
+    RetryFails {
+        server: Arc<str>,
+        request: String,
+        status: u16,
+    },
+    /// The rows before this client's clean-up could not be compared.
+    UnjudgedCleanup {
+        client: Arc<str>,
+        request: String,
+    },
     UnjudgedRace {
         store: Arc<str>,
         reason: NotJudged,

@@ -13,7 +13,7 @@ use super::references::{Reference, References};
 use super::rule::DefaultRule;
 use crate::history::History;
 use crate::race::{self, Disorder};
-use crate::rows::is_bookkeeping_table;
+use crate::rows::suggests_log;
 use crate::rules::races::{RaceJudge, RaceViolation};
 
 const RULE: DefaultRule = DefaultRule::SameData;
@@ -164,7 +164,7 @@ impl Race {
                 write.at_ns >= self.span_ns[0]
                     && look.settings.compares_table(&write.store, &write.table)
             });
-            let write = writes.min_by_key(|write| is_bookkeeping_table(&write.table))?;
+            let write = writes.min_by_key(|write| suggests_log(&write.table))?;
             (Arc::clone(&write.store), write.table.clone())
         };
         let place = Place::Table(&store, &table);

@@ -28,6 +28,8 @@ pub enum Reference<'a> {
     SameRequests { seed: Seed, run: &'a History, baseline: &'a Baseline, bound: Bound },
     /// The reference `plain`, in which a request of `run` is delivered again once its server has handled it.
     WithCopy { plain: &'a Arc<History>, run: &'a History, request: usize },
+    /// The reference `plain`, at whose end the requests with these indices in `source` are sent. Both have one seed.
+    Retried { plain: &'a Arc<History>, source: &'a Arc<History>, requests: &'a [usize] },
     /// The shared reference, with its rows at about the run's present time.
     Prolonged,
     /// It has the calls of all the time that the run may reach, including skipped time.

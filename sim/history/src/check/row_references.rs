@@ -19,6 +19,8 @@ pub(super) struct RowReferences {
     most: Arc<History>,
     least: Option<Arc<History>>,
     copy: CopyOutcome,
+    /// What `most` is, unless the rest says so.
+    compared: Option<Compared>,
     pub(super) remark: Option<Remark>,
 }
 
@@ -34,6 +36,17 @@ enum CopyOutcome {
 }
 
 impl RowReferences {
+    /// One reference that its caller has chosen.
+    pub(super) fn only(most: Arc<History>, compared: Compared) -> Self {
+        Self {
+            most,
+            least: None,
+            copy: CopyOutcome::Absent,
+            compared: Some(compared),
+            remark: None,
+        }
+    }
+
     /// `None` if no reference has the run's requests.
     pub(super) fn of(run: &History, seed: Seed, references: &dyn References) -> Option<Self> {
         let baseline = &references.baseline();
@@ -44,7 +57,8 @@ impl RowReferences {
         };
         let most = matched(Bound::Most)?;
         let is_uncertain = Alignment::of(run, &most, baseline).uncertain_count() > 0;
-        let mut found = Self { most, least: None, copy: CopyOutcome::Absent, remark: None };
+        let mut found =
+            Self { most, least: None, copy: CopyOutcome::Absent, compared: None, remark: None };
         match copies::second_requests(run)[..] {
             [] if is_uncertain && !are_equal(run, &found.most) => {
                 found.least = Some(matched(Bound::Least)?);
@@ -108,7 +122,7 @@ impl RowReferences {
             None if self.copy == CopyOutcome::InSequence => {
                 (&self.most, Compared::WithCopyInSequence)
             }
-            None => (&self.most, Compared::SameRequests),
+            None => (&self.most, self.compared.unwrap_or(Compared::SameRequests)),
         }
     }
 }

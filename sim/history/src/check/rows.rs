@@ -14,10 +14,10 @@ use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::baseline::Baseline;
 use crate::operation::HostKind;
-use crate::rows::{TableDifference, TableId};
+use crate::rows::{RowWrite, TableDifference, TableId};
 use crate::rules::Doubt;
 use crate::rules::finishes::{self, Ending};
-use crate::rules::rows::{self, Judgement, RowBreach, RowViolation};
+use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, given_up, times};
 
 #[derive(Default)]
 pub(super) struct Rows {
@@ -89,35 +89,50 @@ impl Rows {
             tables = &tables - &drifting;
             remarks.extend(drifting.into_iter().map(Remark::DriftingTable));
         }
-        let Judgement { mut violations, recorded, waiting } =
+        let mut judgement =
             rows::judge(run, compared.bounds(), baseline, &tables).ok_or(NotJudged::UnreadRows)?;
         if !look.moment.follows_skip() {
             self.suspects = Some(tables);
-        }
-        let comparison = Comparison { look, references, read, compared };
-        let mut anomalies = Vec::new();
-        if is_late {
-            violations.retain(|violation| {
-                matches!(violation.breach, RowBreach::Repeated)
-                    || self.has_not_looked() && matches!(violation.breach, RowBreach::Unrecorded(_))
-            });
-        } else {
-            for (tables, excuse) in [(recorded, Excuse::RecordedState), (waiting, Excuse::Declared)]
-            {
-                anomalies
-                    .extend(tables.into_iter().map(|table| comparison.excused(table, &excuse)));
+            if let Bounds { most, least: None, .. } = compared.bounds() {
+                judgement.violations.extend(times::extended(
+                    run,
+                    most,
+                    baseline,
+                    look.run.clocks(),
+                ));
             }
         }
-        violations.retain(|RowViolation { breach, table, .. }| {
-            look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
-        });
-        anomalies.extend(violations.into_iter().map(|violation| comparison.anomaly(violation)));
-        Ok(anomalies)
+        if let Moment::Late { from_ns } = look.moment {
+            let mut violations = judgement.violations;
+            violations.retain(|violation| match violation.breach {
+                // A retry may have rightly doubled other tables before the skip.
+                RowBreach::Repeated => {
+                    run.retries.is_empty() || rows::is_written_since(&violation.table, run, from_ns)
+                }
+                RowBreach::Unrecorded(_) => self.has_not_looked(),
+                _ => false,
+            });
+            judgement = Judgement { violations, ..Judgement::default() };
+        }
+        Ok(Comparison { look, references, read, compared }.anomalies(judgement))
     }
 }
 
+/// The anomalies of some tables, beside references that the caller has chosen.
+pub(super) fn anomalies(
+    look: &Look<'_>,
+    references: &dyn References,
+    compared: RowReferences,
+    tables: &BTreeSet<TableId>,
+) -> Result<Vec<Anomaly>, NotJudged> {
+    let read = look.rows()?;
+    let judgement = rows::judge(&read.history, compared.bounds(), &references.baseline(), tables);
+    let judgement = judgement.ok_or(NotJudged::UnreadRows)?;
+    Ok(Comparison { look, references, read, compared }.anomalies(judgement))
+}
+
 /// The tables that a fault-free run changes if it lasts as long as this one.
-fn drifting_tables(references: &dyn References) -> Option<BTreeSet<TableId>> {
+pub(super) fn drifting_tables(references: &dyn References) -> Option<BTreeSet<TableId>> {
     let short = references.get(Reference::Whole(Seed::Shared))?;
     let long = references.get(Reference::Prolonged)?;
     rows::differing_tables(&long, &short, &references.baseline())
@@ -142,9 +157,14 @@ fn rule_of(breach: &RowBreach) -> DefaultRule {
         RowBreach::Repeated
         | RowBreach::Interleaved
         | RowBreach::Reordered
+        | RowBreach::HalfMade
         | RowBreach::Unexplained => DefaultRule::SameData,
-        RowBreach::Unfinished(_) => DefaultRule::WorkFinishes,
-        RowBreach::Unrecorded(_) | RowBreach::Unfounded(_) => DefaultRule::EffectRecorded,
+        RowBreach::Unfinished(_) | RowBreach::Bystander | RowBreach::GivenUp => {
+            DefaultRule::WorkFinishes
+        }
+        RowBreach::Unrecorded(_) | RowBreach::Unfounded(_) | RowBreach::Uncompensated(_) => {
+            DefaultRule::EffectRecorded
+        }
     }
 }
 
@@ -156,14 +176,51 @@ struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
+    fn anomalies(&self, judgement: Judgement) -> Vec<Anomaly> {
+        let Judgement { mut violations, recorded, failed, has_marked_row, reordered, waiting } =
+            judgement;
+        let mut anomalies = Vec::new();
+        let given_up =
+            violations.iter().filter(|violation| matches!(violation.breach, RowBreach::GivenUp));
+        let marked = failed.iter().chain(given_up.map(|violation| &violation.table));
+        let marked: BTreeSet<_> = marked.map(|table| table.name.clone()).collect();
+        for table in failed {
+            let state = table.rows.iter().find_map(given_up::failure_of);
+            let excuse = state.map_or(Excuse::RecordedState, |(column, state)| {
+                Excuse::FailedState { column: column.into(), state: state.into() }
+            });
+            anomalies.push(self.excused(table, &excuse));
+        }
+        for (tables, excuse) in [
+            (recorded, Excuse::RecordedState),
+            (reordered, Excuse::OtherOrder),
+            (waiting, Excuse::Declared),
+        ] {
+            anomalies.extend(tables.into_iter().map(|table| self.excused(table, &excuse)));
+        }
+        violations.retain(|RowViolation { breach, table, .. }| {
+            self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
+        });
+        anomalies.extend(
+            violations.into_iter().map(|violation| self.anomaly(violation, has_marked_row)),
+        );
+        // A table whose state has an anomaly of its own needs no general note.
+        anomalies.retain(|anomaly| {
+            anomaly.excuse != Some(Excuse::RecordedState)
+                || anomaly.evidence.table().is_none_or(|table| !marked.contains(table))
+        });
+        anomalies
+    }
+
     fn excused(&self, table: TableDifference, excuse: &Excuse) -> Anomaly {
         let breach = RowBreach::Unexplained;
         let violation =
             RowViolation { breach, table, write: None, is_against_least: false, doubt: None };
-        Anomaly { excuse: Some(excuse.clone()), ..self.anomaly(violation) }
+        Anomaly { excuse: Some(excuse.clone()), ..self.anomaly(violation, true) }
     }
 
-    fn anomaly(&self, violation: RowViolation) -> Anomaly {
+    /// If the run `has_marked_row`, that row has an anomaly of its own.
+    fn anomaly(&self, mut violation: RowViolation, has_marked_row: bool) -> Anomaly {
         let rule = rule_of(&violation.breach);
         let run = &self.read.history;
         let (reference, compared) = self.compared.behind(&violation);
@@ -177,8 +234,20 @@ impl Comparison<'_> {
             let stoppage = stoppage(self.references, |usual| {
                 finishes::stoppage(run, reference, &goals, &baseline, usual)
             });
-            if let Ending::Recorded(_) = stoppage.ending {
+            if let Ending::Recorded(record) = stoppage.ending {
                 excuse = Some(Excuse::RecordedState);
+                // The state may be a number, which looks like any other.
+                let table = &violation.table;
+                let is_record = |write: &RowWrite| {
+                    write.call == Some(record) && write.goes_to(&table.role, &table.path)
+                };
+                let has_state =
+                    table.rows.iter().any(|row| row.differing_fields().next().is_some());
+                if !has_marked_row && has_state && run.row_writes.iter().any(is_record) {
+                    violation.breach = RowBreach::GivenUp;
+                    violation.doubt = Some(Doubt::FailedState);
+                    excuse = self.doubt(&violation).map(Excuse::Guess);
+                }
             }
             stopped = stoppage.stops.into_iter().next().map(|stop| Stopped {
                 stop,

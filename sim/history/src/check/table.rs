@@ -2,12 +2,14 @@
 //!
 //! The order of checks and their waits enter the digests of runs.
 
+use super::cleanup::BeforeCleanup;
 use super::drawn_amounts::DrawnAmounts;
 use super::effects::Effects;
 use super::inspection::Inspection;
 use super::look::Check;
 use super::lost_work::LostWork;
 use super::race::Race;
+use super::retry::Retry;
 use super::rows::Rows;
 use super::rule::DefaultRule;
 use super::same_result::SameResult;
@@ -19,6 +21,8 @@ pub struct Setup {
     pub stand_in_rules: Vec<DefaultRule>,
     pub has_stores: bool,
     pub has_inspections: bool,
+    /// Whether some client's failed writes are sent again.
+    pub has_retries: bool,
     /// The names of the `same-result` rules.
     pub result_rules: Vec<String>,
     pub race: Option<Race>,
@@ -43,6 +47,10 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
     if setup.has_stores {
         checks.push((Stage::Work, Box::<Rows>::default()));
         checks.push((Stage::Work, Box::new(DrawnAmounts)));
+        checks.push((Stage::Work, Box::new(BeforeCleanup)));
+    }
+    if setup.has_retries {
+        checks.push((Stage::Retry, Box::<Retry>::default()));
     }
     if let Some(race) = setup.race {
         checks.push((Stage::Race, Box::new(race)));
@@ -58,6 +66,7 @@ pub enum Stage {
     /// The `same-result` rule with this index.
     Output(usize),
     Work,
+    Retry,
     Race,
 }
 
@@ -88,7 +97,7 @@ impl Stage {
             Self::Effects => (BOTH, false, IfHalted::Stands),
             Self::Inspection => (&[LONG_WAIT][..], false, IfHalted::StandsAtLimit),
             Self::Output(_) => (BOTH, true, IfHalted::StandsAtLimit),
-            Self::Work => (BOTH, true, IfHalted::NotJudgedAtLimit),
+            Self::Work | Self::Retry => (BOTH, true, IfHalted::NotJudgedAtLimit),
             // The orders of a race are compared at one time.
             Self::Race => (&[][..], false, IfHalted::Stands),
         };

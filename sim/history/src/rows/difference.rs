@@ -36,6 +36,41 @@ pub struct RowDifference {
 }
 
 impl RowDifference {
+    /// Two versions of a row, of the run and of the reference, that differ in one column.
+    pub(crate) fn in_column(tables: [&Table; 2], [own, usual]: [&Row; 2], column: &str) -> Self {
+        let fields =
+            |table: &Table, row: &Row| table.columns.iter().cloned().zip(row.clone()).collect();
+        Self {
+            own: Some(fields(tables[0], own)),
+            usual: Some(fields(tables[1], usual)),
+            columns: vec![column.into()],
+            is_copy: false,
+            has_twin: false,
+            values: own.clone(),
+            documents: BTreeMap::new(),
+        }
+    }
+
+    /// The values in which the run's row differs, unless they are `NULL`. All those of an extra row do.
+    pub fn differing_fields(&self) -> impl Iterator<Item = (&Column, &str)> {
+        let fields = self.own.iter().flatten();
+        let differing = fields
+            .filter(|(column, _)| self.usual.is_none() || self.columns.contains(&column.name));
+        differing.filter_map(|(column, value)| Some((column, value.as_deref()?)))
+    }
+
+    /// Whether a column has a number in both runs.
+    pub(crate) fn differs_in_number(&self, name: &str) -> bool {
+        let is_number =
+            |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
+        self.values_of(name).into_iter().all(is_number)
+    }
+
+    /// Whether a column is named like an id, and so may have that of something which is not in any table.
+    pub(crate) fn may_have_id_in(&self, name: &str) -> bool {
+        self.own.iter().flatten().any(|(column, _)| column.name == name && column.may_refer())
+    }
+
     /// The value of a column in the run and in the reference.
     pub fn values_of(&self, name: &str) -> [Option<&str>; 2] {
         [&self.own, &self.usual].map(|fields| {
@@ -71,7 +106,7 @@ pub struct TableDifference {
 }
 
 impl TableDifference {
-    pub(super) fn of(table: &Table, rows: Vec<RowDifference>) -> Option<Self> {
+    pub(crate) fn of(table: &Table, rows: Vec<RowDifference>) -> Option<Self> {
         let (role, path) = id_of(table);
         (!rows.is_empty()).then(|| Self { role, path, name: table.name.clone(), rows })
     }

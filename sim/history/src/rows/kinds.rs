@@ -71,6 +71,14 @@ impl WriteKinds {
         last.into_values().collect()
     }
 
+    /// The names that a run's writes of this kind are the first to have, such as `paid`. No client has sent them.
+    pub(crate) fn introduced_names(&self, run: &History, model: &RowWrite) -> Words {
+        let earlier = run.row_writes.iter().take_while(|write| !self.are_alike(write, model));
+        let own = earlier.filter(|write| write.table == model.table);
+        let known: Words = own.flat_map(|write| write.names.iter().cloned()).collect();
+        &(&model.names - &known) - &run.sent_words()
+    }
+
     /// The names that a run writes, and that neither fault-free runs nor its clients have, such as `failed`.
     pub(crate) fn new_names(&self, run: &History) -> Words {
         let written: Words =

@@ -27,9 +27,11 @@ impl Layout {
         let issued = issued_ids(runs.iter().map(|run| &**run));
         let noise = Noise { replicas: &runs[0].replicas, has_shifted_ids: false, issued: &issued };
         let ids: BTreeSet<_> = read.iter().flat_map(BTreeMap::keys).collect();
+        let keys = runs.iter().find(|run| run.tables.is_some()).map(|run| run.keys());
+        let keys = keys.unwrap_or_default();
         let layouts = ids.into_iter().filter_map(|id| {
             let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();
-            Some((id.clone(), TableLayout::learn(&tables?, noise)?))
+            Some((id.clone(), TableLayout::learn(&tables?, &keys, noise)?))
         });
         let compared = layouts.collect();
         Self { links: links::learn(&compared, &read, noise), compared }

@@ -16,7 +16,7 @@ use crate::comparison::{hide_replicas, is_generated, replace_words};
 use crate::text::has_digit;
 
 /// Stands for a value that is not compared.
-pub(super) const MASK: &str = "*";
+pub(crate) const MASK: &str = "*";
 
 /// Within a text, a number with this many digits is taken for a Unix time.
 const TIME_DIGITS_MIN: usize = 10;
@@ -64,8 +64,12 @@ pub(super) struct Noise<'a> {
 }
 
 impl TableLayout {
-    /// `runs` has the replicas of the table in each run.
-    pub(super) fn learn(runs: &[Vec<&Table>], noise: Noise<'_>) -> Option<Self> {
+    /// `runs` has the replicas of the table in each run, and `keys` are those of all tables in the first.
+    pub(super) fn learn(
+        runs: &[Vec<&Table>],
+        keys: &BTreeSet<&str>,
+        noise: Noise<'_>,
+    ) -> Option<Self> {
         let model = runs[0][0];
         let agrees = |layout: &Self| {
             let sorted = |tables: &Vec<&Table>| {
@@ -86,7 +90,8 @@ impl TableLayout {
             let fits = |precision: &Precision| {
                 agrees(&Self(vec![(column.name.clone(), precision.clone())]))
             };
-            let exact = if is_id(column, &runs[0]) { Precision::Id } else { Precision::Value };
+            let exact =
+                if is_id(column, &runs[0], keys) { Precision::Id } else { Precision::Value };
             let precision = if fits(&exact) { exact } else { coarser(column, runs).find(fits)? };
             columns.push((column.name.clone(), precision));
         }
@@ -158,7 +163,7 @@ impl TableLayout {
         Some(without_leaves(value, paths, MASK))
     }
 
-    pub(super) fn columns(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn columns(&self) -> impl Iterator<Item = &String> {
         self.0.iter().map(|(name, _)| name)
     }
 
@@ -200,18 +205,17 @@ fn coarser(column: &Column, runs: &[Vec<&Table>]) -> impl Iterator<Item = Precis
 
 /// The values of a column that are not `NULL`.
 fn values_of<'a>(column: &Column, replicas: &[&'a Table]) -> Vec<&'a str> {
-    let mut values = Vec::new();
-    for table in replicas {
-        let place = table.columns.iter().position(|own| own.name == column.name);
-        values.extend(table.rows.iter().filter_map(|row| row.get(place?)?.as_deref()));
-    }
-    values
+    replicas.iter().flat_map(|table| table.values_of(&column.name)).collect()
 }
 
-/// Whether a column has numbers that name a row, whether or not its schema says so.
-fn is_id(column: &Column, replicas: &[&Table]) -> bool {
-    let is_number = |value: &&str| value.parse::<i64>().is_ok();
-    column.is_serial || column.may_refer() && values_of(column, replicas).iter().all(is_number)
+/// Whether a column has numbers that name a row. If only its name says so, some row must have such a key.
+fn is_id(column: &Column, replicas: &[&Table], keys: &BTreeSet<&str>) -> bool {
+    let values = values_of(column, replicas);
+    let is_confirmed = column.parent.is_some()
+        || values.is_empty()
+        || values.iter().any(|value| keys.contains(value));
+    column.is_serial
+        || column.may_refer() && is_confirmed && values.iter().all(|id| id.parse::<i64>().is_ok())
 }
 
 fn mask_time(value: &str, usual_days: &BTreeSet<Date>) -> String {

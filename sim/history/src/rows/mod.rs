@@ -9,11 +9,11 @@ pub(crate) mod mask;
 pub mod sqlite;
 pub(crate) mod table;
 mod teardown;
-mod varying;
+pub(crate) mod varying;
 pub(crate) mod write;
 
 pub use difference::{Fields, RowDifference, TableDifference};
 pub use mask::TableId;
-pub use table::{Column, Extent, ROWS_MAX, Row, Table, date_of, is_bookkeeping_table, names_table};
+pub use table::{Column, Extent, ROWS_MAX, Row, Table, date_of, names_table, suggests_log};
 pub use teardown::teardown_ns;
 pub use write::{RowWrite, changes};

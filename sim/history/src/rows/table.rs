@@ -9,12 +9,10 @@ use jiff::civil::Date;
 /// The most rows that are read from one table.
 pub const ROWS_MAX: usize = 10_000;
 
-/// The last words in the names of tables that describe the work, rather than hold its result.
-const BOOKKEEPING_TABLES: &str = "session sessions log logs audit audits history attempt attempts lock locks \
-    lease leases heartbeat heartbeats token tokens cache runs executions";
-
-/// The last words in the names of tables that keep the versions of another's rows, or their minor attributes.
-const SIDE_TABLES: &str = "version versions revision revisions journal aud";
+/// The last words in the names of tables that describe other work.
+const LOG_TABLES: &str = "session sessions log logs audit audits history attempt attempts lock locks lease leases \
+    heartbeat heartbeats token tokens cache runs executions version versions revision revisions journal aud events \
+    deliveries";
 
 /// The words that end as `nodeid` does, but name an amount or a flag.
 const NO_IDS: &str = "paid unpaid prepaid repaid valid invalid void bid";
@@ -37,6 +35,8 @@ pub struct Column {
     pub is_time: bool,
     /// The values that the user has declared to wait for a person.
     pub waiting_values: Vec<String>,
+    /// The values that the user has declared to record a failure.
+    pub failed_values: Vec<String>,
 }
 
 impl Column {
@@ -84,6 +84,12 @@ pub struct Table {
 }
 
 impl Table {
+    /// The values of a column that are not `NULL`.
+    pub(crate) fn values_of(&self, column: &str) -> impl Iterator<Item = &str> + use<'_> {
+        let place = self.columns.iter().position(|own| own.name == column);
+        self.rows.iter().filter_map(move |row| row.get(place?)?.as_deref())
+    }
+
     /// Removes the columns that are not selected.
     pub fn retain_columns(&mut self, is_selected: impl Fn(&str) -> bool) {
         let selection: Vec<_> =
@@ -120,28 +126,15 @@ pub(crate) fn bare_name(table: &str) -> String {
     table.rsplit('.').next().unwrap_or_default().replace(['"', '`'], "").to_lowercase()
 }
 
-/// Whether a table's name suggests that faults may rightly add or leave rows, as in `audit_log`. It is a guess.
-pub fn is_bookkeeping_table(name: &str) -> bool {
-    field_name::split(name).last().is_some_and(|word| words::is_among(word, BOOKKEEPING_TABLES))
-}
-
-/// Whether a table's name suggests that it only annotates others, as `bill_version`, `wp_postmeta` and `webhook_events` do. A `journal`
-/// by itself may be a ledger.
-pub(crate) fn is_side_table(name: &str) -> bool {
-    let bare = name.rsplit('.').next().unwrap_or_default();
-    if is_webhook_log(name) {
-        return true;
-    }
-    match &field_name::split(bare)[..] {
-        [_, .., last] => words::is_among(last, SIDE_TABLES) || last.ends_with("meta"),
-        _ => false,
-    }
-}
-
-/// Whether a table's name suggests a row for each delivery of a webhook. Some libraries join the words of a name.
-pub(crate) fn is_webhook_log(name: &str) -> bool {
-    let name = name.to_lowercase();
-    name.contains("webhook") && ["event", "deliver", "call"].iter().any(|word| name.contains(word))
+/// Whether a table is named as if it only described other work, as `audit_log` and `wp_postmeta` are.
+///
+/// This guess orders the search. By itself it changes no verdict, and with other evidence it only raises a question.
+pub fn suggests_log(table: &str) -> bool {
+    let name = table.rsplit('.').next().unwrap_or_default();
+    // Some libraries join the words of a name.
+    field_name::split(name).last().is_some_and(|word| {
+        words::is_among(word, LOG_TABLES) || word.ends_with("meta") || word.starts_with("webhooke")
+    })
 }
 
 #[cfg(test)]
@@ -159,21 +152,14 @@ mod tests {
     }
 
     #[test]
-    fn a_side_table_is_named_after_another() {
-        assert!(
-            ["bill_version", "keyword__journal", "wp_postmeta"].map(is_side_table) == [true; 3]
-        );
-        assert!(["journal", "books.journal", "journal_entries"].map(is_side_table) == [false; 3]);
-        assert!(is_side_table("djstripe_webhookeventtrigger") && !is_side_table("webhooks"));
-    }
-
-    #[test]
-    fn only_the_last_word_makes_a_table_bookkeeping() {
-        assert!(
-            ["django_session", "AuditLog", "job_attempts"].map(is_bookkeeping_table) == [true; 3]
-        );
-        assert!(
-            ["catalog", "session_bookings", "token_ledger"].map(is_bookkeeping_table) == [false; 3]
-        );
+    fn only_the_last_word_suggests_a_log() {
+        for name in
+            ["django_session", "app.AuditLog", "wp_postmeta", "djstripe_webhookeventtrigger"]
+        {
+            assert!(suggests_log(name), "{name}");
+        }
+        for name in ["catalog", "session_bookings", "token_ledger", "webhooks", "log.orders"] {
+            assert!(!suggests_log(name), "{name}");
+        }
     }
 }

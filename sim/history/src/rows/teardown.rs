@@ -7,7 +7,8 @@ use crate::operation::{HostKind, Operation};
 
 /// The time of the first statement with which a client removes tables, after the clients' last other write.
 pub fn teardown_ns(run: &History) -> Option<u64> {
-    let calls = run.requests.iter().map(|request| &run.operations[request.call]);
+    let own = run.requests.iter().filter(|request| !run.retries.contains(&request.call));
+    let calls = own.map(|request| &run.operations[request.call]);
     let last_work_ns = calls.filter(|call| !is_removal(call)).map(|call| call.at_ns).max()?;
     let removal = run.operations.iter().find(|call| call.at_ns > last_work_ns && is_removal(call));
     removal.map(|call| call.at_ns)

@@ -14,7 +14,7 @@ use super::table::date_of;
 const DRIFT_HOURS_MAX: i64 = 48;
 
 /// The day of a written time, or of a Unix time from 2001 on in seconds or milliseconds.
-pub(super) fn day_of(value: &str) -> Option<Date> {
+pub(crate) fn day_of(value: &str) -> Option<Date> {
     let unix = || {
         value.parse::<f64>().ok()?;
         let digits = value.split('.').next().filter(|digits| matches!(digits.len(), 10 | 13))?;

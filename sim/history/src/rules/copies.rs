@@ -19,7 +19,7 @@ pub struct SecondRequest {
     pub is_carried_out: bool,
 }
 
-/// The second requests of a run, apart from those to stand-ins.
+/// The second requests of a run, apart from those to stand-ins and the [retries](super::retries).
 pub fn second_requests(history: &History) -> Vec<SecondRequest> {
     let operations = &history.operations;
     let is_copy = |call: &Operation| {
@@ -29,7 +29,10 @@ pub fn second_requests(history: &History) -> Vec<SecondRequest> {
             && !call.goes_to(HostKind::StandIn)
             && !call.expects_redelivery()
     };
-    let copies = operations.iter().enumerate().filter(|(_, call)| is_copy(call));
+    let copies = operations
+        .iter()
+        .enumerate()
+        .filter(|(index, call)| is_copy(call) && !history.retries.contains(index));
     let requests = copies.map(|(index, copy)| {
         let originals = operations.iter().enumerate().filter(|(_, call)| {
             call.delivery.packet.is_some()

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::{Basis, Change, words};
 
+use super::attempts;
 use super::copies::second_requests;
 use super::violation::{Breach, Doubt, Violation};
 use crate::baseline::Baseline;
@@ -18,9 +19,6 @@ use crate::comparison::{is_generated, replace_words};
 use crate::history::History;
 use crate::outside::{OutsideWrite, list_item};
 use crate::text::{group, has_digit, is_name, request_line};
-
-/// A version, an epoch or a serial id exceeds its fault-free value by at most this.
-pub(super) const COUNTER_STEPS_MAX: i64 = 20;
 
 /// The words of a value, in alphabetical order.
 type Value = Vec<String>;
@@ -232,7 +230,8 @@ impl<'a> Differences<'a> {
         if has_new_name {
             self.recorded.push(last);
         } else if is_interleaved
-            || field.writes.len() > most_writes && !may_be_counter(field, model)
+            || field.writes.len() > most_writes
+                && !may_be_counter(field, model, history, references)
             || field.writes.len() >= model.writes.len() && is_exact(&last.host)
         {
             self.violations.push(Violation::certain(breach, pair));
@@ -276,12 +275,19 @@ fn removal<'a>(
     Some(Violation::certain(breach, [previous, last]))
 }
 
-/// Whether a field is a number that has grown a little, beside other data.
-fn may_be_counter(field: &Field<'_>, usual: &Field<'_>) -> bool {
-    let number = |field: &Field<'_>| field.last().concat().parse::<i64>().ok();
-    let steps = number(field).zip(number(usual)).map(|(own, usual)| own.saturating_sub(usual));
-    steps.is_some_and(|steps| (1..=COUNTER_STEPS_MAX).contains(&steps))
-        && field.writes[0].0.fields().len() > 1
+/// Whether a field is a number beside other data, and has grown by no more than the run's further attempts.
+fn may_be_counter(
+    field: &Field<'_>,
+    usual: &Field<'_>,
+    history: &History,
+    references: &[&History],
+) -> bool {
+    let number = |field: &Field<'_>| field.last().concat().parse::<usize>().ok();
+    let steps = number(field).zip(number(usual)).and_then(|(own, usual)| own.checked_sub(usual));
+    let can_count = |steps| {
+        references.iter().any(|reference| steps <= attempts::at_any_site(history, reference))
+    };
+    field.writes[0].0.fields().len() > 1 && steps.is_some_and(can_count)
 }
 
 /// Whether the sender of the second write read its object after the first had landed.

@@ -3,8 +3,11 @@
 //! A guess may not excuse a violation in silence. If only a guess makes a run acceptable, a rule returns the
 //! violation with a [`Doubt`], and the report asks a question.
 
+mod attempts;
+pub mod cleanup;
 pub mod copies;
 pub mod data;
+pub mod duplicates;
 pub mod finishes;
 pub mod keys;
 pub mod late;
@@ -12,6 +15,8 @@ pub mod marked;
 pub mod once;
 pub mod races;
 mod recorded;
+mod reply;
+pub mod retries;
 pub mod rows;
 pub mod stale;
 #[cfg(test)]
@@ -21,4 +26,5 @@ mod violation;
 mod vocabulary;
 
 pub use variants::{repeated_by_request, undeclared_repeats};
+pub(crate) use violation::is_declared_effect;
 pub use violation::{Breach, Doubt, Violation};

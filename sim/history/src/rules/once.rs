@@ -49,7 +49,7 @@ pub fn gaps(baseline: &Baseline) -> impl Iterator<Item = (&OutsideWrite, Gap)> {
     let usual = &baseline.effects;
     baseline.runs.iter().flat_map(|run| effects(&run.writes)).filter_map(|effect| {
         let outline = usual.outlines[&effect.outline];
-        let intent = usual.intents[&usual.intent(effect)];
+        let intent = usual.intents.get(&usual.intent(effect))?;
         let gap = if outline.is_erratic() {
             Gap::Uncounted
         } else if !outline.is_stable && !intent.is_stable {

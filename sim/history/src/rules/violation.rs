@@ -26,6 +26,8 @@ pub enum Breach {
         /// The most without faults.
         usual: usize,
     },
+    /// One request has this many equal effects, as it has in some runs without faults.
+    Duplicated { count: usize },
     /// Two batches have the same item.
     RepeatedItem {
         /// The name of the list.
@@ -74,10 +76,20 @@ pub enum Doubt {
     UnreadStore,
     /// The rows may be bookkeeping, or the result of another right order.
     Rows,
-    /// The row that should record an effect may wait for a retry.
+    /// The row that should record an effect may be about something else, or may be mended later.
     Unrecorded,
+    /// That row may wait for the retry of a request that its client saw fail.
+    Lagging,
     /// What a race has changed may be bookkeeping, or the work of a third party.
     Race,
+    /// The row's value may mean that its work has failed for good.
+    FailedState,
+    /// The effect may be harmless without the rest of its work.
+    Uncompensated,
+    /// The work may finish later than a run that stops before a clean-up waits.
+    LateWork,
+    /// Each of several hosts may be meant to make the effect.
+    EachHost,
 }
 
 impl<'a> Violation<'a> {
@@ -91,6 +103,6 @@ impl<'a> Violation<'a> {
     }
 }
 
-pub(super) fn is_declared_effect(write: &OutsideWrite) -> bool {
+pub(crate) fn is_declared_effect(write: &OutsideWrite) -> bool {
     write.write.basis == Basis::Declared && write.write.role == Role::Effect
 }

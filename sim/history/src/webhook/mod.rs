@@ -4,14 +4,15 @@
 //! the event's work stays owed. One that gives up does not, and then no reference has the run's requests.
 
 pub(crate) mod event;
+pub(crate) mod order;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use holdover_standin::words;
 
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::operation::{HostKind, Operation, SiteName};
+use crate::operation::Operation;
 use crate::outside::OutsideWrite;
 use crate::text::{Words, body_of};
 use event::{EventKey, is_acknowledged, is_of_test, is_same_event, is_served};
@@ -60,44 +61,6 @@ impl History {
             baseline.runs.iter().all(|run| count(run) < count(self))
         })
     }
-}
-
-/// Whether a run has handled a webhook on the other side of another one, a client's write or a call to a stand-in.
-pub(crate) fn is_reordered(run: &History, reference: &History) -> bool {
-    let [own, usual] = [run, reference].map(completions);
-    let both: Vec<_> = own.iter().filter_map(|(key, own)| Some((own, usual.get(key)?))).collect();
-    both.iter().filter(|(own, _)| own.is_webhook).any(|(own, usual)| {
-        both.iter().any(|(other, usual_other)| {
-            own.at_ns.cmp(&other.at_ns) != usual.at_ns.cmp(&usual_other.at_ns)
-        })
-    })
-}
-
-struct Completion {
-    at_ns: u64,
-    is_webhook: bool,
-}
-
-/// The end of each webhook, write of a client and write to a stand-in, by its site and its number there.
-fn completions(run: &History) -> BTreeMap<(SiteName, usize), Completion> {
-    let mut counts = BTreeMap::new();
-    let mut completions = BTreeMap::new();
-    for call in run.operations.iter().filter(|call| call.is_write() && is_served(call)) {
-        let at_ns = if call.webhook.is_some() || call.host.kind == HostKind::Client {
-            call.end_ns()
-        } else if call.goes_to(HostKind::StandIn) {
-            call.delivery.reply.as_ref().map_or(call.end_ns(), |reply| reply.at_ns)
-        } else {
-            continue;
-        };
-        let count = counts.entry(call.site_name()).or_insert(0);
-        *count += 1;
-        completions.insert(
-            (call.site_name(), *count),
-            Completion { at_ns, is_webhook: call.webhook.is_some() },
-        );
-    }
-    completions
 }
 
 /// The indices of a test's webhooks that its provider would deliver again, one for each event. `is_expected` says

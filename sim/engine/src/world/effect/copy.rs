@@ -9,7 +9,7 @@ use super::{Core, ScheduledEvent};
 use crate::fault::ProxyFaultKind;
 use crate::kernel::packet::Packet;
 use crate::world::World;
-use crate::world::proxy::{DRAIN_NS, Flow, Original};
+use crate::world::proxy::{DRAIN_NS, Flow, Original, RETRY_PORTS};
 
 /// An HTTP/1 request that a client has sent in another run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,15 +24,33 @@ pub struct RecordedRequest {
     pub prefers_replica: bool,
 }
 
+impl RecordedRequest {
+    /// Whether a connection from this address was opened by [`World::send_retry`].
+    pub fn is_source_of_retry(client: SocketAddr) -> bool {
+        RETRY_PORTS.contains(&client.port())
+    }
+}
+
 impl World {
     /// Sends a request in its client's place. The response is discarded.
     #[doc(hidden)]
     pub fn send_recorded(&mut self, request: &RecordedRequest) {
+        self.send_for_client(request, false);
+    }
+
+    /// Like [`send_recorded`](Self::send_recorded), for a user who tries again.
+    #[doc(hidden)]
+    pub fn send_retry(&mut self, request: &RecordedRequest) {
+        self.send_for_client(request, true);
+    }
+
+    fn send_for_client(&mut self, request: &RecordedRequest, is_retry: bool) {
         let core = &mut *self.core.borrow_mut();
         let [client, server] = request.hosts.each_ref().map(|name| core.host_of(name));
         let [source, target] = request.addresses;
         let flow = Flow::new(source, target, 0, true);
-        let original = Original::recorded((client, server), flow, &request.bytes);
+        let mut original = Original::recorded((client, server), flow, &request.bytes);
+        original.is_retry = is_retry;
         let replica = core.other_replica(&original, server).filter(|_| request.prefers_replica);
         core.send_copy(original, (client, replica.unwrap_or(server)));
     }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::ops::Range;
 
 use holdover_wire::http1::{Framer, Head, Piece};
 
@@ -12,6 +13,9 @@ use crate::kernel::packet::{Packet, Signal};
 
 /// Copies use the ports and serial numbers below those of the relays.
 const FIRST_PORT: u16 = 16_384;
+/// The retries that are sent for a user have the ports below those, so that an observer can tell them apart.
+const FIRST_RETRY_PORT: u16 = FIRST_PORT / 2;
+pub(in crate::world) const RETRY_PORTS: Range<u16> = FIRST_RETRY_PORT..FIRST_PORT;
 const FIRST_SERIAL: u32 = u32::MAX / 2;
 
 /// A client and its server.
@@ -25,12 +29,14 @@ pub(in crate::world) struct Original {
     bytes: Vec<u8>,
     /// The name by which the client addressed the server.
     pub(in crate::world) server_name: String,
+    /// Whether it is sent again for the client's user, rather than by a proxy.
+    pub(in crate::world) is_retry: bool,
 }
 
 impl Original {
     pub(in crate::world) fn recorded(link: Link, flow: Flow, bytes: &[u8]) -> Self {
         let server_name = Head::of_request(bytes).as_ref().map(server_name).unwrap_or_default();
-        Self { link, flow, bytes: bytes.into(), server_name }
+        Self { link, flow, bytes: bytes.into(), server_name, is_retry: false }
     }
 }
 
@@ -83,7 +89,7 @@ impl Copies {
             return false;
         }
         if !rest.is_empty() && framer.starts_only_request(rest) {
-            *sending = Some(Original { link, flow, bytes: Vec::new(), server_name: String::new() });
+            *sending = Some(Original::recorded(link, flow, &[]));
         }
         let known_count = self.unanswered.len();
         while !rest.is_empty() {
@@ -112,9 +118,10 @@ impl Copies {
         original: Original,
         addresses: &[IpAddr],
     ) -> [Packet; 2] {
-        let Original { mut flow, bytes, .. } = original;
+        let Original { mut flow, bytes, is_retry, .. } = original;
         let count = u16::try_from(self.opened.len()).unwrap_or(0);
-        flow.client.set_port(FIRST_PORT + count % FIRST_PORT);
+        let first_port = if is_retry { FIRST_RETRY_PORT } else { FIRST_PORT };
+        flow.client.set_port(first_port + count % first_port);
         flow.serial = FIRST_SERIAL + u32::from(count);
         if let Some(address) = addresses.iter().find(|one| one.is_ipv4() == flow.server.is_ipv4()) {
             flow.server.set_ip(*address);

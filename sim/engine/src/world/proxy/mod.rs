@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use holdover_wire::{InterceptorDetector, RequestFault, Side};
 
 use self::copies::Copies;
-pub(super) use self::copies::Original;
+pub(super) use self::copies::{Original, RETRY_PORTS};
 pub(super) use self::drain::DRAIN_NS;
 pub(super) use self::flow::Flow;
 use self::holds::Holds;

@@ -42,6 +42,7 @@ pub(super) fn listed_tables(role: &Arc<str>, catalogue: Vec<Row>) -> Result<Vec<
             parent: Some(parent).filter(|name| !name.is_empty()),
             is_time: is_set(&is_time),
             waiting_values: Vec::new(),
+            failed_values: Vec::new(),
         };
         if let Some(last) = tables.last_mut().filter(|last| last.quoted == quoted) {
             last.table.columns.push(column);

@@ -4,11 +4,13 @@ mod contrast;
 mod credential;
 mod race;
 pub(crate) mod remarks;
+mod retry;
 mod row_table;
 mod rows;
 mod stops;
 mod writes;
 
+use holdover_events::text::one_line;
 use holdover_history::OutsideWrite;
 use holdover_history::check::{Anomaly, Evidence, Excuse, Excused};
 use holdover_history::rules::Violation;
@@ -17,7 +19,7 @@ use super::settings::Settings;
 use crate::interface::Interface;
 use crate::rule::{Broken, with_remedies};
 use crate::stand_in::facts::Fact;
-use crate::stand_in::question::Question;
+use crate::stand_in::question::{FailedState, Question};
 use crate::world::World;
 pub(crate) use race::Contenders;
 use race::RaceWording;
@@ -43,6 +45,8 @@ struct Words {
     route: Option<String>,
     problem: String,
     remedies: Vec<String>,
+    /// The entry of `failed-states` that would accept it.
+    state: Option<FailedState>,
 }
 
 impl Words {
@@ -52,18 +56,27 @@ impl Words {
         remedies: Vec<String>,
     ) -> Self {
         let subject = write.operation.clone();
-        Self { host: host.to_string(), subject, route: write.route.clone(), problem, remedies }
+        Self {
+            host: host.to_string(),
+            subject,
+            route: write.route.clone(),
+            problem,
+            remedies,
+            state: None,
+        }
     }
 }
 
 impl Wording<'_> {
     pub(crate) fn failure(&self, anomaly: &Anomaly) -> Broken {
-        let Words { problem, remedies, .. } = self.words(&anomaly.evidence);
+        let Words { problem, remedies, .. } = self.words(anomaly);
         let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
         let explanation =
             if remedies.is_empty() { problem } else { with_remedies(&problem, &remedies) };
-        let subject =
-            crate::stand_in::rules::subject(&anomaly.evidence.records(), &self.world.records());
+        // The events before a clean-up are those of a repetition of the run.
+        let writes =
+            if anomaly.cleanup.is_some() { Vec::new() } else { anomaly.evidence.records() };
+        let subject = crate::stand_in::rules::subject(&writes, &self.world.records());
         Broken {
             rule: anomaly.rule.name().into(),
             host: None,
@@ -77,7 +90,7 @@ impl Wording<'_> {
         &self,
         Excused { anomaly, excuse, site }: &Excused,
     ) -> Option<(String, String, Fact)> {
-        let Words { host, mut subject, route, problem, .. } = self.words(&anomaly.evidence);
+        let Words { host, mut subject, route, problem, state, .. } = self.words(anomaly);
         let faults = self.world.faults_fired().iter().map(|fired| fired.fault.past()).collect();
         let table = anomaly.evidence.table();
         if let Some(table) = table
@@ -90,7 +103,7 @@ impl Wording<'_> {
                 let rule = anomaly.rule.name().into();
                 let site = site.clone();
                 Fact::Question(
-                    Question { doubt, rule, route, site, faults, evidence: problem }.into(),
+                    Question { doubt, rule, route, site, faults, evidence: problem, state }.into(),
                 )
             }
             (Excuse::RecordedFailure { label, host, is_in_file }, _) => {
@@ -99,6 +112,11 @@ impl Wording<'_> {
             }
             (Excuse::RecordedState, Some(_)) => Fact::RecordedRow,
             (Excuse::RecordedState, None) => Fact::RecordedState,
+            (Excuse::FailedState { column, state }, _) => {
+                subject = format!("{subject}.{column}");
+                Fact::FailedState { state }
+            }
+            (Excuse::OtherOrder, _) => Fact::ReorderedRow,
             (Excuse::OtherResponse(request), _) => Fact::OtherResponse { request },
             (Excuse::Cancelled(request), Some(_)) => Fact::OvertakenRow { request },
             (Excuse::Cancelled(request), None) => Fact::Overtaken { request },
@@ -109,7 +127,23 @@ impl Wording<'_> {
         Some((host, subject, fact))
     }
 
-    fn words(&self, evidence: &Evidence) -> Words {
+    fn words(&self, anomaly: &Anomaly) -> Words {
+        let mut words = self.words_of_evidence(&anomaly.evidence);
+        if let Some(retried) = &anomaly.retry {
+            words.problem += &retry::evidence(retried, &self.world.secrets());
+            words.remedies.insert(0, retry::REMEDY.into());
+            words.remedies.push(retry::exemption(retried, self.interface));
+        }
+        if let Some(cleanup) = &anomaly.cleanup {
+            let cleanup = one_line(cleanup);
+            words.problem.extend([format!(
+                "\n  That is the state if the clients stop before their clean-up, `{cleanup}`, which hides it."
+            )]);
+        }
+        words
+    }
+
+    fn words_of_evidence(&self, evidence: &Evidence) -> Words {
         let Self { settings, interface, .. } = *self;
         let secrets = &self.world.secrets();
         let host_of =

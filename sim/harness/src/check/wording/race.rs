@@ -44,6 +44,7 @@ impl RaceWording<'_> {
             route: None,
             problem: self.evidence(),
             remedies: vec![self.advice()],
+            state: None,
         }
     }
 

@@ -18,6 +18,13 @@ pub(crate) fn facts(remark: Remark, tables: impl FnOnce() -> Facts) -> Facts {
         Remark::DriftingTable((role, path)) => (role, path, Fact::DriftingTable),
         Remark::SecondRequest { server, request } => (server, request, Fact::SecondRequest),
         Remark::SerialServer(role) => (role, String::new(), Fact::SerialServer),
+        Remark::UnjudgedRetry { server, request, reason } => {
+            (server, request, Fact::UnjudgedRetry { reason: clause(reason).into() })
+        }
+        Remark::RetryFails { server, request, status } => {
+            (server, request, Fact::RetryFails { status })
+        }
+        Remark::UnjudgedCleanup { client, request } => (client, request, Fact::UnjudgedCleanup),
         Remark::UnjudgedRace { store, reason } => {
             (store, String::new(), Fact::UnjudgedRace { reason: clause(reason).into() })
         }
@@ -38,7 +45,8 @@ fn clause(reason: NotJudged) -> &'static str {
         NotJudged::FailedOrder => "one of its serial orders failed",
         NotJudged::BrokenOrder => "it breaks a rule, but so does one of its serial orders",
         NotJudged::JobTaken => "another worker took its job in one of the serial orders",
-        NotJudged::Unanswered => "a request got no response",
+        NotJudged::Unanswered => "a request got no response, or its credentials had expired",
+        NotJudged::SeveralOutcomes => "another request of its run had an unknown outcome too",
     }
 }
 

@@ -3,6 +3,7 @@
 use holdover_events::text::one_line;
 use holdover_history::check::Compared;
 use holdover_history::rows::{RowWrite, TableDifference};
+use holdover_history::rules::rows::given_up::ANY_VALUE;
 use holdover_history::rules::rows::{RowBreach, RowViolation};
 
 use super::row_table::{self, VALUE_CHARS_MAX};
@@ -11,7 +12,7 @@ use super::{Words, credential};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::account::numbered;
-use crate::stand_in::question::{ignore_line, toml_key};
+use crate::stand_in::question::{FailedState, ignore_line, toml_key};
 
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
     your own call. Write only if the stored state is older, or lock the row and fetch the current state from the provider.";
@@ -27,9 +28,13 @@ pub(super) struct RowWording<'a> {
 
 impl RowWording<'_> {
     pub(super) fn words(&self, stop: Option<&StopWording<'_>>) -> Words {
+        let RowViolation { breach, table, .. } = self.violation;
+        // One table has one question about its states.
+        let is_given_up = matches!(breach, RowBreach::GivenUp);
         Words {
             host: self.host.into(),
-            subject: ignore_entry(&self.violation.table),
+            subject: if is_given_up { table.name.clone() } else { ignore_entry(table) },
+            state: self.state().filter(|_| is_given_up),
             route: None,
             problem: self.evidence(stop.map(StopWording::numbered_steps)),
             remedies: vec![self.advice(stop.map(StopWording::remedy))],
@@ -54,6 +59,21 @@ impl RowWording<'_> {
             RowBreach::Unfinished(_) => {
                 format!("the work on {place} stopped, and nothing reported a failure")
             }
+            RowBreach::HalfMade => format!("a request stays half done, and {place} lacks its part"),
+            RowBreach::Bystander => {
+                format!("the work on {place} stopped, and only another row records a failure")
+            }
+            RowBreach::GivenUp => {
+                format!(
+                    "the work on {place} is not done, and its row has a value that no fault-free run writes"
+                )
+            }
+            RowBreach::Uncompensated(effect) => {
+                format!(
+                    "`{}` took effect on {} and was never taken back, although {place} has given up its work",
+                    effect.write.operation, effect.host
+                )
+            }
             RowBreach::Unrecorded(effect) => {
                 format!(
                     "`{}` took effect on {}, but {place} does not say so",
@@ -74,6 +94,10 @@ impl RowWording<'_> {
             }
             Compared::WithoutFailedRequests => "lacks the requests that the client saw fail",
             Compared::WithCopyInSequence => "has the request and its copy in sequence",
+            Compared::WithLateRequests => {
+                "gets the requests that the client saw fail only at its end"
+            }
+            Compared::WithRetries => "carries out the requests that the client saw fail twice",
         };
         let steps = steps.or(write.as_ref().map(writer)).unwrap_or_default();
         let rows = row_table::rows(table, self.secrets);
@@ -93,9 +117,16 @@ impl RowWording<'_> {
             }
             RowBreach::Reordered => ORDER_REMEDY,
             RowBreach::Unexplained => "Make the result independent of the order in which the writes land.",
+            RowBreach::HalfMade => "",
             RowBreach::Unfinished(_) => stop_remedy.unwrap_or(
                 "Make these writes in one transaction, or store that the rest is due and resume it after a restart.",
             ),
+            RowBreach::Bystander => "Let the other jobs go on after one has failed, or record their failures too.",
+            RowBreach::GivenUp => "Let a worker take up the rows that are in this state.",
+            RowBreach::Uncompensated(_) => {
+                "Take back each earlier effect, as with a refund, before the row reaches this state. Store that this is \
+                 due, so that it survives a crash."
+            }
             RowBreach::Unrecorded(_) => {
                 "Store the intent before the call, and settle it afterwards by a retry with the same key, or \
                  by asking the API. An error or a timeout does not mean that the call has failed."
@@ -108,33 +139,50 @@ impl RowWording<'_> {
             None => format!("`{ignore}`"),
         };
         let place = settings_place(self.host, self.interface);
-        format!("{remedy}\nIf these rows are intended, add {lines} to {place}.")
+        let advice = format!("{remedy}\nIf these rows are intended, add {lines} to {place}.");
+        advice.trim_start().into()
     }
 
     /// The line that declares a state of these rows to wait for a person, if they have one.
     fn waiting_line(&self) -> Option<String> {
-        let RowViolation { breach, table, .. } = self.violation;
-        if !matches!(breach, RowBreach::Unfinished(_) | RowBreach::Unrecorded(_)) {
-            return None;
+        let is_open = matches!(
+            self.violation.breach,
+            RowBreach::Unfinished(_)
+                | RowBreach::Unrecorded(_)
+                | RowBreach::Uncompensated(_)
+                | RowBreach::GivenUp
+        );
+        let state = self.state().filter(|state| is_open && state.value != ANY_VALUE)?;
+        let is_word = state.value.parse::<i64>().is_err();
+        is_word.then(|| state.line(["needs-operator", "needs_operator"], self.interface))
+    }
+
+    /// The value in which these rows differ that is most like a state: a word, or else a small number, or else any.
+    fn state(&self) -> Option<FailedState> {
+        let table = &self.violation.table;
+        let mut cells = Vec::new();
+        for row in &table.rows {
+            for (column, value) in row.differing_fields().filter(|(column, _)| !column.is_key) {
+                let is_shown = !credential::is_in_cell(&table.name, row, &column.name)
+                    && self.secrets.mask(value) == value;
+                let is_word = value
+                    .chars()
+                    .all(|letter| letter.is_ascii_alphabetic() || "_-".contains(letter))
+                    && (2..=VALUE_CHARS_MAX).contains(&value.len());
+                let is_code = value.parse::<i8>().is_ok();
+                let was_null = row.values_of(&column.name)[1].is_none();
+                // A state replaces another, whereas a message or a time fills an empty column.
+                let (rank, value) = match (is_shown, is_word, is_code) {
+                    (true, true, _) => (usize::from(was_null), value),
+                    (true, false, true) => (3, value),
+                    _ if was_null => (2, ANY_VALUE),
+                    _ => (4, ANY_VALUE),
+                };
+                cells.push((rank, &column.name, value));
+            }
         }
-        let mut values = table.rows.iter().flat_map(|row| {
-            let shown = row
-                .columns
-                .iter()
-                .filter(|column| !credential::is_in_cell(&table.name, row, column));
-            shown.filter_map(|column| Some((column, row.values_of(column)[0]?)))
-        });
-        let (column, state) = values.find(|(_, value)| {
-            let is_word =
-                value.chars().all(|letter| letter.is_ascii_alphabetic() || "_-".contains(letter));
-            is_word && (2..=VALUE_CHARS_MAX).contains(&value.len())
-        })?;
-        let column = format!("{}.{column}", table.name);
-        Some(if self.interface.is_file() {
-            format!("needs-operator = {{ {} = [{state:?}] }}", toml::Value::from(column))
-        } else {
-            format!(".needs_operator({column:?}, [{state:?}])")
-        })
+        let (_, column, value) = cells.into_iter().min_by_key(|(rank, ..)| *rank)?;
+        Some(FailedState { column: format!("{}.{column}", table.name), value: value.into() })
     }
 }
 

@@ -55,9 +55,10 @@ impl WriteWording<'_> {
             _ if writes[1].is_mail() => Vec::new(),
             Breach::Repeated { .. } => Offer::against_repetition(writes),
             Breach::Stale { .. } | Breach::Value { .. } => Offer::against_overwrite(writes),
-            Breach::RepeatedItem { .. } | Breach::SecondEffect { .. } | Breach::SharedKey => {
-                Vec::new()
-            }
+            Breach::Duplicated { .. }
+            | Breach::RepeatedItem { .. }
+            | Breach::SecondEffect { .. }
+            | Breach::SharedKey => Vec::new(),
         };
         Offer::sentences(&offers, &pair[1].host, writes[1], self.interface.is_file())
     }
@@ -68,6 +69,10 @@ impl WriteWording<'_> {
             Breach::Repeated { .. } if last.write.is_mail() => self.against_second_mail(last),
             Breach::Repeated { .. } if last.write.basis == Basis::Declared => self.against_repetition(*pair),
             Breach::Repeated { .. } => format!("{}\n{}", self.against_repetition(*pair), self.other_classes(last)),
+            Breach::Duplicated { .. } => format!(
+                "Let only one worker take the job: check and claim it in one statement or script.\n{}",
+                self.other_classes(last)
+            ),
             Breach::RepeatedItem { .. } => {
                 "Send an unconfirmed batch again unchanged, with the same key, before adding to it.".into()
             }
@@ -206,6 +211,11 @@ fn problem(Violation { breach, pair, .. }: &Violation<'_>) -> String {
                 _ => format!("but at most {usual} times without faults"),
             };
             format!("`{operation}` took effect {count} times on {host}, {usual}")
+        }
+        Breach::Duplicated { count } => {
+            format!(
+                "`{operation}` took effect {count} times on {host} for one request, which also happens without faults"
+            )
         }
         Breach::RepeatedItem { list } => {
             format!(

@@ -137,8 +137,9 @@ fn statistics(page: &mut String, results: &Results) {
         }
     }
     let stand_ins = crate::report::stand_ins::summary(results);
+    let unread = crate::report::databases::unread_stores(results);
     let counts = clients::counts(results).into_iter().chain(clients::judged_runs(results));
-    for line in counts.chain(stand_ins).chain(known(results)) {
+    for line in counts.chain(stand_ins).chain(unread).chain(known(results)) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }
     if let Some(reach) = results.reach() {

@@ -37,6 +37,7 @@ struct Report<'a> {
     known: Vec<KnownReport<'a>>,
     questions: Vec<Asked<'a>>,
     undecoded: Vec<&'a UndecodedLink>,
+    left_out: Vec<crate::report::databases::LeftOut<'a>>,
     /// The number of runs in which a client that may fail did so, or hung.
     tolerated_client_failures: u64,
     /// `None` unless a run with programs and faults passed.
@@ -152,6 +153,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         known: results.known().map(|(entry, runs)| KnownReport { entry, runs }).collect(),
         questions: questions::all(results),
         undecoded: results.definition.blind_spots.iter().filter_map(BlindSpot::link).collect(),
+        left_out: crate::report::databases::left_out(results),
         tolerated_client_failures: results.client_failures().0,
         horizon: results.reach(),
         warnings: results.warnings(),

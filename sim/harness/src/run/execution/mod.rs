@@ -2,6 +2,7 @@
 
 mod commands;
 mod observation;
+mod retries;
 mod timetable;
 mod webhooks;
 mod workload;
@@ -11,6 +12,8 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::time::Duration;
+
+use holdover_history::rows::Table;
 
 use super::history::Sights;
 use super::horizon::Routine;
@@ -85,6 +88,10 @@ pub(super) struct Execution<'a> {
     inspections: Option<Inspections>,
     /// The number of hosts that have run a rule's program.
     pub(super) rule_hosts: usize,
+    /// Whether a write was sent again for a client.
+    pub(super) has_retried: bool,
+    /// The rows of the latest reading.
+    pub(super) latest_tables: Option<Vec<Table>>,
 }
 
 impl<'a> Execution<'a> {
@@ -136,8 +143,11 @@ impl<'a> Execution<'a> {
         } else {
             FactWatch::attach(&stand_ins, &mut world)
         };
-        let settings =
-            Settings { stand_ins, databases: Databases::new(system.databases(&plan.work)) };
+        let settings = Settings {
+            stand_ins,
+            databases: Databases::new(system.databases(&plan.work)),
+            retried_clients: system.retried_clients(&plan.work),
+        };
         let sights = if settings.is_empty() { Rc::default() } else { Sights::watch(&mut world) };
         Ok(Self {
             system,
@@ -156,6 +166,8 @@ impl<'a> Execution<'a> {
             has_clients,
             inspections: Some(inspections),
             rule_hosts: 0,
+            has_retried: false,
+            latest_tables: None,
         })
     }
 

@@ -43,7 +43,11 @@ impl<'a> Execution<'a> {
         let Some(databases) = &settings.databases else { return Ok(Reading::default()) };
         let reader = databases.start_reading(&mut self.world);
         self.advance(|world| reader.wait(world))?;
-        Ok(databases.finish_reading(&reader))
+        let reading = databases.finish_reading(&reader);
+        if !settings.retried_clients.is_empty() {
+            self.latest_tables.clone_from(&reading.tables);
+        }
+        Ok(reading)
     }
 
     /// Waits for the jobs of a reference, and takes its history.
@@ -75,9 +79,7 @@ impl<'a> Execution<'a> {
                 observation.row_facts = reading.facts;
             }
             observation.has_databases = self.settings.has_rows();
-
             observation.anchors = self.triage.anchors();
-
             observation.triggers = request_triggers(&history, &observation.anchors);
             observation.history = Some(Arc::new(history));
         }

@@ -84,6 +84,11 @@ impl Execution<'_> {
 
     fn deliver(&mut self, request: &RecordedRequest) -> Result<(), Finding> {
         self.world.send_recorded(request);
+        self.wait_for_response()
+    }
+
+    /// Waits for the response to the request that holdover has just sent.
+    pub(super) fn wait_for_response(&mut self) -> Result<(), Finding> {
         let deadline = self.world.now() + PATIENCE;
         self.advance(|world| world.run_until_true(deadline, |world| !world.has_unanswered_copy()))
     }

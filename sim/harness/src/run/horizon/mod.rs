@@ -25,7 +25,6 @@ use super::trial::Trial;
 use super::{EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with};
 use crate::fault::Fault;
 use crate::rule::Broken;
-use crate::stand_in::DefaultRule;
 use crate::system::horizon::{LookAhead, Rerun, Symptom};
 use cross_check::Sighting;
 use schedule::{HORIZON, HOUR, RECOVERY_MAX};
@@ -60,7 +59,8 @@ pub(super) fn look_ahead(trial: &mut Trial<'_>, run: &mut Run) -> Reach {
     }
     let (began, digest) = (run.simulated, run.digest);
     execution.routine.borrow_mut().forget_workload(began);
-    let skipper = Skipper::new(trial);
+    let mut skipper = Skipper::new(trial);
+    skipper.drop_rules_that_retries_break();
     let reach = Reach::default();
     let mut scout = Scout {
         skipper,
@@ -83,7 +83,7 @@ pub(super) fn look_ahead(trial: &mut Trial<'_>, run: &mut Run) -> Reach {
 }
 
 fn overdue(trial: &Trial<'_>, run: &Run) -> Option<Overdue> {
-    let Execution { system, plan, runner, rule_hosts, .. } = &trial.execution;
+    let Execution { system, plan, runner, rule_hosts, has_retried, .. } = &trial.execution;
     let Some(Finding::Broken(Broken { rule, host: None, .. })) = &run.finding else {
         return None;
     };
@@ -91,8 +91,11 @@ fn overdue(trial: &Trial<'_>, run: &Run) -> Option<Overdue> {
         return None;
     }
     if let Some(diagnosis) = &trial.diagnosis {
-        // An expiry could remove a doubled row, and that would be no recovery.
-        return (diagnosis.rule != DefaultRule::SameData.into()).then_some(Overdue::Work);
+        return diagnosis.may_recover.then_some(Overdue::Work);
+    }
+    // No command has failed if the writes to a stand-in are wrong after a retry.
+    if *has_retried {
+        return None;
     }
     if rule == EVERYTHING_SETTLES || !runner.rules.borrow().are_settled() {
         return Some(Overdue::Goal);
@@ -185,6 +188,9 @@ impl Scout<'_, '_> {
             *self.run = trial.result(Some(Finding::Broken(broken)));
             return Ok(None);
         }
+        if is_last && self.overdue.is_none() {
+            trial.review_questions();
+        }
         match self.overdue {
             Some(Overdue::Work) => {
                 if (has_news || is_last) && trial.has_recovered() {
@@ -237,10 +243,15 @@ impl Scout<'_, '_> {
         }
         self.reach.recovered_at_s.insert(rule.into(), now.as_secs());
         self.overdue = violation.is_some().then_some(Overdue::State);
-        match violation {
-            Some(violation) => self.report_violation(violation),
-            None => *self.run = self.skipper.trial.result(None),
+        if let Some(violation) = violation {
+            self.report_violation(violation);
+            return Ok(());
         }
+        let overlooked = self.skipper.trial.overlooked_failure();
+        self.overdue = overlooked.is_some().then_some(Overdue::Work);
+        let remark = reach::remark(now, false);
+        let finding = overlooked.map(|broken| Finding::Broken(broken.after_skip(&remark)));
+        *self.run = self.skipper.trial.result(finding);
         Ok(())
     }
 

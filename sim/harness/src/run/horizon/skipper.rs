@@ -13,6 +13,7 @@ use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
 use crate::run::Finding;
 use crate::run::trial::Trial;
+use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;
 use crate::system::horizon::Action;
 use crate::world::{CLIENT_SUCCEEDS, RunEnd, World, nanoseconds};
@@ -141,6 +142,21 @@ impl<'a, 'b> Skipper<'a, 'b> {
     pub(super) fn drop_rule(&mut self, rule: &str) {
         self.mute(rule);
         self.dropped.insert(rule.into());
+    }
+
+    /// Stops checking the commands that a retry has broken. They have passed before it, and expect only the workload.
+    pub(super) fn drop_rules_that_retries_break(&mut self) {
+        let execution = &self.trial.execution;
+        if execution.has_retried && execution.rule_hosts > 0 {
+            let violations = self.check_state(Inspections::Repeated).unwrap_or_default();
+            for violation in violations {
+                if DefaultRule::named(&violation.broken.rule).is_none() {
+                    self.drop_rule(&violation.broken.rule);
+                }
+            }
+            // The commands' traffic is no work to follow.
+            self.routine.borrow_mut().take_news();
+        }
     }
 
     pub(super) fn is_dropped(&self, rule: &str) -> bool {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_history::race::{self, Contender, Disorder, Footprint, Window};
-use holdover_history::rows::is_bookkeeping_table;
+use holdover_history::rows::suggests_log;
 use holdover_history::{HostKind, Operation};
 use holdover_wire::Request;
 
@@ -108,13 +108,12 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
                 && !database.ignores_table(table)
         })
     };
-    let is_result =
-        |role: &str, table: &str| is_compared(role, table) && !is_bookkeeping_table(table);
+    let is_result = |role: &str, table: &str| is_compared(role, table) && !suggests_log(table);
     let mut chosen = Vec::new();
     add_races(&stage, &is_result, &mut chosen);
     // A name is only a guess, so it postpones a race but never omits one.
     let result_count = chosen.len();
-    if stage.whole.history.row_writes.iter().any(|write| is_bookkeeping_table(&write.table)) {
+    if stage.whole.history.row_writes.iter().any(|write| suggests_log(&write.table)) {
         add_races(&stage, &is_compared, &mut chosen);
     }
     for candidate in &mut chosen[result_count..] {

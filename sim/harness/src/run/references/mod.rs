@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_history::rows::teardown_ns;
+use holdover_history::rules::cleanup::Cleanup;
 use holdover_history::{Alignment, Baseline, Bound, History};
 
 use super::located::Located;
@@ -44,6 +45,8 @@ pub(super) struct References<'a> {
     pub(super) pulse: Arc<Pulse>,
     /// The time that a reference gives jobs.
     pub(super) wait: Duration,
+    /// The request before which each reference stops, if any.
+    pub(super) cleanup: Option<Cleanup>,
 }
 
 /// A reference that has passed.
@@ -63,7 +66,7 @@ impl<'a> References<'a> {
         pulse: Arc<Pulse>,
     ) -> Self {
         let wait = wait_within(settle_time(system, plan, policy));
-        Self { system, plan, hosts: Vec::new(), pulse, wait }
+        Self { system, plan, hosts: Vec::new(), pulse, wait, cleanup: None }
     }
 
     /// `None` if that run fails.
@@ -73,12 +76,14 @@ impl<'a> References<'a> {
     }
 
     pub(super) fn timed(&self, index: u8) -> ReferencePlan {
-        ReferencePlan::timed(self.system, self.plan, &self.hosts, index, self.wait)
+        let whole = ReferencePlan::timed(self.system, self.plan, &self.hosts, index, self.wait);
+        ReferencePlan { cleanup: self.cleanup.clone(), ..whole }
     }
 
     /// See [`ReferencePlan::twin`].
     pub(super) fn twin(&self, until: Duration) -> ReferencePlan {
-        ReferencePlan::twin(self.system, self.plan, self.wait, until)
+        let whole = ReferencePlan::twin(self.system, self.plan, self.wait, until);
+        ReferencePlan { cleanup: self.cleanup.clone(), ..whole }
     }
 
     pub(super) fn observe(&self, recipe: &ReferencePlan) -> Arc<Observation> {
@@ -98,8 +103,8 @@ impl<'a> References<'a> {
 
     /// What the workload's whole references have in common.
     pub(super) fn baseline(&self) -> Arc<Baseline> {
-        let key =
-            format!("{:?} {}", self.wait, self.system.calibration_key(self.plan.work.clone()));
+        let workload = self.system.calibration_key(self.plan.work.clone());
+        let key = format!("{:?} {:?} {workload}", self.wait, self.cleanup);
         self.system.references.baselines.get(key, &self.pulse, |pulse| {
             let observations =
                 self.observe_all(&BASELINE_TIMINGS.map(|index| self.timed(index)), pulse);
@@ -150,6 +155,14 @@ pub(super) fn observe(
     recipe: &ReferencePlan,
     pulse: &Pulse,
 ) -> Arc<Observation> {
+    if let Some(cleanup) = &recipe.cleanup {
+        let uncut = ReferencePlan { cleanup: None, ..recipe.clone() };
+        let whole = observe(system, &ReferencePlan { retries: Vec::new(), ..uncut.clone() }, pulse);
+        let stop_ns = whole.history.as_ref().and_then(|history| cleanup.time_ns(history));
+        let Some(stop_ns) = stop_ns else { return observe(system, &uncut, pulse) };
+        let timetable = Some(Timetable::ending_before(stop_ns));
+        return observe(system, &ReferencePlan { timetable, has_outputs: false, ..uncut }, pulse);
+    }
     let key = format!("{} {recipe:?}", system.calibration_key(recipe.plan.work.clone()));
     system.references.observations.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);

@@ -1,5 +1,6 @@
 //! The phases of a run, from its faults to its last check.
 
+mod earlier;
 mod results;
 mod view;
 
@@ -65,6 +66,7 @@ impl<'a> Trial<'a> {
         if !system.skips_verdict() {
             setup.stand_in_rules = of_stand_ins(&execution.settings.stand_ins);
             setup.has_stores = execution.settings.databases.is_some();
+            setup.has_retries = !execution.settings.retried_clients.is_empty();
             setup.result_rules = commands.iter().map(|(rule, _)| rule.clone()).collect();
             setup.race = race.as_ref().map(|race| race.check.clone());
         }
@@ -117,10 +119,12 @@ impl<'a> Trial<'a> {
     ) -> Result<(), Finding> {
         if let Some(timetable) = &recipe.timetable {
             self.execution.follow(timetable)?;
+            self.execution.retry_for(recipe)?;
             return self.execution.collect(recipe, &mut collected.observation);
         }
         let recovery = self.execution.inject_faults(true)?;
         self.execution.recover(&recovery, true)?;
+        self.execution.retry_for(recipe)?;
         self.execution.collect(recipe, &mut collected.observation)?;
         if recipe.has_outputs && !self.commands.is_empty() {
             self.check_state(&recovery)?;
@@ -166,7 +170,8 @@ impl<'a> Trial<'a> {
         programs.into_iter().try_for_each(|(rule, add)| self.check_program(&rule, add))
     }
 
-    /// This comes last, because the system's own rules say more about lost work, and so does a crash loop.
+    /// This comes last, because the system's own rules say more about lost work, and so does a crash loop. They know
+    /// nothing of the retries either.
     fn check_work(&mut self, recovery: &Recovery) -> Result<(), Finding> {
         // Rules that have ended must receive no more events.
         let rules = self.execution.runner.rules.take();
@@ -174,6 +179,7 @@ impl<'a> Trial<'a> {
         let result =
             self.execution.advance(|world| crash_loop::watch(world, recovery.healed_at, within));
         let result = result.and_then(|()| self.check(Stage::Work));
+        let result = result.and_then(|()| self.check(Stage::Retry));
         self.execution.runner.rules.replace(rules);
         result
     }
@@ -221,6 +227,17 @@ impl<'a> Trial<'a> {
 
     pub(super) fn postponed_failure(&mut self) -> Option<Broken> {
         self.fail_with(|driver, view| Ok(driver.postponed_failure(view))).ok()?
+    }
+
+    pub(super) fn overlooked_failure(&mut self) -> Option<Broken> {
+        self.fail_with(|driver, view| Ok(driver.overlooked_failure(view))).ok()?
+    }
+
+    pub(super) fn review_questions(&mut self) {
+        let _ = self.drive(|driver, view| {
+            driver.review_questions(view);
+            Ok(())
+        });
     }
 
     pub(super) fn result_rules(&self) -> Vec<String> {

@@ -11,11 +11,13 @@ use holdover_history::check::{
     Reference, Seed, Status, Stopped,
 };
 use holdover_history::rows::teardown_ns;
+use holdover_history::rules::cleanup::Cleanup;
 use holdover_history::{Baseline, Bound, History, comparison};
 
+use super::earlier::EarlierReferences;
 use crate::check::settings::Settings;
 use crate::check::wording::{StopWording, Wording};
-use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::fault::{ClockRange, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, ResultCommand};
 use crate::run::diagnosis::Diagnosis;
@@ -26,7 +28,7 @@ use crate::run::reference_plan::{ReferencePlan, WAIT};
 use crate::run::references::denial::{self, request_triggers};
 use crate::run::references::{Made, References, deny};
 use crate::run::side_run::side_run;
-use crate::run::timetable::Timetable;
+use crate::run::timetable::{Timetable, recorded};
 use crate::run::{FailureSite, Finding, Purpose, execute, history_beyond_horizon};
 use crate::system::calibrations::Calibration;
 use crate::system::horizon::LookAhead;
@@ -48,6 +50,8 @@ pub(super) struct View<'a, 'b> {
     references: OnceCell<References<'b>>,
     /// The references that checks have received.
     made: RefCell<Vec<Made>>,
+    /// The latest repetition of the run that has stopped before a clean-up.
+    earlier: RefCell<Option<Made>>,
     /// The checks share it until the world advances.
     history: RefCell<Option<Arc<History>>>,
     /// The finding behind the latest [`Halt`].
@@ -69,6 +73,7 @@ impl<'a, 'b> View<'a, 'b> {
             is_isolated,
             references: OnceCell::new(),
             made: RefCell::default(),
+            earlier: RefCell::default(),
             history: RefCell::default(),
             halt: Cell::default(),
         }
@@ -90,7 +95,8 @@ impl<'a, 'b> View<'a, 'b> {
         }
     }
 
-    fn diagnosis(&self, Anomaly { rule, evidence, .. }: &Anomaly) -> Option<Diagnosis> {
+    fn diagnosis(&self, anomaly: &Anomaly) -> Option<Diagnosis> {
+        let Anomaly { rule, evidence, .. } = anomaly;
         let (reference, steps) = match evidence {
             Evidence::Missing { stopped, .. } | Evidence::Rows { stopped: Some(stopped), .. } => {
                 (self.made(&stopped.reference), StopWording::of(stopped).steps())
@@ -108,18 +114,24 @@ impl<'a, 'b> View<'a, 'b> {
             | Evidence::Output(_)
             | Evidence::Inspection(_) => return None,
         };
-        Some(Diagnosis::new(
-            rule.clone(),
-            self.site(evidence)?,
-            &reference.recipe,
-            &reference.history,
-            &steps,
-        ))
+        let site = self.site(anomaly)?;
+        let mut diagnosis =
+            Diagnosis::new(rule.clone(), site, &reference.recipe, &reference.history, &steps);
+        // An expiry could remove a doubled row, and that would be no recovery. But a reconciler may finish a retry's work.
+        diagnosis.may_recover = anomaly.cleanup.is_none()
+            && (*rule != DefaultRule::SameData.into()
+                || anomaly.retry.is_some() && !adds_rows(evidence));
+        Some(diagnosis)
     }
 
-    fn site(&self, evidence: &Evidence) -> Option<FailureSite> {
+    fn site(&self, Anomaly { evidence, cleanup, .. }: &Anomaly) -> Option<FailureSite> {
         let Execution { world, triage, .. } = &**self.execution.borrow();
         match evidence {
+            // These writes are those of a repetition of the run.
+            Evidence::Writes { pair, .. } if cleanup.is_some() => {
+                let calls = &self.earlier.borrow().clone()?.observation.calls;
+                Some(FailureSite::of_call(&calls[pair[1].call?], calls))
+            }
             Evidence::Writes { pair, .. } => {
                 if let Some(record) = pair[1].record {
                     return triage.site_of(&world.records()[record]);
@@ -161,17 +173,60 @@ impl<'a, 'b> View<'a, 'b> {
         self.references.get_or_init(|| self.execution.borrow().references())
     }
 
+    fn make(&self, references: &References<'_>, reference: Reference<'_>) -> Option<Arc<History>> {
+        let Execution { system, plan, world, triage, policy, .. } = &**self.execution.borrow();
+        let made = match reference {
+            Reference::Whole(seed) => references.make(self.whole(references, seed)),
+            Reference::SameRequests { seed, run, baseline, bound } => {
+                references.matched(&self.whole(references, seed), run, baseline, bound)
+            }
+            Reference::WithCopy { plain, run, request } => {
+                let trigger = request_triggers(run, &triage.anchors()).remove(&request)?;
+                let call = &run.operations[request];
+                let kind = ProxyFaultKind::DuplicateRequest;
+                let fault = ProxyFault::new(&*call.host.name, call.peer_name()?, kind).into();
+                let mut recipe = self.made(plain).recipe;
+                recipe.deny([PlannedFault { trigger, fault }], plain.last_request_ns());
+                references.make(recipe)
+            }
+            Reference::Retried { plain, source, requests } => {
+                let calls = &self.made(source).observation.calls;
+                let retries = requests.iter().map(|request| recorded(&calls[*request])).collect();
+                references.make(ReferencePlan {
+                    retries,
+                    has_outputs: false,
+                    ..self.made(plain).recipe
+                })
+            }
+            Reference::Prolonged => {
+                let until = self.length(world.now());
+                references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })
+            }
+            Reference::Lasting if policy.looks_ahead => {
+                return history_beyond_horizon(system, plan, &references.pulse);
+            }
+            Reference::Lasting => references.make(references.twin(self.length(world.now()))),
+            Reference::Serial { first, shift_ns } => {
+                references.make(self.race?.serial(first, shift_ns))
+            }
+            Reference::Alone(index) => references.make(self.race?.alone(index)),
+        }?;
+        let history = Arc::clone(&made.history);
+        self.made.borrow_mut().push(made);
+        Some(history)
+    }
+
     fn made(&self, history: &Arc<History>) -> Made {
         let all = self.made.borrow();
         let made = all.iter().find(|made| Arc::ptr_eq(&made.history, history));
         made.expect("a check has only the references that it has asked for").clone()
     }
 
-    fn whole(&self, seed: Seed) -> ReferencePlan {
+    fn whole(&self, references: &References<'_>, seed: Seed) -> ReferencePlan {
         match seed {
-            Seed::Shared => self.references().timed(0),
+            Seed::Shared => references.timed(0),
             Seed::Own { until } => {
-                self.references().twin(until.map_or(Duration::ZERO, |last| self.length(last)))
+                references.twin(until.map_or(Duration::ZERO, |last| self.length(last)))
             }
         }
     }
@@ -191,6 +246,12 @@ impl<'a, 'b> View<'a, 'b> {
     }
 }
 
+/// Whether a table has a row that its reference lacks.
+fn adds_rows(evidence: &Evidence) -> bool {
+    let Evidence::Rows { violation, .. } = evidence else { return false };
+    violation.table.rows.iter().any(|row| row.usual.is_none())
+}
+
 impl check::Run for View<'_, '_> {
     fn settings(&self) -> &dyn check::Settings {
         &*self.settings
@@ -198,20 +259,22 @@ impl check::Run for View<'_, '_> {
 
     fn status(&self) -> Status {
         let execution = self.execution.borrow();
-        let faults = execution.world.faults_fired();
-        // Data that expires by design differs after a quiet period.
-        let mut proxy_faults = faults.iter().filter_map(|fired| fired.fault.as_proxy());
-        let was_quiet =
-            proxy_faults.any(|fault| matches!(fault.kind, ProxyFaultKind::QuietPeriod(_)));
+        let was_quiet = execution.was_quiet();
+        let has_state = self.settings.has_rows() || !self.settings.stand_ins.is_empty();
         Status {
-            has_faults: !faults.is_empty(),
+            has_faults: !execution.world.faults_fired().is_empty(),
             has_failed_client: execution.world.has_failed_client(),
             has_outside_write: execution.has_outside_write(),
             has_rows: self.settings.has_rows() && !was_quiet,
             outlasts_clients: execution.policy.outlasts_clients,
             has_jobs: execution.has_jobs(),
             is_short: execution.world.now() < WAIT,
+            may_retry: has_state && !was_quiet && execution.triage.matched.borrow().is_empty(),
         }
+    }
+
+    fn clocks(&self) -> ClockRange {
+        self.execution.borrow().world.clock_range()
     }
 
     fn history(&self) -> Arc<History> {
@@ -231,6 +294,40 @@ impl check::Run for View<'_, '_> {
         }
         history.set_tables(tables?);
         Some(ReadRows { history: history.into(), is_cut_short: false })
+    }
+
+    fn with_latest_rows(&self) -> Arc<History> {
+        let execution = self.execution.borrow();
+        let mut history = execution.history();
+        if let Some(tables) = &execution.latest_tables {
+            history.set_tables(tables.clone());
+        }
+        history.into()
+    }
+
+    fn send_again(&self, requests: &[usize]) -> Result<(), Halt> {
+        if requests.is_empty() {
+            return Ok(());
+        }
+        self.advance(None, |execution| execution.send_again(&execution.recorded_requests(requests)))
+    }
+
+    fn before(
+        &self,
+        cleanup: &Cleanup,
+        requests: &[usize],
+    ) -> Option<(Arc<History>, Box<dyn check::References + '_>)> {
+        let execution = self.execution.borrow();
+        let retries = execution.recorded_requests(requests);
+        let earlier =
+            self.references().make(ReferencePlan { retries, ..execution.plan_before(cleanup)? })?;
+        let history = Arc::clone(&earlier.history);
+        self.earlier.replace(Some(earlier));
+        let references = EarlierReferences {
+            references: References { cleanup: Some(cleanup.clone()), ..execution.references() },
+            make: Box::new(|references, reference| self.make(references, reference)),
+        };
+        Some((history, Box::new(references)))
     }
 
     fn output(&self, rule: usize) -> Result<Output, Halt> {
@@ -263,11 +360,11 @@ impl check::Run for View<'_, '_> {
     fn is_known(&self, anomaly: &Anomaly) -> bool {
         let triage = &self.execution.borrow().triage;
         let rule = anomaly.rule.name();
-        triage.has_entry(rule) && triage.accepts_at(rule, self.site(&anomaly.evidence).as_ref())
+        triage.has_entry(rule) && triage.accepts_at(rule, self.site(anomaly).as_ref())
     }
 
     fn site_name(&self, anomaly: &Anomaly) -> Option<String> {
-        Some(self.site(&anomaly.evidence)?.entry(&BTreeSet::new()))
+        Some(self.site(anomaly)?.entry(&BTreeSet::new()))
     }
 }
 
@@ -277,38 +374,7 @@ impl check::References for View<'_, '_> {
     }
 
     fn get(&self, reference: Reference<'_>) -> Option<Arc<History>> {
-        let references = self.references();
-        let Execution { system, plan, world, triage, policy, .. } = &**self.execution.borrow();
-        let made = match reference {
-            Reference::Whole(seed) => references.make(self.whole(seed)),
-            Reference::SameRequests { seed, run, baseline, bound } => {
-                references.matched(&self.whole(seed), run, baseline, bound)
-            }
-            Reference::WithCopy { plain, run, request } => {
-                let trigger = request_triggers(run, &triage.anchors()).remove(&request)?;
-                let call = &run.operations[request];
-                let kind = ProxyFaultKind::DuplicateRequest;
-                let fault = ProxyFault::new(&*call.host.name, call.peer_name()?, kind).into();
-                let mut recipe = self.made(plain).recipe;
-                recipe.deny([PlannedFault { trigger, fault }], plain.last_request_ns());
-                references.make(recipe)
-            }
-            Reference::Prolonged => {
-                let until = self.length(world.now());
-                references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })
-            }
-            Reference::Lasting if policy.looks_ahead => {
-                return history_beyond_horizon(system, plan, &references.pulse);
-            }
-            Reference::Lasting => references.make(references.twin(self.length(world.now()))),
-            Reference::Serial { first, shift_ns } => {
-                references.make(self.race?.serial(first, shift_ns))
-            }
-            Reference::Alone(index) => references.make(self.race?.alone(index)),
-        }?;
-        let history = Arc::clone(&made.history);
-        self.made.borrow_mut().push(made);
-        Some(history)
+        self.make(self.references(), reference)
     }
 
     fn stops_without(&self, run: &History, requests: &[usize]) -> bool {

@@ -75,7 +75,13 @@ impl Conversation {
         let verb =
             if call.packets.is_none() && self.has_original(index) { "repeated" } else { "sent" };
         let remarks = [
-            call.packets.is_none().then(|| format!("{verb} by a proxy")),
+            call.packets.is_none().then(|| {
+                if call.is_retry() {
+                    "the user tries again".into()
+                } else {
+                    format!("{verb} by a proxy")
+                }
+            }),
             request_ns.map(|delay_ns| format!("sent {} earlier", duration(delay_ns))),
             waited_ns.filter(|ns| *ns >= WAIT_NS_MIN).map(|ns| format!("waited {}", duration(ns))),
             response_ns.map(|delay_ns| format!("received {} later", duration(delay_ns))),

@@ -69,6 +69,12 @@ pub(crate) struct Response {
 }
 
 impl Call {
+    /// Whether holdover has sent it again, for a client that saw it fail.
+    pub(crate) fn is_retry(&self) -> bool {
+        self.packets.is_none()
+            && crate::world::RecordedRequest::is_source_of_retry(self.connection.0)
+    }
+
     /// The text of an SQL statement, without its values.
     pub(crate) fn statement(&self) -> Option<&str> {
         let is_sql = self.protocol?.has_statements && !self.request.is_setup;
@@ -279,8 +285,8 @@ fn join_relayed(calls: &mut Vec<Call>) {
                 && (&call.client, &call.server, &call.data)
                     == (&relayed.client, &relayed.server, &relayed.data)
         };
-        let first_half =
-            relayed.packets.is_none().then(|| calls[..index].iter().rposition(is_first_half));
+        let is_forwarded = relayed.packets.is_none() && !relayed.is_retry();
+        let first_half = is_forwarded.then(|| calls[..index].iter().rposition(is_first_half));
         match first_half.flatten() {
             Some(first_half) => {
                 let Call { arrived_ns, response, .. } = calls.remove(index);

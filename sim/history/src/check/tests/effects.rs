@@ -34,11 +34,12 @@ fn judge(stage: Stage, run: &Literal) -> String {
 }
 
 #[test]
-fn a_second_charge_fails_unless_the_runs_seed_has_it_without_faults() {
+fn a_second_charge_fails_even_if_the_runs_seed_has_it_without_faults() {
     let twice = order(&[LosesResponse, Works], Some("paid"));
     let run = Literal::new(&paid(), &[&twice]);
     assert_eq!(judge(Stage::Effects, &run), "fails: effect-once");
-    assert_eq!(judge(Stage::Effects, &run.with_reference(has_own_seed, Some(&twice))), "");
+    let usual = run.with_reference(has_own_seed, Some(&twice));
+    assert_eq!(judge(Stage::Effects, &usual), "fails: effect-once");
     let retried = order(&[LosesRequest, Works], Some("paid"));
     assert_eq!(judge(Stage::Effects, &Literal::new(&paid(), &[&retried])), "");
 }
@@ -93,8 +94,8 @@ fn a_row_that_waits_for_a_person_excuses_its_effect() {
     let run = Literal::new(&paid(), &[&waiting]);
     let mut driver = stand_in_driver();
     assert_eq!(verdict(&mut driver, Stage::Work, &run), "notes: work-finishes");
-    assert!(driver.postponed_failure(&run).is_none());
     assert_eq!(run.reads.get(), 1);
+    assert!(driver.postponed_failure(&run).is_none());
 }
 
 #[test]

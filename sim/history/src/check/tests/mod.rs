@@ -1,10 +1,14 @@
 //! The driver and the checks, on literal histories.
 
+mod cleanup;
 mod driver;
 mod effects;
 mod race;
+mod renaming;
+mod retry;
 mod rows;
 mod same_result;
+mod states;
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
@@ -16,6 +20,7 @@ use super::{
     Anomaly, Complaint, DefaultRule, Driver, Excuse, Halt, Output, PartialOutput, Place, ReadRows,
     Reference, References, Run, Seed, Settings, Setup, Stage, Status,
 };
+use crate::rules::cleanup::Cleanup;
 use crate::testing::{Script, run};
 use crate::{Baseline, Bound, History, comparison};
 
@@ -38,6 +43,10 @@ struct Literal {
     halt: Option<Halt>,
     waits: RefCell<Vec<u32>>,
     reads: Cell<usize>,
+    /// The requests that were sent again. The next history has them.
+    resent: RefCell<Vec<usize>>,
+    /// The run and its references if they stop before a clean-up.
+    earlier: Option<Box<dyn Fn() -> Literal>>,
 }
 
 impl Literal {
@@ -48,6 +57,7 @@ impl Literal {
                 has_faults: true,
                 has_outside_write: true,
                 has_rows: true,
+                may_retry: true,
                 ..Status::default()
             },
             baseline: Baseline::learn(vec![Arc::clone(usual); 2]).into(),
@@ -69,7 +79,8 @@ impl Literal {
     }
 
     fn current<T: Clone>(&self, all: &[T]) -> T {
-        all[self.waits.borrow().len().min(all.len() - 1)].clone()
+        let steps = self.waits.borrow().len() + usize::from(!self.resent.borrow().is_empty());
+        all[steps.min(all.len() - 1)].clone()
     }
 }
 
@@ -94,6 +105,24 @@ impl Run for Literal {
         self.reads.set(self.reads.get() + 1);
         let history = self.history();
         history.tables.is_some().then_some(ReadRows { history, is_cut_short: false })
+    }
+
+    fn clocks(&self) -> ClockRange {
+        clocks()
+    }
+
+    fn with_latest_rows(&self) -> Arc<History> {
+        self.history()
+    }
+
+    fn send_again(&self, requests: &[usize]) -> Result<(), Halt> {
+        self.resent.borrow_mut().extend(requests);
+        Ok(())
+    }
+
+    fn before(&self, _: &Cleanup, _: &[usize]) -> Option<(Arc<History>, Box<dyn References + '_>)> {
+        let earlier = self.earlier.as_ref()?();
+        Some((earlier.history(), Box::new(earlier)))
     }
 
     fn output(&self, _: usize) -> Result<Output, Halt> {
@@ -137,7 +166,11 @@ impl Settings for Literal {
         true
     }
 
-    fn has_waiting_states(&self) -> bool {
+    fn has_declared_states(&self) -> bool {
+        true
+    }
+
+    fn retries(&self, _: &str) -> bool {
         true
     }
 }

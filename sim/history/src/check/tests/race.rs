@@ -40,7 +40,9 @@ fn stock(value: &str) -> Arc<History> {
 
 fn race() -> Race {
     Race {
-        requests: BUYERS.map(|buyer| Some(format!("POST /orders HTTP/1.1\r\n\r\n{buyer}").into())),
+        requests: BUYERS.map(|buyer| {
+            Some(format!("POST /orders HTTP/1.1\r\nContent-Length: 3\r\n\r\n{buyer}").into())
+        }),
         span_ns: [0, 1_000_000_000],
         disorder: None,
         job_orders: [None, None],
@@ -96,7 +98,7 @@ fn a_value_that_depends_on_the_time_is_left_out() {
 
 #[test]
 fn settings_and_known_failures_apply_to_a_race() {
-    let [usual, own] = ["3", "2"].map(|value| purchases("version", value, Works));
+    let [usual, own] = ["3", "2"].map(|value| purchases("owner_id", value, Works));
     let run = Literal::new(&usual, &[&own]);
     assert_eq!(judge(race(), &run).unwrap(), "asks: same-data");
     assert_eq!(judge(race(), &Literal { is_exact: true, ..run }).unwrap(), "fails: same-data");

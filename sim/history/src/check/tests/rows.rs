@@ -40,7 +40,7 @@ fn rows_are_read_once_for_each_look_and_its_confirmation() {
 
 #[test]
 fn settings_decide_about_a_guess_and_a_rule() {
-    let run = doubled("attempts");
+    let run = doubled("owner_id");
     assert_eq!(judge(&run), "asks: same-data");
     assert!(run.waits.take().is_empty());
     assert_eq!(judge(&Literal { is_exact: true, ..run }), "fails: same-data");

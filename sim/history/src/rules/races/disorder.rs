@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use holdover_standin::WebhookStyle;
 
-use super::{Gap, RaceBreach, RaceJudge, RaceViolation, is_minor, landed};
+use super::{Gap, RaceBreach, RaceJudge, RaceViolation, is_minor};
 use crate::history::History;
+use crate::outside::landed;
 use crate::race::Disorder;
 use crate::rows::TableDifference;
 use crate::rules::rows::claims::Claims;
@@ -28,7 +29,7 @@ impl RaceJudge<'_> {
         }
         let effects = routes.into_iter().find_map(|route| {
             let [count, usual] =
-                [run, usual].map(|one| landed(one).get(&route).copied().unwrap_or(0));
+                [run, usual].map(|one| landed(&one.writes).get(&route).copied().unwrap_or(0));
             let is_wrong = count > usual || disorder == Disorder::Early;
             is_wrong.then_some(RaceBreach::Effects { route, count, usual: [usual; 2] })
         });
@@ -50,7 +51,7 @@ impl RaceJudge<'_> {
             (Some(table), _) if !is_skipped(table) => (RaceBreach::Rows, is_doubtful(table)),
             (_, Some(effects)) => (effects, self.style(run, 1).is_none()),
             (Some(table), None) => (RaceBreach::Rows, is_doubtful(table)),
-            (None, None) => return self.bookkeeping_disorder(run, usual),
+            (None, None) => return self.log_disorder(run, usual),
         };
         let is_doubtful = is_doubtful || self.has_third_party(run, table);
         let doubt = is_doubtful.then_some(Doubt::Race);

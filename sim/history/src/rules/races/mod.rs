@@ -6,27 +6,25 @@
 //!
 //! An order has the index of the contender that comes first in it.
 
-mod bookkeeping;
 mod disorder;
-mod reply;
+mod logs;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::reply::Reply;
+use super::rows::annotation::is_log;
+use super::rows::bookkeeping::differences;
 use super::rows::claims::Claims;
-use super::rows::values::is_counter_of_attempts;
 use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::outside::effects;
+use crate::outside::landed;
 use crate::race;
+use crate::rows::TableDifference;
 use crate::rows::layout::Layout;
-use crate::rows::table::is_side_table;
-use crate::rows::{TableDifference, is_bookkeeping_table, layout};
 use crate::text::{Words, common, words_of};
-use reply::Reply;
 
 /// The ways in which a race can be wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -82,8 +80,8 @@ pub struct RaceJudge<'a> {
 enum Scope {
     /// The effects and most tables.
     Results,
-    /// See [`bookkeeping`].
-    Bookkeeping,
+    /// See [`logs`].
+    Logs,
 }
 
 /// The differences between the run and one order.
@@ -137,9 +135,7 @@ impl<'a> RaceJudge<'a> {
     /// Whether nothing tells a run from an order, so that the other one is not needed.
     pub fn is_like(&self, run: &History, order: &History) -> bool {
         let has_no_gap = |judge: &Self| judge.gap(run, order).is_some_and(|gap| gap.is_empty());
-        has_no_gap(self)
-            && has_no_gap(&self.of_bookkeeping())
-            && self.replies(run) == self.replies(order)
+        has_no_gap(self) && has_no_gap(&self.of_logs()) && self.replies(run) == self.replies(order)
     }
 
     /// Compares a run with its two serial orders. `alone` gives the run of only the contender with an index.
@@ -153,7 +149,7 @@ impl<'a> RaceJudge<'a> {
         if results.as_ref().is_some_and(|violation| violation.doubt.is_none()) {
             return results;
         }
-        let both = results.into_iter().chain(self.bookkeeping_violation(run, orders, alone));
+        let both = results.into_iter().chain(self.log_violation(run, orders, alone));
         both.min_by_key(|violation| violation.doubt)
     }
 
@@ -240,7 +236,8 @@ impl<'a> RaceJudge<'a> {
         let order = [1, 0].into_iter().min_by_key(distance)?;
         let Gap { tables, routes } = &gaps[order];
         let counts = |route: &String| {
-            [run, orders[0], orders[1]].map(|one| landed(one).get(route).copied().unwrap_or(0))
+            [run, orders[0], orders[1]]
+                .map(|one| landed(&one.writes).get(route).copied().unwrap_or(0))
         };
         let excess = routes.iter().find(|route| {
             let [count, first, second] = counts(route);
@@ -341,7 +338,7 @@ impl<'a> RaceJudge<'a> {
     /// Whether a request was redirected as usual, but may have left its write out and put an error in its session.
     fn may_flash_an_error(&self, run: &History, orders: [&History; 2]) -> bool {
         let write_count = |run: &History| {
-            run.row_writes.iter().filter(|write| !is_bookkeeping_table(&write.table)).count()
+            run.row_writes.iter().filter(|write| !is_log(run, &write.store, &write.table)).count()
         };
         self.replies(run).iter().flatten().any(Reply::is_redirect)
             && orders.into_iter().all(|order| write_count(run) < write_count(order))
@@ -364,29 +361,21 @@ impl<'a> RaceJudge<'a> {
     }
 
     fn gap(&self, run: &History, order: &History) -> Option<Gap> {
-        let mut tables = layout::differences(run, order, &self.layout)?;
+        let mut tables = differences(run, order, &self.layout)?;
+        let is_aside = |table: &TableDifference| is_log(order, &table.role, &table.path);
         let mut routes = Vec::new();
         match self.scope {
             Scope::Results => {
-                tables.retain(|table| !is_bookkeeping_table(&table.name));
+                tables.retain(|table| !is_aside(table));
                 routes = self.differing_routes(run, order);
             }
-            Scope::Bookkeeping => tables.retain(|table| {
-                is_bookkeeping_table(&table.name) && !bookkeeping::is_unread_log(table, run)
-            }),
-        }
-        if !tables.is_empty() {
-            let claims = Claims::of(order);
-            tables.retain_mut(|table| {
-                claims.drop_bookkeeping(table);
-                !table.rows.is_empty()
-            });
+            Scope::Logs => tables.retain(is_aside),
         }
         Some(Gap { tables, routes })
     }
 
     fn differing_routes(&self, one: &History, other: &History) -> Vec<String> {
-        let [own, others] = [one, other].map(landed);
+        let [own, others] = [one, other].map(|run| landed(&run.writes));
         let routes: Words = own.keys().chain(others.keys()).cloned().collect();
         let differs = |route: &String| {
             own.get(route) != others.get(route) && !self.varying_routes.contains(route)
@@ -403,28 +392,21 @@ impl<'a> RaceJudge<'a> {
                     && call.sent.first() == Some(bytes)
             });
             let call = sent.nth(usize::from(index == 1 && self.requests[0] == Some(bytes)))?;
-            Reply::of(call, &self.sent_words)
-        })
-    }
-}
-
-/// The number of effects on each route that were not taken back.
-fn landed(run: &History) -> BTreeMap<String, usize> {
-    let mut counts = BTreeMap::new();
-    for effect in effects(&run.writes).filter(|effect| !effect.is_cancelled) {
-        *counts.entry(effect.route().into()).or_default() += 1;
-    }
-    counts
-}
-
-/// Whether only a version or a history differs, or the number of a queue's jobs. A job that is queued twice may still run once.
-fn is_minor(table: &TableDifference, claims: &Claims) -> bool {
-    is_side_table(&table.name)
-        || table.rows.iter().all(|row| {
-            if row.columns.is_empty() {
-                claims.is_queue(table)
-            } else {
-                row.columns.iter().all(|column| is_counter_of_attempts(column))
+            match self.requests[1 - index] {
+                Some(rival) => Reply::beside(call, rival, &self.sent_words),
+                None => Reply::of(call, &self.sent_words),
             }
         })
+    }
+}
+
+/// Whether only what may be an id differs, or the number of a queue's jobs. A job that is queued twice may still run once.
+fn is_minor(table: &TableDifference, claims: &Claims) -> bool {
+    table.rows.iter().all(|row| {
+        if row.columns.is_empty() {
+            claims.is_queue(table)
+        } else {
+            row.columns.iter().all(|column| row.may_have_id_in(column))
+        }
+    })
 }

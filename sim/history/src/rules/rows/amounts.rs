@@ -2,16 +2,18 @@
 //!
 //! A number may differ from its reference for many harmless reasons: it may be random, or a part of an error. But if a
 //! client has sent `730`, a write to `credits` has been repeated, and `credits` is off by exactly 730, then the amount was
-//! applied twice. An amount that the server computes, such as a price times a quantity, is not recognised.
+//! applied twice. An amount that the server computes is recognised only if the number has exactly doubled.
 
+use holdover_standin::words;
 use serde_json::Value;
 
 use super::{RowBreach, RowViolation};
 use crate::baseline::Baseline;
 use crate::history::History;
+use crate::operation::HostKind;
 use crate::rows::mask::TableId;
 use crate::rows::{RowWrite, layout};
-use crate::text::Words;
+use crate::text::{Words, body_of};
 
 /// Whether two numbers differ by an amount among `sent`, at most this many times. A difference that is no more than
 /// the number of repetitions may only count them.
@@ -23,8 +25,9 @@ pub(super) fn is_off_by_amount(
     let [Some(own), Some(usual)] = values.map(|value| whole_number(value?)) else { return false };
     let excess = own.abs_diff(usual);
     let repetitions = repetitions as u64;
-    let is_multiple =
-        |times: u64| excess.is_multiple_of(times) && sent.contains(&(excess / times).to_string());
+    let is_amount =
+        |amount: u64| sent.contains(&amount.to_string()) || amount == usual.unsigned_abs();
+    let is_multiple = |times: u64| excess.is_multiple_of(times) && is_amount(excess / times);
     excess > repetitions && (1..=repetitions).any(is_multiple)
 }
 
@@ -45,11 +48,19 @@ pub(super) fn has_leaf_off_by_amount(
         .any(|(key, value)| has_leaf_off_by_amount([value, &usual[key]], sent, repetitions))
 }
 
-/// The words of the clients' writes that are too long to equal a difference by chance, as an id of 5 would.
+/// The words in the bodies of the clients' writes and of webhooks, apart from keys. An id of 5 may equal a difference by chance.
 pub(super) fn sent(run: &History) -> Words {
-    const DIGITS_MIN: usize = 3;
-    let words = run.requests.iter().flat_map(|request| &request.tokens);
-    words.filter(|word| word.len() >= DIGITS_MIN).cloned().collect()
+    let calls = run.operations.iter().filter(|call| {
+        call.is_write() && (call.host.kind == HostKind::Client || call.webhook.is_some())
+    });
+    let keys = run.keys();
+    let mut sent = Words::new();
+    for call in calls {
+        let body = body_of(&call.sent);
+        let body = String::from_utf8_lossy(&body);
+        sent.extend(words::tokens(&body).filter(|word| !keys.contains(word)).map(String::from));
+    }
+    sent
 }
 
 /// A decimal column prints 730 as `730.00`.

@@ -1,15 +1,22 @@
 //! The writes with which workers take jobs. What they set is bookkeeping.
 
 use holdover_standin::words;
+use holdover_wire::Change;
 
+use super::task::Task;
 use crate::cause::{self, Rhythm};
 use crate::history::History;
+use crate::outside::OutsideWrite;
+use crate::rows::varying::day_of;
 use crate::rows::{RowWrite, TableDifference};
-use crate::rules::data::COUNTER_STEPS_MAX;
 use crate::text::{Words, is_name};
 
 /// The claims of a reference.
-pub(in crate::rules) struct Claims(Vec<RowWrite>);
+pub(in crate::rules) struct Claims {
+    after_polls: Vec<RowWrite>,
+    /// Those in files, whose polls are not seen.
+    in_files: Vec<RowWrite>,
+}
 
 impl Claims {
     /// A claim is a poll that has returned work, or else the next write to the table that the poll has read.
@@ -24,37 +31,80 @@ impl Claims {
                         .is_some_and(|call| call >= index && steps[call].shares_target(poll))
             })
         });
-        Self(claims.cloned().collect())
+        let in_files = reference.row_writes.iter().filter(|write| is_file_claim(write, reference));
+        Self { after_polls: claims.cloned().collect(), in_files: in_files.cloned().collect() }
     }
 
     fn of_table<'a>(&'a self, table: &'a TableDifference) -> impl Iterator<Item = &'a RowWrite> {
-        self.0.iter().filter(|claim| claim.goes_to(&table.role, &table.path))
+        self.after_polls.iter().filter(|claim| claim.goes_to(&table.role, &table.path))
     }
 
     pub(in crate::rules) fn is_queue(&self, table: &TableDifference) -> bool {
         self.of_table(table).next().is_some()
     }
 
-    /// Removes the differences in what a claim sets, such as an attempt's number or its worker. A state is a word,
-    /// and stays. So does an amount.
-    pub(in crate::rules) fn drop_bookkeeping(&self, table: &mut TableDifference) {
-        let claims: Vec<_> = self.of_table(table).cloned().collect();
+    /// Whether a write goes to a table from which workers claim.
+    pub(super) fn is_of_queue(&self, write: &RowWrite) -> bool {
+        self.after_polls
+            .iter()
+            .any(|claim| claim.store == write.store && claim.table == write.table)
+    }
+
+    /// Whether a claim sets a column, and its values differ only as an attempt's number or its worker does. A state is
+    /// a word, and so differs. So does a number that has moved by more than the claims of both `runs` could count.
+    pub(super) fn explain(
+        &self,
+        table: &TableDifference,
+        column: &str,
+        [own, usual]: [Option<&str>; 2],
+        runs: [&History; 2],
+    ) -> bool {
         let names = |value: Option<&str>| -> Words {
             let tokens = words::tokens(value.unwrap_or_default());
             tokens.filter(|word| is_name(word)).map(String::from).collect()
         };
-        let is_bookkeeping = |column: &str, [own, usual]: [Option<&str>; 2]| {
-            let number = |value: Option<&str>| value?.parse::<i64>().ok();
-            let steps = number(own).zip(number(usual)).map(|(own, usual)| own.abs_diff(usual));
-            claims.iter().any(|claim| claim.assigns(column))
-                && names(own) == names(usual)
-                && steps.is_none_or(|steps| steps <= COUNTER_STEPS_MAX.unsigned_abs())
+        let number = |value: Option<&str>| value?.parse::<i64>().ok();
+        let steps = number(own).zip(number(usual)).map(|(own, usual)| own.abs_diff(usual));
+        let can_count = |claim: &RowWrite| {
+            let calls = runs.iter().flat_map(|run| &run.operations);
+            let count = calls.filter(|call| !call.is_idle && call.label() == claim.label).count();
+            let writes = runs.iter().flat_map(|run| &run.row_writes);
+            let file_count =
+                writes.filter(|write| write.call.is_none() && write.shape == claim.shape).count();
+            steps.is_none_or(|steps| steps <= (count + file_count) as u64)
         };
-        table.rows.retain_mut(|row| {
-            let mut columns = row.columns.clone();
-            columns.retain(|column| !is_bookkeeping(column, row.values_of(column)));
-            row.columns = columns;
-            row.own.is_none() || row.usual.is_none() || !row.columns.is_empty()
-        });
+        let in_files = self.in_files.iter().filter(|claim| claim.goes_to(&table.role, &table.path));
+        let mut claims = self.of_table(table).chain(in_files);
+        names(own) == names(usual) && claims.any(|claim| claim.assigns(column) && can_count(claim))
     }
+}
+
+/// Whether a background task updates more than a number in a row, makes an effect, and then updates or removes a row of
+/// the same table. The more is a state or the end of a lease.
+fn is_file_claim(write: &RowWrite, reference: &History) -> bool {
+    if write.call.is_some() || write.access.change != Change::Set {
+        return false;
+    }
+    let tables = reference.tables.iter().flatten().filter(|table| table.path == write.table);
+    let sets_time = tables.into_iter().any(|table| {
+        write
+            .access
+            .fields
+            .iter()
+            .any(|field| table.values_of(field).any(|value| day_of(value).is_some()))
+    });
+    let effect = reference
+        .writes
+        .iter()
+        .find(|effect| effect.sending.client == write.writer.name && effect.at_ns >= write.at_ns);
+    let is_acknowledged = |effect: &OutsideWrite| {
+        let next = reference
+            .row_writes
+            .iter()
+            .find(|other| other.at_ns > write.at_ns && other.table == write.table);
+        next.is_some_and(|next| next.at_ns > effect.at_ns && next.access.change != Change::Add)
+    };
+    (sets_time || !write.names.is_empty())
+        && effect.is_some_and(is_acknowledged)
+        && Task::of(reference, write).request.is_none()
 }

@@ -1,18 +1,23 @@
 //! Weighs the rows that differ against the counts of the writes that set them.
 
+use holdover_standin::words;
 use holdover_wire::Change;
 
+use super::annotation::{is_annotation, is_beside_other_work, logs_failure};
 use super::claims::Claims;
+use super::given_up::Marks;
+use super::task::{Task, is_contended};
 use super::values::{self, Reading};
 use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::table::is_webhook_log;
-use crate::rows::{RowWrite, TableDifference, date_of, is_bookkeeping_table, kinds};
+use crate::rows::mask::{MASK, id_of};
+use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
+use crate::rules::attempts;
 use crate::rules::violation::Doubt;
 use crate::text::Words;
-use crate::webhook;
+use crate::webhook::order::{self, Order};
 
 pub(super) struct Comparison<'a, 'b> {
     pub(super) run: &'b History,
@@ -21,6 +26,8 @@ pub(super) struct Comparison<'a, 'b> {
     pub(super) claims: &'b Claims,
     /// The names that only the run has written.
     pub(super) new_names: &'b Words,
+    /// The order of its webhooks, beside that in `bounds.most`.
+    pub(super) order: Order,
 }
 
 impl<'a> Comparison<'a, '_> {
@@ -65,13 +72,10 @@ impl<'a> Comparison<'a, '_> {
         let kinds = &self.baseline.write_kinds;
         let most = self.bounds.most;
         let whole = kinds.count(self.run, write).saturating_sub(kinds.count(most, write));
-        let numbers = table.rows.iter().flat_map(|row| {
-            let is_number =
-                |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
-            row.columns
-                .iter()
-                .filter(move |column| row.values_of(column).into_iter().all(is_number))
-        });
+        let numbers = table
+            .rows
+            .iter()
+            .flat_map(|row| row.columns.iter().filter(move |column| row.differs_in_number(column)));
         let partial =
             numbers.filter(|column| write.call.is_none() && write.assigns(column)).map(|column| {
                 let count = |run| {
@@ -101,6 +105,7 @@ impl<'a> Comparison<'a, '_> {
                     && kinds.is_steady(write)
                     && kinds.count(self.run, write) < kinds.count(reference, write)
                     && is_needed(write)
+                    && !self.is_made_by_another(write, table, reference)
             });
             lacking.extend(kinds.last_of_each(writes));
         }
@@ -108,29 +113,102 @@ impl<'a> Comparison<'a, '_> {
         lacking
     }
 
+    /// Whether another part of the system has made a write in its own words, as a reconciler writes `paid` by
+    /// `reconciler` instead of `checkout`. Each row that differs then has a word which that write introduces.
+    fn is_made_by_another(
+        &self,
+        write: &RowWrite,
+        table: &TableDifference,
+        reference: &History,
+    ) -> bool {
+        let kinds = &self.baseline.write_kinds;
+        let own_words = kinds.introduced_names(reference, write);
+        let actor = |history, write: &RowWrite| {
+            let request = Task::of(history, write).request;
+            (write.writer.role.clone(), request.map(crate::Operation::site_name))
+        };
+        let is_substitute = |other: &RowWrite| {
+            !kinds.are_alike(other, write)
+                && !other.names.is_disjoint(&own_words)
+                && actor(self.run, other) != actor(reference, write)
+        };
+        table
+            .rows
+            .iter()
+            .all(|row| values::has_word(row, self.new_names) && values::keeps_word(row, &own_words))
+            && kinds::writes_to(self.run, table).any(is_substitute)
+    }
+
+    /// Whether a table lacks only the entries about states that a late webhook has rightly skipped. Each has the values
+    /// that its task has also written to another table, and that one ends right.
+    pub(super) fn lacks_only_skipped_states(
+        &self,
+        table: &TableDifference,
+        all: &[TableDifference],
+    ) -> bool {
+        let reference = self.bounds.most;
+        let is_entry = |write: &RowWrite| {
+            let is_noted = |state: &RowWrite| {
+                write.names.is_subset(&state.names)
+                    && all.iter().all(|table| !state.goes_to(&table.role, &table.path))
+            };
+            let task = Task::of(reference, write);
+            write.access.change == Change::Add
+                && !write.names.is_empty()
+                && task.request.is_some_and(|request| request.webhook.is_some())
+                && task.other_writes().any(is_noted)
+        };
+        let is_passed_state = |row: &RowDifference| {
+            let others =
+                self.run.tables.iter().flatten().filter(|other| id_of(other) != table.id());
+            let mut kept = others.flat_map(|other| &other.rows).flatten().flatten();
+            row.own.is_none()
+                && !super::annotation::has_amount(row, reference)
+                && !kept.any(|value| row.values.iter().flatten().any(|own| own == value))
+        };
+        self.order == Order::Changed
+            && table.rows.iter().all(is_passed_state)
+            && kinds::writes_to(reference, table).all(is_entry)
+    }
+
     pub(super) fn add_unfinished(
         &self,
         lacking: Vec<&'a RowWrite>,
         tables: &[TableDifference],
+        marks: &Marks<'_>,
         judgement: &mut Judgement,
     ) {
         let reference = self.bounds.least.unwrap_or(self.bounds.most);
-        let causes = tables.iter().filter_map(|table| {
+        let bystanders = marks.bystanders();
+        let causes = bystanders.iter().chain(tables).filter_map(|table| {
             let is_own = |write: &RowWrite| {
                 kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write))
             };
             let write = lacking.iter().copied().find(|write| is_own(write))?;
             // A row that was not cleaned up is often harmless.
-            let is_minor = is_bookkeeping_table(&table.name)
-                || is_webhook_log(&table.name)
-                || table.rows.iter().all(|row| row.usual.is_none());
+            let is_minor = table.rows.iter().all(|row| row.usual.is_none())
+                || is_annotation(table, tables, reference);
             Some((is_minor, write, table))
         });
-        let Some((is_minor, write, table)) =
-            causes.min_by_key(|(is_minor, write, _)| (*is_minor, write.at_ns))
+        let is_bystander =
+            |table: &TableDifference| bystanders.as_ref().is_some_and(|rows| rows == table);
+        let Some((is_minor, write, table)) = causes
+            .min_by_key(|(is_minor, write, table)| (!is_bystander(table), *is_minor, write.at_ns))
         else {
             return;
         };
+        if is_bystander(table) {
+            return judgement.violations.push(RowViolation {
+                breach: RowBreach::Bystander,
+                table: table.clone(),
+                write: Some(write.clone()),
+                is_against_least: self.bounds.least.is_some(),
+                doubt: (is_minor || reference.is_overtakable(write.at_ns)).then_some(Doubt::Rows),
+            });
+        }
+        if marks.has_failed_row() {
+            return;
+        }
         let has_new_word = |table: &TableDifference| {
             table.rows.iter().any(|row| values::has_word(row, self.new_names))
         };
@@ -139,11 +217,11 @@ impl<'a> Comparison<'a, '_> {
         }
         // Without statements, nothing shows whether a later request has cancelled the work, or whether a row of
         // another table is about it.
+        let is_record = |other: &TableDifference| {
+            has_new_word(other) && !super::annotation::is_log(self.run, &other.role, &other.path)
+        };
         let is_unclear = write.call.is_none()
-            && (reference.is_overtakable(write.at_ns)
-                || tables
-                    .iter()
-                    .any(|other| has_new_word(other) && !is_bookkeeping_table(&other.name)));
+            && (reference.is_overtakable(write.at_ns) || tables.iter().any(is_record));
         judgement.violations.push(RowViolation {
             breach: RowBreach::Unfinished(lacking.into_iter().cloned().collect()),
             table: table.clone(),
@@ -181,10 +259,64 @@ impl<'a> Comparison<'a, '_> {
         })
     }
 
-    /// Adds what the values of a table show. If work is `unfinished`, only a repetition is another finding.
+    /// Whether an extra row is the second one of a request that a client has repeated. It equals no other if the first
+    /// was edited later. But each of its values is in that request, or in its column of the reference.
+    fn is_resent(
+        &self,
+        row: &RowDifference,
+        table: &TableDifference,
+        repeated: &[&RowWrite],
+    ) -> bool {
+        let Self { run, bounds: Bounds { most, .. }, .. } = *self;
+        // A row that its task goes on to update may be the rest of a failed attempt.
+        let is_finished = |write: &&RowWrite| {
+            let later = Task::of(most, write).later;
+            write.access.change == Change::Add
+                && later.iter().all(|other| {
+                    other.access.change == Change::Add || !other.goes_to(&table.role, &table.path)
+                })
+        };
+        let compared = || {
+            let fields = row.differing_fields();
+            fields.filter(|(_, value)| {
+                row.values.iter().flatten().any(|own| own != MASK && own == value)
+            })
+        };
+        let is_usual = |column: &str, value: &str| {
+            let tables = most.tables.iter().flatten().filter(|own| id_of(own) == table.id());
+            tables.flat_map(|own| own.values_of(column)).any(|usual| usual == value)
+        };
+        let is_source = |request: &crate::request::ClientRequest| {
+            let is_sent = |value: &str| {
+                let number = value.trim_end_matches(".0").trim_end_matches(".00");
+                words::tokens(number).all(|word| request.tokens.contains(word))
+            };
+            run.requests.iter().filter(|other| other.repeats(request)).count() > 1
+                && compared()
+                    .any(|(_, value)| value.contains(char::is_alphabetic) && is_sent(value))
+                && compared().all(|(column, value)| is_sent(value) || is_usual(&column.name, value))
+        };
+        repeated.iter().any(is_finished) && run.requests.iter().any(is_source)
+    }
+
+    /// Whether the same writes have reached a table one at a time, and only in the order of independent events.
+    fn has_only_other_order(&self, table: &TableDifference) -> bool {
+        let Self { run, bounds: Bounds { most, .. }, .. } = *self;
+        let is_usual = |write: &RowWrite| {
+            kinds::statement_count(run, write) == kinds::statement_count(most, write)
+        };
+        self.order == Order::Independent
+            && kinds::writes_to(most, table).all(is_usual)
+            && kinds::writes_to(run, table)
+                .all(|write| is_usual(write) && !is_contended(run, write))
+    }
+
+    /// Adds what the values of a table show, among `all` that differ. If work is `unfinished`, only a repetition is
+    /// another finding.
     pub(super) fn read_values(
         &self,
         table: &TableDifference,
+        all: &[TableDifference],
         is_unfinished: bool,
         judgement: &mut Judgement,
     ) {
@@ -193,7 +325,8 @@ impl<'a> Comparison<'a, '_> {
         if is_unfinished && (repeated.is_empty() || !table.rows.iter().any(|row| row.is_copy)) {
             return;
         }
-        let further_writes = repeated.iter().map(|write| self.repetitions(write, table)).sum();
+        let further_writes: usize =
+            repeated.iter().map(|write| self.repetitions(write, table)).sum();
         let sets_a_column = |write: &&RowWrite| {
             table.rows.iter().flat_map(|row| &row.columns).any(|column| write.assigns(column))
         };
@@ -201,13 +334,27 @@ impl<'a> Comparison<'a, '_> {
             |write: &&RowWrite| (sets_a_column(write), write.access.change != Change::Delete);
         let write = repeated.iter().copied().max_by_key(guilt);
         let write = write.or_else(|| kinds::writes_to(most, table).max_by_key(guilt));
+        let repeated = if is_unfinished { Vec::new() } else { repeated };
+        let file_write_count = |history: &History| {
+            let writes = history.row_writes.iter().filter(|write| write.call.is_none());
+            writes.filter(|write| write.goes_to(&table.role, &table.path)).count()
+        };
         let evidence = values::Evidence {
-            repeated: if is_unfinished { Vec::new() } else { repeated },
+            repeated: repeated.clone(),
             further_writes,
+            further_updates: file_write_count(run).saturating_sub(file_write_count(most)),
+            logs_failure: &|row| logs_failure(row, table, [run, most]),
+            steps_max: attempts::at_steady_site(run, most, baseline).max(further_writes),
+            may_count: &|write, row, column| {
+                is_beside_other_work(write, row, column, most, self.claims)
+            },
+            is_resent: &|row| self.is_resent(row, table, &repeated),
+            is_annotation: is_annotation(table, all, most),
+            event_names: &order::event_names(run),
             has_new_statement: kinds::writes_to(run, table)
                 .any(|write| kinds::statement_count(most, write) == 0),
             has_copy,
-            is_reordered: webhook::is_reordered(run, most),
+            is_reordered: self.order == Order::Changed,
             is_learned: &|column, usual| {
                 let is_text = usual
                     .is_some_and(|usual| usual.parse::<f64>().is_err() && date_of(usual).is_none());
@@ -220,6 +367,9 @@ impl<'a> Comparison<'a, '_> {
         };
         let (breach, doubt) = match values::read(table, &evidence) {
             Reading::Recorded => return judgement.recorded.push(table.clone()),
+            Reading::Unexplained if self.has_only_other_order(table) => {
+                return judgement.reordered.push(table.clone());
+            }
             Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),
             Reading::MayBeRepeated => (RowBreach::Repeated, Some(Doubt::Rows)),
             Reading::Repeated => (RowBreach::Repeated, None),

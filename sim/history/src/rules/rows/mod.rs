@@ -7,25 +7,34 @@
 //! * A write happened too often, or two requests interleaved: `same-data`.
 //!
 //! A difference without such evidence may be another right order of the work, so it only raises a question. A
-//! request that its client saw fail may be half done. In the tables that it writes, only what it doubles counts.
+//! request that its client saw fail may be half done until it is [sent again](super::retries). Before that, only what it
+//! doubles counts in the tables that it writes.
 
 pub mod amounts;
+pub(super) mod annotation;
+pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
+pub mod given_up;
+mod task;
+pub mod times;
 mod unrecorded;
-pub(super) mod values;
+mod values;
 pub mod waiting;
 
 use std::collections::BTreeSet;
 
+use super::finishes;
 use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rows::mask::{TableId, TableLayout, id_of};
-use crate::rows::{RowWrite, Table, TableDifference, is_bookkeeping_table, layout};
+use crate::rows::{RowWrite, Table, TableDifference, layout};
+use crate::webhook::order;
 use claims::Claims;
 use comparison::Comparison;
+use given_up::Marks;
 
 /// The references of one run.
 #[derive(Clone, Copy)]
@@ -51,6 +60,14 @@ pub enum RowBreach {
     Unexplained,
     /// These writes of the reference never happened.
     Unfinished(Vec<RowWrite>),
+    /// A request is half done, and its retry is refused.
+    HalfMade,
+    /// The work of these rows has stopped, and only that of other rows has a record of its failure.
+    Bystander,
+    /// Work is missing, and these rows have a value that no reference writes.
+    GivenUp,
+    /// This effect has landed and was not taken back, although the rows have given up the work that it belongs to.
+    Uncompensated(Box<OutsideWrite>),
     /// This effect of the reference has landed, and the rows do not say so.
     Unrecorded(Box<OutsideWrite>),
     /// The rows say that this effect has landed, and it has not.
@@ -79,6 +96,12 @@ pub struct Judgement {
     pub violations: Vec<RowViolation>,
     /// The tables in which the run has recorded a failure, or a failed attempt has left rows.
     pub recorded: Vec<TableDifference>,
+    /// The rows that end in a declared or assumed state of failure.
+    pub failed: Vec<TableDifference>,
+    /// Whether any row has such a state, or another value that no reference writes.
+    pub has_marked_row: bool,
+    /// The tables that differ only because events have come in another right order.
+    pub reordered: Vec<TableDifference>,
     /// The tables with a row that waits for a person.
     pub waiting: Vec<TableDifference>,
 }
@@ -113,6 +136,19 @@ pub fn has_records(baseline: &Baseline) -> bool {
     baseline.runs.first().is_some_and(|run| !unrecorded::records(run, baseline).is_empty())
 }
 
+/// Whether the task that makes an effect in a reference also writes a table.
+pub fn is_written_with(
+    effect: &OutsideWrite,
+    table: &TableDifference,
+    reference: &History,
+) -> bool {
+    let mut writes =
+        reference.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
+    writes.any(|write| {
+        write.writer.role == effect.sending.role && task::Task::of(reference, write).has_effect
+    })
+}
+
 /// The compared tables in which two runs differ. `None` unless the rows of both were read.
 pub fn differing_tables(
     run: &History,
@@ -144,10 +180,15 @@ pub(super) fn recorded_in_file<'a>(
             && *write.writer.name == *host
             && write.at_ns >= attempt.at_ns
             && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
-            && !is_bookkeeping_table(&write.table)
+            && !annotation::is_log(run, &write.store, &write.table)
             && !write.names.is_disjoint(&new_names)
     });
     Some(&record?.label)
+}
+
+/// Whether a run has written to a table from some time on.
+pub fn is_written_since(table: &TableDifference, run: &History, since_ns: u64) -> bool {
+    crate::rows::kinds::writes_to(run, table).any(|write| write.at_ns >= since_ns)
 }
 
 /// Whether a run has made a write after some time that fault-free runs make a fixed number of times, and at least once.
@@ -173,32 +214,42 @@ pub fn judge(
     }
     let claims = Claims::of(bounds.most);
     let against = |reference| {
-        let mut tables = layout::differences(run, reference, &baseline.layout)?;
-        for table in &mut tables {
-            claims.drop_bookkeeping(table);
-        }
-        tables.retain(|table| selected.contains(&table.id()) && !table.rows.is_empty());
+        let mut tables = bookkeeping::differences(run, reference, &baseline.layout)?;
+        tables.retain(|table| selected.contains(&table.id()));
         Some(tables)
     };
     let against_most = against(bounds.most)?;
-    let new_names = baseline.write_kinds.new_names(run);
-    let comparison = Comparison { run, bounds, baseline, claims: &claims, new_names: &new_names };
+    let new_names = &baseline.write_kinds.new_names(run);
+    let order = order::of(run, bounds.most);
+    let comparison = Comparison { run, bounds, baseline, claims: &claims, new_names, order };
     let owed = match bounds.least {
         Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
         None => against_most.clone(),
     };
-    let mut judgement = Judgement::default();
-    judgement.waiting.extend(against_most.iter().filter(|table| values::waits(table)).cloned());
+    let (reordered, owed): (Vec<_>, Vec<_>) = owed
+        .into_iter()
+        .partition(|table| comparison.lacks_only_skipped_states(table, &against_most));
+    let marks = Marks::of(&owed, run, bounds, new_names);
+    let mut judgement = Judgement {
+        failed: marks.failed_tables(),
+        has_marked_row: !marks.is_empty(),
+        reordered,
+        waiting: against_most.iter().filter(|table| values::waits(table)).cloned().collect(),
+        ..Judgement::default()
+    };
     if judgement.waiting.is_empty() {
         judgement.violations.extend(unrecorded::violations(&comparison, &against_most));
     }
     let reference = bounds.least.unwrap_or(bounds.most);
     let lacking = comparison.lacking_writes(reference, &owed);
     for table in &owed {
-        comparison.read_values(table, !lacking.is_empty(), &mut judgement);
+        comparison.read_values(table, &against_most, !lacking.is_empty(), &mut judgement);
     }
     if judgement.waiting.is_empty() && judgement.violations.iter().all(|one| one.doubt.is_some()) {
-        comparison.add_unfinished(lacking, &owed, &mut judgement);
+        if !lacking.is_empty() || !finishes::missing(run, reference, baseline).is_empty() {
+            judgement.violations.extend(marks.questions(run, bounds));
+        }
+        comparison.add_unfinished(lacking, &owed, &marks, &mut judgement);
     }
     Some(judgement)
 }

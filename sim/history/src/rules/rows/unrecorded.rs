@@ -3,29 +3,25 @@
 //! The *record* of an effect is the next write of its job to a compared table. A run must have as many of each as
 //! its reference, whatever its clients saw. For example, a card is charged, and the server dies before it inserts the
 //! order. The counts only select a table: if another write has made its rows right, the run passes.
+//!
+//! A record can also be taken back. If an order goes from `charged` to `cancelled`, the charge needs its refund.
 
 use std::collections::BTreeSet;
 
-use holdover_standin::words;
-use holdover_wire::field_name;
-
+use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
-use super::values::has_word;
+use super::given_up::{ASSUMED_STATES, failure_of};
+use super::values::{has_word, keeps_word};
 use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
 use crate::cause::{self, Job};
+use crate::compensation::is_money;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
 use crate::rows::kinds::with_statement;
-use crate::rows::{RowWrite, TableDifference, is_bookkeeping_table, layout};
-use crate::rules::violation::Doubt;
-
-/// The last words in the names of tables whose rows say how a call went, and not what it achieved.
-const ATTEMPT_TABLES: &str = "task delivery deliveries";
-
-/// A write with one of these words records no success.
-const FAILED_STATES: &str = "failed error dead";
+use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
+use crate::rules::violation::{Doubt, is_declared_effect};
 
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;
@@ -44,10 +40,7 @@ pub(super) fn records<'a>(
         return Vec::new();
     }
     let tables: BTreeSet<_> = compared_writes(baseline).map(|write| &write.table).collect();
-    let candidates = || {
-        let writes = reference.row_writes.iter();
-        writes.filter(|write| tables.contains(&write.table) && !is_bookkeeping_table(&write.table))
-    };
+    let candidates = || reference.row_writes.iter().filter(|write| tables.contains(&write.table));
     let steps = cause::steps(&reference.operations, reference.end_ns);
     let pairs = lasting.filter_map(|effect| {
         let job = Job::around(&steps, effect.call?);
@@ -58,7 +51,8 @@ pub(super) fn records<'a>(
                     && (effect.at_ns..effect.at_ns + REACTION_NS).contains(&write.at_ns)
             }
         };
-        let record = candidates().find(follows)?;
+        // A log is the record only if there is no other.
+        let record = candidates().filter(follows).min_by_key(|write| suggests_log(&write.table))?;
         baseline.write_kinds.is_steady(record).then_some((effect, record))
     });
     pairs.collect()
@@ -117,6 +111,13 @@ pub(super) fn violations(
                 doubt,
             ));
         }
+        if let Some(table) = table
+            && let Some((table, doubt)) =
+                uncompensated(comparison, (effect, record), table, missing_effects)
+        {
+            let breach = RowBreach::Uncompensated(effect.clone().into());
+            return Some(violation(breach, &table, false, doubt));
+        }
         // If the request was acknowledged, `work-finishes` reports the missing effect.
         let least = bounds.least.filter(|least| landed(run, effect) >= landed(least, effect))?;
         if table.is_some() || missing_effects <= missing_records {
@@ -124,8 +125,47 @@ pub(super) fn violations(
         }
         let against_least = layout::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
-        Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, None))
+        let doubt = is_log(bounds.most, &table.role, &table.path).then_some(Doubt::Rows);
+        Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, doubt))
     })
+}
+
+/// The rows that had recorded an effect, and have left that state for one that no reference has. Each of the
+/// `missing_effects`, which never landed or were taken back, accounts for one such row.
+fn uncompensated(
+    comparison: &Comparison<'_, '_>,
+    (effect, record): (&OutsideWrite, &RowWrite),
+    table: &TableDifference,
+    missing_effects: usize,
+) -> Option<(TableDifference, Option<Doubt>)> {
+    let Comparison { run, bounds, baseline, new_names, .. } = *comparison;
+    let kinds = &baseline.write_kinds;
+    let stops_early = |column: &String| {
+        bounds.most.row_writes.iter().any(|write| {
+            write.at_ns > record.at_ns
+                && write.goes_to(&table.role, &table.path)
+                && write.assigns(column)
+                && !kinds.are_alike(write, record)
+                && kinds.count(run, write) < kinds.count(bounds.most, write)
+        })
+    };
+    let state = kinds.introduced_names(bounds.most, record);
+    let has_left_state = |row: &RowDifference| {
+        (has_word(row, new_names) || failure_of(row).is_some())
+            && row.columns.iter().any(|column| record.assigns(column) && stops_early(column))
+            && !keeps_word(row, &state)
+    };
+    let mut table = table.clone();
+    table.rows.retain(has_left_state);
+    if table.rows.len() <= missing_effects || effect.write.is_mail() || effect.write.reverses {
+        return None;
+    }
+    // A job that says `failed` does not claim to have left nothing behind, and not every effect can be taken back.
+    let must_be_undone = is_declared_effect(effect)
+        || effect.write.parameters.keys().any(|name| is_money(name))
+        || table.rows.iter().all(|row| failure_of(row).is_none());
+    let doubt = (!must_be_undone || state.is_empty()).then_some(Doubt::Uncompensated);
+    Some((table, doubt))
 }
 
 /// The number of the run's records that have other words than usual, as `paid` by `reconciler` instead of `checkout`. Such
@@ -152,7 +192,8 @@ fn other_records(
     let mut usual = BTreeSet::new();
     let mut others = BTreeSet::new();
     for write in with_statement(run, record) {
-        let has_failed = write.names.iter().any(|name| words::has_any(name, FAILED_STATES));
+        let has_failed =
+            write.names.iter().any(|name| ASSUMED_STATES.contains(&&*name.to_lowercase()));
         if kinds.are_alike(write, record) {
             usual.extend(confirmed_attempt(write));
         } else if !write.names.is_disjoint(&own_words) && !has_failed {
@@ -188,8 +229,10 @@ fn contradicts(comparison: &Comparison<'_, '_>, table: &TableDifference) -> bool
 fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool) -> Option<Doubt> {
     let is_absent = table.rows.iter().any(|row| row.own.is_none());
     let is_wrong = is_owed || is_absent || contradicts(comparison, table);
-    let is_named = field_name::split(&table.name)
-        .last()
-        .is_some_and(|word| words::is_among(word, ATTEMPT_TABLES));
-    (!is_wrong || is_named || comparison.claims.is_queue(table)).then_some(Doubt::Unrecorded)
+    let is_aside = is_log(comparison.bounds.most, &table.role, &table.path)
+        && !table.rows.iter().any(|row| has_amount(row, comparison.bounds.most));
+    if !is_wrong {
+        return Some(Doubt::Lagging);
+    }
+    (is_aside || comparison.claims.is_queue(table)).then_some(Doubt::Unrecorded)
 }

@@ -1,17 +1,11 @@
 //! Reads what the differing rows of one table show.
 
 use holdover_standin::words;
-use holdover_wire::field_name;
 
 use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
 use crate::comparison::replace_words;
-use crate::rows::table::is_side_table;
-use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, is_bookkeeping_table};
+use crate::rows::{RowDifference, RowWrite, TableDifference, date_of};
 use crate::text::{Words, has_digit};
-
-/// The words in the names of columns that count or order the attempts at some work.
-const ATTEMPT_COLUMNS: &str =
-    "attempt attempts retry retries tries version revision epoch fence token generation";
 
 /// What the run's writes and requests show about a table.
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
@@ -20,6 +14,20 @@ pub(super) struct Evidence<'a> {
     pub(super) repeated: Vec<&'a RowWrite>,
     /// The number of those repetitions, each of which may have raised a count by one.
     pub(super) further_writes: usize,
+    /// The number of its further writes to the table of a file, where an upsert that is repeated looks like another statement.
+    pub(super) further_updates: usize,
+    /// Whether an extra row only describes an attempt that has failed.
+    pub(super) logs_failure: &'a dyn Fn(&RowDifference) -> bool,
+    /// The most by which the run's further attempts at anything may have raised a version or an epoch.
+    pub(super) steps_max: usize,
+    /// Whether a column that a write sets in a row may count the attempts at other work.
+    pub(super) may_count: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
+    /// Whether an extra row has the values of a request that a client has repeated.
+    pub(super) is_resent: &'a dyn Fn(&RowDifference) -> bool,
+    /// Whether the differences may only annotate other work.
+    pub(super) is_annotation: bool,
+    /// The ids and types of the run's webhooks.
+    pub(super) event_names: &'a Words,
     /// Whether the run has written to it with a statement that the reference lacks.
     pub(super) has_new_statement: bool,
     /// See [`Bounds::has_copy`](super::Bounds::has_copy).
@@ -54,10 +62,9 @@ pub(super) enum Reading {
 pub(super) fn read(table: &TableDifference, evidence: &Evidence<'_>) -> Reading {
     let readings = table.rows.iter().map(|row| read_row(row, evidence));
     let reading = readings.max().unwrap_or(Reading::Recorded);
-    let is_minor = is_bookkeeping_table(&table.name) || is_side_table(&table.name);
-    if is_minor && reading == Reading::Reordered {
+    if evidence.is_annotation && reading == Reading::Reordered {
         Reading::Unexplained
-    } else if is_minor {
+    } else if evidence.is_annotation {
         reading.min(Reading::MayBeRepeated)
     } else {
         reading
@@ -66,14 +73,10 @@ pub(super) fn read(table: &TableDifference, evidence: &Evidence<'_>) -> Reading 
 
 /// Whether the values in which a row differs have one of these words. All those of an extra row differ.
 pub(super) fn has_word(row: &RowDifference, names: &Words) -> bool {
-    let fields = row.own.iter().flatten();
-    let differing =
-        fields.filter(|(column, _)| row.usual.is_none() || row.columns.contains(&column.name));
-    differing
+    row.differing_fields()
         // Such a document has random words.
         .filter(|(column, _)| row.documents_of(&column.name).is_none())
-        .filter_map(|(_, value)| value.as_deref())
-        .flat_map(words::tokens)
+        .flat_map(|(_, value)| words::tokens(value))
         .any(|word| names.contains(word))
 }
 
@@ -83,6 +86,12 @@ pub(super) fn lacks_word(row: &RowDifference, names: &Words) -> bool {
         &RowDifference { own: row.usual.clone(), usual: row.own.clone(), ..row.clone() },
         names,
     )
+}
+
+/// Whether any value of the run's row has one of these words.
+pub(super) fn keeps_word(row: &RowDifference, names: &Words) -> bool {
+    let values = row.own.iter().flatten().filter_map(|(_, value)| value.as_deref());
+    values.flat_map(words::tokens).any(|word| names.contains(word))
 }
 
 fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
@@ -96,6 +105,8 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
             let readings = row.columns.iter().map(|column| read_column(row, column, evidence));
             readings.max().unwrap_or(Reading::Recorded)
         }
+        (Some(_), None) if (evidence.logs_failure)(row) => Reading::Recorded,
+        (Some(_), None) if !evidence.is_queue && (evidence.is_resent)(row) => Reading::Repeated,
         (Some(_), None) if is_repeated && !evidence.has_failed_attempt => Reading::MayBeRepeated,
         (Some(_), None) if evidence.has_failed_attempt && !is_repeated => Reading::Recorded,
         // A late event has brought a deleted row back.
@@ -112,11 +123,11 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
 /// A document with varying leaves often describes the latest attempt, so only a doubled amount in it is certain.
 fn read_column(row: &RowDifference, column: &str, evidence: &Evidence<'_>) -> Reading {
     let Some(documents) = row.documents_of(column) else {
-        return read_value(column, row.values_of(column), evidence);
+        return read_value(row, column, row.values_of(column), evidence);
     };
     let [own, usual] =
         documents.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or_default());
-    match read_value(column, documents, evidence) {
+    match read_value(row, column, documents, evidence) {
         Reading::Repeated
             if has_leaf_off_by_amount([&own, &usual], evidence.sent, evidence.further_writes) =>
         {
@@ -133,14 +144,12 @@ fn read_column(row: &RowDifference, column: &str, evidence: &Evidence<'_>) -> Re
 fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     let readings = row.columns.iter().map(|column| {
         let values = row.values_of(column);
-        let is_number =
-            |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
         if row.documents_of(column).is_some()
             && read_column(row, column, evidence) == Reading::Repeated
         {
             Reading::Repeated
-        } else if !values.into_iter().all(is_number)
-            || read_value(column, values, evidence) != Reading::Repeated
+        } else if !row.differs_in_number(column)
+            || read_value(row, column, values, evidence) != Reading::Repeated
         {
             Reading::Recorded
         } else if is_off_by_amount(values, evidence.sent, evidence.further_writes) {
@@ -153,33 +162,41 @@ fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     readings.max().unwrap_or(Reading::Recorded)
 }
 
-/// Whether a column is named like a version or a count of attempts, as `retry_count` is and `token_balance` is not.
-pub(in crate::rules) fn is_counter_of_attempts(column: &str) -> bool {
-    let mut names = field_name::split(column);
-    names.pop_if(|last| words::is_among(last, "count number num no id seq"));
-    names.last().is_some_and(|word| words::is_among(word, ATTEMPT_COLUMNS))
-}
-
-fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence<'_>) -> Reading {
-    let is_named = is_counter_of_attempts(column);
+fn read_value(
+    row: &RowDifference,
+    column: &str,
+    [own, usual]: [Option<&str>; 2],
+    evidence: &Evidence<'_>,
+) -> Reading {
+    let may_be_id = row.may_have_id_in(column);
     // The write to a file does not list its times.
     let is_time = own.or(usual).and_then(date_of).is_some();
     let may_set = |write: &&RowWrite| {
         write.assigns(column) || write.is_indirect() || is_time && write.call.is_none()
     };
-    if evidence.repeated.iter().any(may_set) {
+    if let Some(write) = evidence.repeated.iter().copied().find(may_set) {
         let may_be_bookkeeping = match own.zip(usual) {
-            Some((own, usual)) => has_grown_by(own, usual, evidence.further_writes),
+            Some((own, usual)) => {
+                has_grown_by(own, usual, evidence.steps_max)
+                    && (!row.differs_in_number(column)
+                        || evidence.is_queue
+                        || (evidence.may_count)(write, row, column))
+            }
             None => is_time,
         };
-        if is_named || may_be_bookkeeping { Reading::MayBeRepeated } else { Reading::Repeated }
-    } else if evidence.has_copy && !is_named && (evidence.is_learned)(column, usual) {
+        if may_be_id || may_be_bookkeeping { Reading::MayBeRepeated } else { Reading::Repeated }
+    } else if !may_be_id && is_off_by_amount([own, usual], evidence.sent, evidence.further_updates)
+    {
+        Reading::Repeated
+    } else if evidence.has_copy && !may_be_id && (evidence.is_learned)(column, usual) {
         Reading::Interleaved
     } else if usual.is_none() && evidence.has_new_statement {
         Reading::Recorded
     } else if evidence.is_reordered
         && !is_time
-        && !tracks_events(column)
+        && !may_be_id
+        // The column may describe the latest delivery.
+        && !own.is_some_and(|own| evidence.event_names.contains(own))
         && (evidence.is_learned)(column, usual)
     {
         Reading::Reordered
@@ -188,13 +205,8 @@ fn read_value(column: &str, [own, usual]: [Option<&str>; 2], evidence: &Evidence
     }
 }
 
-/// Whether a column is named as if it described the latest event, or counted them.
-fn tracks_events(column: &str) -> bool {
-    is_counter_of_attempts(column) || words::has_any(column, "last latest event webhook")
-}
-
 /// Whether two values differ only in numbers that have grown by at most `steps_max`, as those of attempts do.
-fn has_grown_by(own: &str, usual: &str, steps_max: usize) -> bool {
+pub(super) fn has_grown_by(own: &str, usual: &str, steps_max: usize) -> bool {
     let is_step = |(own, usual): (&str, &str)| {
         let numbers = own.parse::<usize>().ok().zip(usual.parse::<usize>().ok());
         own == usual
@@ -229,10 +241,11 @@ pub(super) fn exceeds_both(row: &RowDifference, against_least: &TableDifference)
 
 /// Whether the rows that are behind all have a value that the user has declared to wait for a person.
 pub(super) fn waits(table: &TableDifference) -> bool {
-    let row_waits = |row: &RowDifference| {
-        let mut fields = row.own.iter().flatten();
-        fields.any(|(column, value)| column.waits_with(value.as_ref()))
-    };
     table.rows.iter().any(row_waits)
         && table.rows.iter().all(|row| row.columns.is_empty() || row_waits(row))
+}
+
+pub(super) fn row_waits(row: &RowDifference) -> bool {
+    let mut fields = row.own.iter().flatten();
+    fields.any(|(column, value)| column.waits_with(value.as_ref()))
 }

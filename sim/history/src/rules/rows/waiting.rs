@@ -1,4 +1,4 @@
-//! The rows that wait for a person, and the missing writes that they excuse.
+//! The rows that wait for a person or record a failure, and the missing writes that they excuse.
 //!
 //! A row excuses only its own job. For example, order 701 waits for a review, and order 702 says `shipped`. The missing
 //! shipment of 701 is excused, but that of 702 is not. A write belongs to a row if it has a word that no other row of the
@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use holdover_standin::words;
 
+use super::given_up::{failed_state, failure_of};
 use super::values;
 use crate::baseline::Baseline;
 use crate::history::History;
@@ -18,7 +19,7 @@ use crate::rows::mask::id_of;
 /// A shorter word may be a quantity that happens to equal another row's id.
 const NAME_CHARS_MIN: usize = 3;
 
-/// The writes among `missing` that no row excuses. `None` if no row that differs from the reference waits.
+/// The writes among `missing` that no row excuses. `None` if no row that differs from the reference waits or has failed.
 pub fn unexcused<'a>(
     run: &History,
     reference: &History,
@@ -26,20 +27,26 @@ pub fn unexcused<'a>(
     mut missing: Vec<&'a OutsideWrite>,
 ) -> Option<Vec<&'a OutsideWrite>> {
     let mut waiting = layout::differences(run, reference, &baseline.layout)?;
-    waiting.retain(values::waits);
+    waiting.retain(|table| {
+        values::waits(table)
+            || table.rows.iter().any(|row| row.usual.is_some() && failure_of(row).is_some())
+    });
     if waiting.is_empty() {
         return None;
     }
+    // A state that no reference writes raises a question of its own.
+    let new_names = baseline.write_kinds.new_names(run);
     // For each word, whether each row that has it waits.
     let mut holders = BTreeMap::<_, Vec<bool>>::new();
     let tables = run.tables.iter().flatten();
     for table in tables.filter(|table| waiting.iter().any(|other| other.id() == id_of(table))) {
         for row in &table.rows {
-            let waits = table
-                .columns
-                .iter()
-                .zip(row)
-                .any(|(column, value)| column.waits_with(value.as_ref()));
+            let waits = table.columns.iter().zip(row).any(|(column, value)| {
+                column.waits_with(value.as_ref())
+                    || value.as_ref().is_some_and(|value| {
+                        failed_state(column, value).is_some() || new_names.contains(value)
+                    })
+            });
             for word in row.iter().flatten().flat_map(|value| words::tokens(value)) {
                 holders.entry(word).or_default().push(waits);
             }

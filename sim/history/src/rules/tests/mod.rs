@@ -1,5 +1,6 @@
 //! The rules on literal histories. Each violation has a twin that passes.
 
+mod duplicates;
 mod effects;
 mod marked;
 mod races;

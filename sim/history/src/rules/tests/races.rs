@@ -208,12 +208,15 @@ fn a_refused_request_may_leave_rows_but_not_undo_its_rival() {
 }
 
 #[test]
-fn a_version_or_a_side_table_is_a_question() {
+fn a_name_alone_makes_no_difference_a_question() {
     let differ = |own, usual| verdict(&ends(own), [&ends(usual); 2]);
-    assert_eq!(differ("pages: id version, 7 2", "pages: id version, 7 3"), "pages?");
-    assert_eq!(differ("pages: id likes, 7 2", "pages: id likes, 7 3"), "pages");
+    assert_eq!(differ("pages: id version, 7 2", "pages: id version, 7 3"), "pages");
+    let logged =
+        |likes, statements| ends(&format!("page_versions: id likes, 7 {likes}")).after(statements);
+    let beside = |statements| verdict(&logged(2, statements), [&logged(3, statements); 2]);
+    assert_eq!(beside(&["UPDATE page_versions SET likes"]), "page_versions");
     assert_eq!(
-        differ("page_versions: id likes, 7 2", "page_versions: id likes, 7 3"),
+        beside(&["UPDATE pages SET text", "UPDATE page_versions SET likes"]),
         "page_versions?"
     );
 }
@@ -312,10 +315,10 @@ fn a_lost_amount_fails_whatever_the_name_of_its_table() {
 
 #[test]
 fn a_store_of_sessions_raises_at_most_a_question() {
-    let session = |values| ends(&format!("sessions: id data version busy_ms, 1 {values}"));
-    let usual = session("cart+theme 2 8");
-    let alone = [session("cart 1 4"), session("theme 1 4")];
-    for own in ["cart 2 8", "cart+theme 1 8", "cart+theme 2 908"] {
+    let session = |values| ends(&format!("sessions: id data busy_ms, 1 {values}"));
+    let usual = session("cart+theme 8");
+    let alone = [session("cart 4"), session("theme 4")];
+    for own in ["cart 8", "cart+theme 908"] {
         assert_eq!(verdict_with(&session(own), [&usual; 2], &alone), "sessions?", "{own}");
     }
 }
@@ -331,14 +334,10 @@ fn a_session_may_have_another_order_than_the_results() {
 }
 
 #[test]
-fn further_rows_in_a_log_matter_only_if_it_is_read() {
-    let usual = ends("audit_log: action, edit");
-    let own = ends("audit_log: action, edit, edit");
-    assert_eq!(verdict(&own.after(&["INSERT audit_log"]), [&usual; 2]), "holds");
-    assert_eq!(
-        verdict(&own.after(&["SELECT audit_log", "INSERT audit_log"]), [&usual; 2]),
-        "audit_log?"
-    );
+fn further_rows_in_a_log_raise_a_question() {
+    let log = |rows| ends(rows).after(&["UPDATE pages SET text", "INSERT audit_log"]);
+    let usual = log("audit_log: action, edit");
+    assert_eq!(verdict(&log("audit_log: action, edit, edit"), [&usual; 2]), "audit_log?");
 }
 
 const WEBHOOKS: [Option<WebhookStyle>; 2] = [Some(Stripe); 2];
@@ -395,6 +394,6 @@ fn a_late_webhook_that_overwrites_a_session_raises_a_question() {
     );
     assert_eq!(
         out_of_order(Late, WEBHOOKS, &own.after(&["SELECT sessions", "INSERT sessions"]), &usual),
-        "holds"
+        "sessions?"
     );
 }

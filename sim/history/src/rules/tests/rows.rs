@@ -43,6 +43,10 @@ fn judge_with(
             RowBreach::Unfinished(_) => "unfinished",
             RowBreach::Unrecorded(_) => "unrecorded",
             RowBreach::Unfounded(_) => "unfounded",
+            RowBreach::HalfMade => "half made",
+            RowBreach::Bystander => "bystander",
+            RowBreach::GivenUp => "given up",
+            RowBreach::Uncompensated(_) => "uncompensated",
         };
         name.to_owned() + violation.doubt.map_or("", |_: Doubt| "?")
     });
@@ -108,7 +112,9 @@ fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_question() {
     assert_eq!(twice("users: id until, 1 2027-01-01", "users: id until, 1 2027-01-02"), NOTHING);
     assert_eq!(twice("users: id title, 1 NULL", "users: id title, 1 blue"), ["repeated"]);
     assert_eq!(twice("users: id other, 1 100", "users: id other, 1 200"), ["unexplained?"]);
-    assert_eq!(twice("users: id runs, 1 1", "users: id runs, 1 2"), ["repeated?"]);
+    assert_eq!(twice("users: id runs, 1 1", "users: id runs, 1 2"), ["repeated"]);
+    let beside_title = ["users: id title runs, 1 blue 1", "users: id title runs, 1 blue 2"];
+    assert_eq!(twice(beside_title[0], beside_title[1]), ["repeated?"]);
     assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 100"), NOTHING);
 }
 
@@ -150,10 +156,14 @@ fn a_table_that_servers_write_without_a_request_is_not_compared() {
 }
 
 #[test]
-fn a_second_line_in_a_log_is_a_question() {
+fn a_second_line_in_a_log_is_a_question_only_beside_other_work() {
+    let twice = |steps: &[&str]| {
+        let own: Side<'_> = (&["audit_log: what, login, login"], &steps.repeat(2));
+        judge((&["audit_log: what, login"], steps), own)
+    };
     let write = "INSERT audit_log | login";
-    let own: Side<'_> = (&["audit_log: what, login, login"], &[write, write]);
-    assert_eq!(judge((&["audit_log: what, login"], &[write]), own), ["repeated?"]);
+    assert_eq!(twice(&["UPDATE users SET seen | 1", write]), ["repeated?"]);
+    assert_eq!(twice(&[write]), ["repeated"]);
 }
 
 #[test]
@@ -257,7 +267,11 @@ fn only_a_removal_after_the_last_work_is_a_teardown() {
 
 #[test]
 fn a_row_that_has_only_ids_is_doubled_if_those_repeat() {
-    let twice = |own| judge((&["charges: order_id, 1, 2"], &[INSERT]), (&[own], &[INSERT, INSERT]));
+    let orders = "orders: id, 1, 2, 3";
+    let twice = |own| {
+        let add = "INSERT charges | 1";
+        judge((&[orders, "charges: order_id, 1, 2"], &[add]), (&[orders, own], &[add, add]))
+    };
     assert_eq!(twice("charges: order_id, 1, 1, 2"), ["repeated"]);
     assert_eq!(twice("charges: order_id, 1, 2, 3"), ["repeated?"]);
 }

@@ -283,7 +283,7 @@ impl Marks<'_> {
                 database.is_read()
                     && database.is_server()
                     && step.peer_name().is_some_and(|peer| database.is_on(peer))
-                    && tables.any(|table| !table.is_empty() && database.is_effect_table(table))
+                    && tables.any(|table| !table.is_empty() && !database.ignores_table(table))
             };
             let owns_file = |database: &Database| {
                 database.is_read()

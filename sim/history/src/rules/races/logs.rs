@@ -1,4 +1,4 @@
-//! Races on the tables that are named like bookkeeping, such as `django_session`, but also `yoga_sessions`.
+//! Races on the tables that [may be logs](crate::rules::rows::annotation::is_log) of other work, such as `django_session`.
 //!
 //! A store of sessions lets the last writer win, and a log records each retry. So these tables are judged apart from
 //! the others, and a difference is a question. It fails only if it is a lost amount: both orders end with one number,
@@ -6,27 +6,23 @@
 
 use std::sync::Arc;
 
-use holdover_wire::Change;
-
 use super::{RaceBreach, RaceJudge, RaceViolation, Scope};
 use crate::history::History;
-use crate::rows::table::bare_name;
 use crate::rows::{RowDifference, TableDifference};
-use crate::rules::rows::values::is_counter_of_attempts;
 use crate::rules::violation::Doubt;
 
 impl RaceJudge<'_> {
-    pub(super) fn of_bookkeeping(&self) -> Self {
-        Self { scope: Scope::Bookkeeping, ..self.clone() }
+    pub(super) fn of_logs(&self) -> Self {
+        Self { scope: Scope::Logs, ..self.clone() }
     }
 
-    pub(super) fn bookkeeping_violation(
+    pub(super) fn log_violation(
         &self,
         run: &History,
         orders: [&History; 2],
         alone: &dyn Fn(usize) -> Option<Arc<History>>,
     ) -> Option<RaceViolation> {
-        let judge = self.of_bookkeeping();
+        let judge = self.of_logs();
         let mut violation = judge.violation_in_scope(run, orders, alone)?;
         // If the results show the order, the responses must agree only with those.
         if violation.breach != RaceBreach::Rows && !self.gap(orders[0], orders[1])?.is_empty() {
@@ -39,19 +35,9 @@ impl RaceJudge<'_> {
         Some(violation)
     }
 
-    /// A question about a row that a webhook out of order has overwritten. Further rows may only log its deliveries.
-    pub(super) fn bookkeeping_disorder(
-        &self,
-        run: &History,
-        usual: &History,
-    ) -> Option<RaceViolation> {
-        let is_overwritten = |table: &TableDifference| {
-            let mut writes =
-                run.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
-            writes.any(|write| columns(table).any(|column| write.assigns(column)))
-        };
-        let table =
-            self.of_bookkeeping().gap(run, usual)?.tables.into_iter().find(is_overwritten)?;
+    /// A question about the rows that a webhook out of order has left. They may only log its deliveries.
+    pub(super) fn log_disorder(&self, run: &History, usual: &History) -> Option<RaceViolation> {
+        let table = self.of_logs().gap(run, usual)?.tables.into_iter().next()?;
         Some(RaceViolation {
             breach: RaceBreach::Rows,
             order: 0,
@@ -85,24 +71,10 @@ impl RaceJudge<'_> {
     }
 }
 
-/// Whether statements add rows to a table, and do nothing else with it. A file does not show its reads.
-pub(super) fn is_unread_log(table: &TableDifference, run: &History) -> bool {
-    let name = bare_name(&table.name);
-    let accesses = run.operations.iter().filter(|call| call.is_work).flat_map(|call| &call.access);
-    let mut own = accesses
-        .filter(|access| access.store == table.role && access.mentions.contains(&name))
-        .peekable();
-    own.peek().is_some()
-        && own.all(|access| access.change == Change::Add && access.fields.is_empty())
-}
-
 fn columns(table: &TableDifference) -> impl Iterator<Item = &String> {
     table.rows.iter().flat_map(|row| &row.columns)
 }
 
 fn differs_in_amount(row: &RowDifference, column: &String) -> bool {
-    let is_number = |value: Option<&str>| value.is_some_and(|value| value.parse::<f64>().is_ok());
-    row.columns.contains(column)
-        && row.values_of(column).into_iter().all(is_number)
-        && !is_counter_of_attempts(column)
+    row.columns.contains(column) && row.differs_in_number(column) && !row.may_have_id_in(column)
 }

@@ -1,0 +1,398 @@
+//! The check of the state after the user has [tried again](crate::rules::retries).
+//!
+//! The run may end as any of these references does:
+//!
+//! | Reference | The first attempt | The retry |
+//! | --- | --- | --- |
+//! | Once | Did everything | Did nothing |
+//! | Late | Did nothing | Did everything, after the client's other requests |
+//! | Twice, unless the request has a key | Did everything | Counted as a second request |
+//!
+//! A retry may also be refused while nothing is done, unless its key was used up. Otherwise the other checks' rules say
+//! how the run differs from the nearest reference, in the tables and routes that the request changes.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
+use super::look::{Check, Look, Moment, Place};
+use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::references::{Reference, References, Seed};
+use super::row_references::RowReferences;
+use super::rule::DefaultRule;
+use super::table::SHORT_WAIT;
+use super::{effects, lost_work, rows};
+use crate::alignment::{Alignment, Bound};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::operation::Operation;
+use crate::rows::{TableDifference, TableId};
+use crate::rules::cleanup::{self, Cleanup};
+use crate::rules::retries::{self, Answer, FirstAttempt};
+use crate::rules::rows::{RowBreach, RowViolation};
+use crate::rules::{self, copies, data, finishes};
+use crate::text::response_status;
+
+#[derive(Default)]
+pub(super) struct Retry {
+    /// `None` until some write is sent again.
+    failed: Option<Failed>,
+}
+
+/// The writes that a client saw fail.
+struct Failed {
+    /// The run before the retries, with its rows if they were read.
+    before: Arc<History>,
+    /// Their indices there.
+    calls: Vec<usize>,
+    /// The clean-up that follows them. They are then sent again in a repetition of the run that stops there.
+    cleanup: Option<Cleanup>,
+}
+
+impl Failed {
+    fn requests(&self) -> Vec<&Operation> {
+        self.calls.iter().map(|call| &self.before.operations[*call]).collect()
+    }
+
+    fn remark(&self, reason: NotJudged) -> Option<Remark> {
+        let request = self.requests()[0];
+        let server = Arc::clone(&request.peer.as_ref()?.role);
+        Some(Remark::UnjudgedRetry { server, request: request.label().into(), reason })
+    }
+}
+
+impl Check for Retry {
+    fn prepare(&mut self, look: &Look<'_>) -> Result<(), Halt> {
+        let is_first = self.failed.is_none();
+        if is_first {
+            self.failed = failed_writes(look);
+        }
+        let Some(failed) = self.failed.as_ref().filter(|failed| failed.cleanup.is_none()) else {
+            return Ok(());
+        };
+        if is_first {
+            look.run.send_again(&failed.calls)?;
+        }
+        let run = look.run.history();
+        let retries = retries::latest(&run, &failed.requests()).unwrap_or_default();
+        let mut calls = Vec::new();
+        for (call, retry) in failed.calls.iter().zip(retries) {
+            if retries::is_worth_repeating(&run, retry, !is_first) {
+                calls.push(*call);
+            }
+        }
+        look.run.send_again(&calls)?;
+        // A job that a retry has queued may not have started yet.
+        if is_first || !calls.is_empty() { look.run.wait(SHORT_WAIT) } else { Ok(()) }
+    }
+
+    fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
+        let Some(failed) = &self.failed else { return Ok(Outcome::default()) };
+        let result = match &failed.cleanup {
+            None => Comparison::of(failed, look, references),
+            Some(cleanup) => match look.before(cleanup, &failed.calls) {
+                Some((earlier, references)) => Comparison::of(failed, &earlier, &*references),
+                None => Err(NotJudged::NoReference),
+            },
+        };
+        Ok(match result {
+            Ok(outcome) => outcome,
+            Err(reason) => Outcome {
+                remarks: Vec::from_iter(failed.remark(reason)),
+                is_unsure: true,
+                ..Outcome::default()
+            },
+        })
+    }
+
+    fn excuse(&self, anomaly: &Anomaly, references: &dyn References) -> Option<Excuse> {
+        // The requests of a repetition that stops early are not those of this run.
+        let is_whole = anomaly.cleanup.is_none();
+        is_whole.then(|| lost_work::LostWork.excuse(anomaly, references))?
+    }
+}
+
+fn failed_writes(look: &Look<'_>) -> Option<Failed> {
+    if !look.status.has_faults || !look.status.may_retry {
+        return None;
+    }
+    let run = look.run.history();
+    if !retries::has_failed_write(&run) {
+        return None;
+    }
+    let whole = look.run.get(Reference::Whole(Seed::Shared))?;
+    let mut calls = retries::failed_writes(&run, &whole, &look.run.baseline());
+    calls.retain(|call| look.settings.retries(&run.operations[*call].host.name));
+    let cleanup = cleanup::after(&run, *calls.first()?).filter(|_| look.status.has_rows);
+    if let Some(until_ns) = cleanup.as_ref().and_then(|cleanup| cleanup.time_ns(&run)) {
+        calls.retain(|call| run.operations[*call].at_ns < until_ns);
+    }
+    Some(Failed { before: look.run.with_latest_rows(), calls, cleanup })
+}
+
+struct Comparison<'a> {
+    failed: &'a Failed,
+    look: &'a Look<'a>,
+    references: &'a dyn References,
+    baseline: &'a Baseline,
+    run: &'a Arc<History>,
+    /// The reference without the failed writes.
+    least: &'a Arc<History>,
+    /// The tables that they change.
+    tables: BTreeSet<TableId>,
+    is_keyed: bool,
+}
+
+impl Comparison<'_> {
+    fn of(
+        failed: &Failed,
+        look: &Look<'_>,
+        references: &dyn References,
+    ) -> Result<Outcome, NotJudged> {
+        let baseline = &*references.baseline();
+        let run = &if look.status.has_rows {
+            Arc::clone(&look.rows()?.history)
+        } else {
+            look.run.history()
+        };
+        let requests = failed.requests();
+        let retries = retries::latest(run, &requests).ok_or(NotJudged::Unanswered)?;
+        let get = |reference| references.get(reference).ok_or(NotJudged::NoReference);
+        let matched =
+            |bound| get(Reference::SameRequests { seed: look.seed, run, baseline, bound });
+        let is_right = |reference: &History| retries::ends_as(run, reference, baseline);
+        let once = &matched(Bound::Most)?;
+        if is_right(once) {
+            return Ok(Outcome {
+                remarks: errors(&retries),
+                is_settled: true,
+                ..Outcome::default()
+            });
+        }
+        let alignment = Alignment::of(run, once, baseline);
+        let sources = alignment.failed().filter(|(_, own)| failed.calls.contains(own));
+        let sources: &Vec<_> = &sources.map(|(usual, _)| usual).collect();
+        let again = |plain| {
+            let retried = Reference::Retried { plain, source: once, requests: sources };
+            references.get(retried).ok_or(NotJudged::NoReference)
+        };
+        let is_keyed = requests.iter().all(|request| request.expects_redelivery());
+        let twice = &again(once)?;
+        let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
+        if !is_keyed && is_right(twice) {
+            return settled;
+        }
+        let least = &matched(Bound::Least)?;
+        let late = &again(least)?;
+        if is_right(late) {
+            return settled;
+        }
+        let firsts: Vec<_> = sources.iter().map(|call| &once.operations[*call]).collect();
+        let answer = answer(&retries, &firsts, twice);
+        let has_done_nothing = retries::has_done_nothing(run, [least, once], baseline);
+        match answer {
+            Answer::Refused | Answer::Unusable if has_done_nothing => return settled,
+            Answer::AlreadyDone if has_done_nothing && !is_keyed => return settled,
+            Answer::Unusable => return Err(NotJudged::Unanswered),
+            Answer::Accepted | Answer::AlreadyDone | Answer::Refused => {}
+        }
+        // Each of several requests may have had another of the right outcomes.
+        let is_mixed = requests.len() > 1
+            && (answer != Answer::Accepted || !retries::ends_as(twice, once, baseline));
+        if is_mixed
+            || alignment.uncertain_count() != requests.len()
+            || !copies::second_requests(run).is_empty()
+        {
+            return Err(NotJudged::SeveralOutcomes);
+        }
+        let changed = [[once, least], [twice, once], [late, least]]
+            .into_iter()
+            .flat_map(|[one, other]| retries::differing_tables(one, other, baseline));
+        let mut tables: BTreeSet<_> = changed.map(|table| table.id()).collect();
+        if look.moment != Moment::Early && !tables.is_empty() {
+            tables = &tables - &rows::drifting_tables(references).unwrap_or_default();
+        }
+        let comparison =
+            Comparison { failed, look, references, baseline, run, least, tables, is_keyed };
+        let mut anomalies = comparison.against(once, Compared::WithFailedRequests)?;
+        for (other, compared) in
+            [(late, Compared::WithLateRequests), (twice, Compared::WithRetries)]
+        {
+            let is_allowed = !is_keyed || compared != Compared::WithRetries;
+            if is_allowed && anomalies.iter().any(Anomaly::is_suspect) {
+                let others = comparison.against(other, compared)?;
+                if is_milder(&others, &anomalies) {
+                    anomalies = others;
+                }
+            }
+        }
+        let retried = Arc::new(comparison.account(&retries));
+        for anomaly in &mut anomalies {
+            if answer != Answer::Accepted && !has_done_nothing {
+                comparison.call_half_made(anomaly);
+            }
+            anomaly.retry = Some(Arc::clone(&retried));
+            anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
+        }
+        let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
+        Ok(Outcome { anomalies, confirmation, is_settled: true, ..Outcome::default() })
+    }
+
+    /// The differences from one reference.
+    fn against(
+        &self,
+        reference: &Arc<History>,
+        compared: Compared,
+    ) -> Result<Vec<Anomaly>, NotJudged> {
+        let mut anomalies = self.further_effects(reference);
+        let missing = self.missing_effects(reference)?;
+        let mut differing = retries::differing_tables(self.run, reference, self.baseline);
+        differing.retain(|table| self.tables.contains(&table.id()));
+        if differing.is_empty() {
+            anomalies.extend(missing.into_iter().map(|anomaly| self.unless_recorded(anomaly)));
+            return Ok(anomalies);
+        }
+        let compared = RowReferences::only(Arc::clone(reference), compared);
+        let tables = differing.iter().map(TableDifference::id).collect();
+        let mut of_rows = rows::anomalies(self.look, self.references, compared, &tables)?;
+        for anomaly in &mut of_rows {
+            if let Evidence::Rows { violation, .. } = &anomaly.evidence
+                && missing.is_empty()
+                && anomaly.is_suspect()
+                && retries::is_unseen_rest(&violation.table, self.run, self.baseline, self.is_keyed)
+            {
+                anomaly.excuse = Some(Excuse::RecordedState);
+            }
+        }
+        anomalies.extend(missing);
+        anomalies.extend(of_rows);
+        Ok(anomalies)
+    }
+
+    /// The effects that the retries have repeated, and the objects that they have left wrong.
+    fn further_effects(&self, reference: &Arc<History>) -> Vec<Anomaly> {
+        let Self { run, baseline, look, .. } = *self;
+        let is_exact = |host: &str| look.settings.is_exact(Place::StandIn(host));
+        let mut violations =
+            rules::repeated_by_request(run, baseline, |_| vec![Arc::clone(reference)]);
+        violations.extend(data::differences(run, &[reference], baseline, &is_exact).violations);
+        violations
+            .retain(|violation| run.has_write_since(violation.pair[1], self.failed.before.end_ns));
+        let mut anomalies: Vec<_> = violations.into_iter().map(effects::anomaly).collect();
+        anomalies.retain(|anomaly| {
+            let Evidence::Writes { pair, .. } = &anomaly.evidence else { return false };
+            let rule = DefaultRule::named(anomaly.rule.name());
+            rule.is_some_and(|rule| look.settings.has_rule(rule, Place::StandIn(&pair[1].host)))
+        });
+        anomalies
+    }
+
+    /// The writes to stand-ins that the requests cause in a reference, and that the run still lacks.
+    fn missing_effects(&self, reference: &Arc<History>) -> Result<Vec<Anomaly>, NotJudged> {
+        let Self { run, baseline, look, .. } = *self;
+        let caused = finishes::missing(self.least, reference, baseline);
+        let mut missing = finishes::missing(run, reference, baseline);
+        missing.retain(|write| {
+            caused.iter().any(|other| other.route() == write.route())
+                && look.settings.has_rule(DefaultRule::WorkFinishes, Place::StandIn(&write.host))
+        });
+        if missing.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut anomalies = lost_work::explain(look, self.references, [run, reference], missing)?;
+        // A repetition that stops early does not wait for late work.
+        if self.failed.cleanup.is_some() {
+            for anomaly in anomalies.iter_mut().filter(|anomaly| anomaly.excuse.is_none()) {
+                let Evidence::Missing { write, .. } = &anomaly.evidence else { continue };
+                if !rules::is_declared_effect(write) {
+                    anomaly.excuse = Some(Excuse::Guess(rules::Doubt::LateWork));
+                }
+            }
+        }
+        Ok(anomalies)
+    }
+
+    /// A missing effect breaks `effect-recorded` instead if the rows say that all the work is done.
+    fn unless_recorded(&self, anomaly: Anomaly) -> Anomaly {
+        let Evidence::Missing { write, stopped } = &anomaly.evidence else { return anomaly };
+        let mut written =
+            retries::differing_tables(self.run, self.least, self.baseline).into_iter();
+        let record = written.find(|table| {
+            let place = Place::Table(&table.role, &table.path);
+            self.tables.contains(&table.id())
+                && self.look.settings.has_rule(DefaultRule::EffectRecorded, place)
+                && rules::rows::is_written_with(write, table, &stopped.reference)
+        });
+        let Some(table) = record.filter(|_| anomaly.excuse.is_none()) else { return anomaly };
+        let breach = RowBreach::Unfounded(write.clone());
+        let violation =
+            RowViolation { breach, table, write: None, is_against_least: true, doubt: None };
+        let evidence = Evidence::Rows {
+            violation: violation.into(),
+            reference: Arc::clone(self.least),
+            compared: Compared::WithoutFailedRequests,
+            stopped: None,
+        };
+        Anomaly::new(DefaultRule::EffectRecorded, evidence, None)
+    }
+
+    /// Work that no server has acknowledged is not owed, but must not stay half made.
+    fn call_half_made(&self, anomaly: &mut Anomaly) {
+        if let Evidence::Rows { violation, .. } = &mut anomaly.evidence
+            && let RowBreach::Unfinished(_) = violation.breach
+            && let RowViolation { table, .. } = &**violation
+            && self
+                .look
+                .settings
+                .has_rule(DefaultRule::SameData, Place::Table(&table.role, &table.path))
+        {
+            violation.breach = RowBreach::HalfMade;
+            anomaly.rule = DefaultRule::SameData.into();
+        }
+    }
+
+    fn account(&self, retries: &[&Operation]) -> Retried {
+        let request = self.failed.requests()[0];
+        let mut rows = Vec::new();
+        if self.failed.cleanup.is_none() {
+            rows = retries::differing_tables(&self.failed.before, self.least, self.baseline);
+        }
+        let first_status = request.delivery.reply.as_ref().and(response_status(&request.returned));
+        Retried {
+            client: Arc::clone(&request.host.role),
+            request: request.label().into(),
+            statuses: [first_status, response_status(&retries[0].returned)],
+            first: FirstAttempt::of(self.run, self.least),
+            rows,
+        }
+    }
+}
+
+/// The least favourable answer to any of the retries. `firsts` are their requests in a reference.
+fn answer(retries: &[&Operation], firsts: &[&Operation], twice: &History) -> Answer {
+    let duplicates = retries::latest(twice, firsts).unwrap_or_default();
+    let pairs = retries.iter().zip(firsts).enumerate();
+    let mut answers = pairs
+        .map(|(index, (retry, first))| Answer::of(retry, first, duplicates.get(index).copied()));
+    answers.find(|answer| *answer != Answer::Accepted).unwrap_or(Answer::Accepted)
+}
+
+/// Whether one reference explains a run better than another. It must not lack any work that the run lacks.
+fn is_milder(anomalies: &[Anomaly], others: &[Anomaly]) -> bool {
+    let lacks_work = |anomaly: &Anomaly| anomaly.rule != DefaultRule::SameData.into();
+    let weight = |all: &[Anomaly]| {
+        let suspects = all.iter().filter(|anomaly| anomaly.is_suspect());
+        suspects.map(|anomaly| anomaly.excuse.is_none()).max()
+    };
+    weight(anomalies) < weight(others) && !anomalies.iter().any(lacks_work)
+}
+
+/// The retries that have got a server's error, although their work is done.
+fn errors(retries: &[&Operation]) -> Vec<Remark> {
+    let failed = retries.iter().filter_map(|retry| {
+        let status = response_status(&retry.returned).filter(|status| *status >= 500)?;
+        let server = Arc::clone(&retry.peer.as_ref()?.role);
+        Some(Remark::RetryFails { server, request: retry.label().into(), status })
+    });
+    failed.collect()
+}

@@ -1,0 +1,128 @@
+//! Rows that say that their work was given up, and what that excuses.
+
+use std::sync::Arc;
+
+use super::{Literal, verdict};
+use crate::History;
+use crate::check::{DefaultRule, Driver, Moment, Setup, Stage};
+use crate::testing::Link::{LosesRequest, Works};
+use crate::testing::run;
+
+/// Orders 701 and so on, each with the steps of its worker. A step is a call, or the state that it writes. `!` loses a call.
+fn orders(jobs: &[&[&str]]) -> Arc<History> {
+    let mut table = "orders: number state".to_owned();
+    for (number, steps) in (701..).zip(jobs) {
+        let state = steps.iter().rfind(|step| !step.contains('/')).unwrap_or(&"open");
+        table.extend([format!(", {number} {state}")]);
+    }
+    Arc::new(run(&[&table], |script| {
+        for number in (701..).take(jobs.len()) {
+            script.request(&format!("POST /orders {number}"), Works, |script| {
+                script.sql("web", &format!("INSERT orders | {number} open"), 1);
+                ""
+            });
+        }
+        for (number, steps) in (701..).zip(jobs) {
+            let mut charge = None;
+            for step in *steps {
+                let link = if step.starts_with('!') { LosesRequest } else { Works };
+                let body = match step.trim_start_matches('!') {
+                    "/charges" => format!(r#"/charges {{"order":{number},"amount":500}}"#),
+                    "/refunds" => format!(r#"/refunds {{"charge":{}}}"#, charge.unwrap_or(0)),
+                    path if path.starts_with('/') => format!(r#"{path} {{"order":{number}}}"#),
+                    state => {
+                        script.sql(
+                            "worker",
+                            &format!("UPDATE orders SET state | {state} {number}"),
+                            1,
+                        );
+                        continue;
+                    }
+                };
+                charge = script.call("worker", &format!("POST {body}"), link).or(charge);
+            }
+        }
+    }))
+}
+
+fn driver() -> Driver {
+    let stand_in_rules = DefaultRule::ALL.into();
+    Driver::new(Setup { stand_in_rules, has_stores: true, ..Setup::default() })
+}
+
+/// The failure, or else whether there is a question.
+fn judge(usual: &[&[&str]], own: &[&[&str]]) -> String {
+    let all = verdict(&mut driver(), Stage::Work, &Literal::new(&orders(usual), &[&orders(own)]));
+    all.split(", ").filter(|part| !part.starts_with("notes")).collect::<Vec<_>>().join(", ")
+}
+
+const SHIP: &[&str] = &["/shipments", "shipped"];
+
+#[test]
+fn a_state_that_no_reference_has_is_a_question_unless_it_is_declared_or_assumed() {
+    let ends_in = |state| judge(&[SHIP], &[&["!/shipments", state]]);
+    assert_eq!(ends_in("retrying"), "asks: work-finishes");
+    assert_eq!(["failed", "ERROR", "dead", "declined", "review"].map(ends_in), [""; 5]);
+}
+
+#[test]
+fn a_failed_row_excuses_only_its_own_job() {
+    let failed = &["!/shipments", "failed"][..];
+    assert_eq!(judge(&[SHIP, SHIP], &[failed, SHIP]), "");
+    assert_eq!(judge(&[SHIP, SHIP], &[failed, failed]), "");
+    assert_eq!(judge(&[SHIP, SHIP], &[failed, &[]]), "fails: work-finishes");
+    assert_eq!(judge(&[SHIP, SHIP], &[failed, &["shipped"]]), "fails: work-finishes");
+    assert_eq!(
+        judge(&[SHIP, SHIP], &[failed, &["!/shipments", "retrying"]]),
+        "asks: work-finishes"
+    );
+}
+
+#[test]
+fn no_state_of_failure_excuses_a_charge_without_its_refund() {
+    let usual = &["/charges", "charged", "/shipments", "shipped"][..];
+    for state in ["cancelled", "failed", "declined"] {
+        let kept = ["/charges", "charged", "!/shipments", state];
+        assert_eq!(judge(&[usual], &[&kept]), "fails: effect-recorded", "{state}");
+        let refunded = ["/charges", "charged", "!/shipments", "/refunds", state];
+        assert_eq!(judge(&[usual], &[&refunded]), "", "{state}");
+    }
+    assert_eq!(judge(&[usual], &[&["!/charges", "failed"]]), "");
+}
+
+#[test]
+fn an_effect_without_money_before_a_failure_is_a_question() {
+    let usual = &["/notices", "notified", "/shipments", "shipped"][..];
+    let own = ["/notices", "notified", "!/shipments", "failed"];
+    assert_eq!(judge(&[usual], &[&own]), "asks: effect-recorded");
+}
+
+#[test]
+fn work_that_finishes_in_skipped_time_withdraws_its_question() {
+    let stuck = orders(&[&["!/shipments", "retrying"]]);
+    let finished = orders(&[&["!/shipments", "retrying", "/shipments", "shipped"]]);
+    let question_count = |later: &Arc<History>| {
+        let mut driver = driver();
+        verdict(&mut driver, Stage::Work, &Literal::new(&orders(&[SHIP]), &[&stuck]));
+        driver.review_questions(&Literal::new(&orders(&[SHIP]), &[later]));
+        driver.excused().filter(|excused| excused.anomaly.is_suspect()).count()
+    };
+    assert_eq!([&stuck, &finished].map(question_count), [1, 0]);
+}
+
+#[test]
+fn a_recovery_hides_no_work_that_was_not_looked_for() {
+    let after_recovery = |steps: &[&str]| {
+        let mut driver = driver();
+        let lost = Literal::new(&orders(&[SHIP]), &[&orders(&[&[]])]);
+        assert_eq!(verdict(&mut driver, Stage::Work, &lost), "fails: work-finishes");
+        let later = Literal::new(&orders(&[SHIP]), &[&orders(&[steps])]);
+        assert!(driver.has_recovered(&later));
+        driver.check_at(Stage::Work, &later, Moment::Late { from_ns: u64::MAX }).unwrap();
+        driver
+            .overlooked_failure(&later)
+            .and_then(|failure| failure.evidence.table().map(String::from))
+    };
+    assert_eq!(after_recovery(SHIP), None);
+    assert_eq!(after_recovery(&["/shipments"]).as_deref(), Some("orders"));
+}

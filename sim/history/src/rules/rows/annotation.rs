@@ -1,0 +1,131 @@
+//! Tells a difference that may only annotate a task from one in its result. Such a difference is a question, never a pass.
+//!
+//! A task that is repeated rightly adds a line to its log, or raises a version. But `seats = seats + 1` looks like a
+//! version, and a second row in `fulfilments` like a line in a log. So what else the task does decides first: its only
+//! change is its result, whatever that is called. An amount is a result too.
+//!
+//! That leaves a row without an amount beside other work, and no write shows whether that is a log. It counts as one if a
+//! trigger writes it, if its request may be repeated by its method, or if its table [is named like one](suggests_log).
+
+use holdover_wire::Change;
+
+use super::claims::Claims;
+use super::task::Task;
+use crate::history::History;
+use crate::rows::mask::id_of;
+use crate::rows::varying::day_of;
+use crate::rows::{RowDifference, RowWrite, TableDifference, kinds, suggests_log};
+use crate::text::{request_line, response_status};
+
+/// Whether a table is named like a log, and each task that writes it has other work.
+pub(in crate::rules) fn is_log(history: &History, role: &str, path: &str) -> bool {
+    let mut writes = history.row_writes.iter().filter(|write| write.goes_to(role, path));
+    suggests_log(path)
+        && writes.all(|write| {
+            let task = Task::of(history, write);
+            task.has_effect
+                || task.has_unread_write
+                || task.other_writes().any(|other| !other.goes_to(role, path))
+        })
+}
+
+/// Whether the rows in which `table` differs from `reference` may only annotate other work. `all` are the tables that differ.
+pub(super) fn is_annotation(
+    table: &TableDifference,
+    all: &[TableDifference],
+    reference: &History,
+) -> bool {
+    let has_amount = || table.rows.iter().any(|row| has_amount(row, reference));
+    if is_log(reference, &table.role, &table.path) {
+        return !has_amount() || is_history_of_other_table(table, reference);
+    }
+    let only_adds = table.rows.iter().all(|row| row.usual.is_none());
+    let is_by_product = |write: &RowWrite| {
+        let is_right = |other: &RowWrite| {
+            other.access.change.is_direct()
+                && all.iter().all(|table| !other.goes_to(&table.role, &table.path))
+        };
+        // Only a trigger lets a write change another table than its own.
+        if !write.goes_to(&table.role, &table.path) {
+            return is_right(write);
+        }
+        let task = Task::of(reference, write);
+        let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;
+        let method = task.request.and_then(|request| request_line(&request.sent));
+        matches!(method, Some(("PUT" | "DELETE", _)))
+            && (task.other_writes().any(is_right) || task.earlier.iter().any(is_replaced))
+    };
+    only_adds && !has_amount() && kinds::writes_to(reference, table).any(is_by_product)
+}
+
+/// Whether a number that `write` raises may count the attempts at other work, or be the version of other columns.
+pub(super) fn is_beside_other_work(
+    write: &RowWrite,
+    row: &RowDifference,
+    column: &str,
+    reference: &History,
+    claims: &Claims,
+) -> bool {
+    let sets_other_data = row.own.iter().flatten().any(|(other, value)| {
+        other.name != column
+            && write.access.fields.iter().any(|field| field.eq_ignore_ascii_case(&other.name))
+            && value.as_deref().and_then(day_of).is_none()
+    });
+    let task = Task::of(reference, write);
+    write.is_indirect()
+        || sets_other_data
+        || task.has_effect
+        || task.has_unread_write && task.request.is_some()
+        || task.other_writes().any(|other| other.shape != write.shape && !claims.is_of_queue(other))
+}
+
+/// Whether an extra row without an amount describes a failed attempt: it has the status of an error that the run has
+/// seen, or only faults cause any write to its table.
+pub(super) fn logs_failure(
+    row: &RowDifference,
+    table: &TableDifference,
+    [run, reference]: [&History; 2],
+) -> bool {
+    let is_written = |history: &History| {
+        history.row_writes.iter().any(|write| write.goes_to(&table.role, &table.path))
+    };
+    let statuses = run.operations.iter().filter_map(|call| response_status(&call.returned));
+    let mut errors = statuses.filter(|status| *status >= 400).map(|status| status.to_string());
+    let has_error = errors.any(|error| row.differing_fields().any(|(_, value)| value == error));
+    let has_failed_call = run.outcomes.iter().any(|outcome| !outcome.is_confirmed);
+    !has_amount(row, run)
+        && (has_error || has_failed_call && is_written(run) && !is_written(reference))
+}
+
+/// Whether a row differs in a number that is no id, flag, time or status of a response.
+pub(in crate::rules) fn has_amount(row: &RowDifference, history: &History) -> bool {
+    let is_status = |value: &str| {
+        let requests = history.operations.iter();
+        let mut statuses = requests.filter_map(|call| response_status(&call.returned));
+        statuses.any(|status| value.parse() == Ok(status)) && !history.sent_words().contains(value)
+    };
+    let mut fields = row.own.as_ref().or(row.usual.as_ref()).into_iter().flatten();
+    fields.any(|(column, value)| {
+        let Some(value) = value.as_deref() else { return false };
+        if !row.columns.is_empty() {
+            return row.columns.contains(&column.name) && row.differs_in_number(&column.name);
+        }
+        value.parse::<f64>().is_ok()
+            && !matches!(value, "0" | "1")
+            && row.values.iter().flatten().any(|compared| compared == value)
+            && day_of(value).is_none()
+            && !history.keys().contains(value)
+            && !is_status(value)
+    })
+}
+
+/// Whether a table has every column of another, as one does that keeps the other's earlier versions.
+fn is_history_of_other_table(table: &TableDifference, history: &History) -> bool {
+    let tables = || history.tables.iter().flatten();
+    let Some(own) = tables().find(|own| id_of(own) == table.id()) else { return false };
+    tables().any(|other| {
+        let has_column = |name: &String| own.columns.iter().any(|column| column.name == *name);
+        (2..own.columns.len()).contains(&other.columns.len())
+            && other.columns.iter().all(|column| has_column(&column.name))
+    })
+}

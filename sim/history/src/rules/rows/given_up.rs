@@ -1,0 +1,174 @@
+//! Rows that say that their work was given up.
+//!
+//! If work is missing and its row has a value that no reference writes, only the application knows what that means:
+//! `declined` ends an order, but `retrying` promises more. So such a row raises a question, unless the user has declared
+//! its value, the value is one of [`ASSUMED_STATES`], or the work's effects were taken back.
+//!
+//! A row speaks only for its own job. Another row of its table that is still `new` has stopped in silence, unless both
+//! refer to the same parent, as the steps of one workflow do.
+
+use std::collections::BTreeSet;
+
+use super::{Bounds, RowBreach, RowViolation, values};
+use crate::history::History;
+use crate::rows::{Column, RowDifference, TableDifference, kinds};
+use crate::rules::violation::Doubt;
+use crate::text::{Words, group};
+
+/// The values that record a failure without being declared, in any case.
+pub const ASSUMED_STATES: [&str; 3] = ["failed", "error", "dead"];
+
+/// Among the declared values of a column, it stands for any but `NULL`.
+pub const ANY_VALUE: &str = "*";
+
+/// The declared or assumed state of failure that a value of a column is.
+pub(crate) fn failed_state<'a>(column: &'a Column, value: &str) -> Option<&'a str> {
+    let mut declared = column.failed_values.iter().map(String::as_str);
+    let assumed = || ASSUMED_STATES.into_iter().find(|state| state.eq_ignore_ascii_case(value));
+    declared.find(|state| *state == value || *state == ANY_VALUE).or_else(assumed)
+}
+
+/// The column in which a row differs by a state of failure, and that state.
+pub fn failure_of(row: &RowDifference) -> Option<(&str, &str)> {
+    row.differing_fields()
+        .find_map(|(column, value)| Some((column.name.as_str(), failed_state(column, value)?)))
+}
+
+/// The rows that record something which the reference does not.
+pub(super) struct Marks<'a> {
+    /// Each with the index of its table.
+    failed: Vec<(usize, &'a RowDifference)>,
+    unknown: Vec<(usize, &'a RowDifference)>,
+    tables: &'a [TableDifference],
+}
+
+impl<'a> Marks<'a> {
+    /// `new_names` are the names that only the run has written.
+    pub(super) fn of(
+        tables: &'a [TableDifference],
+        run: &History,
+        bounds: Bounds<'_>,
+        new_names: &Words,
+    ) -> Self {
+        let mut marks = Self { failed: Vec::new(), unknown: Vec::new(), tables };
+        for (index, table) in tables.iter().enumerate() {
+            let own_writes =
+                run.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
+            let novel: Vec<_> = own_writes
+                .filter(|write| kinds::statement_count(bounds.most, write) == 0)
+                .collect();
+            // A time such as `failed_at` has no word.
+            let is_set_by_novel_write = |row: &RowDifference| {
+                row.differing_fields().any(|(column, _)| {
+                    row.values_of(&column.name)[1].is_none()
+                        && novel.iter().any(|write| {
+                            write.call.is_some()
+                                && (row.usual.is_none() || write.assigns(&column.name))
+                        })
+                })
+            };
+            for row in table.rows.iter().filter(|row| !values::row_waits(row)) {
+                if failure_of(row).is_some() {
+                    marks.failed.push((index, row));
+                } else if values::has_word(row, new_names) || is_set_by_novel_write(row) {
+                    marks.unknown.push((index, row));
+                }
+            }
+        }
+        marks
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.failed.is_empty() && self.unknown.is_empty()
+    }
+
+    /// Whether a row that the reference has too ends in a state of failure.
+    pub(super) fn has_failed_row(&self) -> bool {
+        self.failed.iter().any(|(_, row)| row.usual.is_some())
+    }
+
+    /// The tables with a state of failure, each with only those rows.
+    pub(super) fn failed_tables(&self) -> Vec<TableDifference> {
+        self.by_table(self.failed.iter().copied())
+    }
+
+    /// The rows that are behind, beside a marked row of another job.
+    pub(super) fn bystanders(&self) -> Option<TableDifference> {
+        let marked = || self.failed.iter().chain(&self.unknown);
+        let mut rows = Vec::new();
+        for (index, table) in self.tables.iter().enumerate() {
+            let neighbours: Vec<_> = marked()
+                .filter(|(own, row)| *own == index && row.usual.is_some())
+                .map(|(_, row)| *row)
+                .collect();
+            let is_bystander = |row: &&RowDifference| {
+                !neighbours.is_empty()
+                    && row.columns.iter().any(|column| !row.differs_in_number(column))
+                    && !values::row_waits(row)
+                    && neighbours.iter().all(|other| !are_of_one_job(row, other))
+            };
+            rows.extend(table.rows.iter().filter(is_bystander).map(|row| (index, row)));
+        }
+        self.by_table(rows.into_iter()).into_iter().next()
+    }
+
+    /// A question for each table whose marks nothing explains.
+    pub(super) fn questions(&self, run: &History, bounds: Bounds<'_>) -> Vec<RowViolation> {
+        // A line in a log that says `error` does not end the job whose own row says `retrying`.
+        let is_explained = |(index, row): &(usize, &RowDifference)| {
+            self.failed.iter().any(|(other_index, other)| {
+                row.usual.is_none()
+                    || other.usual.is_some() && (other_index != index || are_of_one_job(row, other))
+            })
+        };
+        let mut tables =
+            self.by_table(self.unknown.iter().copied().filter(|mark| !is_explained(mark)));
+        let reversal_count = reversals(run).saturating_sub(reversals(bounds.most));
+        tables.retain(|table| table.rows.len() > reversal_count);
+        // One job may mark several tables, and the row that it has changed says most.
+        if tables.iter().any(has_changed_row) {
+            tables.retain(has_changed_row);
+        }
+        let question = |table| RowViolation {
+            breach: RowBreach::GivenUp,
+            table,
+            write: None,
+            is_against_least: bounds.least.is_some(),
+            doubt: Some(Doubt::FailedState),
+        };
+        tables.into_iter().map(question).collect()
+    }
+
+    fn by_table(
+        &self,
+        rows: impl Iterator<Item = (usize, &'a RowDifference)>,
+    ) -> Vec<TableDifference> {
+        let tables = group(rows, |(index, _)| *index).into_iter();
+        let table = |(index, rows): (usize, Vec<(usize, &RowDifference)>)| TableDifference {
+            rows: rows.into_iter().map(|(_, row)| row.clone()).collect(),
+            ..self.tables[index].clone()
+        };
+        tables.map(table).collect()
+    }
+}
+
+fn has_changed_row(table: &TableDifference) -> bool {
+    table.rows.iter().any(|row| row.usual.is_some())
+}
+
+fn reversals(history: &History) -> usize {
+    history.writes.iter().filter(|write| write.write.reverses && write.is_cancelled).count()
+}
+
+/// Whether two rows are the same, or have a common parent. A part of a compound key names a parent too.
+fn are_of_one_job(row: &RowDifference, other: &RowDifference) -> bool {
+    let parents = |row: &RowDifference| -> BTreeSet<(String, String)> {
+        let links = row
+            .own
+            .iter()
+            .flatten()
+            .filter(|(column, _)| !column.is_serial && (column.may_refer() || column.is_key));
+        links.filter_map(|(column, id)| Some((column.name.clone(), id.clone()?))).collect()
+    };
+    std::ptr::eq(row, other) || !parents(row).is_disjoint(&parents(other))
+}
