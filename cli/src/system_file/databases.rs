@@ -88,8 +88,9 @@ fn check_states(
     if column.contains('.') && !values.is_empty() {
         return Ok(());
     }
+    let lack = if values.is_empty() { " without a value" } else { "" };
     let message = format!(
-        "`{key}`: expected a column with its values, such as {{ \"orders.status\" = [\"{example}\"] }}, found {column:?}"
+        "`{key}`: expected a column with its values, such as {{ \"orders.status\" = [\"{example}\"] }}, found {column:?}{lack}"
     );
     Err(Invalid::at(key, message))
 }

@@ -703,7 +703,7 @@ pub(super) enum Command {
 }
 
 #[derive(Clone, Deserialize, JsonSchema)]
-#[serde(untagged, expecting = "expected a name or a list of names")]
+#[serde(untagged, expecting = "expected a name or a list of names, each in quotes")]
 pub(super) enum Names {
     One(String),
     Many(Vec<String>),

@@ -138,7 +138,7 @@ fn a_single_run_names_a_charge_from_the_tests_own_process() {
     require_python!();
     let folder = shop(&python(&["pay POST /charges"]), "");
     let note = "note: the client tests writes to pay itself";
-    assert_output(folder.path(), &["run"], 0, &[note, "no other run was tried"]);
+    assert_output(folder.path(), &["run"], 0, &[note, "PARTIAL", "no fault can reach"]);
 
     replace_in_system(&folder, "may-fail = true", "may-fail = true\nin-process = false");
     assert!(!assert_output(folder.path(), &["run"], 0, &[]).contains(note));

@@ -56,6 +56,7 @@ mod readiness;
 mod released;
 mod released_programs;
 mod repairs;
+mod retries;
 mod rollouts;
 mod rows;
 mod run_once;

@@ -196,7 +196,7 @@ fn a_webhook_is_sent_for_a_test_that_has_given_up() {
         played("", "Stripe-Signature", &format!("API{MAILED}")).path(),
         &fault,
         0,
-        &["HOLDS"],
+        &["rule welcome: holds"],
     );
     assert_output(played("", "X-Trace", &format!("API{MAILED}")).path(), &fault, 1, &["welcome"]);
 }

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use holdover_standin::{Basis, words};
+
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
@@ -17,20 +19,25 @@ fn equal_effects(run: &History) -> Vec<Vec<&OutsideWrite>> {
 
 /// The groups of equal effects that are more than the requests which could have asked for them.
 pub(crate) fn of_one_request(run: &History) -> Vec<Vec<&OutsideWrite>> {
-    let mut groups = equal_effects(run);
-    groups.retain(|copies| copies.len() > 1);
+    let all = equal_effects(run);
+    let mut groups: Vec<_> = all.iter().filter(|copies| copies.len() > 1).cloned().collect();
     if groups.is_empty() {
         return groups;
     }
     let sent = run.sent_words();
+    // Only values tell requests apart, because the two routes may share a word.
+    let asked_words = |effect: &OutsideWrite| -> Vec<String> {
+        let values = effect.fields().iter().flat_map(|(_, value)| words::tokens(value));
+        values.filter(|word| sent.contains(*word)).map(String::from).collect()
+    };
+    let kinds = group(&all, |copies| (&copies[0].outline, asked_words(copies[0])));
     groups.retain(|copies| {
-        // Only values tell requests apart, because the two routes may share a word.
-        let values =
-            copies[0].fields().iter().flat_map(|(_, value)| holdover_standin::words::tokens(value));
-        let asked: Vec<_> = values.filter(|word| sent.contains(*word)).collect();
+        let asked = asked_words(copies[0]);
+        // Each other effect that the same requests could have asked for accounts for one of them.
+        let sibling_count = kinds[&(&copies[0].outline, asked.clone())].len() - 1;
         let requests = run.requests.iter().chain(&run.reads);
         let carriers =
-            requests.filter(|request| asked.iter().all(|word| request.tokens.contains(*word)));
+            requests.filter(|request| asked.iter().all(|word| request.tokens.contains(word)));
         let sites = group(carriers, |request| run.operations[request.call].site);
         // The values may come from several requests, of which any could then be the cause.
         let all_sites = group(&run.requests, |request| run.operations[request.call].site);
@@ -38,14 +45,19 @@ pub(crate) fn of_one_request(run: &History) -> Vec<Vec<&OutsideWrite>> {
         let is_write = |requests: &&Vec<&crate::request::ClientRequest>| {
             run.operations[requests[0].call].writes || causes.len() == 1
         };
-        causes.values().filter(is_write).all(|requests| requests.len() < copies.len())
+        causes
+            .values()
+            .filter(is_write)
+            .all(|requests| requests.len() < copies.len() + sibling_count)
     });
     groups
 }
 
 /// The outlines of the effects that fault-free runs sometimes make once for a request, and sometimes more often.
 pub(crate) fn outlines(runs: &[Arc<History>]) -> BTreeSet<String> {
-    let duplicated = runs.iter().flat_map(|run| of_one_request(run));
+    let duplicated = runs
+        .iter()
+        .flat_map(|run| of_one_request(run).into_iter().filter(|copies| !may_be_poll(copies, run)));
     let mut outlines: BTreeSet<_> = duplicated.map(|copies| copies[0].outline.clone()).collect();
     outlines.retain(|outline| {
         let sizes = runs.iter().map(|run| {
@@ -61,6 +73,22 @@ pub(crate) fn outlines(runs: &[Arc<History>]) -> BTreeSet<String> {
             && sizes.iter().flatten().any(|size| *size == 1)
     });
     outlines
+}
+
+/// Whether the handler of one request has sent each copy after the response to the one before. Unless the user has declared
+/// the route, it may only ask for some progress.
+fn may_be_poll(copies: &[&OutsideWrite], run: &History) -> bool {
+    let [first, last] = [copies[0], copies[copies.len() - 1]];
+    let is_in_sequence = copies.windows(2).all(|pair| {
+        pair[1].sending.client == first.sending.client
+            && pair[0].sending.was_accepted_before(&pair[1].sending)
+    });
+    let requests = run.requests.iter().chain(&run.reads).map(|own| &run.operations[own.call]);
+    let mut open =
+        requests.filter(|request| request.at_ns < first.at_ns && last.at_ns < request.end_ns());
+    is_in_sequence
+        && first.write.basis != Basis::Declared
+        && open.any(|request| request.peer_name() == Some(&first.sending.client))
 }
 
 /// Whether equal effects follow a request, and have paused for longer than they took.

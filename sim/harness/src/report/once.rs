@@ -100,6 +100,8 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     let has_unjudged_race = results
         .stand_in_facts()
         .any(|(.., fact)| matches!(fact, Fact::UnjudgedRace { .. } | Fact::SerialServer));
+    let has_unjudged_retry =
+        results.stand_in_facts().any(|(.., fact)| matches!(fact, Fact::UnjudgedRetry { .. }));
     lines.push(match (&run.finding, once.shortfall()) {
         _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
         (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
@@ -114,6 +116,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         }
         (None, None) if has_unjudged_race => {
             format!("PARTIAL {name}: {effort}; its race was not judged")
+        }
+        (None, None) if has_unjudged_retry => {
+            format!("PARTIAL {name}: {effort}; the retry of a failed request was not judged")
         }
         (None, None) if results.held_rules().is_empty() && known(results).next().is_none() => {
             format!("HOLDS {name}: {effort}; only the built-in checks applied")

@@ -201,7 +201,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         Fact::Route => format!("warning: no request matched the route `{operation}` of {host}"),
         Fact::Uncounted => format!(
             "warning: effect-once did not check {request}, because fault-free runs repeat it a varying \
-             number of times. It is periodic, or the workload is random"
+             number of times. It is periodic or a poll, or the workload is random"
         ),
         Fact::CountVaries => format!(
             "note: the number of {request} varies without faults, so effect-once finds only a repetition \

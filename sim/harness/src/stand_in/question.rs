@@ -96,6 +96,9 @@ impl Question {
             Doubt::LateWork => format!(
                 "Does {request} follow later? The run stops before the tests' clean-up, and waits only a few minutes."
             ),
+            Doubt::Conflict => format!(
+                "May a retry get a conflict, while its row of `{operation}` on {host} stays unfinished?"
+            ),
             Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
             Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
@@ -130,6 +133,7 @@ impl Question {
             | Doubt::FailedState
             | Doubt::Uncompensated
             | Doubt::LateWork
+            | Doubt::Conflict
             | Doubt::EachHost => {
                 return self.known(interface);
             }
@@ -155,6 +159,7 @@ impl Question {
             | Doubt::Lagging
             | Doubt::Race
             | Doubt::FailedState
+            | Doubt::Conflict
             | Doubt::Uncompensated => {
                 if interface.is_file() {
                     format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)

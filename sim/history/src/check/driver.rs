@@ -12,10 +12,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
-use super::look::{Check, Look, Moment, Run};
+use super::look::{Check, LONG_WAIT, Look, Moment, Run, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
-use super::table::{self, IfHalted, LONG_WAIT, SHORT_WAIT, Setup, Stage};
+use super::table::{self, IfHalted, Setup, Stage};
 use crate::rules::{Doubt, keys};
 
 /// An anomaly that has not failed its run. It is a question if its excuse is a guess, and otherwise a note.

@@ -51,6 +51,15 @@ impl Check for Effects {
             duplicates.retain(|violation| violation.doubt.is_none());
             outcome.anomalies.extend(duplicates.into_iter().map(anomaly));
         }
+        // A duplicate that is reported was not taken to be intended.
+        let is_duplicate = |anomaly: &Anomaly, host: &str, operation: &str| {
+            matches!(&anomaly.evidence, Evidence::Writes { breach: Breach::Duplicated { .. }, pair }
+                if *pair[1].host == *host && pair[1].write.operation == operation)
+        };
+        outcome.remarks.retain(|remark| {
+            !matches!(remark, Remark::Gap { host, operation, .. }
+                if outcome.anomalies.iter().any(|anomaly| is_duplicate(anomaly, host, operation)))
+        });
         for (rule, applies, result) in [
             (DefaultRule::EffectOnce, is_usable && once::applies(run, &baseline), Ok(())),
             (DefaultRule::OneIntentPerKey, keys::applies(run), Ok(())),

@@ -12,6 +12,10 @@ use super::rule::DefaultRule;
 use crate::history::History;
 use crate::rules::cleanup::Cleanup;
 
+/// In fifths of the settle timeout. Most work recovers in the short wait, and the rest may need a lease to expire.
+pub(super) const SHORT_WAIT: u32 = 1;
+pub(super) const LONG_WAIT: u32 = 4;
+
 /// Compares a run with its references. A check decides neither what becomes of an anomaly, nor how long it may last.
 pub trait Check {
     /// Brings the run into the state that the next look judges. The driver omits this after skipped time.

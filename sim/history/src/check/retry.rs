@@ -15,12 +15,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
-use super::look::{Check, Look, Moment, Place};
+use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References, Seed};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
-use super::table::SHORT_WAIT;
 use super::{effects, lost_work, rows};
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
@@ -32,6 +31,9 @@ use crate::rules::retries::{self, Answer, FirstAttempt};
 use crate::rules::rows::{RowBreach, RowViolation};
 use crate::rules::{self, copies, data, finishes};
 use crate::text::response_status;
+
+/// Each combination of requests that count twice needs a run, so the retries of more requests are not judged.
+const MIXED_REQUESTS_MAX: usize = 4;
 
 #[derive(Default)]
 pub(super) struct Retry {
@@ -172,38 +174,53 @@ impl Comparison<'_> {
         let alignment = Alignment::of(run, once, baseline);
         let sources = alignment.failed().filter(|(_, own)| failed.calls.contains(own));
         let sources: &Vec<_> = &sources.map(|(usual, _)| usual).collect();
-        let again = |plain| {
-            let retried = Reference::Retried { plain, source: once, requests: sources };
+        let again = |plain: &Arc<History>, requests: &[usize]| {
+            let retried = Reference::Retried { plain, source: once, requests };
             references.get(retried).ok_or(NotJudged::NoReference)
         };
         let is_keyed = requests.iter().all(|request| request.expects_redelivery());
-        let twice = &again(once)?;
+        let twice = &again(once, sources)?;
         let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
         if !is_keyed && is_right(twice) {
             return settled;
         }
         let least = &matched(Bound::Least)?;
-        let late = &again(least)?;
+        let late = &again(least, sources)?;
         if is_right(late) {
             return settled;
         }
         let firsts: Vec<_> = sources.iter().map(|call| &once.operations[*call]).collect();
-        let answer = answer(&retries, &firsts, twice);
+        let answer = answer(&retries, &firsts, [twice, late]);
         let has_done_nothing = retries::has_done_nothing(run, [least, once], baseline);
+        // Rows that an attempt has only added are harmless, unless they are why the retry is refused.
         match answer {
             Answer::Refused | Answer::Unusable if has_done_nothing => return settled,
-            Answer::AlreadyDone if has_done_nothing && !is_keyed => return settled,
+            Answer::Conflict if is_right(least) => return settled,
+            Answer::AlreadyDone if !is_keyed && is_right(least) => return settled,
             Answer::Unusable => return Err(NotJudged::Unanswered),
-            Answer::Accepted | Answer::AlreadyDone | Answer::Refused => {}
+            Answer::Accepted | Answer::AlreadyDone | Answer::Conflict | Answer::Refused => {}
         }
-        // Each of several requests may have had another of the right outcomes.
-        let is_mixed = requests.len() > 1
-            && (answer != Answer::Accepted || !retries::ends_as(twice, once, baseline));
-        if is_mixed
-            || alignment.uncertain_count() != requests.len()
-            || !copies::second_requests(run).is_empty()
+        if alignment.uncertain_count() != requests.len() || !copies::second_requests(run).is_empty()
         {
             return Err(NotJudged::SeveralOutcomes);
+        }
+        if requests.len() > 1 {
+            // There is no reference in which only some of the requests are late or absent.
+            if answer != Answer::Accepted {
+                return Err(NotJudged::SeveralOutcomes);
+            }
+            if !retries::ends_as(twice, once, baseline) {
+                if requests.len() > MIXED_REQUESTS_MAX || !retries::ends_as(late, once, baseline) {
+                    return Err(NotJudged::SeveralOutcomes);
+                }
+                for some in parts(sources) {
+                    let are_keyed =
+                        some.iter().any(|call| once.operations[*call].expects_redelivery());
+                    if !are_keyed && is_right(&*again(once, &some)?) {
+                        return settled;
+                    }
+                }
+            }
         }
         let changed = [[once, least], [twice, once], [late, least]]
             .into_iter()
@@ -225,6 +242,9 @@ impl Comparison<'_> {
                     anomalies = others;
                 }
             }
+        }
+        if answer == Answer::Conflict && has_done_nothing {
+            anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
         }
         let retried = Arc::new(comparison.account(&retries));
         for anomaly in &mut anomalies {
@@ -336,6 +356,17 @@ impl Comparison<'_> {
         Anomaly::new(DefaultRule::EffectRecorded, evidence, None)
     }
 
+    /// A lock may last for longer than the user waits, so the rows that block a retry raise a question. Returns whether the
+    /// anomaly is about rows.
+    fn ask_about_conflict(&self, anomaly: &mut Anomaly) -> bool {
+        let Evidence::Rows { violation, .. } = &anomaly.evidence else { return false };
+        let place = Place::Table(&violation.table.role, &violation.table.path);
+        if anomaly.excuse.is_none() && !self.look.settings.is_exact(place) {
+            anomaly.excuse = Some(Excuse::Guess(rules::Doubt::Conflict));
+        }
+        true
+    }
+
     /// Work that no server has acknowledged is not owed, but must not stay half made.
     fn call_half_made(&self, anomaly: &mut Anomaly) {
         if let Evidence::Rows { violation, .. } = &mut anomaly.evidence
@@ -368,12 +399,21 @@ impl Comparison<'_> {
     }
 }
 
-/// The least favourable answer to any of the retries. `firsts` are their requests in a reference.
-fn answer(retries: &[&Operation], firsts: &[&Operation], twice: &History) -> Answer {
-    let duplicates = retries::latest(twice, firsts).unwrap_or_default();
-    let pairs = retries.iter().zip(firsts).enumerate();
-    let mut answers = pairs
-        .map(|(index, (retry, first))| Answer::of(retry, first, duplicates.get(index).copied()));
+/// Each selection of some but not all of the requests.
+fn parts(requests: &[usize]) -> impl Iterator<Item = Vec<usize>> {
+    (1..(1 << requests.len()) - 1).map(|bits: usize| {
+        let places = (0..requests.len()).filter(|place| bits >> place & 1 == 1);
+        places.map(|place| requests[place]).collect()
+    })
+}
+
+/// The least favourable answer to any of the retries. `firsts` are their requests in a reference, and `repetitions` are the
+/// references that have them twice and late.
+fn answer(retries: &[&Operation], firsts: &[&Operation], repetitions: [&History; 2]) -> Answer {
+    let copies = repetitions.map(|history| retries::latest(history, firsts).unwrap_or_default());
+    let mut answers = retries.iter().zip(firsts).enumerate().map(|(index, (retry, first))| {
+        Answer::of(retry, first, copies.each_ref().map(|copies| copies.get(index).copied()))
+    });
     answers.find(|answer| *answer != Answer::Accepted).unwrap_or(Answer::Accepted)
 }
 

@@ -6,7 +6,7 @@ use super::cleanup::BeforeCleanup;
 use super::drawn_amounts::DrawnAmounts;
 use super::effects::Effects;
 use super::inspection::Inspection;
-use super::look::Check;
+use super::look::{Check, LONG_WAIT, SHORT_WAIT};
 use super::lost_work::LostWork;
 use super::race::Race;
 use super::retry::Retry;
@@ -69,10 +69,6 @@ pub enum Stage {
     Retry,
     Race,
 }
-
-/// In fifths of the settle timeout. Most work recovers in the short wait, and the rest may need a lease to expire.
-pub(super) const SHORT_WAIT: u32 = 1;
-pub(super) const LONG_WAIT: u32 = 4;
 
 pub(super) struct Schedule {
     pub(super) waits: &'static [u32],

@@ -15,8 +15,7 @@ use std::sync::Arc;
 use holdover_standin::{Change, Role};
 
 pub use super::recorded::Ending;
-use super::recorded::ending;
-use super::rows::recorded_in_file;
+use super::recorded::{ending, recorded_in_file};
 use super::violation::is_declared_effect;
 use crate::alignment::Alignment;
 use crate::baseline::Baseline;

@@ -11,7 +11,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::rows::annotation::is_log;
 use super::vocabulary::{Novelty, Vocabulary};
+use crate::baseline::Baseline;
 use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName, Store};
@@ -331,4 +333,26 @@ impl Stopped<'_> {
             .chain(undecoded.map(|call| call.at_ns))
             .any(|at_ns| self.reacts_to(attempt, host, at_ns))
     }
+}
+
+/// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the
+/// same process, and has a word that no fault-free run writes, such as `failed`.
+pub(super) fn recorded_in_file<'a>(
+    run: &'a History,
+    host: &str,
+    baseline: &Baseline,
+) -> Option<&'a str> {
+    let mut calls = run.operations.iter().zip(&run.outcomes);
+    let (attempt, _) =
+        calls.rfind(|(call, outcome)| *call.host.name == *host && !outcome.is_confirmed)?;
+    let new_names = baseline.write_kinds.new_names(run);
+    let record = run.row_writes.iter().find(|write| {
+        write.call.is_none()
+            && *write.writer.name == *host
+            && write.at_ns >= attempt.at_ns
+            && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
+            && !is_log(run, &write.store, &write.table)
+            && !write.names.is_disjoint(&new_names)
+    });
+    Some(&record?.label)
 }

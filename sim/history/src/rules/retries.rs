@@ -69,6 +69,10 @@ fn is_transient(call: &Operation) -> bool {
     response_status(&call.returned).is_none_or(|status| matches!(status, 408 | 429 | 500..))
 }
 
+fn is_conflict(call: &Operation) -> bool {
+    matches!(response_status(&call.returned), Some(409 | 423))
+}
+
 fn is_repeated(run: &History, index: usize) -> bool {
     let own = run.requests.iter().find(|request| request.call == index);
     own.is_none_or(|own| {
@@ -105,12 +109,11 @@ pub fn latest<'a>(run: &'a History, requests: &[&Operation]) -> Option<Vec<&'a O
 /// Whether a retry has failed without changing anything, so that the user may try yet again. A server may first have to
 /// replace a dead connection. Unless it `is_patient`, the user takes a conflict for final.
 pub fn is_worth_repeating(run: &History, retry: &Operation, is_patient: bool) -> bool {
-    let is_conflict = matches!(response_status(&retry.returned), Some(409 | 423));
     let mut row_writes = run.row_writes.iter().map(|write| write.at_ns);
     let mut effects = effects(&run.writes).map(|effect| effect.at_ns);
     let is_own =
         |at_ns: u64| at_ns >= retry.at_ns && retry.answered_ns.is_none_or(|end| at_ns <= end);
-    (is_transient(retry) || is_patient && is_conflict)
+    (is_transient(retry) || is_patient && is_conflict(retry))
         && !row_writes.any(is_own)
         && !effects.any(is_own)
 }
@@ -121,26 +124,40 @@ pub enum Answer {
     Accepted,
     /// It is the refusal that a reference gives to a duplicate.
     AlreadyDone,
-    /// An error, or a success in words that no reference has, such as `{"paid": false}`.
+    /// It is another conflict, as with a request that counts as still in progress.
+    Conflict,
+    /// An error, a redirect to a page that no reference has, or a denial such as `{"paid": false}`.
     Refused,
     /// There is none, or the request's credentials have expired.
     Unusable,
 }
 
 impl Answer {
-    /// `first` is the request in a reference, and `duplicate` its copy in sequence.
-    pub fn of(retry: &Operation, first: &Operation, duplicate: Option<&Operation>) -> Self {
+    /// `first` is the request in a reference, `duplicate` its copy after the workload, and `late` its only sending then.
+    pub fn of(
+        retry: &Operation,
+        first: &Operation,
+        [duplicate, late]: [Option<&Operation>; 2],
+    ) -> Self {
         let sent = words_of(&retry.sent);
         let reply = |call: &Operation| Reply::of(call, &sent);
-        let Some(own) = reply(retry).filter(|own| !matches!(own.status, 401 | 403 | 419)) else {
-            return Self::Unusable;
-        };
+        let Some(own) = reply(retry) else { return Self::Unusable };
         let is_like = |call: &Operation| reply(call).is_some_and(|usual| own.says_the_same(&usual));
-        if own.is_accepted() {
-            let denies = reply(first).is_some_and(|usual| own.denies(&usual));
+        let is_as_duplicate =
+            duplicate.and_then(reply).is_some_and(|usual| usual.status == own.status);
+        // A test may have logged out since, but a request may also use up its own token.
+        let uses_up_token =
+            is_as_duplicate && late.and_then(reply).is_some_and(|usual| usual.is_accepted());
+        if matches!(own.status, 401 | 403 | 419) && !uses_up_token {
+            Self::Unusable
+        } else if own.is_accepted() {
+            let goes_elsewhere = own.is_redirect() && !is_like(first);
+            let denies = goes_elsewhere || reply(first).is_some_and(|usual| own.denies(&usual));
             if denies && !duplicate.is_some_and(is_like) { Self::Refused } else { Self::Accepted }
-        } else if duplicate.and_then(reply).is_some_and(|usual| usual.status == own.status) {
+        } else if is_as_duplicate {
             Self::AlreadyDone
+        } else if is_conflict(retry) {
+            Self::Conflict
         } else {
             Self::Refused
         }

@@ -90,6 +90,8 @@ pub enum Doubt {
     LateWork,
     /// Each of several hosts may be meant to make the effect.
     EachHost,
+    /// What has made a retry conflict with its first attempt may expire.
+    Conflict,
 }
 
 impl<'a> Violation<'a> {

@@ -40,7 +40,7 @@ pub(super) fn evidence(retried: &Retried, secrets: &Secrets) -> String {
         text.extend([format!("\n  It left `{name}` like this, beside a run without it:"), rows]);
     }
     text + &format!(
-        "\n  holdover sent it again after the faults, as a user would, and got {retry_outcome}."
+        "\n  After the faults, holdover sent it again, as a user would, and got {retry_outcome}."
     )
 }
 

@@ -151,6 +151,40 @@ fn a_retry_without_valid_credentials_is_not_judged_and_says_so() {
     assert!(driver.remarks().any(|remark| matches!(remark, Remark::UnjudgedRetry { .. })));
 }
 
+#[test]
+fn a_row_that_makes_the_retry_fail_is_no_harmless_rest() {
+    let add = "INSERT members | mug pending";
+    let active = &["members: name state, mug active"][..];
+    let join = Application {
+        request: KEYLESS,
+        tables: [&["members: name state"], active, active],
+        steps: &[add, "UPDATE members SET state | active"],
+        duplicate: (&[], "409"),
+    };
+    let pending = &["members: name state, mug pending"][..];
+    let refused =
+        |join: Application<'_>, status| join.verdict((&[add], pending), (&[], pending), status);
+    assert_eq!(refused(join, "409"), "fails: work-finishes");
+    assert_eq!(
+        refused(Application { duplicate: (&[], "200"), ..join }, "409"),
+        "asks: work-finishes"
+    );
+    assert_eq!(refused(join, "402"), "");
+}
+
+#[test]
+fn a_redirect_to_another_page_is_a_refusal() {
+    let nothing: Attempt<'_> = (&[], TRANSFER.tables[0]);
+    assert_eq!(TRANSFER.verdict(nothing, nothing, "302"), "");
+}
+
+#[test]
+fn a_token_that_its_request_uses_up_has_not_expired() {
+    let [without, once, _] = TRANSFER.tables;
+    let link = Application { tables: [without, once, once], duplicate: (&[], "403"), ..TRANSFER };
+    assert_eq!(link.verdict(DEBITED, (&[], DEBITED.1), "403"), "fails: same-data");
+}
+
 const ORDERS: [&[&str]; 2] = [&["orders: id state, 7 open"], &["orders: id state, 7 paid"]];
 
 fn checkout(steps: &'static [&'static str]) -> Application<'static> {

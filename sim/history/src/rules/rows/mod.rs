@@ -164,28 +164,6 @@ pub fn left_out(table: &Table, baseline: &Baseline) -> BTreeSet<String> {
     baseline.layout.compared.get(&id_of(table)).map(TableLayout::left_out).unwrap_or_default()
 }
 
-/// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the
-/// same process, and has a word that no fault-free run writes, such as `failed`.
-pub(super) fn recorded_in_file<'a>(
-    run: &'a History,
-    host: &str,
-    baseline: &Baseline,
-) -> Option<&'a str> {
-    let mut calls = run.operations.iter().zip(&run.outcomes);
-    let (attempt, _) =
-        calls.rfind(|(call, outcome)| *call.host.name == *host && !outcome.is_confirmed)?;
-    let new_names = baseline.write_kinds.new_names(run);
-    let record = run.row_writes.iter().find(|write| {
-        write.call.is_none()
-            && *write.writer.name == *host
-            && write.at_ns >= attempt.at_ns
-            && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
-            && !annotation::is_log(run, &write.store, &write.table)
-            && !write.names.is_disjoint(&new_names)
-    });
-    Some(&record?.label)
-}
-
 /// Whether a run has written to a table from some time on.
 pub fn is_written_since(table: &TableDifference, run: &History, since_ns: u64) -> bool {
     crate::rows::kinds::writes_to(run, table).any(|write| write.at_ns >= since_ns)

@@ -125,7 +125,9 @@ pub(super) fn violations(
         }
         let against_least = layout::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
-        let doubt = is_log(bounds.most, &table.role, &table.path).then_some(Doubt::Rows);
+        let is_aside = is_log(bounds.most, &table.role, &table.path)
+            && !table.rows.iter().any(|row| has_amount(row, run));
+        let doubt = is_aside.then_some(Doubt::Rows);
         Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, doubt))
     })
 }

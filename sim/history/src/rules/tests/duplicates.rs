@@ -53,3 +53,36 @@ fn equal_requests_and_periodic_writes_are_no_duplicates() {
     let periodic = reminders(1, &["left", "left"], 61);
     assert_eq!(judge(&periodic, [&single, &periodic]), [false; 0]);
 }
+
+#[test]
+fn a_request_accounts_for_only_one_effect_with_a_servers_id() {
+    let shipments = |parcels: &[u32]| {
+        Arc::new(history(&[], |script| {
+            for item in ["mug", "pen"] {
+                script.request(&format!("POST /orders {item}"), Works, |_| "");
+            }
+            for parcel in parcels {
+                script.call("left", &format!(r#"POST /shipments {{"parcel":{parcel}}}"#), Works);
+            }
+            script.wait(60);
+        }))
+    };
+    let [single, double] = [&[530, 548][..], &[530, 530, 548]].map(shipments);
+    assert_eq!(judge(&double, [&single, &double]), [false]);
+}
+
+#[test]
+fn a_handler_may_poll_by_post() {
+    let [single, double] = [1, 2].map(|count| {
+        Arc::new(history(&[], |script| {
+            script.request("POST /exports ann", Works, |script| {
+                for _ in 0..count {
+                    script.call("web", r#"POST /progress {"of":"ann"}"#, Works);
+                }
+                ""
+            });
+            script.wait(60);
+        }))
+    });
+    assert_eq!(judge(&double, [&single, &double]), [false; 0]);
+}

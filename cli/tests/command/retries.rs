@@ -1,0 +1,106 @@
+//! A request is all or nothing: the user's retry, states of failure, and a test's clean-up.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::lost_work::assert_run;
+use super::{folder, holdover, json};
+
+const NO_LIMITS: &str = "reject a request bank -> outside with HTTP 503 at GET /limits";
+const NO_PRINT: &str = "reject a request bank -> outside with HTTP 503 at POST /prints";
+
+/// `keys` are those of the server, and then those of its client.
+fn bank(test: &str, mode: &str, [server_keys, client_keys]: [&str; 2]) -> TempDir {
+    let folder = folder();
+    let file = format!(
+        "name = 'bank'
+         [hosts.outside]
+         service = 'http'
+         routes = [{{ request = 'GET /limits', response = {{ cents = 500 }} }}]
+         [hosts.bank]
+         command = ['python3', '-S', 'bank.py', 'serve']
+         env = {{ MODE = '{mode}' }}
+         ready = {{ port = 80 }}
+         {server_keys}
+         [clients.tests]
+         command = ['python3', '-S', 'bank.py', '{test}']
+         after = 'bank'
+         {client_keys}"
+    );
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("bank.py"), include_str!("retries/bank.py")).unwrap();
+    folder
+}
+
+#[test]
+fn a_retry_shows_a_debit_without_its_credit() {
+    require_python!();
+    let parts = [
+        "FAILS bank: same-data",
+        "this run | ann | 400",
+        "The first `POST /transfers` of tests got `500`",
+        "this run | ann | 700",
+        "(the user tries again)",
+        "set `retry-failed = false` in [clients.tests]",
+    ];
+    assert_run(bank("transfer", "", ["", ""]).path(), NO_LIMITS, 1, &parts);
+    assert_run(bank("transfer", "atomic", ["", ""]).path(), NO_LIMITS, 0, &["HOLDS"]);
+    assert_run(bank("transfer", "", ["", "retry-failed = false"]).path(), NO_LIMITS, 0, &[]);
+}
+
+#[test]
+fn two_failed_requests_are_judged_together() {
+    require_python!();
+    let outage = "partition bank | outside for 20s before GET /limits";
+    assert_run(bank("both", "", ["", ""]).path(), outage, 1, &["FAILS bank: same-data"]);
+    assert_run(bank("both", "atomic", ["", ""]).path(), outage, 0, &["HOLDS"]);
+}
+
+#[test]
+fn a_new_state_is_a_question_until_it_is_declared() {
+    require_python!();
+    let line = "failed-states = { \"cards.state\" = [\"declined\"] }";
+    assert_run(bank("order", "prints", ["", ""]).path(), NO_PRINT, 0, &["QUESTION", line]);
+    assert_run(bank("order", "prints", [line, ""]).path(), NO_PRINT, 0, &["HOLDS"]);
+}
+
+#[test]
+fn a_clean_up_hides_no_duplicate() {
+    require_python!();
+    let fault = "lose a response bank -> tests at POST /cards";
+    let parts = ["FAILS bank: same-data", "DELETE /cards"];
+    assert_run(bank("tidy", "", ["", ""]).path(), fault, 1, &parts);
+    assert_run(bank("tidy", "once", ["", ""]).path(), fault, 0, &["HOLDS"]);
+}
+
+#[test]
+fn each_format_names_what_was_left_out() {
+    require_python!();
+    let folder = bank("order", "once", ["", ""]);
+    let arguments = ["sweep", "--seeds", "1", "--json", "--junit", "a.xml", "--html", "a.html"];
+    let report = json(&holdover(folder.path(), &arguments));
+    assert_eq!(report["left_out"][0]["name"], "accounts", "{report}");
+    for file in ["a.xml", "a.html"] {
+        let text = fs::read_to_string(folder.path().join(file)).unwrap();
+        assert!(text.contains("without any request"), "{file}: {text}");
+    }
+}
+
+#[test]
+fn a_misplaced_or_malformed_key_says_what_is_accepted() {
+    for (keys, expected) in [
+        (["failed-states = { state = ['declined'] }", ""], "expected a column with its values"),
+        (["failed-states = { 'cards.state' = [] }", ""], "expected a column with its values"),
+        (["retry-failed = false", ""], "`retry-failed`"),
+        (["[hosts.other]\nservice = 'http'\nretry-failed = false", ""], "`retry-failed`"),
+        (
+            ["[hosts.other]\nservice = 'http'\nfailed-states = { 'a.b' = 'c' }", ""],
+            "`failed-states`",
+        ),
+    ] {
+        assert_run(bank("order", "", keys).path(), NO_PRINT, 2, &[expected]);
+    }
+}
