@@ -231,10 +231,21 @@ fn take_version<'a, 'b>(
             let equal =
                 row.values.iter().zip(&other.values).filter(|(own, other)| own == other).count();
             let has_key = !key(row).is_empty() && key(row) == key(other);
-            (has_key || 2 * equal >= row.values.len()).then_some(((equal, has_key), place))
+            let pairs = row.values.iter().zip(&other.values);
+            let grown = pairs.filter(|(own, other)| has_grown(own.as_deref(), other.as_deref()));
+            let score = (equal, has_key, grown.count());
+            (has_key || 2 * equal >= row.values.len()).then_some((score, place))
         });
     let (_, place) = scores.max()?;
     Some(candidates.remove(place))
+}
+
+/// Whether a value differs from another only by a greater number, as after a gap in a sequence.
+fn has_grown(own: Option<&str>, other: Option<&str>) -> bool {
+    let text = |value: &str| value.replace(|letter: char| letter.is_ascii_digit(), "");
+    own.zip(other).is_some_and(|(own, other)| {
+        text(own) == text(other) && (own.len(), own) > (other.len(), other)
+    })
 }
 
 fn fields(row: &Masked<'_>) -> Fields {

@@ -395,12 +395,11 @@ impl Catalogue {
             // A conflict concerns the earlier writes of its transaction too.
             let is_conflict = fault.store_error().is_some_and(StoreError::is_conflict);
             let effect = if is_conflict { 0 } else { effect };
-            cells.add(
-                kind,
-                effect + fault.rank(),
-                request,
-                proxy(ProxyFaultKind::of_request(*fault)),
-            );
+            // A rate limit often has a branch of its own, which postpones the effect.
+            let postpones =
+                kind == CoreFault::ErrorBefore(429) && occurrence.relation.part == Part::Effect;
+            let rank = if postpones { 2 } else { fault.rank() };
+            cells.add(kind, effect + rank, request, proxy(ProxyFaultKind::of_request(*fault)));
         }
     }
 

@@ -96,6 +96,15 @@ fn a_gap_in_ids_changes_neither_a_link_nor_a_text() {
 }
 
 #[test]
+fn a_gap_in_a_sequence_moves_each_later_number() {
+    let add = "INSERT orders nextval | cart";
+    let usual: Side<'_> = (&["orders: cart number, a SO-1001, b SO-1002"], &[add, add]);
+    let own = |table| judge(usual, (&[table], &[add, add, add]));
+    assert_eq!(own("orders: cart number, a SO-1002, b SO-1003"), NOTHING);
+    assert_ne!(own("orders: cart number, a SO-1001, b SO-1007"), NOTHING);
+}
+
+#[test]
 fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_question() {
     let twice = |usual, own| judge((&[usual], &[GRANT]), (&[own], &[GRANT, GRANT]));
     assert_eq!(twice("users: id credits, 1 100", "users: id credits, 1 200"), ["repeated"]);
