@@ -221,10 +221,7 @@ impl ProgramSystem {
         let environment =
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
         let environment = super::webhooks::of_clients(file, &names, environment)?;
-        let retried = retried_clients(file, &names);
-        let retries_failed = !retried.is_empty();
-        let environment =
-            retried.into_iter().fold(environment, Environment::with_retries_of_failed_writes);
+        let (environment, retries_failed) = with_retries(file, &names, environment);
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
@@ -318,15 +315,22 @@ impl ProgramSystem {
     }
 }
 
-/// The clients whose failed writes are sent again. Agents retry by themselves.
-fn retried_clients<'a>(file: &SystemFile, names: &'a HostNames) -> Vec<&'a str> {
+/// Has the clients' failed writes sent again, and returns whether any are. Agents retry by themselves.
+fn with_retries(
+    file: &SystemFile,
+    names: &HostNames,
+    environment: Environment,
+) -> (Environment, bool) {
     if file.clients.values().any(|client| client.mcp.is_some()) {
-        return Vec::new();
+        return (environment, false);
     }
     let clients = file.clients.iter();
     let retried =
         clients.filter(|(_, client)| !client.prepare && client.retry_failed != Some(false));
-    retried.flat_map(|(name, _)| names.replicas(name)).map(String::as_str).collect()
+    let hosts: Vec<_> =
+        retried.flat_map(|(name, _)| names.replicas(name)).map(String::as_str).collect();
+    let has_retries = !hosts.is_empty();
+    (hosts.into_iter().fold(environment, Environment::with_retries_of_failed_writes), has_retries)
 }
 
 impl System for ProgramSystem {

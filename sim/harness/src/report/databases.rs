@@ -34,6 +34,7 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
 }
 
 #[deny(clippy::wildcard_enum_match_arm, reason = "a new fact must not be dropped in silence")]
+#[expect(clippy::too_many_lines, reason = "one arm for each fact")]
 fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<String> {
     let skipped = |reason: &str| format!("did not compare {tables} on {host}, because {reason}");
     Some(match fact {

@@ -119,6 +119,7 @@ fn roles(facts: &Facts, host: &str, operations_max: usize, interface: Interface)
 }
 
 #[deny(clippy::wildcard_enum_match_arm, reason = "a new fact must not be dropped in silence")]
+#[expect(clippy::too_many_lines, reason = "one arm for each fact")]
 fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Option<String> {
     let request = format!("`{operation}` to {host}");
     let route = if interface.is_file() {

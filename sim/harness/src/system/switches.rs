@@ -3,6 +3,7 @@
 /// The behaviours that change a run's digest or verdict. A plan's workload stores them, so that a plan of an
 /// earlier release still runs without them.
 #[derive(Clone, Copy, Default, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent switch")]
 pub struct Switches {
     /// Whether programs may still finish the workload after the settle timeout.
     pub allows_late_recovery: bool,

@@ -35,6 +35,7 @@ pub struct Driver {
 }
 
 /// One check and its results.
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 struct Ledger {
     stage: Stage,
     check: Box<dyn Check>,

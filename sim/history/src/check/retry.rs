@@ -175,8 +175,8 @@ impl Comparison<'_> {
         let sources = alignment.failed().filter(|(_, own)| failed.calls.contains(own));
         let sources: &Vec<_> = &sources.map(|(usual, _)| usual).collect();
         let again = |plain: &Arc<History>, requests: &[usize]| {
-            let retried = Reference::Retried { plain, source: once, requests };
-            references.get(retried).ok_or(NotJudged::NoReference)
+            let reference = Reference::Retried { plain, source: once, requests };
+            references.get(reference).ok_or(NotJudged::NoReference)
         };
         let is_keyed = requests.iter().all(|request| request.expects_redelivery());
         let twice = &again(once, sources)?;
@@ -231,31 +231,40 @@ impl Comparison<'_> {
         }
         let comparison =
             Comparison { failed, look, references, baseline, run, least, tables, is_keyed };
-        let mut anomalies = comparison.against(once, Compared::WithFailedRequests)?;
+        let mut anomalies = comparison.against_nearest([once, late, twice])?;
+        if answer == Answer::Conflict && has_done_nothing {
+            anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
+        }
+        let account = Arc::new(comparison.account(&retries));
+        for anomaly in &mut anomalies {
+            if answer != Answer::Accepted && !has_done_nothing {
+                comparison.call_half_made(anomaly);
+            }
+            anomaly.retry = Some(Arc::clone(&account));
+            anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
+        }
+        let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
+        Ok(Outcome { anomalies, confirmation, is_settled: true, ..Outcome::default() })
+    }
+
+    /// The differences from the reference that explains the run best.
+    fn against_nearest(
+        &self,
+        [once, late, twice]: [&Arc<History>; 3],
+    ) -> Result<Vec<Anomaly>, NotJudged> {
+        let mut anomalies = self.against(once, Compared::WithFailedRequests)?;
         for (other, compared) in
             [(late, Compared::WithLateRequests), (twice, Compared::WithRetries)]
         {
-            let is_allowed = !is_keyed || compared != Compared::WithRetries;
+            let is_allowed = !self.is_keyed || compared != Compared::WithRetries;
             if is_allowed && anomalies.iter().any(Anomaly::is_suspect) {
-                let others = comparison.against(other, compared)?;
+                let others = self.against(other, compared)?;
                 if is_milder(&others, &anomalies) {
                     anomalies = others;
                 }
             }
         }
-        if answer == Answer::Conflict && has_done_nothing {
-            anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
-        }
-        let retried = Arc::new(comparison.account(&retries));
-        for anomaly in &mut anomalies {
-            if answer != Answer::Accepted && !has_done_nothing {
-                comparison.call_half_made(anomaly);
-            }
-            anomaly.retry = Some(Arc::clone(&retried));
-            anomaly.cleanup = failed.cleanup.as_ref().map(|cleanup| cleanup.label().into());
-        }
-        let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
-        Ok(Outcome { anomalies, confirmation, is_settled: true, ..Outcome::default() })
+        Ok(anomalies)
     }
 
     /// The differences from one reference.

@@ -103,8 +103,8 @@ fn objects(run: &History, call: &Operation) -> Objects {
         write.write.issued.into_iter().chain(words::numbers(&write.write.path)).collect()
     };
     if call.webhook.is_some() {
-        let creations = super::causes(run, call).into_iter();
-        let youngest = creations.filter(|write| write.write.issued.is_some()).next_back();
+        let mut creations = super::causes(run, call).into_iter();
+        let youngest = creations.rfind(|write| write.write.issued.is_some());
         return youngest.map(numbers).unwrap_or_default();
     }
     let during =

@@ -299,6 +299,18 @@ impl<'a> Comparison<'a, '_> {
         repeated.iter().any(is_finished) && run.requests.iter().any(is_source)
     }
 
+    /// Whether a column has the id or the type of a webhook, and is set beside other work. Otherwise it is the handler's result.
+    fn names_delivery(&self, row: &RowDifference, column: &str, table: &TableDifference) -> bool {
+        let most = self.bounds.most;
+        let mut writes = kinds::writes_to(most, table).filter(|write| write.assigns(column));
+        row.values_of(column)[0].is_some_and(|own| order::event_names(self.run).contains(own))
+            && writes.any(|write| {
+                let task = Task::of(most, write);
+                task.request.is_some_and(|request| request.webhook.is_some())
+                    && is_beside_other_work(write, row, column, most, self.claims)
+            })
+    }
+
     /// Whether the same writes have reached a table one at a time, and only in the order of independent events.
     fn has_only_other_order(&self, table: &TableDifference) -> bool {
         let Self { run, bounds: Bounds { most, .. }, .. } = *self;
@@ -350,7 +362,7 @@ impl<'a> Comparison<'a, '_> {
             },
             is_resent: &|row| self.is_resent(row, table, &repeated),
             is_annotation: is_annotation(table, all, most),
-            event_names: &order::event_names(run),
+            names_delivery: &|row, column| self.names_delivery(row, column, table),
             has_new_statement: kinds::writes_to(run, table)
                 .any(|write| kinds::statement_count(most, write) == 0),
             has_copy,

@@ -26,8 +26,8 @@ pub(super) struct Evidence<'a> {
     pub(super) is_resent: &'a dyn Fn(&RowDifference) -> bool,
     /// Whether the differences may only annotate other work.
     pub(super) is_annotation: bool,
-    /// The ids and types of the run's webhooks.
-    pub(super) event_names: &'a Words,
+    /// Whether a column of a row may only describe the latest delivery of a webhook.
+    pub(super) names_delivery: &'a dyn Fn(&RowDifference, &str) -> bool,
     /// Whether the run has written to it with a statement that the reference lacks.
     pub(super) has_new_statement: bool,
     /// See [`Bounds::has_copy`](super::Bounds::has_copy).
@@ -195,8 +195,7 @@ fn read_value(
     } else if evidence.is_reordered
         && !is_time
         && !may_be_id
-        // The column may describe the latest delivery.
-        && !own.is_some_and(|own| evidence.event_names.contains(own))
+        && !(evidence.names_delivery)(row, column)
         && (evidence.is_learned)(column, usual)
     {
         Reading::Reordered
