@@ -123,12 +123,12 @@ impl<'a> Traffic<'a> {
 
     /// Whether a server reads the collection to which a client has written.
     fn is_read_by_server(&self, write: &Sent<'_>) -> bool {
-        let collection = |sent: &Sent<'a>| sent.request.map(|request| request.target.clone());
+        let collection = |sent: &Sent<'_>| sent.request.map(|request| request.target.clone());
         self.requests.iter().any(|read| {
             read.to == write.to
                 && !self.census.clients.contains(read.from)
                 && read.write().is_none()
-                && collection(read) == write.request.map(|request| request.target.clone())
+                && collection(read) == collection(write)
         })
     }
 

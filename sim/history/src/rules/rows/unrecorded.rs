@@ -125,11 +125,15 @@ pub(super) fn violations(
         }
         let against_least = layout::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
-        let is_aside = is_log(bounds.most, &table.role, &table.path)
-            && !table.rows.iter().any(|row| has_amount(row, run));
-        let doubt = is_aside.then_some(Doubt::Rows);
+        let doubt = is_log_without_amount(table, bounds.most, run).then_some(Doubt::Rows);
         Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, doubt))
     })
+}
+
+/// Whether the rows that differ may only be lines in a log. `owner` is the history that has them.
+fn is_log_without_amount(table: &TableDifference, reference: &History, owner: &History) -> bool {
+    is_log(reference, &table.role, &table.path)
+        && !table.rows.iter().any(|row| has_amount(row, owner))
 }
 
 /// The rows that had recorded an effect, and have left that state for one that no reference has. Each of the
@@ -231,10 +235,10 @@ fn contradicts(comparison: &Comparison<'_, '_>, table: &TableDifference) -> bool
 fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool) -> Option<Doubt> {
     let is_absent = table.rows.iter().any(|row| row.own.is_none());
     let is_wrong = is_owed || is_absent || contradicts(comparison, table);
-    let is_aside = is_log(comparison.bounds.most, &table.role, &table.path)
-        && !table.rows.iter().any(|row| has_amount(row, comparison.bounds.most));
     if !is_wrong {
         return Some(Doubt::Lagging);
     }
-    (is_aside || comparison.claims.is_queue(table)).then_some(Doubt::Unrecorded)
+    let most = comparison.bounds.most;
+    (is_log_without_amount(table, most, most) || comparison.claims.is_queue(table))
+        .then_some(Doubt::Unrecorded)
 }
