@@ -1,6 +1,7 @@
 //! The core faults of one site, and how promising each is there.
 
 mod lasting;
+mod shutdown;
 
 use std::collections::BTreeSet;
 
@@ -84,11 +85,24 @@ pub(in crate::search) enum CoreFault {
     ReplicaLag,
     QuietPeriod,
     Outage(OutageKind),
+    /// The sender gets its stop signal while a dependency is in trouble.
+    Shutdown(Trouble),
     CutResponse,
     /// The stream ends at the place with this index.
     EndStream(usize),
     /// The fault with this index, at another occurrence in the same job.
     Elsewhere(Position, usize),
+}
+
+/// What a program's dependencies do while it shuts down.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::search) enum Trouble {
+    /// The request's server refuses connections.
+    Down,
+    /// The request's server does not answer.
+    Slow,
+    /// No host can be reached, so the job cannot be handed back either.
+    Unreachable,
 }
 
 impl CoreFault {
@@ -173,6 +187,7 @@ impl CoreFault {
             Self::QuietPeriod => "quiet period",
             Self::Outage(kind) if kind.delivers_first() => "outage after the work",
             Self::Outage(_) => "outage",
+            Self::Shutdown(_) => "termination in an outage",
             Self::CutResponse => "response cut",
             Self::EndStream(_) => "stream ended",
             Self::Elsewhere(..) => "another occurrence",
@@ -382,6 +397,7 @@ impl Catalogue {
         let forget = if occurrence.may_block { 0 } else { 6 };
         cells.add(CoreFault::Forget, forget, request, proxy(ProxyFaultKind::ForgetConnection));
         self.outages(cells, to);
+        self.shutdowns(cells, to);
         for (index, fault) in exchange.faults.iter().enumerate() {
             let kind = match *fault {
                 RequestFault::Reject(status) => CoreFault::ErrorBefore(status),

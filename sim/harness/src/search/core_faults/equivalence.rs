@@ -9,16 +9,9 @@ use super::site::Occurrence;
 /// Removes the cell of an occurrence that repeats another, if any, and returns its kind.
 pub(super) fn remove(cells: &mut Vec<Cell>, occurrence: &Occurrence<'_>) -> Option<CoreFault> {
     let place = |kind| cells.iter().position(|cell| cell.kind == kind);
-    let census = occurrence.census;
-    let host = occurrence.site.moment.host();
     // Both are injected at the same moment, unless the fault model excludes one.
     let kill =
         if occurrence.response().is_some() { CoreFault::KillAfter } else { CoreFault::KillBefore };
     let termination = place(kill).and(place(CoreFault::Terminate))?;
-    let is_unhandled = if census.guests.contains(host) {
-        census.to_unhandled_stop.contains(&occurrence.response()?.moment)
-    } else {
-        !census.sigterm_handlers.contains(host)
-    };
-    is_unhandled.then(|| cells.remove(termination).kind)
+    (!occurrence.may_handle_stop()).then(|| cells.remove(termination).kind)
 }

@@ -187,6 +187,17 @@ impl<'a> Occurrence<'a> {
         }
     }
 
+    /// Whether the stop signal may run code of its host. A program is known to lack a handler only at a response.
+    pub(super) fn may_handle_stop(&self) -> bool {
+        let host = self.site.moment.host();
+        if self.census.guests.contains(host) {
+            self.response()
+                .is_none_or(|response| !self.census.to_unhandled_stop.contains(&response.moment))
+        } else {
+            self.census.sigterm_handlers.contains(host)
+        }
+    }
+
     /// Whether it is a stand-in's webhook.
     pub(super) fn is_of_provider(&self) -> bool {
         self.webhook.is_some() && !self.census.clients.contains(self.site.moment.host())
