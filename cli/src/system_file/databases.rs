@@ -1,37 +1,127 @@
 //! The hosts whose rows are compared, and their settings.
 
+use std::collections::BTreeMap;
+use std::path::Path;
+
 use holdover::database::Database;
 use holdover::stand_in::DefaultRule;
 
 use super::error::Invalid;
-use super::schema::{Host, Names, Service, SystemFile};
+use super::hosts::Group;
+use super::schema::{Host, Scalar, Service, States, Store, StoreLogin, SystemFile};
+use super::store_server::{Account, Server, administrator};
 
 /// The databases of a file.
 #[derive(Clone, Default)]
 pub(super) struct Databases {
-    /// PostgreSQL and MariaDB. Reading them is a part of a run.
+    /// PostgreSQL and MySQL. Reading them is a part of a run.
     pub(super) servers: Vec<Database>,
+    /// The presets among them, as the plans of earlier releases read them.
+    pub(super) presets: Vec<Database>,
     /// Any program may turn out to have a SQLite file.
     pub(super) files: Vec<Database>,
 }
 
-pub(super) fn all(file: &SystemFile) -> Result<Databases, Invalid> {
+pub(super) fn all(
+    file: &SystemFile,
+    groups: &[Group],
+    directory: &Path,
+) -> Result<Databases, Invalid> {
     let mut all = Databases::default();
-    for (section, name, host) in file.host_tables().filter(|(.., host)| !host.is_stand_in()) {
-        let locate = |error: Invalid| error.within(name).within(section);
-        let is_server = section != "clients";
-        let (list, database) = match host.service {
-            Some(Service::Postgres) if is_server => (&mut all.servers, Database::postgres(name)),
-            Some(Service::Mysql) if is_server => (&mut all.servers, Database::mysql(name)),
-            None if is_server => (&mut all.files, Database::sqlite(name)),
-            _ => {
-                reject_keys(host).map_err(locate)?;
-                continue;
+    for (section, name, host) in file.host_tables() {
+        let group = groups.iter().find(|group| group.name == name);
+        let added = match group {
+            Some(group) if section != "clients" => {
+                all.add(name, host, &Server::new(name, host, &group.program, directory), file)
             }
+            _ if host.is_stand_in() => reject_store_keys(host),
+            _ => reject_store_keys(host).and_then(|()| reject_keys(host)),
         };
-        list.push(configure(database, host, file).map_err(locate)?);
+        added.map_err(|error| error.within(name).within(section))?;
     }
     Ok(all)
+}
+
+impl Databases {
+    fn add(
+        &mut self,
+        name: &str,
+        host: &Host,
+        server: &Server<'_>,
+        file: &SystemFile,
+    ) -> Result<(), Invalid> {
+        let store = match host.service {
+            None => host.store.or_else(|| server.implied_store()),
+            Some(_) if host.store.is_some() => return reject_store_keys(host),
+            Some(Service::Postgres) => Some(Store::Postgres),
+            Some(Service::Mysql) => Some(Store::Mysql),
+            Some(_) => return reject_store_keys(host).and_then(|()| reject_keys(host)),
+        };
+        let Some(store) = store else {
+            self.files.push(configure(Database::sqlite(name), host, file)?);
+            return reject_store_keys(host);
+        };
+        let database = match store {
+            Store::Postgres => Database::postgres(name),
+            Store::Mysql | Store::Mariadb => Database::mysql(name),
+        };
+        let mut database = configure(database, host, file)?;
+        let mut accounts = Vec::new();
+        if host.service.is_some() {
+            self.presets.push(database.clone());
+        } else {
+            database = server.port(store).into_iter().fold(database, Database::port);
+            accounts = server.accounts(store);
+        }
+        let given = host.store_login.clone().unwrap_or_default();
+        let database = with_login(database, store, given, accounts)
+            .map_err(|error| error.within("store-login"))?;
+        self.servers.push(database.read_all(true));
+        Ok(())
+    }
+}
+
+/// The file's own entries take precedence over the `accounts` in the host's variables.
+fn with_login(
+    mut database: Database,
+    store: Store,
+    given: StoreLogin,
+    accounts: Vec<Account>,
+) -> Result<Database, Invalid> {
+    for (key, name) in [("user", &given.user), ("database", &given.database)] {
+        if name.as_ref().is_some_and(|name| name.is_empty() || name.contains('\0')) {
+            return Err(Invalid::at(
+                key,
+                format!("`{key}`: expected a name that is not empty and has no NUL"),
+            ));
+        }
+    }
+    if let Some(port) = given.port {
+        database = database.port(port.get());
+    }
+    if let Some(name) = &given.database {
+        Invalid::reject_without("PostgreSQL", &[("database", store != Store::Postgres)])?;
+        database = database.login_database(name);
+    }
+    let is_meant = |account: &Account| given.user.as_ref().is_none_or(|user| *user == account.user);
+    let (user, password) =
+        accounts.into_iter().find(is_meant).map(|account| (account.user, account.password)).unzip();
+    let user = given.user.or(user);
+    let password = given.password.map(|password| password.to_string()).or(password);
+    if user.is_none() && password.is_none() {
+        return Ok(database);
+    }
+    Ok(database
+        .login(user.as_deref().unwrap_or(administrator(store)), &password.unwrap_or_default()))
+}
+
+fn reject_store_keys(host: &Host) -> Result<(), Invalid> {
+    Invalid::reject_without(
+        "a host with a `command` or an `image`",
+        &[("store", host.store.is_some())],
+    )?;
+    let needed = "a database server, such as a host with `store = \"postgres\"`";
+    Invalid::reject_without(needed, &[("store-login", host.store_login.is_some())])
 }
 
 fn reject_keys(host: &Host) -> Result<(), Invalid> {
@@ -59,11 +149,11 @@ fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<D
         }
         database = database.ignore(name);
     }
-    for (column, values) in &host.needs_operator {
+    for (column, values) in &by_column(&host.needs_operator) {
         check_states("needs-operator", "review", column, values)?;
         database = database.needs_operator(column, values.iter());
     }
-    for (column, values) in &host.failed_states {
+    for (column, values) in &by_column(&host.failed_states) {
         check_states("failed-states", "declined", column, values)?;
         database = database.failed_states(column, values.iter());
     }
@@ -78,12 +168,36 @@ fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<D
         ))
 }
 
+/// Joins the keys of nested tables with dots, and spells each value as stores do.
+fn by_column(entries: &BTreeMap<String, States>) -> Vec<(String, Vec<String>)> {
+    let spellings = |value: &Scalar| match value {
+        Scalar::Flag(true) => ["true", "t", "1"].map(String::from).into(),
+        Scalar::Flag(false) => ["false", "f", "0"].map(String::from).into(),
+        other => vec![other.to_string()],
+    };
+    let mut columns = Vec::new();
+    for (key, states) in entries {
+        match states {
+            States::One(value) => columns.push((key.clone(), spellings(value))),
+            States::Many(values) => {
+                columns.push((key.clone(), values.iter().flat_map(spellings).collect()))
+            }
+            States::Nested(inner) if inner.is_empty() => columns.push((key.clone(), Vec::new())),
+            States::Nested(inner) => {
+                let nested = by_column(inner).into_iter();
+                columns.extend(nested.map(|(rest, values)| (format!("{key}.{rest}"), values)));
+            }
+        }
+    }
+    columns
+}
+
 /// Fails unless an entry of `key` is a table's column with some values.
 fn check_states(
     key: &'static str,
     example: &str,
     column: &str,
-    values: &Names,
+    values: &[String],
 ) -> Result<(), Invalid> {
     if column.contains('.') && !values.is_empty() {
         return Ok(());

@@ -29,6 +29,7 @@ mod secrets;
 mod selector;
 mod stand_ins;
 mod start_time;
+mod store_server;
 mod system;
 mod webhooks;
 

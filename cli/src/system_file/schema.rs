@@ -69,6 +69,10 @@ pub(super) struct Host {
     pub(super) upgrade: Option<Command>,
     /// An installed server to run instead of a command, on its standard port and without a password. "http", "stripe", "model" and "smtp" are stand-ins for outside services.
     pub(super) service: Option<Service>,
+    /// The kind of server that `command` or `image` starts, so that its data is compared. An official image implies it.
+    pub(super) store: Option<Store>,
+    /// For a database server: how holdover logs in to read it. The defaults come from the host's variables and command.
+    pub(super) store_login: Option<StoreLogin>,
     /// For a stand-in: a port on which it listens besides its standard ones.
     pub(super) port: Option<NonZeroU16>,
     /// For `service = "http"`: the place of the API's idempotency key. Omit it if the API has none.
@@ -97,10 +101,10 @@ pub(super) struct Host {
     pub(super) ignore: Names,
     /// For a database: the values in which a row waits for a person, by their column, such as "orders.status".
     #[serde(default)]
-    pub(super) needs_operator: BTreeMap<String, Names>,
+    pub(super) needs_operator: BTreeMap<String, States>,
     /// For a database: the values that record a failure, by their column, such as "orders.state". `*` is any value.
     #[serde(default)]
-    pub(super) failed_states: BTreeMap<String, Names>,
+    pub(super) failed_states: BTreeMap<String, States>,
     /// Makes this client a set of agents that call the tools of an MCP server.
     pub(super) mcp: Option<Mcp>,
     /// A file of SQL or Redis commands that prepares the service's data.
@@ -230,6 +234,39 @@ pub(super) struct ConfiguredServer {
     pub(super) config: PathBuf,
     /// The server's name, if the file has several.
     pub(super) server: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Store {
+    Postgres,
+    Mysql,
+    Mariadb,
+}
+
+#[derive(Clone, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct StoreLogin {
+    /// A user who may read every table from another host.
+    pub(super) user: Option<String>,
+    /// That user's password.
+    pub(super) password: Option<Scalar>,
+    /// The port on which the server listens.
+    pub(super) port: Option<NonZeroU16>,
+    /// For PostgreSQL: a database to which the user may connect. The default is "postgres".
+    pub(super) database: Option<String>,
+}
+
+/// The values of a column. Without quotes, a key such as orders.status is a table with the key status.
+#[derive(Clone, Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    expecting = "expected a column with its values, such as \"orders.status\" = [\"review\"]"
+)]
+pub(super) enum States {
+    One(Scalar),
+    Many(Vec<Scalar>),
+    Nested(BTreeMap<String, States>),
 }
 
 #[derive(Clone, Copy, Deserialize, JsonSchema)]

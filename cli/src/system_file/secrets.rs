@@ -68,6 +68,10 @@ impl Variables {
             let plain = words.iter().filter(|word| !word.contains(['\n', '(', '$', '<']));
             self.credentials.extend(plain.flat_map(|word| credentials_in("command", word)));
         }
+        if let Some(password) = host.store_login.as_ref().and_then(|login| login.password.as_ref())
+        {
+            self.credentials.extend(credentials_in("password", &password.to_string()));
+        }
         for name in host.secrets.iter() {
             let locate = |message| Invalid::at("secrets", message);
             if host.env.contains_key(name) {

@@ -85,6 +85,9 @@ pub(super) struct Work {
     /// Whether a run queries its database servers at the end. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reads_rows: bool,
+    /// Whether those are all SQL servers, with every table. Earlier releases' plans read only presets, with other queries.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reads_all_stores: bool,
     /// Whether Redis wakes twice a second instead of ten times. Earlier releases' plans keep their timing without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     slows_redis: bool,
@@ -240,12 +243,6 @@ impl ProgramSystem {
             stand_ins = stand_ins.into_iter().map(StandIn::without_rules).collect();
         }
 
-        let mut databases = databases::all(file)?;
-        // Agents compare the state through the tools that read it.
-        if file.clients.values().any(|client| client.mcp.is_some()) {
-            databases = Databases::default();
-        }
-
         let context =
             Context { directory, mapping: &mapping, names: &names, variables: &variables };
         let command_rules =
@@ -258,6 +255,11 @@ impl ProgramSystem {
                     .map_err(|error| error.within(name).within(section))
             });
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
+        let mut databases = databases::all(file, &groups, directory)?;
+        // Agents compare the state through the tools that read it.
+        if file.clients.values().any(|client| client.mcp.is_some()) {
+            databases = Databases::default();
+        }
         events::apply(file, &mut groups)?;
         preparation::apply(file, source, &context, &stand_ins, &mut groups)?;
         let surroundings = Surroundings {
@@ -287,6 +289,7 @@ impl ProgramSystem {
                 late_recovery: agents.is_none() || waits_for_jobs,
                 waits_for_jobs,
                 reads_rows: !databases.servers.is_empty(),
+                reads_all_stores: !databases.servers.is_empty(),
                 slows_redis: groups.iter().any(|group| group.preset == Some(Preset::Redis)),
                 redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
                 retries_failed,
@@ -423,7 +426,8 @@ impl System for ProgramSystem {
     }
 
     fn databases(&self, work: &Work) -> Vec<Database> {
-        let Databases { servers, files } = &self.databases;
+        let Databases { servers, presets, files } = &self.databases;
+        let servers = if work.reads_all_stores { servers } else { presets };
         servers.iter().filter(|_| work.reads_rows).chain(files).cloned().collect()
     }
 
@@ -490,6 +494,7 @@ impl System for ProgramSystem {
             "late_recovery",
             "long_startups",
             "quiet_us",
+            "reads_all_stores",
             "reads_rows",
             "redelivers_webhooks",
             "retries_failed",

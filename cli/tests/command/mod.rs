@@ -64,6 +64,8 @@ mod runs;
 mod same_result;
 mod script_lines;
 mod shards;
+mod shutdowns;
+mod sql_servers;
 mod stand_in_rules;
 mod stand_ins;
 mod start_times;

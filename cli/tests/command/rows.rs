@@ -77,6 +77,10 @@ fn a_bad_setting_says_what_is_accepted() {
     for (keys, expected) in [
         ("ignore = ['orders.']", "expected a table such as \"audit_log\""),
         ("needs-operator = { state = ['review'] }", "expected a column with its values"),
+        ("needs-operator = { orders.state = [] }", "found \"orders.state\" without a value"),
+        ("store = 'oracle'", "`postgres`"),
+        ("store-login.user = 'ann'", "`store-login` needs a database server"),
+        ("store = 'mysql'\nstore-login.database = 'shop'", "`database` needs PostgreSQL"),
         ("[hosts.cache]\nservice = 'redis'\nignore = ['a']", "PostgreSQL, MySQL or SQLite"),
     ] {
         assert_run(shop("", keys).path(), RETRY, 2, &[expected]);
@@ -89,7 +93,9 @@ fn an_order_may_not_say_failed_once_its_charge_has_landed() {
     let line = "needs-operator = { \"orders.state\" = [\"failed\"] }";
     let parts = ["FAILS shop: effect-recorded", "this run | 1", "failed", "reference | 1", line];
     assert_run(shop("charges", "").path(), ERROR_AFTER_CHARGE, 1, &parts);
-    assert_run(shop("charges", line).path(), ERROR_AFTER_CHARGE, 0, &["waited for a person"]);
+    for keys in [line, "needs-operator = { orders.state = ['failed', 3] }"] {
+        assert_run(shop("charges", keys).path(), ERROR_AFTER_CHARGE, 0, &["waited for a person"]);
+    }
     let rejected = "reject a request shop -> pay with HTTP 503 at POST /charges";
     let parts = ["takes `INSERT orders` on shop for the record of that failure", "HOLDS"];
     assert_run(shop("charges", "").path(), rejected, 0, &parts);

@@ -31,6 +31,7 @@ mod fingerprint;
 mod host;
 mod image;
 mod inputs;
+mod invocation;
 mod isolated;
 mod launch;
 mod launcher;
@@ -64,6 +65,8 @@ pub use holdover_engine::world::guest::OutputLine;
 pub use holdover_logs::{Mapping, MappingError};
 pub use host::isolate;
 pub use image::store::Starts;
+#[doc(hidden)]
+pub use invocation::Invocation;
 pub use launcher::{Launcher, LauncherWatch};
 pub use lives::{Laziness, Replays};
 #[doc(hidden)]

@@ -2,6 +2,7 @@
 
 use holdover_history::rows::{Table, names_table};
 
+use super::login::Login;
 use crate::stand_in::rules::DefaultRule;
 use crate::wire::site_role;
 
@@ -26,6 +27,8 @@ pub struct Database {
     pub(crate) host: String,
     pub(crate) engine: Engine,
     pub(crate) port: u16,
+    pub(crate) login: Login,
+    pub(crate) reads_all: bool,
     ignored: Vec<String>,
     /// Each column with the values that wait for a person.
     waiting: Vec<(String, Vec<String>)>,
@@ -41,6 +44,8 @@ impl Database {
             host: host.into(),
             engine,
             port,
+            login: Login::default(),
+            reads_all: false,
             ignored: Vec::new(),
             waiting: Vec::new(),
             failed: Vec::new(),
@@ -49,14 +54,14 @@ impl Database {
         }
     }
 
-    /// A PostgreSQL server that admits the user `postgres` without a password, as the preset does.
+    /// A PostgreSQL server. Without a [login](Self::login), it must admit `postgres` without a password, as the preset does.
     ///
-    /// A table of more than 256 kB is compared only if the server has `track_commit_timestamp = on`.
+    /// A large table is compared only if the server has `track_commit_timestamp = on`.
     pub fn postgres(host: &str) -> Self {
         Self::new(host, Engine::Postgres, 5432)
     }
 
-    /// A MariaDB or MySQL server that admits the user `root` without a password, as the preset does.
+    /// A MariaDB or MySQL server. Without a [login](Self::login), it must admit `root` without a password, as the preset does.
     pub fn mysql(host: &str) -> Self {
         Self::new(host, Engine::MySql, 3306)
     }
@@ -69,6 +74,25 @@ impl Database {
     /// Sets the port of a server that does not use the standard one.
     pub fn port(self, port: u16) -> Self {
         Self { port, ..self }
+    }
+
+    /// Sets the account with which a server is read. The password may be empty. This implies [`read_all`](Self::read_all).
+    pub fn login(mut self, user: &str, password: &str) -> Self {
+        self.login.user = Some(user.into());
+        self.login.password = password.into();
+        self.read_all(true)
+    }
+
+    /// Sets the database in which PostgreSQL is asked for the others, if the user may not connect to `postgres`.
+    pub fn login_database(mut self, name: &str) -> Self {
+        self.login.database = Some(name.into());
+        self
+    }
+
+    /// Also reads a primary that has replicas, large partitioned tables, MariaDB's versioned tables and MySQL's foreign
+    /// keys, as a system file does. It is off by default, because its queries change the digests of saved plans.
+    pub fn read_all(self, reads_all: bool) -> Self {
+        Self { reads_all, ..self }
     }
 
     /// Leaves out a table, such as `audit_log`, or a column, such as `jobs.attempts`. A table's name may start

@@ -15,6 +15,7 @@
 //! ```
 
 mod definition;
+mod login;
 
 pub use definition::Database;
 pub(crate) use definition::Engine;

@@ -7,11 +7,14 @@ use holdover_history::rules::rows::given_up::ANY_VALUE;
 use serde::Serialize;
 
 use crate::interface::{Interface, Setting};
-use crate::stand_in::facts::Fact;
+use crate::stand_in::facts::{Fact, ServerState};
 use crate::sweep::Results;
 
 /// More compared tables are only counted. Whatever is left out is named.
 const TABLES_MAX: usize = 12;
+
+const FORBIDDEN: &str = "the user with which holdover logs in may not read all rows";
+const VIRTUAL: &str = "only its own module can read such a virtual table";
 
 pub(super) fn lines(results: &Results) -> Vec<String> {
     let hosts: BTreeSet<_> = results.stand_in_facts().map(|(host, ..)| host).collect();
@@ -66,6 +69,21 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         }
         Fact::LargeTable => {
             format!("warning: {}", skipped(&format!("the limit is {ROWS_MAX} rows")))
+        }
+        Fact::ForbiddenTable => format!("warning: {}", skipped(FORBIDDEN)),
+        Fact::VirtualTable => format!("note: {}", skipped(VIRTUAL)),
+        Fact::Server(ServerState::Primary) => return None,
+        Fact::Server(ServerState::Replica) => {
+            format!("note: {host} is a replica, so its own rows were not read")
+        }
+        Fact::Server(ServerState::RefusesLogin { reason }) => {
+            let setting = if interface.is_file() { "store-login" } else { "Database::login" };
+            format!(
+                "warning: the rows of {host} were not read: {reason}. Give a user and a password with `{setting}`"
+            )
+        }
+        Fact::UnreadAfterFaults { reason } => {
+            format!("warning: in some runs, no rows were compared, because of {host}: {reason}")
         }
         Fact::RecordedRow => format!(
             "note: after some faults, {tables} on {host} had rows that record a failure, or that a failed \
@@ -144,7 +162,14 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
 
 /// The line of a verdict for the stores whose data no rule has seen.
 pub(super) fn unread_stores(results: &Results) -> Option<String> {
-    let is_unread = |fact: &Fact| matches!(fact, Fact::UnreadStore | Fact::UnreadRows { .. });
+    let is_unread = |fact: &Fact| {
+        matches!(
+            fact,
+            Fact::UnreadStore
+                | Fact::UnreadRows { .. }
+                | Fact::Server(ServerState::RefusesLogin { .. })
+        )
+    };
     let unread = results.stand_in_facts().filter(|(.., fact)| is_unread(fact));
     let hosts: BTreeSet<_> = unread.map(|(host, ..)| host.as_str()).collect();
     (!hosts.is_empty())
@@ -169,8 +194,16 @@ pub(super) fn left_out(results: &Results) -> Vec<LeftOut<'_>> {
             Fact::HousekeepingTable => "servers write the rows without any request".into(),
             Fact::DriftingTable => "in some runs, time alone changes the rows".into(),
             Fact::LargeTable => format!("it has more than {ROWS_MAX} rows"),
-            Fact::UnreadStore => "holdover does not read this kind of store".into(),
-            Fact::UnreadRows { reason } => reason.clone(),
+            Fact::UnreadStore => {
+                "it is not declared as a store, or holdover does not read its kind".into()
+            }
+            Fact::UnreadRows { reason } | Fact::Server(ServerState::RefusesLogin { reason }) => {
+                reason.clone()
+            }
+            Fact::Server(ServerState::Replica) => "it is a replica".into(),
+            Fact::UnreadAfterFaults { reason } => format!("in some runs: {reason}"),
+            Fact::ForbiddenTable => FORBIDDEN.into(),
+            Fact::VirtualTable => VIRTUAL.into(),
             Fact::UnjudgedRace { reason } => format!("a race was not judged, because {reason}"),
             Fact::UnjudgedRetry { reason } => format!("a retry was not judged, because {reason}"),
             Fact::UnjudgedCleanup => "the rows before this clean-up had no reference".into(),

@@ -147,6 +147,10 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::HousekeepingTable
         | Fact::DriftingTable
         | Fact::LargeTable
+        | Fact::ForbiddenTable
+        | Fact::VirtualTable
+        | Fact::Server(_)
+        | Fact::UnreadAfterFaults { .. }
         | Fact::RecordedRow
         | Fact::FailedState { .. }
         | Fact::ReorderedRow

@@ -146,6 +146,27 @@ pub(crate) enum Fact {
     UnjudgedRace {
         reason: String,
     },
+    Server(ServerState),
+    /// The rows of a server are compared, but not in every run.
+    UnreadAfterFaults {
+        reason: String,
+    },
+    /// The user with which its server is read may not see all of its rows.
+    ForbiddenTable,
+    /// Only its module can decode this table of SQLite.
+    VirtualTable,
+}
+
+/// What decides whether the rows of a database server are read.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ServerState {
+    /// A replica follows it.
+    Primary,
+    Replica,
+    RefusesLogin {
+        reason: String,
+    },
 }
 
 impl From<Gap> for Fact {

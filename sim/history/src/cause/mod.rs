@@ -4,6 +4,7 @@
 //! Programs do not say why they act, so all of this is inferred from times, threads and shared ids. It orders
 //! the search and explains failures.
 
+mod expiry;
 mod flow;
 mod handling;
 mod job;
@@ -11,6 +12,7 @@ pub mod series;
 mod trail;
 pub(crate) mod values;
 
+pub use expiry::ExpiredLock;
 pub use flow::{Rhythm, Step, steps};
 pub use handling::{AFTER_RESPONSE_NS, Handling};
 pub use job::Job;

@@ -82,7 +82,8 @@ impl TableLayout {
             runs[1..].iter().all(|tables| sorted(tables) == first)
         };
         let is_alike = |table: &&Table| table.extent == model.extent;
-        if model.extent == Extent::TooLarge || !runs.iter().flatten().all(is_alike) {
+        let is_read = matches!(model.extent, Extent::Whole | Extent::Changed);
+        if !is_read || !runs.iter().flatten().all(is_alike) {
             return None;
         }
         let mut columns = Vec::new();

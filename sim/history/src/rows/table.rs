@@ -62,6 +62,10 @@ pub enum Extent {
     Changed,
     /// None, because there are more than [`ROWS_MAX`].
     TooLarge,
+    /// None, because the server hides some or all of them from its reader.
+    Forbidden,
+    /// None, because a module of SQLite keeps them in a format of its own.
+    Virtual,
 }
 
 /// The committed rows of one table.
@@ -84,6 +88,20 @@ pub struct Table {
 }
 
 impl Table {
+    /// A table without columns or rows.
+    pub fn empty(role: &Arc<str>, path: String, name: String, extent: Extent) -> Self {
+        let role = Arc::clone(role);
+        Self {
+            role,
+            path,
+            name,
+            partitions: Vec::new(),
+            columns: Vec::new(),
+            rows: Vec::new(),
+            extent,
+        }
+    }
+
     /// The values of a column that are not `NULL`.
     pub(crate) fn values_of(&self, column: &str) -> impl Iterator<Item = &str> + use<'_> {
         let place = self.columns.iter().position(|own| own.name == column);

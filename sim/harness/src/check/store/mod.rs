@@ -3,12 +3,14 @@
 //! Each kind of store has a module that implements [`Store`], and an entry in [`store_of`].
 
 mod mysql;
+mod password;
 mod postgres;
 mod query;
 mod server;
+mod server_state;
 mod sqlite;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::rc::Rc;
@@ -18,7 +20,7 @@ use std::task::{Context, Poll, Waker};
 use holdover_history::rows::{RowWrite, Table, names_table};
 
 use crate::database::{Database, Engine};
-use crate::stand_in::facts::{Fact, Facts};
+use crate::stand_in::facts::{Fact, Facts, ServerState};
 use crate::wire::site_role;
 use crate::world::World;
 pub(crate) use server::Reader;
@@ -60,6 +62,10 @@ type Read<'a> = Pin<Box<dyn Future<Output = Result<Vec<Table>, Unread>> + 'a>>;
 enum Unread {
     /// It has a replica, or is one. The rows of other stores can still be compared.
     Replicated,
+    /// Its primary is read instead.
+    Replica,
+    /// It does not admit the user, so another attempt is futile. The rows of other stores can still be compared.
+    Refused(String),
     /// A later attempt may succeed, as it does once a server has recovered.
     Failed(String),
 }
@@ -70,6 +76,8 @@ struct Source {
     store: Rc<dyn Store>,
     database: Database,
     host: String,
+    /// Its reader sets this if a replica follows it.
+    has_replica: Cell<bool>,
 }
 
 impl Source {
@@ -193,7 +201,12 @@ impl Databases {
 
     fn source(&self, database: &Database, host: &str) -> Source {
         let store = Rc::clone(&self.stores[&database.engine]);
-        Source { store, database: database.clone(), host: host.into() }
+        Source {
+            store,
+            database: database.clone(),
+            host: host.into(),
+            has_replica: Cell::default(),
+        }
     }
 }
 
@@ -206,6 +219,17 @@ impl Reading {
             let reason = match tables {
                 Ok(tables) => {
                     own.extend(tables);
+                    if source.has_replica.get() {
+                        self.note_server(source, ServerState::Primary);
+                    }
+                    continue;
+                }
+                Err(Unread::Replica) => {
+                    self.note_server(source, ServerState::Replica);
+                    continue;
+                }
+                Err(Unread::Refused(reason)) => {
+                    self.note_server(source, ServerState::RefusesLogin { reason });
                     continue;
                 }
                 Err(Unread::Replicated) => "it has a replica, or is one".into(),

@@ -1,11 +1,13 @@
 //! What the readers of SQL servers share.
 
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use holdover_history::rows::{Column, Extent, ROWS_MAX, Row, Table};
 
-use super::Unread;
+use super::{Source, Unread};
+use crate::wire::ROW_READER;
 
 impl From<io::Error> for Unread {
     fn from(error: io::Error) -> Self {
@@ -13,8 +15,28 @@ impl From<io::Error> for Unread {
     }
 }
 
+impl Source {
+    /// The plans of earlier releases try a refused login again, and those attempts are in their digests.
+    pub(super) fn as_released(&self, unread: Unread) -> Unread {
+        match unread {
+            Unread::Refused(reason) if !self.database.reads_all => Unread::Failed(reason),
+            other => other,
+        }
+    }
+}
+
 pub(super) fn malformed() -> Unread {
     Unread::Failed("its response is malformed".into())
+}
+
+/// A server's error without the quoted name or address of its client, which differs between two readings.
+pub(super) fn without_reader(message: &str) -> String {
+    const QUOTES: [char; 2] = ['"', '\''];
+    let is_reader = |part: &&str| part.starts_with(ROW_READER) || part.parse::<IpAddr>().is_ok();
+    match message.split(QUOTES).find(is_reader) {
+        Some(reader) => message.replace(reader, "holdover"),
+        None => message.into(),
+    }
 }
 
 /// A table without its rows, and its name as the server quotes it.
@@ -47,17 +69,8 @@ pub(super) fn listed_tables(role: &Arc<str>, catalogue: Vec<Row>) -> Result<Vec<
         if let Some(last) = tables.last_mut().filter(|last| last.quoted == quoted) {
             last.table.columns.push(column);
         } else {
-            let role = Arc::clone(role);
-            let columns = vec![column];
-            let table = Table {
-                role,
-                path,
-                name,
-                partitions: Vec::new(),
-                columns,
-                rows: Vec::new(),
-                extent: Extent::Whole,
-            };
+            let table =
+                Table { columns: vec![column], ..Table::empty(role, path, name, Extent::Whole) };
             tables.push(Listed { table, quoted, is_large: is_set(&is_large) });
         }
     }

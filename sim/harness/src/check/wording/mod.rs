@@ -2,6 +2,7 @@
 
 mod contrast;
 mod credential;
+mod expiry;
 mod race;
 pub(crate) mod remarks;
 mod retry;
@@ -11,9 +12,9 @@ mod stops;
 mod writes;
 
 use holdover_events::text::one_line;
-use holdover_history::OutsideWrite;
 use holdover_history::check::{Anomaly, Evidence, Excuse, Excused};
 use holdover_history::rules::Violation;
+use holdover_history::{History, OutsideWrite};
 
 use super::settings::Settings;
 use crate::interface::Interface;
@@ -68,8 +69,12 @@ impl Words {
 }
 
 impl Wording<'_> {
-    pub(crate) fn failure(&self, anomaly: &Anomaly) -> Broken {
-        let Words { problem, remedies, .. } = self.words(anomaly);
+    pub(crate) fn failure(&self, anomaly: &Anomaly, run: &History) -> Broken {
+        let Words { mut problem, mut remedies, .. } = self.words(anomaly);
+        if let Some(evidence) = expiry::evidence(anomaly, run) {
+            problem += &evidence;
+            remedies.insert(0, expiry::REMEDY.into());
+        }
         let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
         let explanation =
             if remedies.is_empty() { problem } else { with_remedies(&problem, &remedies) };

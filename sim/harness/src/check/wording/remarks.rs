@@ -1,9 +1,9 @@
 //! The stored facts about what the checks have left out.
 
-use holdover_history::Baseline;
 use holdover_history::check::{NotJudged, Remark};
 use holdover_history::rows::Extent;
 use holdover_history::rules::rows;
+use holdover_history::{Baseline, History};
 
 use crate::check::store::Databases;
 use crate::stand_in::facts::{Fact, Facts};
@@ -57,6 +57,10 @@ pub(crate) fn of_tables(databases: &Databases, baseline: &Baseline) -> Facts {
     for (table, is_compared) in rows::tables(baseline) {
         let fact = if table.extent == Extent::TooLarge {
             Fact::LargeTable
+        } else if table.extent == Extent::Forbidden {
+            Fact::ForbiddenTable
+        } else if table.extent == Extent::Virtual {
+            Fact::VirtualTable
         } else if rows::is_housekeeping(table, baseline) {
             Fact::HousekeepingTable
         } else if !is_compared {
@@ -75,7 +79,14 @@ pub(crate) fn of_tables(databases: &Databases, baseline: &Baseline) -> Facts {
         };
         facts.insert((table.role.to_string(), table.name.clone(), fact));
     }
-    for call in baseline.runs.iter().take(1).flat_map(|run| &run.operations) {
+    facts.extend(baseline.runs.iter().take(1).flat_map(|run| of_unread_stores(databases, run)));
+    facts
+}
+
+/// The stores that a run writes, and that are not among its databases.
+pub(crate) fn of_unread_stores(databases: &Databases, run: &History) -> Facts {
+    let mut facts = Facts::new();
+    for call in &run.operations {
         if let Some(store) = call.peer.as_ref().filter(|store| !databases.has_server(&store.role))
             && call.delivery.store.is_some()
             && call.is_write()

@@ -24,7 +24,7 @@ use crate::check::store::Databases;
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
 use crate::rule::{Broken, Inspection, Rules};
-use crate::stand_in::facts::FactWatch;
+use crate::stand_in::facts::{FactWatch, Facts};
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
 use crate::world::{self, Record, RunEnd, World, WorldConfig};
@@ -92,6 +92,8 @@ pub(super) struct Execution<'a> {
     pub(super) has_retried: bool,
     /// The rows of the latest reading.
     pub(super) latest_tables: Option<Vec<Table>>,
+    /// The reasons why the checks have got no rows from it.
+    pub(super) unread_facts: Facts,
 }
 
 impl<'a> Execution<'a> {
@@ -168,6 +170,7 @@ impl<'a> Execution<'a> {
             rule_hosts: 0,
             has_retried: false,
             latest_tables: None,
+            unread_facts: Facts::new(),
         })
     }
 

@@ -65,6 +65,13 @@ impl Trial<'_> {
         let mut facts: Facts = remarks
             .flat_map(|remark| remarks::facts(remark.clone(), || self.table_facts()))
             .collect();
+        facts.extend(self.execution.unread_facts.iter().cloned());
+        // Without any rows, there may be no reference that names the other stores.
+        if let Some(databases) = &settings.databases
+            && !settings.has_rows()
+        {
+            facts.extend(remarks::of_unread_stores(databases, &self.execution.history()));
+        }
         let mut watch = watch.borrow_mut();
         let mut repeated_ns = 0..0;
         let records = world.records();

@@ -87,7 +87,7 @@ impl<'a, 'b> View<'a, 'b> {
         let Execution { system, settings, world, .. } = &**self.execution.borrow();
         let contenders = self.race.map(|race| &race.contenders);
         let broken = Wording { settings, world, interface: system.interface(), contenders }
-            .failure(&anomaly);
+            .failure(&anomaly, &check::Run::history(self));
         Failure {
             broken,
             diagnosis: self.diagnosis(&anomaly).map(Box::new),
@@ -284,7 +284,10 @@ impl check::Run for View<'_, '_> {
 
     fn read_rows(&self) -> Option<ReadRows> {
         let references = self.references();
-        let tables = self.advance(None, Execution::read_rows).ok()?.tables;
+        let mut reading = self.advance(None, Execution::read_rows).ok()?;
+        let usual = references.observe(&references.timed(0));
+        self.execution.borrow_mut().unread_facts = reading.require_usual_servers(&usual.row_facts);
+        let tables = reading.tables;
         let mut history = self.execution.borrow().history();
         // If a client has removed its tables, the plan is repeated up to that moment.
         if let Some(teardown_ns) = teardown_ns(&history) {

@@ -10,11 +10,13 @@ mod schema;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod virtual_table;
 
 use std::sync::Arc;
 
 use pages::Pages;
 use schema::Definition;
+use virtual_table::VirtualTable;
 
 use super::table::{Extent, ROWS_MAX, Table};
 
@@ -56,13 +58,24 @@ pub fn tables(role: &Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<
         let [Some(kind), Some(name), _, root, Some(statement)] = &values[..] else { continue };
         match root.as_deref().and_then(|root| root.parse::<u32>().ok()) {
             _ if kind != "table" || name.starts_with("sqlite_") => {}
-            None | Some(0) => virtual_tables.push(format!("{name}_")),
+            None | Some(0) => virtual_tables.push(VirtualTable::parse(name, statement)),
             Some(root) => definitions.push((name.clone(), root, Definition::parse(statement)?)),
         }
     }
-    // A virtual table keeps its index in tables that start with its name.
-    definitions.retain(|(name, ..)| !virtual_tables.iter().any(|prefix| name.starts_with(prefix)));
+    let empty =
+        |name: String, extent| Table::empty(role, format!("{file_name}.{name}"), name, extent);
     let mut tables = Vec::new();
+    for table in virtual_tables {
+        if let Some((name, _, content)) =
+            definitions.iter_mut().find(|(name, ..)| table.has_rows_in(name))
+        {
+            name.clone_from(&table.name);
+            table.name_columns(&mut content.columns);
+        } else {
+            tables.push(empty(table.name.clone(), Extent::Virtual));
+        }
+        definitions.retain(|(name, ..)| !table.has_index_in(name));
+    }
     for (name, root, definition) in definitions {
         let cells = tree::cells(&pages, root)?;
         let extent = if cells.len() > ROWS_MAX { Extent::TooLarge } else { Extent::Whole };
@@ -70,17 +83,7 @@ pub fn tables(role: &Arc<str>, file_name: &str, files: Files<'_>) -> Option<Vec<
         for cell in cells.iter().filter(|_| extent == Extent::Whole) {
             rows.push(definition.row(cell.row_id, cell.values(&pages)?));
         }
-        let path = format!("{file_name}.{name}");
-        let columns = definition.columns;
-        tables.push(Table {
-            role: Arc::clone(role),
-            path,
-            name,
-            partitions: Vec::new(),
-            columns,
-            rows,
-            extent,
-        });
+        tables.push(Table { columns: definition.columns, rows, ..empty(name, extent) });
     }
     Some(tables)
 }

@@ -4,26 +4,30 @@ use crate::rows::table::{Column, Row};
 
 const CONSTRAINTS: [&str; 5] = ["CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"];
 
-enum Token {
+pub(super) enum Token {
     Word(String),
     Quoted(String),
+    /// A literal without its sign.
+    Number(String),
+    Minus,
+    Equals,
     /// The parts of a list in parentheses.
     List(Vec<Vec<Token>>),
 }
 
 impl Token {
-    fn is(&self, keyword: &str) -> bool {
+    pub(super) fn is(&self, keyword: &str) -> bool {
         matches!(self, Self::Word(word) if word.eq_ignore_ascii_case(keyword))
     }
 
-    fn name(&self) -> Option<&str> {
+    pub(super) fn name(&self) -> Option<&str> {
         match self {
             Self::Word(name) | Self::Quoted(name) => Some(name),
-            Self::List(_) => None,
+            Self::Number(_) | Self::Minus | Self::Equals | Self::List(_) => None,
         }
     }
 
-    fn parts(&self) -> Option<&[Vec<Self>]> {
+    pub(super) fn parts(&self) -> Option<&[Vec<Self>]> {
         if let Self::List(parts) = self { Some(parts) } else { None }
     }
 }
@@ -33,6 +37,8 @@ pub(super) struct Definition {
     pub(super) columns: Vec<Column>,
     /// The column of each value in a record.
     order: Vec<usize>,
+    /// The values of a record that is older than its columns.
+    defaults: Row,
 }
 
 impl Definition {
@@ -42,6 +48,7 @@ impl Definition {
         let has_row_ids = !tokens[list..].iter().any(|token| token.is("WITHOUT"));
         let mut columns = Vec::<Column>::new();
         let mut integers = Vec::new();
+        let mut defaults = Row::new();
         let mut key = Vec::new();
         for part in tokens[list].parts()? {
             let has = |keyword| part.iter().any(|token| token.is(keyword));
@@ -64,6 +71,7 @@ impl Definition {
                 if kind == "INTEGER" && !has("DESC") {
                     integers.push(columns.len());
                 }
+                defaults.push(default(part));
                 columns.push(Column {
                     name: part.first()?.name()?.into(),
                     parent: parent(part),
@@ -80,18 +88,60 @@ impl Definition {
         let mut order = if has_row_ids { Vec::new() } else { key };
         let others: Vec<_> = (0..columns.len()).filter(|place| !order.contains(place)).collect();
         order.extend(others);
-        Some(Self { columns, order })
+        Some(Self { columns, order, defaults })
     }
 
-    /// The row of a record. One that is older than a column lacks it.
+    /// The row of a record.
     pub(super) fn row(&self, row_id: Option<i64>, values: Row) -> Row {
-        let mut row = vec![None; self.columns.len()];
+        let mut row = self.defaults.clone();
         for (place, value) in self.order.iter().zip(values) {
             let is_row_id = self.columns[*place].is_serial;
             row[*place] = if is_row_id { row_id.map(|id| id.to_string()) } else { value };
         }
         row
     }
+}
+
+/// A column's default, as a record would have it. `ADD COLUMN` allows only a literal, so no other is evaluated.
+fn default(column: &[Token]) -> Option<String> {
+    const AFTER_TYPE: [&str; 7] =
+        ["CONSTRAINT", "NOT", "NULL", "CHECK", "DEFAULT", "COLLATE", "REFERENCES"];
+    let place = column.windows(2).position(|pair| pair[1].is("DEFAULT") && !pair[0].is("SET"))?;
+    let mut literal = &column[place + 2..];
+    if let Some(parts) = literal.first()?.parts() {
+        literal = parts.first()?;
+    }
+    let words =
+        column[1..].iter().take_while(|token| !AFTER_TYPE.iter().any(|word| token.is(word)));
+    let kind = words.filter_map(Token::name).collect::<Vec<_>>().join(" ").to_uppercase();
+    // These are the rules of a column's affinity.
+    let is_text =
+        !kind.contains("INT") && ["CHAR", "CLOB", "TEXT"].iter().any(|part| kind.contains(part));
+    let is_numeric = !is_text && !kind.is_empty() && !kind.contains("BLOB");
+    let (text, is_number) = match literal {
+        [Token::Number(digits), ..] => (digits.clone(), !is_text),
+        [Token::Minus, Token::Number(digits), ..] => (format!("-{digits}"), !is_text),
+        [prefix, Token::Quoted(digits), ..] if prefix.is("X") => {
+            (format!("\\x{}", digits.to_lowercase()), false)
+        }
+        [word, ..] if word.is("NULL") => return None,
+        [word, ..] if word.is("TRUE") => ("1".into(), true),
+        [word, ..] if word.is("FALSE") => ("0".into(), true),
+        _ => (literal.first()?.name()?.into(), is_numeric),
+    };
+    Some(if is_number { number(&text).unwrap_or(text) } else { text })
+}
+
+/// The one spelling of a number, such as `1.5` for `1.50`.
+fn number(text: &str) -> Option<String> {
+    let integer = match text.strip_prefix("0x") {
+        Some(digits) => i64::from_str_radix(digits, 16),
+        None => text.parse(),
+    };
+    if let Ok(integer) = integer {
+        return Some(integer.to_string());
+    }
+    text.parse::<f64>().ok().filter(|real| real.is_finite()).map(|real| real.to_string())
 }
 
 /// The table that a column or a constraint refers to.
@@ -109,7 +159,7 @@ fn listed_columns(constraint: &[Token], columns: &[Column]) -> Vec<usize> {
 }
 
 /// `None` if a quote or a parenthesis is not closed.
-fn tokens(mut text: &str) -> Option<Vec<Token>> {
+pub(super) fn tokens(mut text: &str) -> Option<Vec<Token>> {
     /// Deeper lists are left out, because nothing needs them.
     const DEPTH_MAX: usize = 2;
     let mut open = vec![vec![Vec::new()]];
@@ -133,6 +183,24 @@ fn tokens(mut text: &str) -> Option<Vec<Token>> {
             '(' => open.push(vec![Vec::new()]),
             ')' => token = Some(Token::List(open.pop()?)).filter(|_| open.len() <= DEPTH_MAX),
             ',' => open.last_mut()?.push(Vec::new()),
+            '-' => token = Some(Token::Minus),
+            '=' => token = Some(Token::Equals),
+            _ if text
+                .strip_prefix('.')
+                .unwrap_or(text)
+                .starts_with(|next: char| next.is_ascii_digit()) =>
+            {
+                let continues = |(at, next): &(usize, char)| {
+                    is_word_part(*next)
+                        || *next == '.'
+                        || "+-".contains(*next) && text[..*at].ends_with(['e', 'E'])
+                };
+                length = text
+                    .char_indices()
+                    .find(|next| !continues(next))
+                    .map_or(text.len(), |(at, _)| at);
+                token = Some(Token::Number(text[..length].into()));
+            }
             _ if is_word_part(first) => {
                 length = text.find(|letter| !is_word_part(letter)).unwrap_or(text.len());
                 token = Some(Token::Word(text[..length].into()));

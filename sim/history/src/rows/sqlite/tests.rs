@@ -80,7 +80,7 @@ fn the_rows_are_those_that_sqlite_returns() {
             tables.sort_by_key(|table| table.name.clone());
             let names: Vec<_> =
                 tables.iter().map(|table| (&*table.name, table.columns.len())).collect();
-            assert_eq!(names, [("keyed", 3), ("odd \"name", 4), ("plain", 4)]);
+            assert_eq!(names, [("keyed", 3), ("odd \"name", 4), ("plain", 4), ("search", 2)]);
             for table in &mut tables {
                 let mut expected = database.rows(table);
                 expected.sort();
@@ -97,6 +97,52 @@ fn the_rows_are_those_that_sqlite_returns() {
                 [(true, false, false), none, (false, true, false), (false, false, true)]
             );
         }
+    }
+}
+
+#[test]
+fn a_record_that_is_older_than_a_column_has_its_default() {
+    let database = Database::new("CREATE TABLE old (id); INSERT INTO old VALUES (1)");
+    let columns = "INTEGER NOT NULL DEFAULT 0; int DEFAULT -7; int DEFAULT +7; REAL DEFAULT 1.50; DEFAULT (-.5e-1); \
+        decimal(8, 2) DEFAULT '0.00'; varchar(9) DEFAULT '0.00' NOT NULL; DEFAULT '007'; text DEFAULT 'it''s'; \
+        text DEFAULT 12; bool DEFAULT true; DEFAULT FALSE; DEFAULT NULL; DEFAULT 'NULL'; blob DEFAULT X'00FF'; \
+        DEFAULT 0x10; text DEFAULT open; int REFERENCES plain ON DELETE SET DEFAULT DEFERRABLE";
+    for (index, column) in columns.split(';').enumerate() {
+        database
+            .connection
+            .execute_batch(&format!("ALTER TABLE old ADD COLUMN c{index} {column}"))
+            .unwrap();
+    }
+    let old =
+        read(&database.bytes()).unwrap().into_iter().find(|table| table.name == "old").unwrap();
+    assert_eq!(old.rows, database.rows(&old));
+}
+
+#[test]
+fn a_virtual_table_is_read_or_named_and_hides_no_other() {
+    let database = Database::new(
+        "CREATE VIRTUAL TABLE v5 USING FTS5(tokenize = 'porter', title, content UNINDEXED);
+         CREATE VIRTUAL TABLE v4 USING fts4(title text, body);
+         CREATE TABLE v5_alerts (item, amount);
+         CREATE TABLE vouter_content (title, body);
+         CREATE VIRTUAL TABLE vouter USING fts5(title, content = vouter_content);
+         CREATE VIRTUAL TABLE vtree USING rtree(id, low, high)",
+    );
+    let readable = ["v4", "v5", "v5_alerts", "vouter_content"];
+    for name in readable {
+        database
+            .connection
+            .execute_batch(&format!("INSERT INTO {name} VALUES ('a', 'b')"))
+            .unwrap();
+    }
+    let mut tables = read(&database.bytes()).unwrap();
+    tables.retain(|table| table.name.starts_with('v'));
+    tables.sort_by_key(|table| table.name.clone());
+    let with = |extent| tables.iter().filter(move |table| table.extent == extent);
+    assert!(with(Extent::Virtual).map(|table| &table.name).eq(["vouter", "vtree"]));
+    assert!(with(Extent::Whole).map(|table| &table.name).eq(readable));
+    for table in with(Extent::Whole) {
+        assert_eq!(table.rows, database.rows(table));
     }
 }
 
