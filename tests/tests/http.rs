@@ -11,9 +11,10 @@ use axum::Router;
 use axum::extract::State;
 use axum::routing::{get, post};
 use futures_util::SinkExt as _;
-use holdover::fault::{Fault, PlannedFault, Trigger};
+use holdover::fault::{Fault, FaultKind, PlannedFault, Trigger};
 use holdover::net::{TcpListener, TcpStream};
 use holdover::random::Seed;
+use holdover::system::{Environment, system};
 use holdover::world::{RunEnd, World, WorldConfig};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Bytes;
@@ -34,6 +35,12 @@ fn router() -> Router {
             post(|State(counter): State<Arc<AtomicU64>>| async move {
                 tokio::time::sleep(Duration::from_millis(10)).await;
                 (counter.fetch_add(1, Ordering::SeqCst) + 1).to_string()
+            })
+            .get(|State(counter): State<Arc<AtomicU64>>| async move {
+                counter.load(Ordering::SeqCst).to_string()
+            })
+            .put(|State(counter): State<Arc<AtomicU64>>| async move {
+                counter.store(1, Ordering::SeqCst)
             }),
         )
         .with_state(counter)
@@ -264,4 +271,27 @@ fn a_real_socket_is_refused() {
         let _ = tokio::net::TcpListener::bind("127.0.0.1:0").await;
     };
     assert_refused(boot, &["real socket", "holdover::net"]);
+}
+
+#[test]
+fn read_back_finds_a_count_that_a_retry_has_doubled() {
+    let corpus = tempfile::tempdir().unwrap();
+    let sweep = |write: &'static str| {
+        let counter = system("counter", move |world| {
+            world.host("server", serve);
+            world.client("client", move || async move {
+                for method in [write, "GET"] {
+                    while call(method, "/count").await.is_err() {}
+                }
+            });
+        });
+        let environment = Environment::default().only([FaultKind::LoseResponse]);
+        counter
+            .environment(environment.with_read_back("client"))
+            .sweep()
+            .corpus(corpus.path().join(write))
+            .runs(20)
+    };
+    sweep("POST").assert_finds("same-data");
+    sweep("PUT").assert_holds();
 }

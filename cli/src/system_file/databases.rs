@@ -1,4 +1,4 @@
-//! The hosts whose rows are compared, and their settings.
+//! The hosts whose data is compared, and their settings.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,6 +20,8 @@ pub(super) struct Databases {
     pub(super) presets: Vec<Database>,
     /// Any program may turn out to have a SQLite file.
     pub(super) files: Vec<Database>,
+    /// Redis, and the other files and the answers of each program.
+    pub(super) records: Vec<Database>,
 }
 
 pub(super) fn all(
@@ -55,28 +57,34 @@ impl Databases {
             Some(_) if host.store.is_some() => return reject_store_keys(host),
             Some(Service::Postgres) => Some(Store::Postgres),
             Some(Service::Mysql) => Some(Store::Mysql),
+            Some(Service::Redis) => Some(Store::Redis),
             Some(_) => return reject_store_keys(host).and_then(|()| reject_keys(host)),
         };
         let Some(store) = store else {
             self.files.push(configure(Database::sqlite(name), host, file)?);
+            self.records.push(configure(Database::files(name), host, file)?);
             return reject_store_keys(host);
         };
         let database = match store {
             Store::Postgres => Database::postgres(name),
             Store::Mysql | Store::Mariadb => Database::mysql(name),
+            Store::Redis => Database::redis(name),
         };
         let mut database = configure(database, host, file)?;
         let mut accounts = Vec::new();
-        if host.service.is_some() {
-            self.presets.push(database.clone());
-        } else {
+        if host.service.is_none() {
             database = server.port(store).into_iter().fold(database, Database::port);
             accounts = server.accounts(store);
+        } else if store == Store::Redis {
+            accounts = server.accounts(store);
+        } else {
+            self.presets.push(database.clone());
         }
         let given = host.store_login.clone().unwrap_or_default();
         let database = with_login(database, store, given, accounts)
             .map_err(|error| error.within("store-login"))?;
-        self.servers.push(database.read_all(true));
+        let list = if store == Store::Redis { &mut self.records } else { &mut self.servers };
+        list.push(database.read_all(true));
         Ok(())
     }
 }
@@ -133,7 +141,7 @@ fn reject_keys(host: &Host) -> Result<(), Invalid> {
         ("effect-recorded", host.effect_recorded.is_some()),
         ("work-finishes", host.work_finishes.is_some()),
     ];
-    Invalid::reject_without("a host with PostgreSQL, MySQL or SQLite files", &keys)
+    Invalid::reject_without("a server with data, such as PostgreSQL, Redis or a program", &keys)
 }
 
 fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<Database, Invalid> {
@@ -141,7 +149,7 @@ fn configure(mut database: Database, host: &Host, file: &SystemFile) -> Result<D
         database = database.port(port);
     }
     for name in host.ignore.iter() {
-        if name.split('.').any(|part| part.trim().is_empty()) {
+        if name.split('.').any(|part| part.trim().is_empty()) && !name.contains(['/', ':']) {
             let message = format!(
                 "`ignore`: expected a table such as \"audit_log\" or a column such as \"jobs.attempts\", found {name:?}"
             );

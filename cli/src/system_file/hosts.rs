@@ -75,6 +75,7 @@ impl Group {
             ("may-fail", host.may_fail),
             ("in-process", host.in_process.is_some()),
             ("retry-failed", host.retry_failed.is_some()),
+            ("read-back", host.read_back.is_some()),
         ];
         if let Some((key, _)) = workload_keys.iter().find(|(_, is_set)| !is_workload && *is_set) {
             let message =

@@ -23,6 +23,7 @@ mod paths;
 mod preflight;
 mod preparation;
 mod providers;
+mod read_back;
 mod rules;
 mod schema;
 mod secrets;

@@ -143,6 +143,8 @@ pub(super) struct Host {
     pub(super) in_process: Option<bool>,
     /// For a client: `false` keeps holdover from sending the writes that it saw fail once more, after recovery.
     pub(super) retry_failed: Option<bool>,
+    /// For a client: `false` keeps holdover from sending its reads again after recovery. A list adds reads, such as "GET /orders".
+    pub(super) read_back: Option<ReadBack>,
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,
@@ -242,6 +244,7 @@ pub(super) enum Store {
     Postgres,
     Mysql,
     Mariadb,
+    Redis,
 }
 
 #[derive(Clone, Default, Deserialize, JsonSchema)]
@@ -805,4 +808,15 @@ impl TryFrom<Scalar> for Time {
 pub(super) fn json_schema() -> String {
     let schema = SchemaSettings::draft07().into_generator().into_root_schema_for::<SystemFile>();
     format!("{:#}\n", schema.as_value())
+}
+
+/// A switch, or a list of further reads.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    expecting = "expected `true`, `false` or a list of reads such as [\"GET /orders\"]"
+)]
+pub(super) enum ReadBack {
+    Switch(bool),
+    Further(Vec<String>),
 }

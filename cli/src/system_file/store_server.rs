@@ -38,6 +38,7 @@ impl<'a> Server<'a> {
         match self.words.iter().find(|word| !is_script(word)).map(|word| last_segment(word)) {
             Some("postgres") => return Some(Store::Postgres),
             Some("mysqld" | "mariadbd") => return Some(Store::Mysql),
+            Some("redis-server" | "valkey-server") => return Some(Store::Redis),
             _ => {}
         }
         let first_word =
@@ -48,6 +49,7 @@ impl<'a> Server<'a> {
         match last_segment(image).split([':', '@', '.']).next()? {
             "postgres" | "postgresql" => Some(Store::Postgres),
             "mysql" | "mariadb" => Some(Store::Mysql),
+            "redis" | "valkey" => Some(Store::Redis),
             _ => None,
         }
     }
@@ -55,6 +57,7 @@ impl<'a> Server<'a> {
     /// `None` for the standard port.
     pub(super) fn port(&self, store: Store) -> Option<u16> {
         let (flag, names): (_, &[_]) = match store {
+            Store::Redis => ("--port", &["REDIS_PORT_NUMBER"]),
             Store::Postgres => ("-p", &["PGPORT", "POSTGRESQL_PORT_NUMBER"]),
             Store::Mysql | Store::Mariadb => {
                 ("-P", &["MYSQL_TCP_PORT", "MYSQL_PORT_NUMBER", "MARIADB_PORT_NUMBER"])
@@ -85,6 +88,18 @@ impl<'a> Server<'a> {
             })
         };
         let accounts = match store {
+            Store::Redis => {
+                let words = self.words.iter().flat_map(|word| word.split(' '));
+                let argument = words.skip_while(|word| *word != "--requirepass").nth(1);
+                let setting = self.host.settings.get("requirepass").map(ToString::to_string);
+                let password =
+                    setting.or(argument.filter(|word| !word.contains('$')).map(Into::into));
+                let user = administrator(store).into();
+                vec![
+                    password.map(|password| Account { user, password }),
+                    account(&[], &["REDIS_PASSWORD"]),
+                ]
+            }
             Store::Postgres => vec![
                 account(&[], &["POSTGRESQL_POSTGRES_PASSWORD"]),
                 account(
@@ -146,6 +161,7 @@ pub(super) fn administrator(store: Store) -> &'static str {
     match store {
         Store::Postgres => "postgres",
         Store::Mysql | Store::Mariadb => "root",
+        Store::Redis => "default",
     }
 }
 

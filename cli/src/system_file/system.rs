@@ -97,6 +97,10 @@ pub(super) struct Work {
     /// Whether the writes that a client saw fail are sent again. Earlier releases' plans keep their digests without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retries_failed: bool,
+    /// Whether the clients' reads are sent again, and Redis and files are read. Earlier releases' plans keep their digests and
+    /// verdicts without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reads_state: bool,
     /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     current_apis: bool,
@@ -225,6 +229,7 @@ impl ProgramSystem {
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
         let environment = super::webhooks::of_clients(file, &names, environment)?;
         let (environment, retries_failed) = with_retries(file, &names, environment);
+        let environment = super::read_back::of_clients(file, &names, environment)?;
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
@@ -293,6 +298,7 @@ impl ProgramSystem {
                 slows_redis: groups.iter().any(|group| group.preset == Some(Preset::Redis)),
                 redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
                 retries_failed,
+                reads_state: agents.is_none(),
                 current_apis: stand_ins.iter().any(StandIn::has_provider),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
@@ -426,9 +432,10 @@ impl System for ProgramSystem {
     }
 
     fn databases(&self, work: &Work) -> Vec<Database> {
-        let Databases { servers, presets, files } = &self.databases;
+        let Databases { servers, presets, files, records } = &self.databases;
         let servers = if work.reads_all_stores { servers } else { presets };
-        servers.iter().filter(|_| work.reads_rows).chain(files).cloned().collect()
+        let records = if work.reads_state { &records[..] } else { &[] };
+        servers.iter().filter(|_| work.reads_rows).chain(files).chain(records).cloned().collect()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
@@ -452,6 +459,7 @@ impl System for ProgramSystem {
             allows_late_recovery: work.late_recovery && self.settle_timeout.is_none(),
             redelivers_webhooks: work.redelivers_webhooks,
             omits_retries: !work.retries_failed,
+            omits_read_back: !work.reads_state,
             uses_current_apis: work.current_apis,
         }
     }
@@ -496,6 +504,7 @@ impl System for ProgramSystem {
             "quiet_us",
             "reads_all_stores",
             "reads_rows",
+            "reads_state",
             "redelivers_webhooks",
             "retries_failed",
             "slows_redis",

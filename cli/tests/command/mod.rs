@@ -69,6 +69,7 @@ mod sql_servers;
 mod stand_in_rules;
 mod stand_ins;
 mod start_times;
+mod state;
 mod store_errors;
 mod stripe;
 mod system_files;

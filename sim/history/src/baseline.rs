@@ -11,11 +11,14 @@ use holdover_standin::words;
 use crate::comparison::{RecordMasks, is_generated, replace_words};
 use crate::duplicate;
 use crate::history::History;
+use crate::operation::SiteName;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
 use crate::rows::layout::Layout;
 use crate::rows::mask::{TableId, id_of};
+use crate::state::layout::Layout as StateLayout;
+use crate::state::writes::steady_sites;
 use crate::text::{common, group};
 use crate::workload::Workload;
 
@@ -33,6 +36,8 @@ pub struct Baseline {
     pub(crate) layout: Layout,
     pub(crate) housekeeping: BTreeSet<TableId>,
     pub(crate) write_kinds: WriteKinds,
+    pub(crate) state: StateLayout,
+    pub(crate) steady_sites: BTreeSet<SiteName>,
 }
 
 impl Baseline {
@@ -54,6 +59,8 @@ impl Baseline {
             layout,
             housekeeping,
             write_kinds: WriteKinds::learn(&runs),
+            state: StateLayout::learn(&runs),
+            steady_sites: steady_sites(&runs),
             runs,
         }
     }

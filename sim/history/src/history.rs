@@ -12,6 +12,7 @@ use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
 use crate::rows::table::Table;
 use crate::rows::write::{RowWrite, statements};
+use crate::state::collection::State;
 use crate::text::Words;
 use crate::transaction::transactions;
 use crate::webhook::event::{SentEvent, settle_copies};
@@ -61,6 +62,8 @@ pub struct History {
     pub row_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Vec<Table>>,
+    /// The answers to the reads, the keys and the files at the end. `None` if they were not read.
+    pub state: Option<State>,
     pub(crate) events: Vec<SentEvent>,
     /// See [`Observed::waiting_buyers`].
     pub waiting_buyers: Vec<Arc<str>>,
@@ -126,6 +129,7 @@ impl History {
         Self {
             row_writes,
             tables: None,
+            state: None,
             events,
             waiting_buyers,
             replicas,

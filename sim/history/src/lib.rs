@@ -26,6 +26,8 @@ mod request;
 pub mod rows;
 #[doc(hidden)]
 pub mod rules;
+#[doc(hidden)]
+pub mod state;
 #[cfg(test)]
 mod testing;
 mod text;

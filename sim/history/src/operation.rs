@@ -160,6 +160,16 @@ impl Operation {
         self.access.as_ref().map_or(Change::Unknown, |access| access.change)
     }
 
+    /// Whether it gives a key of Redis an expiry, as the fill of a cache does.
+    pub(crate) fn fills_cache(&self) -> bool {
+        const EXPIRIES: [&str; 6] = ["EX", "PX", "SETEX", "PSETEX", "EXPIRE", "PEXPIRE"];
+        let mut lines = self.sent.iter().flat_map(|data| data.split(|byte| *byte == b'\n'));
+        self.delivery.store == Some(Store::Other)
+            && lines.any(|line| {
+                EXPIRIES.iter().any(|word| line.trim_ascii().eq_ignore_ascii_case(word.as_bytes()))
+            })
+    }
+
     pub(crate) fn goes_to(&self, kind: HostKind) -> bool {
         self.peer.as_ref().is_some_and(|peer| peer.kind == kind)
     }

@@ -9,6 +9,9 @@ use memchr::memmem;
 /// Random bytes often spell a shorter word.
 const NAME_LETTERS_MIN: usize = 4;
 
+/// The values that record a failure without being declared, in any case.
+pub(crate) const ASSUMED_STATES: [&str; 3] = ["failed", "error", "dead"];
+
 /// A set of runs of letters and digits.
 pub(crate) type Words = BTreeSet<String>;
 

@@ -137,7 +137,7 @@ impl Workload {
     }
 }
 
-/// The sites of the reads that make their server write: to a stand-in at least once, or anywhere each time.
+/// The sites of the reads that make their server write: to a stand-in at least once, or each time to more than a cache.
 fn active_reads(runs: &[Arc<History>]) -> BTreeSet<SiteName> {
     let mut active = BTreeSet::new();
     let mut always_writes = BTreeMap::new();
@@ -152,6 +152,7 @@ fn active_reads(runs: &[Arc<History>]) -> BTreeSet<SiteName> {
                     Some(&*other.host.name) == call.peer_name()
                         && other.is_write()
                         && !other.is_idle
+                        && !other.fills_cache()
                 })
                 .collect();
             *always_writes.entry(call.site_name()).or_insert(true) &= !writes.is_empty();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use holdover_history::check::{self, DefaultRule, Place};
+use holdover_history::state::read_back::Readers;
 
 use super::store::Databases;
 use crate::database::Database;
@@ -11,13 +12,25 @@ use crate::stand_in::StandIn;
 pub(crate) struct Settings {
     pub(crate) stand_ins: Vec<StandIn>,
     pub(crate) databases: Option<Databases>,
+    /// Those with keys or plain files.
+    pub(crate) record_stores: Vec<Database>,
+    pub(crate) read_back: Readers,
     /// The clients whose failed writes are sent again.
     pub(crate) retried_clients: BTreeSet<String>,
 }
 
 impl Settings {
     pub(crate) fn is_empty(&self) -> bool {
-        self.stand_ins.is_empty() && self.databases.is_none()
+        self.stand_ins.is_empty() && self.databases.is_none() && !self.has_state()
+    }
+
+    pub(crate) fn has_state(&self) -> bool {
+        !self.read_back.is_empty() || !self.record_stores.is_empty()
+    }
+
+    /// The settings of a role's answers, keys and files.
+    pub(super) fn record_store(&self, role: &str) -> Option<&Database> {
+        self.record_stores.iter().find(|store| store.has_role(role))
     }
 
     pub(crate) fn has_rows(&self) -> bool {
@@ -37,6 +50,9 @@ impl check::Settings for Settings {
     fn has_rule(&self, rule: DefaultRule, place: Place<'_>) -> bool {
         match place {
             Place::StandIn(host) => self.stand_in(host).is_some_and(|api| api.has_rule(rule)),
+            Place::Records(role) => {
+                self.record_store(role).is_none_or(|store| store.has_rule(rule))
+            }
             Place::Table(host, table) => {
                 self.database(host, table).is_some_and(|store| store.has_rule(rule))
             }
@@ -46,6 +62,7 @@ impl check::Settings for Settings {
     fn is_exact(&self, place: Place<'_>) -> bool {
         match place {
             Place::StandIn(host) => self.stand_in(host).is_some_and(|api| api.has_exact_data),
+            Place::Records(role) => self.record_store(role).is_some_and(|store| store.is_exact),
             Place::Table(host, table) => {
                 self.database(host, table).is_some_and(|store| store.is_exact)
             }

@@ -15,9 +15,11 @@ pub(crate) enum Engine {
     Postgres,
     MySql,
     Sqlite,
+    Redis,
+    Files,
 }
 
-/// A host whose committed rows are compared with those of fault-free runs.
+/// A host whose committed rows, keys or files are compared with those of fault-free runs.
 ///
 /// Add it with [`Closure::database`](crate::system::Closure::database) or
 /// [`System::databases`](crate::system::System::databases). The name `db` also stands for `db-1`, `db-2` and so on.
@@ -29,11 +31,11 @@ pub struct Database {
     pub(crate) port: u16,
     pub(crate) login: Login,
     pub(crate) reads_all: bool,
-    ignored: Vec<String>,
+    pub(super) ignored: Vec<String>,
     /// Each column with the values that wait for a person.
-    waiting: Vec<(String, Vec<String>)>,
+    pub(super) waiting: Vec<(String, Vec<String>)>,
     /// Each column with the values that record a failure.
-    failed: Vec<(String, Vec<String>)>,
+    pub(super) failed: Vec<(String, Vec<String>)>,
     disabled: Vec<DefaultRule>,
     pub(crate) is_exact: bool,
 }
@@ -71,6 +73,17 @@ impl Database {
         Self::new(host, Engine::Sqlite, 0)
     }
 
+    /// A Redis server. Keys that expire, and the bookkeeping of well-known job queues, are not compared.
+    pub fn redis(host: &str) -> Self {
+        Self::new(host, Engine::Redis, 6379)
+    }
+
+    /// The files that a host writes, apart from logs and temporary files. Its settings also apply to the host's answers
+    /// to [read-back](crate::system::Environment::with_read_back).
+    pub fn files(host: &str) -> Self {
+        Self::new(host, Engine::Files, 0)
+    }
+
     /// Sets the port of a server that does not use the standard one.
     pub fn port(self, port: u16) -> Self {
         Self { port, ..self }
@@ -97,6 +110,8 @@ impl Database {
 
     /// Leaves out a table, such as `audit_log`, or a column, such as `jobs.attempts`. A table's name may start
     /// with its schema. `queue.*` is every table of that schema, and `*` every table.
+    ///
+    /// Keys, files, reads and their fields are named by patterns, such as `session:*`, `/data/*.bak` and `GET /jobs/*.tries`.
     pub fn ignore(mut self, name: &str) -> Self {
         self.ignored.push(name.into());
         self
@@ -183,9 +198,23 @@ impl Database {
     /// Whether it is reached over the network, rather than kept in its host's files.
     pub(crate) fn is_server(&self) -> bool {
         match self.engine {
-            Engine::Postgres | Engine::MySql => true,
-            Engine::Sqlite => false,
+            Engine::Postgres | Engine::MySql | Engine::Redis => true,
+            Engine::Sqlite | Engine::Files => false,
         }
+    }
+
+    /// Whether it has tables, rather than keys or plain files.
+    pub(crate) fn has_rows(&self) -> bool {
+        match self.engine {
+            Engine::Postgres | Engine::MySql | Engine::Sqlite => true,
+            Engine::Redis | Engine::Files => false,
+        }
+    }
+
+    /// The names in its settings.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = &String> {
+        let declared = self.waiting.iter().chain(&self.failed).map(|(column, _)| column);
+        self.ignored.iter().chain(declared)
     }
 
     pub(crate) fn has_role(&self, role: &str) -> bool {
@@ -207,9 +236,7 @@ impl Database {
                     || columns.any(|column| is_column(entry, &table.path, &column.name))
             })
         };
-        let declared = self.waiting.iter().chain(&self.failed).map(|(column, _)| column);
-        let entries = self.ignored.iter().chain(declared);
-        let unused = entries.filter(|entry| !is_used(entry)).cloned().collect();
+        let unused = self.entries().filter(|entry| !is_used(entry)).cloned().collect();
         tables.retain(|table| !self.ignores_table(&table.path));
         for table in tables {
             let path = table.path.clone();

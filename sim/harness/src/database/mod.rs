@@ -16,6 +16,7 @@
 
 mod definition;
 mod login;
+mod records;
 
 pub use definition::Database;
 pub(crate) use definition::Engine;

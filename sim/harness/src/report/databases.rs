@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use holdover_history::rows::ROWS_MAX;
 use holdover_history::rules::rows::given_up::ANY_VALUE;
+use holdover_history::state::Source;
 use serde::Serialize;
 
+use super::records;
 use crate::interface::{Interface, Setting};
 use crate::stand_in::facts::{Fact, ServerState};
 use crate::sweep::Results;
 
-/// More compared tables are only counted. Whatever is left out is named.
+/// More compared tables, and more reads, keys or files, are only counted. [`left_out`] names all that is left out.
 const TABLES_MAX: usize = 12;
 
 const FORBIDDEN: &str = "the user with which holdover logs in may not read all rows";
@@ -26,7 +28,10 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
             let tables = own().filter(|(.., fact)| fact == kind);
             let mut names: Vec<_> = tables.map(|(_, table, _)| format!("`{table}`")).collect();
             if let more @ 1.. = names.len().saturating_sub(TABLES_MAX)
-                && *kind == Fact::ComparedTable
+                && matches!(
+                    kind,
+                    Fact::ComparedTable | Fact::ComparedRecords(_) | Fact::OmittedRecords { .. }
+                )
             {
                 names.splice(TABLES_MAX.., [format!("and {more} more")]);
             }
@@ -44,6 +49,29 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::ComparedTable => {
             format!("compared the rows of {host}, where the workload writes {tables}")
         }
+        Fact::ComparedRecords(Source::Read) => {
+            format!("compared the answers of {host} to {tables}")
+        }
+        Fact::ComparedRecords(source) => {
+            format!("compared the {} {tables} on {host}", records::plural(*source))
+        }
+        Fact::OmittedRecords { omission, is_always, .. } => {
+            let level = if records::is_warning(*omission) { "warning" } else { "note" };
+            let runs = if *is_always { "" } else { "some runs " };
+            format!("{level}: {runs}{}", skipped(&records::reason(*omission)))
+        }
+        Fact::ExcusedRecords => format!(
+            "note: after some faults, {tables} on {host} differed by work whose failure is recorded, or by what an attempt had left"
+        ),
+        Fact::UnreadRecords { source, reason } => {
+            format!("warning: the {} of {host} were not read: {reason}", records::plural(*source))
+        }
+        Fact::UnjudgedState { reason } => {
+            format!("note: in some runs, the state of {host} was not judged, because {reason}")
+        }
+        Fact::UnknownKey => format!(
+            "note: the settings of {host} name {tables}, but no such key or field exists without faults"
+        ),
         Fact::VaryingTable => {
             format!("note: {}", skipped("fault-free runs end with different rows"))
         }
@@ -167,13 +195,18 @@ pub(super) fn unread_stores(results: &Results) -> Option<String> {
             fact,
             Fact::UnreadStore
                 | Fact::UnreadRows { .. }
+                | Fact::UnreadRecords { .. }
                 | Fact::Server(ServerState::RefusesLogin { .. })
         )
     };
     let unread = results.stand_in_facts().filter(|(.., fact)| is_unread(fact));
     let hosts: BTreeSet<_> = unread.map(|(host, ..)| host.as_str()).collect();
-    (!hosts.is_empty())
-        .then(|| format!("NOT COMPARED: the data in {}", Vec::from_iter(hosts).join(", ")))
+    let has_reads =
+        results.stand_in_facts().any(|(.., fact)| *fact == Fact::ComparedRecords(Source::Read));
+    let exception = if has_reads { ", apart from what the reads show" } else { "" };
+    (!hosts.is_empty()).then(|| {
+        format!("NOT COMPARED: the data in {}{exception}", Vec::from_iter(hosts).join(", "))
+    })
 }
 
 /// A store, table or column whose data was not compared, as `--json` has it.
@@ -197,9 +230,13 @@ pub(super) fn left_out(results: &Results) -> Vec<LeftOut<'_>> {
             Fact::UnreadStore => {
                 "it is not declared as a store, or holdover does not read its kind".into()
             }
-            Fact::UnreadRows { reason } | Fact::Server(ServerState::RefusesLogin { reason }) => {
-                reason.clone()
+            Fact::OmittedRecords { omission, .. } => records::reason(*omission),
+            Fact::UnjudgedState { reason } => {
+                format!("the state of a run was not judged, because {reason}")
             }
+            Fact::UnreadRows { reason }
+            | Fact::UnreadRecords { reason, .. }
+            | Fact::Server(ServerState::RefusesLogin { reason }) => reason.clone(),
             Fact::Server(ServerState::Replica) => "it is a replica".into(),
             Fact::UnreadAfterFaults { reason } => format!("in some runs: {reason}"),
             Fact::ForbiddenTable => FORBIDDEN.into(),

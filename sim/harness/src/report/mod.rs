@@ -42,6 +42,7 @@ pub mod perfetto;
 mod questions;
 mod race;
 pub mod receipts;
+mod records;
 #[doc(hidden)]
 pub mod sites;
 mod stand_ins;

@@ -151,6 +151,12 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::VirtualTable
         | Fact::Server(_)
         | Fact::UnreadAfterFaults { .. }
+        | Fact::ComparedRecords(_)
+        | Fact::OmittedRecords { .. }
+        | Fact::ExcusedRecords
+        | Fact::UnreadRecords { .. }
+        | Fact::UnjudgedState { .. }
+        | Fact::UnknownKey
         | Fact::RecordedRow
         | Fact::FailedState { .. }
         | Fact::ReorderedRow

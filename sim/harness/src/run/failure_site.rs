@@ -48,7 +48,11 @@ impl FailureSite {
 
     /// The site of rows that are wrong.
     pub(super) fn of_table(name: &str) -> Self {
-        let label = format!("table {name}");
+        Self::of_data(format!("table {name}"))
+    }
+
+    /// The site of any data that is wrong, such as `key order:*`.
+    pub(super) fn of_data(label: String) -> Self {
         Self { label, server: None, names: Vec::new(), is_missing: false, released: None }
     }
 

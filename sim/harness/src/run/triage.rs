@@ -38,7 +38,8 @@ impl Triage {
     ) -> Rc<Self> {
         let has_sites = !world.programs().is_empty()
             || !system.stand_ins().is_empty()
-            || !system.databases(&plan.work).is_empty();
+            || !system.stores(&plan.work).is_empty()
+            || !system.read_back(&plan.work).is_empty();
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);
@@ -86,6 +87,11 @@ impl Triage {
 
     pub(super) fn calls(&self) -> Vec<Call> {
         self.capture.iter().flat_map(Capture::unlabelled_calls).collect()
+    }
+
+    /// See [`Capture::unmasked_calls`].
+    pub(super) fn unmasked_calls(&self) -> Vec<Call> {
+        self.capture.iter().flat_map(Capture::unmasked_calls).collect()
     }
 
     /// Like [`calls`](Self::calls), with the operations that the whole run shows. Their labels may differ in another run.

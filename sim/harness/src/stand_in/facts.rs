@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::rc::Rc;
 
 use holdover_history::rules::once::Gap;
+use holdover_history::state::{Omission, Source};
 use holdover_standin::{Answered, Notice, Role};
 use serde::{Deserialize, Serialize};
 
@@ -146,6 +147,26 @@ pub(crate) enum Fact {
     UnjudgedRace {
         reason: String,
     },
+    /// This read, or these keys or files, are compared.
+    ComparedRecords(Source),
+    /// They or this field of theirs are not, in all runs or in some.
+    OmittedRecords {
+        source: Source,
+        omission: Omission,
+        is_always: bool,
+    },
+    /// They differ only by the work of a recorded failure, or by what an attempt has left.
+    ExcusedRecords,
+    UnreadRecords {
+        source: Source,
+        reason: String,
+    },
+    /// In some run, the host's answers, keys and files had no verdict.
+    UnjudgedState {
+        reason: String,
+    },
+    /// A setting has this pattern, which matches no key.
+    UnknownKey,
     Server(ServerState),
     /// The rows of a server are compared, but not in every run.
     UnreadAfterFaults {

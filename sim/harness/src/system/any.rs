@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_events::event::EventKind;
+use holdover_history::state::read_back::Readers;
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -298,8 +299,13 @@ impl AnySystem {
     }
 
     /// See [`System::databases`].
-    pub(crate) fn databases(&self, work: &Value) -> Vec<Database> {
+    pub(crate) fn stores(&self, work: &Value) -> Vec<Database> {
         self.erased.databases(work)
+    }
+
+    /// The [stores](Self::stores) that have rows.
+    pub(crate) fn databases(&self, work: &Value) -> Vec<Database> {
+        self.stores(work).into_iter().filter(Database::has_rows).collect()
     }
 
     /// See [`System::destinations`].
@@ -370,6 +376,15 @@ impl AnySystem {
     pub(crate) fn retried_clients(&self, work: &Value) -> std::collections::BTreeSet<String> {
         let mut clients = self.erased.environment().retried_clients;
         if !clients.is_empty() && self.switches(work).omits_retries {
+            clients.clear();
+        }
+        clients
+    }
+
+    /// The clients whose reads are sent again.
+    pub(crate) fn read_back(&self, work: &Value) -> Readers {
+        let mut clients = self.erased.environment().read_back;
+        if !clients.is_empty() && self.switches(work).omits_read_back {
             clients.clear();
         }
         clients

@@ -8,6 +8,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use holdover_history::state::read_back::Readers;
 use holdover_standin::{DefinitionError, Route, WebhookStyle};
 
 use super::proxy_model::ProxyModel;
@@ -54,6 +55,7 @@ pub struct Environment {
     pub(super) webhooks: BTreeSet<(String, String)>,
     /// The clients whose failed writes are sent again.
     pub(super) retried_clients: BTreeSet<String>,
+    pub(super) read_back: Readers,
 }
 
 /// One assumption of a fault model.

@@ -45,6 +45,7 @@ pub(crate) mod lazy_hosts;
 mod memo;
 mod probe;
 mod proxy_model;
+mod read_back;
 pub(crate) mod references;
 mod run_settings;
 mod scope;
@@ -67,6 +68,7 @@ pub use closure::{Closure, system};
 pub use environment::{Environment, Promise};
 #[doc(hidden)]
 pub use memo::Memo;
+pub use read_back::InvalidRead;
 pub use scope::Depth;
 pub(crate) use scope::Scope;
 #[doc(hidden)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use holdover_history::state::read_back::Model;
 use holdover_history::{Baseline, History};
 
 use super::memo::Memo;
@@ -29,7 +30,9 @@ pub(crate) struct Observation {
     /// Whether it has a database server or a SQLite file whose rows are compared.
     pub(crate) has_databases: bool,
     /// The databases that it could not read, and the settings that named nothing.
-    pub(crate) row_facts: Facts,
+    pub(crate) store_facts: Facts,
+    /// The reads that it has sent again.
+    pub(crate) read_model: Arc<Model>,
     /// `None` if the run failed.
     pub(crate) outputs: Option<(Outputs, ClockRange)>,
     /// The rule that the run broke, or the reason why it did not start.

@@ -11,6 +11,8 @@ pub struct Switches {
     pub redelivers_webhooks: bool,
     /// Whether no failed write is sent again, whatever the environment says.
     pub omits_retries: bool,
+    /// Whether no read is sent again, whatever the environment says.
+    pub omits_read_back: bool,
     /// Whether every stand-in follows its provider's current API, whatever its own setting.
     pub uses_current_apis: bool,
 }

@@ -104,6 +104,16 @@ impl Capture {
         self.selected_unlabelled_calls(|_| true)
     }
 
+    /// The calls with their secrets in clear, which are only for sending. Empty if the system has no secret.
+    pub(crate) fn unmasked_calls(&self) -> Vec<Call> {
+        if self.secrets().is_empty() {
+            return Vec::new();
+        }
+        let packets = self.packets.lock().expect("the lock is never poisoned").clone();
+        let arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
+        call::of(&packets, &arrivals, &Labels::default(), |_| true, None)
+    }
+
     /// The calls from or to one host, with labels that no other traffic affects. Only those are decoded.
     pub(crate) fn calls_of(&self, host: &str) -> Vec<Call> {
         self.selected_unlabelled_calls(|packet| *packet.from == *host || *packet.to == *host)

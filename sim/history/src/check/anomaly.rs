@@ -11,6 +11,7 @@ use crate::rules::finishes::Stop;
 use crate::rules::races::RaceViolation;
 use crate::rules::retries::FirstAttempt;
 use crate::rules::rows::RowViolation;
+use crate::rules::state::StateViolation;
 use crate::rules::{Breach, Doubt};
 
 /// A difference that breaks a rule, unless it has an excuse.
@@ -105,6 +106,8 @@ pub enum Evidence {
         /// The contenders' statuses in the run, and in each order.
         statuses: [[Option<u16>; 2]; 3],
     },
+    /// An answer, some keys or some files.
+    State { violation: Box<StateViolation>, reference: Arc<History>, compared: Compared },
     /// The output of a rule's command.
     Output(Difference),
     /// The explanation of a rule that inspects the state itself.
@@ -120,6 +123,7 @@ impl Evidence {
             Self::Write(_)
             | Self::Writes { .. }
             | Self::Missing { .. }
+            | Self::State { .. }
             | Self::Output(_)
             | Self::Inspection(_) => None,
         }

@@ -50,6 +50,6 @@ fn hiding(look: &Look<'_>, references: &dyn References) -> Option<Cleanup> {
     cleanup::hiding(run, [&least, &most], baseline)
 }
 
-fn unjudged(cleanup: &Cleanup) -> Remark {
+pub(super) fn unjudged(cleanup: &Cleanup) -> Remark {
     Remark::UnjudgedCleanup { client: cleanup.client(), request: cleanup.label().into() }
 }

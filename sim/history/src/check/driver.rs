@@ -108,7 +108,7 @@ impl Driver {
             let wait = waits.next();
             let moment = if wait.is_some() { Moment::Early } else { Moment::Deadline };
             let unsettled = match (self.first_unsettled(stage, run, moment), stage) {
-                (Err(Halt::Limit), Stage::Retry) => return Ok(None),
+                (Err(Halt::Limit), Stage::Retry | Stage::State) => return Ok(None),
                 (other, _) => other?,
             };
             let Some((index, unsettled)) = unsettled else {
@@ -141,6 +141,20 @@ impl Driver {
         }
     }
 
+    fn look<'a>(&self, index: usize, run: &'a dyn Run, moment: Moment) -> Look<'a> {
+        let mut others =
+            self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
+        let mut look = Look::at(run, moment, self.has_finished_jobs);
+        look.has_excuse = others.any(|other| !other.excused.is_empty());
+        look
+    }
+
+    /// Whether the checks of a stage could judge the run, and have asked no question.
+    pub fn has_cleared(&self, stage: Stage) -> bool {
+        let mut own = self.ledgers.iter().filter(|ledger| ledger.stage == stage);
+        own.all(|ledger| ledger.excused.is_empty() && ledger.rules.values().all(Result::is_ok))
+    }
+
     fn first_unsettled<'a>(
         &mut self,
         stage: Stage,
@@ -149,9 +163,10 @@ impl Driver {
     ) -> Result<Option<(usize, Unsettled<'a>)>, Halt> {
         let may_wait = moment == Moment::Early && stage.schedule().waits_for_suspects;
         for index in self.of_stage(stage) {
+            let before = self.look(index, run, moment);
+            self.ledgers[index].check.prepare(&before)?;
+            let look = self.look(index, run, moment);
             let ledger = &mut self.ledgers[index];
-            ledger.check.prepare(&Look::at(run, moment, self.has_finished_jobs))?;
-            let look = Look::at(run, moment, self.has_finished_jobs);
             let outcome = ledger.judge(&look)?;
             let is_open = |anomaly: &Anomaly| anomaly.is_suspect() && anomaly.may_be_mended;
             if may_wait && outcome.anomalies.iter().any(is_open) {
@@ -201,7 +216,7 @@ impl Driver {
         run: &dyn Run,
         moment: Moment,
     ) -> Result<Vec<Anomaly>, Halt> {
-        let look = Look::at(run, moment, self.has_finished_jobs);
+        let look = self.look(index, run, moment);
         let ledger = &mut self.ledgers[index];
         let outcome = ledger.judge(&look)?;
         ledger.decide(look, outcome)
@@ -311,8 +326,9 @@ impl Ledger {
             self.is_settled = outcome.is_settled;
             self.is_unsure = outcome.is_unsure;
         }
-        // Only a run shows that there are rows, and so that their rules exist.
-        let has_tables = outcome.remarks.contains(&Remark::Tables);
+        // Only a run shows that there are rows or records, and so that their rules exist.
+        let has_tables =
+            outcome.remarks.iter().any(|remark| matches!(remark, Remark::Tables | Remark::State));
         for (rule, result) in outcome.rules.drain(..) {
             if result.is_ok() || has_tables {
                 self.checked_rules.insert(rule.clone());

@@ -47,6 +47,12 @@ pub trait Run: References {
     /// `None` if a store cannot be read.
     fn read_rows(&self) -> Option<ReadRows>;
 
+    /// Whether it has a client that is read back, a Redis server or a file. This needs no reference.
+    fn may_have_state(&self) -> bool;
+
+    /// The run up to now, with its [state](crate::state) and the latest rows. `None` if the run halts during the reads.
+    fn read_state(&self) -> Option<Arc<History>>;
+
     /// The run up to now, with the rows of the latest reading if there was one.
     fn with_latest_rows(&self) -> Arc<History>;
 
@@ -85,6 +91,8 @@ pub trait Run: References {
 pub enum Place<'a> {
     StandIn(&'a str),
     Table(&'a str, &'a str),
+    /// The answers, keys and files of a role.
+    Records(&'a str),
 }
 
 /// The user's settings of stand-ins and stores.
@@ -119,8 +127,11 @@ pub struct Status {
     pub has_jobs: bool,
     /// Whether it is shorter than its references.
     pub is_short: bool,
-    /// Whether a retry could be judged. It cannot after a known failure or a quiet period, or with nothing to compare.
+    /// Whether a retry could be judged. It cannot after a known failure or a quiet period.
     pub may_retry: bool,
+    pub has_stand_ins: bool,
+    pub has_known_failure: bool,
+    pub has_clock_step: bool,
 }
 
 pub struct ReadRows {
@@ -169,7 +180,10 @@ pub struct Look<'a> {
     pub(super) seed: Seed,
     /// Whether an inspecting rule has found the writes of all jobs.
     pub(super) has_finished_jobs: bool,
+    /// Whether a check of another stage has a question or a note.
+    pub(super) has_excuse: bool,
     rows: OnceCell<Option<ReadRows>>,
+    state: OnceCell<Option<Arc<History>>>,
 }
 
 impl<'a> Look<'a> {
@@ -182,7 +196,9 @@ impl<'a> Look<'a> {
             moment,
             seed: Seed::Shared,
             has_finished_jobs,
+            has_excuse: false,
             rows: OnceCell::new(),
+            state: OnceCell::new(),
         }
     }
 
@@ -193,13 +209,18 @@ impl<'a> Look<'a> {
         retries: &[usize],
     ) -> Option<(Self, Box<dyn References + 'a>)> {
         let (history, references) = self.run.before(cleanup, retries)?;
+        let state = OnceCell::from(Some(Arc::clone(&history)));
         let rows = OnceCell::from(Some(ReadRows { history, is_cut_short: true }));
-        Some((Self { rows, ..*self }, references))
+        Some((Self { rows, state, ..*self }, references))
     }
 
     /// A run without faults or skipped time is not compared, because such runs define what is right.
     pub(super) fn is_compared(&self) -> bool {
         self.status.has_faults || self.moment.follows_skip()
+    }
+
+    pub(super) fn state(&self) -> Result<&Arc<History>, NotJudged> {
+        self.state.get_or_init(|| self.run.read_state()).as_ref().ok_or(NotJudged::UnreadState)
     }
 
     pub(super) fn rows(&self) -> Result<&ReadRows, NotJudged> {

@@ -25,6 +25,8 @@ mod row_references;
 mod rows;
 mod rule;
 mod same_result;
+mod state;
+mod state_references;
 mod table;
 #[cfg(test)]
 mod tests;

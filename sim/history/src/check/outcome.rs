@@ -7,6 +7,7 @@ use super::references::Seed;
 use super::rule::RuleId;
 use crate::rows::TableId;
 use crate::rules::once::Gap;
+use crate::state::Coverage;
 
 /// The default is the outcome of a check that does not apply.
 #[derive(Default)]
@@ -43,6 +44,9 @@ impl Outcome {
 pub enum NotJudged {
     NoReference,
     UnreadRows,
+    UnreadState,
+    /// The damage of a known failure would show again.
+    KnownFailure,
     /// No decoded request is behind a missing write.
     UnknownSender,
     /// A limit of the simulation has ended the run before its work had had its time.
@@ -92,6 +96,15 @@ pub enum Remark {
     },
     /// The run has rows, so the summary lists the tables that are compared and those that are not.
     Tables,
+    /// The run has reads, keys or files, so the summary lists those too.
+    State,
+    /// This run has left out a collection or a field that others compare.
+    OmittedInRun(Coverage),
+    /// The answers, keys and files of this role were not judged.
+    UnjudgedState {
+        server: Arc<str>,
+        reason: NotJudged,
+    },
     /// Time alone changes this table.
     DriftingTable(TableId),
     /// A copy of a client's request changes rows even in sequence.

@@ -75,21 +75,16 @@ impl Check for Retry {
         if is_first {
             look.run.send_again(&failed.calls)?;
         }
-        let run = look.run.history();
-        let retries = retries::latest(&run, &failed.requests()).unwrap_or_default();
-        let mut calls = Vec::new();
-        for (call, retry) in failed.calls.iter().zip(retries) {
-            if retries::is_worth_repeating(&run, retry, !is_first) {
-                calls.push(*call);
-            }
-        }
-        look.run.send_again(&calls)?;
+        let has_repeated = repeat_refused(look, &failed.calls, !is_first)?;
         // A job that a retry has queued may not have started yet.
-        if is_first || !calls.is_empty() { look.run.wait(SHORT_WAIT) } else { Ok(()) }
+        if is_first || has_repeated { look.run.wait(SHORT_WAIT) } else { Ok(()) }
     }
 
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
         let Some(failed) = &self.failed else { return Ok(Outcome::default()) };
+        if !look.status.has_rows && !look.status.has_stand_ins {
+            return Ok(Outcome::default());
+        }
         let result = match &failed.cleanup {
             None => Comparison::of(failed, look, references),
             Some(cleanup) => match look.before(cleanup, &failed.calls) {
@@ -114,12 +109,33 @@ impl Check for Retry {
     }
 }
 
+/// Sends those of the `failed` requests yet again whose retry is worth repeating, and returns whether there were any.
+pub(super) fn repeat_refused(
+    look: &Look<'_>,
+    failed: &[usize],
+    is_patient: bool,
+) -> Result<bool, Halt> {
+    let run = look.run.history();
+    let mut calls = failed.to_vec();
+    calls.retain(|call| {
+        let latest = retries::latest(&run, &[&run.operations[*call]]);
+        latest.is_some_and(|latest| retries::is_worth_repeating(&run, latest[0], is_patient))
+    });
+    look.run.send_again(&calls)?;
+    Ok(!calls.is_empty())
+}
+
 fn failed_writes(look: &Look<'_>) -> Option<Failed> {
     if !look.status.has_faults || !look.status.may_retry {
         return None;
     }
     let run = look.run.history();
-    if !retries::has_failed_write(&run) {
+    let has_state = || {
+        look.run.may_have_state() && !rules::state::judged_roles(&look.run.baseline()).is_empty()
+    };
+    if !retries::has_failed_write(&run)
+        || !(look.status.has_rows || look.status.has_stand_ins || has_state())
+    {
         return None;
     }
     let whole = look.run.get(Reference::Whole(Seed::Shared))?;
@@ -397,14 +413,24 @@ impl Comparison<'_> {
         if self.failed.cleanup.is_none() {
             rows = retries::differing_tables(&self.failed.before, self.least, self.baseline);
         }
-        let first_status = request.delivery.reply.as_ref().and(response_status(&request.returned));
-        Retried {
-            client: Arc::clone(&request.host.role),
-            request: request.label().into(),
-            statuses: [first_status, response_status(&retries[0].returned)],
-            first: FirstAttempt::of(self.run, self.least),
-            rows,
-        }
+        Retried { rows, ..account(self.run, self.least, request, retries[0]) }
+    }
+}
+
+/// What became of a request and its retry, without any rows. `least` is a reference without the request.
+pub(super) fn account(
+    run: &History,
+    least: &History,
+    request: &Operation,
+    retry: &Operation,
+) -> Retried {
+    let first_status = request.delivery.reply.as_ref().and(response_status(&request.returned));
+    Retried {
+        client: Arc::clone(&request.host.role),
+        request: request.label().into(),
+        statuses: [first_status, response_status(&retry.returned)],
+        first: FirstAttempt::of(run, least),
+        rows: Vec::new(),
     }
 }
 
@@ -418,7 +444,11 @@ fn parts(requests: &[usize]) -> impl Iterator<Item = Vec<usize>> {
 
 /// The least favourable answer to any of the retries. `firsts` are their requests in a reference, and `repetitions` are the
 /// references that have them twice and late.
-fn answer(retries: &[&Operation], firsts: &[&Operation], repetitions: [&History; 2]) -> Answer {
+pub(super) fn answer(
+    retries: &[&Operation],
+    firsts: &[&Operation],
+    repetitions: [&History; 2],
+) -> Answer {
     let copies = repetitions.map(|history| retries::latest(history, firsts).unwrap_or_default());
     let mut answers = retries.iter().zip(firsts).enumerate().map(|(index, (retry, first))| {
         Answer::of(retry, first, copies.each_ref().map(|copies| copies.get(index).copied()))

@@ -118,6 +118,12 @@ impl RowReferences {
     pub(super) fn behind(&self, violation: &RowViolation) -> (&Arc<History>, Compared) {
         match &self.least {
             Some(least) if violation.is_against_least => (least, Compared::WithoutFailedRequests),
+            _ => self.most(),
+        }
+    }
+
+    pub(super) fn most(&self) -> (&Arc<History>, Compared) {
+        match &self.least {
             Some(_) => (&self.most, Compared::WithFailedRequests),
             None if self.copy == CopyOutcome::InSequence => {
                 (&self.most, Compared::WithCopyInSequence)

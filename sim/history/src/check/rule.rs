@@ -54,7 +54,7 @@ impl DefaultRule {
             },
             Self::SameData => Definition {
                 name: "same-data",
-                meaning: "Each object and row ends with values that it ends with without faults.",
+                meaning: "Stored data and the answers to reads end as they do without faults.",
                 unchecked_reason: "fault-free runs update no object to a fixed value",
             },
             Self::EffectRecorded => Definition {

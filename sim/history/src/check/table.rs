@@ -13,13 +13,17 @@ use super::retry::Retry;
 use super::rows::Rows;
 use super::rule::DefaultRule;
 use super::same_result::SameResult;
+use super::state::{FinalState, StateBeforeCleanup};
 
 /// What a run has that can be checked.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Setup {
     /// The rules that some stand-in has.
     pub stand_in_rules: Vec<DefaultRule>,
     pub has_stores: bool,
+    /// Whether clients are read back, or keys or files are read.
+    pub has_state: bool,
     pub has_inspections: bool,
     /// Whether some client's failed writes are sent again.
     pub has_retries: bool,
@@ -53,7 +57,15 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
         checks.push((Stage::Retry, Box::<Retry>::default()));
     }
     if let Some(race) = setup.race {
+        // A webhook is compared only with the test's order.
+        let orders: &[usize] = if race.disorder.is_some() { &[0] } else { &[1, 0] };
         checks.push((Stage::Race, Box::new(race)));
+        if setup.has_state {
+            checks.push((Stage::State, Box::new(FinalState::of_race(orders))));
+        }
+    } else if setup.has_state {
+        checks.push((Stage::State, Box::<FinalState>::default()));
+        checks.push((Stage::State, Box::new(StateBeforeCleanup)));
     }
     checks
 }
@@ -68,6 +80,7 @@ pub enum Stage {
     Work,
     Retry,
     Race,
+    State,
 }
 
 pub(super) struct Schedule {
@@ -93,7 +106,7 @@ impl Stage {
             Self::Effects => (BOTH, false, IfHalted::Stands),
             Self::Inspection => (&[LONG_WAIT][..], false, IfHalted::StandsAtLimit),
             Self::Output(_) => (BOTH, true, IfHalted::StandsAtLimit),
-            Self::Work | Self::Retry => (BOTH, true, IfHalted::NotJudgedAtLimit),
+            Self::Work | Self::Retry | Self::State => (BOTH, true, IfHalted::NotJudgedAtLimit),
             // The orders of a race are compared at one time.
             Self::Race => (&[][..], false, IfHalted::Stands),
         };

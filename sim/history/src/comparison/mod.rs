@@ -23,6 +23,7 @@ pub use record::replace_words;
 pub(crate) use record::{RecordMasks, hide_replicas, is_generated, mask_times};
 use row::{Row, shape};
 use serial::Serial;
+pub(crate) use time::unix_s;
 use tree::{Node, all_equal, divide};
 use value::Kind;
 

@@ -31,7 +31,7 @@ const JITTER_FACTOR: i64 = 32;
 const ROUNDING_S: i64 = 2;
 
 /// Reads a date or a Unix time. A time without an offset counts as UTC, as only differences matter.
-pub(super) fn unix_s(value: &str) -> Option<i64> {
+pub(crate) fn unix_s(value: &str) -> Option<i64> {
     let value = value.trim_matches('"');
     if Kind::of(value) == Kind::Number {
         let whole: i64 = value.split('.').next()?.parse().ok()?;

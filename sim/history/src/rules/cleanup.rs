@@ -13,6 +13,7 @@ use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::{Operation, SiteName};
 use crate::rows::{RowWrite, Table};
+use crate::text::request_line;
 
 /// A clean-up, in terms that are the same in every run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -98,6 +99,15 @@ pub fn exists(baseline: &Baseline) -> bool {
 pub fn after(run: &History, call: usize) -> Option<Cleanup> {
     let later = cleanups(run).into_iter().find(|cleanup| *cleanup > call)?;
     Some(Cleanup::of(run, later))
+}
+
+/// The first of the `DELETE` requests with which a run's clients end, unless it removes rows.
+pub fn last_deletions(run: &History) -> Option<Cleanup> {
+    let requests: Vec<_> = own_requests(run).collect();
+    let is_deletion = |call: &Operation| matches!(request_line(&call.sent), Some(("DELETE", _)));
+    let (first, _) =
+        requests.get(requests.iter().rposition(|(_, call)| !is_deletion(call))? + 1)?;
+    removals(run, *first).is_empty().then(|| Cleanup::of(run, *first))
 }
 
 /// The clean-up that may hide a write which the run has made more often than `most`, or less often than `least`.

@@ -19,6 +19,7 @@ mod reply;
 pub mod retries;
 pub mod rows;
 pub mod stale;
+pub mod state;
 #[cfg(test)]
 mod tests;
 mod variants;

@@ -8,8 +8,8 @@
 //! because its provider does that.
 
 use holdover_standin::words;
-use holdover_wire::Change;
 use holdover_wire::http1::{Message, Reader};
+use holdover_wire::{Change, ResponseClass};
 
 use super::data;
 use super::finishes;
@@ -19,9 +19,10 @@ use super::rows::bookkeeping::differences;
 use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::operation::{HostKind, Operation};
+use crate::operation::{HostKind, Operation, Store};
 use crate::outside::{OutsideWrite, effects, landed};
 use crate::rows::{RowDifference, TableDifference};
+use crate::state::read_back::steps;
 use crate::text::{Words, request_line, response_status, words_of};
 
 /// The indices of the writes to send again, in order. `whole` is a reference with the whole workload.
@@ -97,6 +98,13 @@ fn is_superseded(run: &History, index: usize) -> bool {
     )
 }
 
+/// The indices of the clients' own attempts at the requests that were sent again.
+pub fn first_attempts(run: &History) -> Vec<usize> {
+    let own = run.requests.iter().filter(|request| !request.is_copy).map(|request| request.call);
+    let failed = own.filter(|call| !run.outcomes[*call].is_confirmed);
+    failed.filter(|call| latest(run, &[&run.operations[*call]]).is_some()).collect()
+}
+
 /// The latest retry of each of these requests, if each has one.
 pub fn latest<'a>(run: &'a History, requests: &[&Operation]) -> Option<Vec<&'a Operation>> {
     let retry_of = |request: &&Operation| {
@@ -116,6 +124,15 @@ pub fn is_worth_repeating(run: &History, retry: &Operation, is_patient: bool) ->
     (is_transient(retry) || is_patient && is_conflict(retry))
         && !row_writes.any(is_own)
         && !effects.any(is_own)
+        && !steps(run, retry).into_iter().any(changes_other_store)
+}
+
+/// Whether a store without rows has carried out a write, other than that of a lock or a cache.
+fn changes_other_store(call: &Operation) -> bool {
+    call.delivery.store == Some(Store::Other)
+        && call.delivery.served == Some(ResponseClass::Success)
+        && call.is_write()
+        && !call.fills_cache()
 }
 
 /// What the servers have answered to a retry.
@@ -231,7 +248,7 @@ pub fn is_unseen_rest(
 pub struct FirstAttempt {
     /// The effects that a reference without the requests lacks.
     pub effects: Vec<OutsideWrite>,
-    /// The labels of the writes to tables that it lacks.
+    /// The labels of the writes to stores that it lacks.
     pub writes: Vec<String>,
 }
 
@@ -249,6 +266,18 @@ impl FirstAttempt {
             &write.label
         });
         let mut writes: Vec<_> = writes.into_iter().map(|write| write.label.clone()).collect();
+        let [own, usual] = [run, least].map(|history| {
+            let requests = history.requests.iter().filter(|request| !request.is_copy);
+            let calls =
+                requests.flat_map(|request| steps(history, &history.operations[request.call]));
+            calls.filter(|call| {
+                call.delivery.store == Some(Store::Other)
+                    && call.writes
+                    && call.answered_ns.is_some()
+            })
+        });
+        let others = crate::text::surplus(own, usual.map(Operation::label), |call| call.label());
+        writes.extend(others.into_iter().map(|call| call.label().into()));
         writes.dedup();
         Self { effects: effects.into_iter().cloned().collect(), writes }
     }

@@ -1,4 +1,4 @@
-//! Shows the harness a host's files whenever they have changed. That never changes a run.
+//! Shows the harness a host's files, on request or whenever they have changed. That never changes a run.
 
 use crate::kernel::file::DiskFiles;
 use crate::world::World;
@@ -9,6 +9,13 @@ impl World {
     #[doc(hidden)]
     pub fn tap_disks(&mut self, tap: impl FnMut(&str, u64, &DiskFiles<'_>) + 'static) {
         self.core.borrow_mut().observers.taps.disks.push(Box::new(tap));
+    }
+
+    /// Calls `read` with the files that a host has now.
+    #[doc(hidden)]
+    pub fn read_disk<T>(&self, host: &str, read: impl FnOnce(&DiskFiles<'_>) -> T) -> T {
+        let core = self.core.borrow();
+        read(&DiskFiles(&core.hosts[core.host_of(host)].disk.files))
     }
 }
 

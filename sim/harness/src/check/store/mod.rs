@@ -1,11 +1,15 @@
 //! Takes the committed rows from a run in progress.
 //!
-//! Each kind of store has a module that implements [`Store`], and an entry in [`store_of`].
+//! Each kind of store has a module that implements [`Store`], and an entry in [`store_of`]. [`Records`] has the state
+//! that is in no table.
 
+mod http;
 mod mysql;
 mod password;
 mod postgres;
 mod query;
+mod records;
+mod redis;
 mod server;
 mod server_state;
 mod sqlite;
@@ -23,6 +27,7 @@ use crate::database::{Database, Engine};
 use crate::stand_in::facts::{Fact, Facts, ServerState};
 use crate::wire::site_role;
 use crate::world::World;
+pub(crate) use records::Records;
 pub(crate) use server::Reader;
 
 /// Reads one kind of store, on every host of a run that has it. A server needs only [`Store::tables`].
@@ -52,6 +57,7 @@ fn store_of(engine: Engine) -> Rc<dyn Store> {
         Engine::Postgres => Rc::new(postgres::Postgres),
         Engine::MySql => Rc::new(mysql::MySql),
         Engine::Sqlite => Rc::new(sqlite::Sqlite::default()),
+        Engine::Redis | Engine::Files => unreachable!("`Records` reads the stores without rows"),
     }
 }
 

@@ -6,8 +6,6 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use holdover_history::rows::Table;
-
 use super::{Found, Source, Unread};
 use crate::time::{sleep, timeout};
 use crate::wire::ROW_READER;
@@ -18,8 +16,9 @@ const ATTEMPTS: u32 = 5;
 const ATTEMPT_GAP: Duration = Duration::from_secs(3);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The longest time that [`tables`] takes.
-const READ_TIMEOUT: Duration = ATTEMPT_GAP.saturating_add(ATTEMPT_TIMEOUT).saturating_mul(ATTEMPTS);
+/// The longest time that [`with_retries`] takes.
+pub(super) const READ_TIMEOUT: Duration =
+    ATTEMPT_GAP.saturating_add(ATTEMPT_TIMEOUT).saturating_mul(ATTEMPTS);
 
 /// A read of the servers that is under way.
 pub(crate) struct Reader {
@@ -54,16 +53,18 @@ impl Reader {
 
 async fn read_all(servers: Vec<Source>, found: Rc<RefCell<Vec<Found>>>) {
     for source in servers {
-        let tables = tables(&source).await;
+        let tables = with_retries(|| source.store.tables(&source)).await;
         found.borrow_mut().push(Found { source, tables });
     }
     std::future::pending::<()>().await;
 }
 
-async fn tables(source: &Source) -> Result<Vec<Table>, Unread> {
+pub(super) async fn with_retries<T, F: Future<Output = Result<T, Unread>>>(
+    read: impl Fn() -> F,
+) -> Result<T, Unread> {
     let mut reason = String::new();
     for _ in 0..ATTEMPTS {
-        reason = match timeout(ATTEMPT_TIMEOUT, source.store.tables(source)).await {
+        reason = match timeout(ATTEMPT_TIMEOUT, read()).await {
             Ok(Err(Unread::Failed(reason))) => reason,
             Ok(result) => return result,
             Err(_) => "it did not respond".into(),

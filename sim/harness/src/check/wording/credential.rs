@@ -44,6 +44,19 @@ fn is_in_field(table: &str, fields: &[(Column, Option<String>)], name: &str) -> 
         })
 }
 
+/// Whether a value of an answer, a key or a file is a credential, by its path, its record's name or a name `beside` it.
+pub(super) fn is_in_record(record: &str, path: &str, value: &str, is_named_beside: bool) -> bool {
+    let names = || path.split('.').map(|name| name.trim_end_matches("[]"));
+    let last = names().next_back().unwrap_or_default();
+    let has_no_name =
+        is_setting_value(last) || matches!(last, "" | "*" | "lines") || last.contains(['<', '[']);
+    let mut parts = record.split([':', '/', '.', ' ', '?']).chain([record]);
+    names().any(|name| is_in_value(name, value) || is_credential(name.trim_end_matches('s'), value))
+        || has_no_name
+            && (is_named_beside
+                || parts.any(|part| is_credential(part.trim_end_matches('s'), value)))
+}
+
 /// Whether a column identifies a row or tracks its progress. A report on a job `reset_password` needs those.
 fn is_bookkeeping(column: &Column) -> bool {
     let is_state = |word: &String| word == "state" || word == "status";

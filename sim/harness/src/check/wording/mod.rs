@@ -8,6 +8,7 @@ pub(crate) mod remarks;
 mod retry;
 mod row_table;
 mod rows;
+pub(crate) mod state;
 mod stops;
 mod writes;
 
@@ -25,6 +26,7 @@ use crate::world::World;
 pub(crate) use race::Contenders;
 use race::RaceWording;
 use rows::RowWording;
+use state::StateWording;
 pub(crate) use stops::StopWording;
 use writes::WriteWording;
 
@@ -115,6 +117,9 @@ impl Wording<'_> {
                 let record = format!("`{label}` {} {host}", if is_in_file { "on" } else { "to" });
                 Fact::RecordedFailure { record, faults }
             }
+            (Excuse::RecordedState, _) if matches!(anomaly.evidence, Evidence::State { .. }) => {
+                Fact::ExcusedRecords
+            }
             (Excuse::RecordedState, Some(_)) => Fact::RecordedRow,
             (Excuse::RecordedState, None) => Fact::RecordedState,
             (Excuse::FailedState { column, state }, _) => {
@@ -181,6 +186,21 @@ impl Wording<'_> {
                 let host = host_of(store, table);
                 RaceWording { violation, contenders, statuses, table, host, interface, secrets }
                     .words()
+            }
+            Evidence::State { violation, reference, compared } => {
+                let role = &*violation.difference.id.role;
+                let host = settings.record_store(role).map_or(role, |store| &store.host);
+                let contenders = self.contenders;
+                StateWording {
+                    violation,
+                    reference,
+                    compared: *compared,
+                    contenders,
+                    host,
+                    interface,
+                    secrets,
+                }
+                .words()
             }
             Evidence::Output(difference) => {
                 Words { problem: format!("the output {}", difference.text), ..Words::default() }

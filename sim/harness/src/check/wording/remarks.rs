@@ -3,15 +3,24 @@
 use holdover_history::check::{NotJudged, Remark};
 use holdover_history::rows::Extent;
 use holdover_history::rules::rows;
+use holdover_history::state::{self, Coverage};
 use holdover_history::{Baseline, History};
 
-use crate::check::store::Databases;
+use super::state::shown_name;
+use crate::check::settings::Settings;
+use crate::evidence::Secrets;
 use crate::stand_in::facts::{Fact, Facts};
 
-/// `tables` gives the facts of [`Remark::Tables`].
-pub(crate) fn facts(remark: Remark, tables: impl FnOnce() -> Facts) -> Facts {
+/// The facts of [`Remark::Tables`] and [`Remark::State`] need references, so [`of_tables`] and [`of_state`] have those.
+pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
     let (host, subject, fact) = match remark {
-        Remark::Tables => return tables(),
+        Remark::Tables | Remark::State => return Facts::new(),
+        Remark::OmittedInRun(coverage) => {
+            return Facts::from([of_coverage(&coverage, false, secrets)]);
+        }
+        Remark::UnjudgedState { server, reason } => {
+            (server, String::new(), Fact::UnjudgedState { reason: clause(reason).into() })
+        }
         Remark::Gap { host, operation, gap } => (host, operation, gap.into()),
         Remark::RetryDiffers { host, operation } => (host, operation, Fact::RetryDiffers),
         Remark::NoReference { host } => (host, String::new(), Fact::NoReference),
@@ -36,6 +45,8 @@ fn clause(reason: NotJudged) -> &'static str {
     match reason {
         NotJudged::NoReference => "no fault-free run has its requests",
         NotJudged::UnreadRows => "the rows could not be read",
+        NotJudged::UnreadState => "it could not be read",
+        NotJudged::KnownFailure => "the run had a known failure",
         NotJudged::UnknownSender => "a missing write has no decoded request",
         NotJudged::OutOfTime => "it reached a limit before its work had had its time",
         NotJudged::NoFaultFreeRun => "the fault-free run failed",
@@ -51,7 +62,7 @@ fn clause(reason: NotJudged) -> &'static str {
 }
 
 /// What is compared, and what is not.
-pub(crate) fn of_tables(databases: &Databases, baseline: &Baseline) -> Facts {
+pub(crate) fn of_tables(baseline: &Baseline) -> Facts {
     let mut facts = Facts::new();
     let written: Vec<_> = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes).collect();
     for (table, is_compared) in rows::tables(baseline) {
@@ -79,15 +90,32 @@ pub(crate) fn of_tables(databases: &Databases, baseline: &Baseline) -> Facts {
         };
         facts.insert((table.role.to_string(), table.name.clone(), fact));
     }
-    facts.extend(baseline.runs.iter().take(1).flat_map(|run| of_unread_stores(databases, run)));
     facts
 }
 
-/// The stores that a run writes, and that are not among its databases.
-pub(crate) fn of_unread_stores(databases: &Databases, run: &History) -> Facts {
+/// The answers, keys and files that are compared, and those that are not.
+pub(crate) fn of_state(baseline: &Baseline, secrets: &Secrets) -> Facts {
+    state::coverage(baseline).iter().map(|coverage| of_coverage(coverage, true, secrets)).collect()
+}
+
+fn of_coverage(coverage: &Coverage, is_always: bool, secrets: &Secrets) -> (String, String, Fact) {
+    let source = coverage.source;
+    let fact = match coverage.omission {
+        Some(omission) => Fact::OmittedRecords { source, omission, is_always },
+        None => Fact::ComparedRecords(source),
+    };
+    (coverage.role.to_string(), shown_name(&coverage.name, secrets), fact)
+}
+
+/// The stores that a run writes, and that no reader covers.
+pub(crate) fn of_unread_stores(settings: &Settings, run: &History) -> Facts {
+    let is_read = |role: &str| {
+        settings.databases.as_ref().is_some_and(|databases| databases.has_server(role))
+            || settings.record_store(role).is_some_and(|store| store.is_server() && store.is_read())
+    };
     let mut facts = Facts::new();
     for call in &run.operations {
-        if let Some(store) = call.peer.as_ref().filter(|store| !databases.has_server(&store.role))
+        if let Some(store) = call.peer.as_ref().filter(|store| !is_read(&store.role))
             && call.delivery.store.is_some()
             && call.is_write()
         {

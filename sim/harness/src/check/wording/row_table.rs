@@ -19,7 +19,7 @@ const WIDTH_CHARS_MAX: usize = 80;
 const TOKEN_CHARS_MIN: usize = 16;
 const TOKEN_CHARS_SHOWN: usize = 4;
 
-const MASKED: &str = "<masked>";
+pub(super) const MASKED: &str = "<masked>";
 
 pub(super) fn rows(table: &TableDifference, secrets: &Secrets) -> String {
     let shown = &table.rows[..table.rows.len().min(ROWS_SHOWN_MAX)];
@@ -64,7 +64,7 @@ pub(super) fn rows(table: &TableDifference, secrets: &Secrets) -> String {
 }
 
 /// The run's value and the reference's. If they would be cut, the part in which they differ.
-fn cells(column: &str, values: [Option<&str>; 2], secrets: &Secrets) -> [String; 2] {
+pub(super) fn cells(column: &str, values: [Option<&str>; 2], secrets: &Secrets) -> [String; 2] {
     let whole = values.map(|value| shown_value(column, value, secrets));
     let [Some(own), Some(usual)] = values else { return whole };
     let is_cut = whole.iter().any(|cell| cell.ends_with("..."));
@@ -99,7 +99,7 @@ fn shown_value(column: &str, value: Option<&str>, secrets: &Secrets) -> String {
     }
 }
 
-fn may_be_token(value: &str) -> bool {
+pub(super) fn may_be_token(value: &str) -> bool {
     let is_random = |word: &str| {
         let has = |test: fn(char) -> bool| word.contains(test);
         word.len() >= TOKEN_CHARS_MIN

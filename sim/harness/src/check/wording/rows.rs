@@ -17,6 +17,19 @@ use crate::stand_in::question::{FailedState, ignore_line, toml_key};
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
     your own call. Write only if the stored state is older, or lock the row and fetch the current state from the provider.";
 
+/// The sentence on the reference, after a line break.
+pub(super) fn reference_line(compared: Compared) -> String {
+    let reference = match compared {
+        Compared::SameRequests => "has the same requests",
+        Compared::WithFailedRequests => "also carries out the requests that the client saw fail",
+        Compared::WithoutFailedRequests => "lacks the requests that the client saw fail",
+        Compared::WithCopyInSequence => "has the request and its copy in sequence",
+        Compared::WithLateRequests => "gets the requests that the client saw fail only at its end",
+        Compared::WithRetries => "carries out the requests that the client saw fail twice",
+    };
+    format!("\n  The reference is a fault-free run that {reference}.")
+}
+
 pub(super) struct RowWording<'a> {
     pub(super) violation: &'a RowViolation,
     pub(super) compared: Compared,
@@ -87,21 +100,9 @@ impl RowWording<'_> {
                 )
             }
         };
-        let reference = match self.compared {
-            Compared::SameRequests => "has the same requests",
-            Compared::WithFailedRequests => {
-                "also carries out the requests that the client saw fail"
-            }
-            Compared::WithoutFailedRequests => "lacks the requests that the client saw fail",
-            Compared::WithCopyInSequence => "has the request and its copy in sequence",
-            Compared::WithLateRequests => {
-                "gets the requests that the client saw fail only at its end"
-            }
-            Compared::WithRetries => "carries out the requests that the client saw fail twice",
-        };
         let steps = steps.or(write.as_ref().map(writer)).unwrap_or_default();
         let rows = row_table::rows(table, self.secrets);
-        format!("{problem}:{rows}{steps}\n  The reference is a fault-free run that {reference}.")
+        format!("{problem}:{rows}{steps}{}", reference_line(self.compared))
     }
 
     /// The remedy, unless it depends on the step at which work has stopped, and the line that accepts the rows.

@@ -3,6 +3,7 @@
 mod commands;
 mod observation;
 mod retries;
+mod state;
 mod timetable;
 mod webhooks;
 mod workload;
@@ -90,6 +91,8 @@ pub(super) struct Execution<'a> {
     pub(super) rule_hosts: usize,
     /// Whether a write was sent again for a client.
     pub(super) has_retried: bool,
+    /// Whether a read was sent again that reaches another host, and so may have filled a cache.
+    pub(super) has_read_back: bool,
     /// The rows of the latest reading.
     pub(super) latest_tables: Option<Vec<Table>>,
     /// The reasons why the checks have got no rows from it.
@@ -148,6 +151,12 @@ impl<'a> Execution<'a> {
         let settings = Settings {
             stand_ins,
             databases: Databases::new(system.databases(&plan.work)),
+            record_stores: system
+                .stores(&plan.work)
+                .into_iter()
+                .filter(|store| !store.has_rows())
+                .collect(),
+            read_back: system.read_back(&plan.work),
             retried_clients: system.retried_clients(&plan.work),
         };
         let sights = if settings.is_empty() { Rc::default() } else { Sights::watch(&mut world) };
@@ -169,6 +178,7 @@ impl<'a> Execution<'a> {
             inspections: Some(inspections),
             rule_hosts: 0,
             has_retried: false,
+            has_read_back: false,
             latest_tables: None,
             unread_facts: Facts::new(),
         })

@@ -38,13 +38,21 @@ impl<'a> Execution<'a> {
         )
     }
 
+    pub(in crate::run) fn history_with_latest_rows(&self) -> History {
+        let mut history = self.history();
+        if let Some(tables) = &self.latest_tables {
+            history.set_tables(tables.clone());
+        }
+        history
+    }
+
     pub(in crate::run) fn read_rows(&mut self) -> Result<Reading, Finding> {
         let settings = std::rc::Rc::clone(&self.settings);
         let Some(databases) = &settings.databases else { return Ok(Reading::default()) };
         let reader = databases.start_reading(&mut self.world);
         self.advance(|world| reader.wait(world))?;
         let reading = databases.finish_reading(&reader);
-        if !settings.retried_clients.is_empty() {
+        if !settings.retried_clients.is_empty() || settings.has_state() {
             self.latest_tables.clone_from(&reading.tables);
         }
         Ok(reading)
@@ -76,7 +84,7 @@ impl<'a> Execution<'a> {
                 if let Some(tables) = reading.tables {
                     history.set_tables(tables);
                 }
-                observation.row_facts = reading.facts;
+                observation.store_facts = reading.facts;
             }
             observation.has_databases = self.settings.has_rows();
             observation.anchors = self.triage.anchors();

@@ -144,10 +144,10 @@ impl<'a, 'b> Skipper<'a, 'b> {
         self.dropped.insert(rule.into());
     }
 
-    /// Stops checking the commands that a retry has broken. They have passed before it, and expect only the workload.
+    /// Stops checking the commands that a retry or a read has broken. They have passed before it, and expect only the workload.
     pub(super) fn drop_rules_that_retries_break(&mut self) {
         let execution = &self.trial.execution;
-        if execution.has_retried && execution.rule_hosts > 0 {
+        if (execution.has_retried || execution.has_read_back) && execution.rule_hosts > 0 {
             let violations = self.check_state(Inspections::Repeated).unwrap_or_default();
             for violation in violations {
                 if DefaultRule::named(&violation.broken.rule).is_none() {

@@ -62,7 +62,10 @@ impl Violation {
                     .details
                     .extend(added.iter().map(|row| format!("+{}", outline(row, &hosts))));
             }
-            Evidence::Missing { .. } | Evidence::Rows { .. } | Evidence::Race { .. } => {
+            Evidence::Missing { .. }
+            | Evidence::Rows { .. }
+            | Evidence::Race { .. }
+            | Evidence::State { .. } => {
                 symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
             }
             Evidence::Inspection(_) => {}

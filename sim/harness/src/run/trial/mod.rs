@@ -66,6 +66,7 @@ impl<'a> Trial<'a> {
         if !system.skips_verdict() {
             setup.stand_in_rules = of_stand_ins(&execution.settings.stand_ins);
             setup.has_stores = execution.settings.databases.is_some();
+            setup.has_state = execution.settings.has_state();
             setup.has_retries = !execution.settings.retried_clients.is_empty();
             setup.result_rules = commands.iter().map(|(rule, _)| rule.clone()).collect();
             setup.race = race.as_ref().map(|race| race.check.clone());
@@ -93,7 +94,12 @@ impl<'a> Trial<'a> {
         }
         self.is_isolated = matches!(purpose, Purpose::Isolate);
         match purpose {
-            Purpose::Refer { recipe, collected } => self.execute_reference(recipe, collected),
+            Purpose::Refer { recipe, collected } => {
+                let result = self.execute_reference(recipe, collected);
+                // As in any run, the reads follow the commands of rules.
+                self.execution.collect_state(recipe, &mut collected.observation);
+                result
+            }
             _ if self.race.is_some() => self.execute_race(),
             _ => self.execute_workload(is_only_observed),
         }
@@ -147,7 +153,14 @@ impl<'a> Trial<'a> {
         execution.settled_at = Duration::from_nanos(race.check.span_ns[1]);
         // The references may use up their steps too.
         if let Ok(()) | Err(Finding::OutOfSteps { .. }) = result {
-            return self.check(Stage::Race);
+            self.check(Stage::Race)?;
+            if self.driver.has_cleared(Stage::Race) {
+                let rules = self.execution.runner.rules.take();
+                let result = self.check(Stage::State);
+                self.execution.runner.rules.replace(rules);
+                return result;
+            }
+            return Ok(());
         }
         let passes = |first| references.observe(&race.serial(first, 0)).failure.is_none();
         self.race_remark = race.check.excuse_own_rule(passes);
@@ -180,6 +193,7 @@ impl<'a> Trial<'a> {
             self.execution.advance(|world| crash_loop::watch(world, recovery.healed_at, within));
         let result = result.and_then(|()| self.check(Stage::Work));
         let result = result.and_then(|()| self.check(Stage::Retry));
+        let result = result.and_then(|()| self.check(Stage::State));
         self.execution.runner.rules.replace(rules);
         result
     }

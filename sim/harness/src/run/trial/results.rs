@@ -1,6 +1,6 @@
 //! What a run reports of its checks.
 
-use holdover_history::check::{DefaultRule, RuleId};
+use holdover_history::check::{DefaultRule, Remark, RuleId};
 
 use super::Trial;
 use crate::check::wording::{Wording, remarks};
@@ -62,15 +62,11 @@ impl Trial<'_> {
     fn facts(&self, run: &Run) -> Facts {
         let Execution { system, settings, world, facts: watch, .. } = &self.execution;
         let remarks = self.driver.remarks().chain(&self.race_remark);
-        let mut facts: Facts = remarks
-            .flat_map(|remark| remarks::facts(remark.clone(), || self.table_facts()))
-            .collect();
+        let mut facts: Facts = remarks.flat_map(|remark| self.facts_of(remark)).collect();
         facts.extend(self.execution.unread_facts.iter().cloned());
         // Without any rows, there may be no reference that names the other stores.
-        if let Some(databases) = &settings.databases
-            && !settings.has_rows()
-        {
-            facts.extend(remarks::of_unread_stores(databases, &self.execution.history()));
+        if settings.databases.is_some() && !settings.has_rows() {
+            facts.extend(remarks::of_unread_stores(settings, &self.execution.history()));
         }
         let mut watch = watch.borrow_mut();
         let mut repeated_ns = 0..0;
@@ -100,12 +96,22 @@ impl Trial<'_> {
         watch.finish(world, &repeated_ns)
     }
 
-    fn table_facts(&self) -> Facts {
-        let references = self.execution.references();
-        let mut facts = references.observe(&references.timed(0)).row_facts.clone();
-        if let Some(databases) = &self.execution.settings.databases {
-            facts.extend(remarks::of_tables(databases, &references.baseline()));
+    fn facts_of(&self, remark: &Remark) -> Facts {
+        let secrets = &self.execution.world.secrets();
+        if !matches!(remark, Remark::Tables | Remark::State) {
+            return remarks::facts(remark.clone(), secrets);
         }
+        let references = self.execution.references();
+        let baseline = &references.baseline();
+        let mut facts = references.observe(&references.timed(0)).store_facts.clone();
+        if let Some(run) = baseline.runs.first() {
+            facts.extend(remarks::of_unread_stores(&self.execution.settings, run));
+        }
+        facts.extend(if *remark == Remark::Tables {
+            remarks::of_tables(baseline)
+        } else {
+            remarks::of_state(baseline, secrets)
+        });
         facts
     }
 }

@@ -16,8 +16,9 @@ use holdover_history::{Baseline, Bound, History, comparison};
 
 use super::earlier::EarlierReferences;
 use crate::check::settings::Settings;
+use crate::check::wording::state::site_label;
 use crate::check::wording::{StopWording, Wording};
-use crate::fault::{ClockRange, PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::fault::{ClockRange, Fault, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, ResultCommand};
 use crate::run::diagnosis::Diagnosis;
@@ -108,7 +109,17 @@ impl<'a, 'b> View<'a, 'b> {
                 let steps = violation.write.iter().filter_map(|write| Some((write.call?, place)));
                 (self.made(reference), steps.collect())
             }
-            Evidence::Race { .. } => (self.race?.scene.clone(), self.race?.steps.clone()),
+            Evidence::State { violation, reference, .. } if self.race.is_none() => {
+                let is_data = *rule == DefaultRule::SameData.into();
+                let place = if is_data { StepPlace::Occurrences } else { StepPlace::Last };
+                (
+                    self.made(reference),
+                    violation.write.iter().map(|write| (*write, place)).collect(),
+                )
+            }
+            Evidence::Race { .. } | Evidence::State { .. } => {
+                (self.race?.scene.clone(), self.race?.steps.clone())
+            }
             Evidence::Write(_)
             | Evidence::Writes { .. }
             | Evidence::Output(_)
@@ -120,7 +131,7 @@ impl<'a, 'b> View<'a, 'b> {
         // An expiry could remove a doubled row, and that would be no recovery. But a reconciler may finish a retry's work.
         diagnosis.may_recover = anomaly.cleanup.is_none()
             && (*rule != DefaultRule::SameData.into()
-                || anomaly.retry.is_some() && !adds_rows(evidence));
+                || anomaly.retry.is_some() && !may_expire(evidence));
         Some(diagnosis)
     }
 
@@ -146,6 +157,9 @@ impl<'a, 'b> View<'a, 'b> {
             }
             Evidence::Rows { .. } | Evidence::Race { .. } => {
                 evidence.table().map(FailureSite::of_table)
+            }
+            Evidence::State { violation, .. } => {
+                Some(FailureSite::of_data(site_label(&violation.difference.id, &world.secrets())))
             }
             Evidence::Write(_) | Evidence::Output(_) | Evidence::Inspection(_) => None,
         }
@@ -246,9 +260,11 @@ impl<'a, 'b> View<'a, 'b> {
     }
 }
 
-/// Whether a table has a row that its reference lacks.
-fn adds_rows(evidence: &Evidence) -> bool {
-    let Evidence::Rows { violation, .. } = evidence else { return false };
+/// Whether a table has a row that its reference lacks, or a record may be in a cache.
+fn may_expire(evidence: &Evidence) -> bool {
+    let Evidence::Rows { violation, .. } = evidence else {
+        return matches!(evidence, Evidence::State { .. });
+    };
     violation.table.rows.iter().any(|row| row.usual.is_none())
 }
 
@@ -260,16 +276,24 @@ impl check::Run for View<'_, '_> {
     fn status(&self) -> Status {
         let execution = self.execution.borrow();
         let was_quiet = execution.was_quiet();
-        let has_state = self.settings.has_rows() || !self.settings.stand_ins.is_empty();
+        let has_stand_ins = !self.settings.stand_ins.is_empty();
+        let has_state = self.settings.has_rows() || has_stand_ins || self.settings.has_state();
+        let has_known_failure = !execution.triage.matched.borrow().is_empty();
+        let faults = execution.world.faults_fired();
         Status {
-            has_faults: !execution.world.faults_fired().is_empty(),
+            has_faults: !faults.is_empty(),
             has_failed_client: execution.world.has_failed_client(),
             has_outside_write: execution.has_outside_write(),
             has_rows: self.settings.has_rows() && !was_quiet,
             outlasts_clients: execution.policy.outlasts_clients,
             has_jobs: execution.has_jobs(),
             is_short: execution.world.now() < WAIT,
-            may_retry: has_state && !was_quiet && execution.triage.matched.borrow().is_empty(),
+            may_retry: has_state && !was_quiet && !has_known_failure,
+            has_stand_ins,
+            has_known_failure,
+            has_clock_step: faults
+                .iter()
+                .any(|fired| matches!(fired.fault, Fault::ClockStep { .. })),
         }
     }
 
@@ -286,7 +310,8 @@ impl check::Run for View<'_, '_> {
         let references = self.references();
         let mut reading = self.advance(None, Execution::read_rows).ok()?;
         let usual = references.observe(&references.timed(0));
-        self.execution.borrow_mut().unread_facts = reading.require_usual_servers(&usual.row_facts);
+        self.execution.borrow_mut().unread_facts =
+            reading.require_usual_servers(&usual.store_facts);
         let tables = reading.tables;
         let mut history = self.execution.borrow().history();
         // If a client has removed its tables, the plan is repeated up to that moment.
@@ -299,13 +324,23 @@ impl check::Run for View<'_, '_> {
         Some(ReadRows { history: history.into(), is_cut_short: false })
     }
 
-    fn with_latest_rows(&self) -> Arc<History> {
-        let execution = self.execution.borrow();
-        let mut history = execution.history();
-        if let Some(tables) = &execution.latest_tables {
-            history.set_tables(tables.clone());
+    fn may_have_state(&self) -> bool {
+        self.execution.borrow().may_have_state(|| self.history())
+    }
+
+    fn read_state(&self) -> Option<Arc<History>> {
+        let mut history = self.execution.borrow().history_with_latest_rows();
+        if self.settings.has_rows() && teardown_ns(&history).is_some() {
+            return Some(self.read_rows()?.history);
         }
-        history.into()
+        let model = self.execution.borrow().read_model();
+        let reading = self.advance(None, |execution| Ok(execution.read_state(&history, &model)));
+        history.state = Some(reading.ok()??.state);
+        Some(history.into())
+    }
+
+    fn with_latest_rows(&self) -> Arc<History> {
+        self.execution.borrow().history_with_latest_rows().into()
     }
 
     fn send_again(&self, requests: &[usize]) -> Result<(), Halt> {

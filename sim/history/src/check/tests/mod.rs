@@ -4,6 +4,7 @@ mod cleanup;
 mod driver;
 mod effects;
 mod race;
+mod records;
 mod renaming;
 mod retry;
 mod rows;
@@ -58,6 +59,7 @@ impl Literal {
                 has_outside_write: true,
                 has_rows: true,
                 may_retry: true,
+                has_stand_ins: true,
                 ..Status::default()
             },
             baseline: Baseline::learn(vec![Arc::clone(usual); 2]).into(),
@@ -109,6 +111,14 @@ impl Run for Literal {
 
     fn clocks(&self) -> ClockRange {
         clocks()
+    }
+
+    fn may_have_state(&self) -> bool {
+        self.history().state.is_some()
+    }
+
+    fn read_state(&self) -> Option<Arc<History>> {
+        Some(self.history())
     }
 
     fn with_latest_rows(&self) -> Arc<History> {

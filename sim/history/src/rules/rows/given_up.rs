@@ -2,7 +2,7 @@
 //!
 //! If work is missing and its row has a value that no reference writes, only the application knows what that means:
 //! `declined` ends an order, but `retrying` promises more. So such a row raises a question, unless the user has declared
-//! its value, the value is one of [`ASSUMED_STATES`], or the work's effects were taken back.
+//! its value, the value is `failed`, `error` or `dead`, or the work's effects were taken back.
 //!
 //! A row speaks only for its own job. Another row of its table that is still `new` has stopped in silence, unless both
 //! refer to the same parent, as the steps of one workflow do.
@@ -13,10 +13,7 @@ use super::{Bounds, RowBreach, RowViolation, values};
 use crate::history::History;
 use crate::rows::{Column, RowDifference, TableDifference, kinds};
 use crate::rules::violation::Doubt;
-use crate::text::{Words, group};
-
-/// The values that record a failure without being declared, in any case.
-pub const ASSUMED_STATES: [&str; 3] = ["failed", "error", "dead"];
+use crate::text::{ASSUMED_STATES, Words, group};
 
 /// Among the declared values of a column, it stands for any but `NULL`.
 pub const ANY_VALUE: &str = "*";

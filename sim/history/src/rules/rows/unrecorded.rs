@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
-use super::given_up::{ASSUMED_STATES, failure_of};
+use super::given_up::failure_of;
 use super::values::{has_word, keeps_word};
 use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
@@ -22,6 +22,7 @@ use crate::outside::{OutsideWrite, effects};
 use crate::rows::kinds::with_statement;
 use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
 use crate::rules::violation::{Doubt, is_declared_effect};
+use crate::text::ASSUMED_STATES;
 
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;

@@ -1,0 +1,31 @@
+//! The clients whose reads are sent again.
+
+use holdover::system::Environment;
+
+use super::error::Invalid;
+use super::names::HostNames;
+use super::schema::{ReadBack, SystemFile};
+
+pub(super) fn of_clients(
+    file: &SystemFile,
+    names: &HostNames,
+    mut environment: Environment,
+) -> Result<Environment, Invalid> {
+    for (name, client) in file.clients.iter().filter(|(_, client)| !client.prepare) {
+        let further = match &client.read_back {
+            Some(ReadBack::Switch(false)) => continue,
+            Some(ReadBack::Further(reads)) => &reads[..],
+            Some(ReadBack::Switch(true)) | None => &[],
+        };
+        for host in names.replicas(name) {
+            environment = environment.with_read_back(host);
+            for (number, read) in (1..).zip(further) {
+                environment = environment.with_further_read(host, read).map_err(|error| {
+                    let message = format!("`read-back`, entry {number}: {error}");
+                    Invalid::at("read-back", message).within(name).within("clients")
+                })?;
+            }
+        }
+    }
+    Ok(environment)
+}

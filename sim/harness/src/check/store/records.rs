@@ -1,0 +1,132 @@
+//! Takes the [records](holdover_history::state) from a run in progress: the answers to its reads, then its keys, and then its
+//! files. In that order, every run has filled the same caches.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use holdover_history::state::read_back::Read;
+use holdover_history::state::{RECORDS_MAX, Record, Source, is_system_file};
+
+use super::{Unread, http, redis, server};
+use crate::database::{Database, Engine};
+use crate::wire::{ROW_READER, site_role};
+use crate::world::{RunEnd, World};
+
+/// The records of a run at one moment.
+#[derive(Default)]
+pub(crate) struct Records {
+    pub(crate) all: Vec<Record>,
+    /// Each role whose keys or files could not be read, with the reason.
+    pub(crate) unread: Vec<(Source, Arc<str>, String)>,
+    /// The Redis servers whose primary is read instead.
+    pub(crate) replicas: Vec<String>,
+}
+
+/// The hosts that have a store of one kind, each after its settings.
+fn hosts(world: &World, stores: &[Database], engine: Engine) -> Vec<(Database, String)> {
+    let mut hosts = world.hosts();
+    hosts.retain(|host| !host.is_off);
+    let with_store = hosts.into_iter().filter_map(|host| {
+        let store =
+            stores.iter().find(|store| store.covers(engine, &host.name) && store.is_read())?;
+        Some((store.clone(), host.name))
+    });
+    with_store.collect()
+}
+
+impl Records {
+    /// Whether there is a Redis server, or a host that has written some file.
+    pub(crate) fn may_exist(world: &World, stores: &[Database]) -> bool {
+        let has_file = |(_, host): &(_, String)| {
+            world.read_disk(host, |disk| {
+                disk.starting_with(b"").iter().any(|path| {
+                    !is_system_file(
+                        &String::from_utf8_lossy(path),
+                        disk.read(path).unwrap_or_default(),
+                    )
+                })
+            })
+        };
+        !hosts(world, stores, Engine::Redis).is_empty()
+            || hosts(world, stores, Engine::Files).iter().any(has_file)
+    }
+
+    /// Sends the reads, and asks the Redis servers, from a new host. Its traffic enters the run's digest.
+    pub(crate) fn of_servers(
+        world: &mut World,
+        stores: &[Database],
+        reads: Vec<Read>,
+    ) -> (Option<Self>, RunEnd) {
+        let servers = hosts(world, stores, Engine::Redis);
+        if servers.is_empty() && reads.is_empty() {
+            return (Some(Self::default()), RunEnd::Idle);
+        }
+        let count = u32::try_from(reads.len() + servers.len()).unwrap_or(1);
+        let deadline = world.now() + http::READ_TIMEOUT.max(server::READ_TIMEOUT) * count;
+        let result = Rc::new(Cell::new(None));
+        let shared = Rc::clone(&result);
+        world.built_in_host(&format!("{ROW_READER}{}", world.hosts().len()), move || {
+            let reading = Self::read(reads.clone(), servers.clone());
+            let shared = Rc::clone(&shared);
+            async move {
+                shared.set(Some(reading.await));
+                std::future::pending::<()>().await;
+            }
+        });
+        let mut records = None;
+        let end = world.run_until_true(deadline, |_| {
+            records = records.take().or(result.take());
+            records.is_some()
+        });
+        (records, end)
+    }
+
+    async fn read(reads: Vec<Read>, servers: Vec<(Database, String)>) -> Self {
+        let mut records = Self::default();
+        for read in reads {
+            records.all.push(http::record(read).await);
+        }
+        for (database, host) in servers {
+            match server::with_retries(|| redis::records(&database, &host)).await {
+                Ok(keys) => records.all.extend(keys),
+                Err(Unread::Failed(reason) | Unread::Refused(reason)) => {
+                    records.unread.push((Source::Key, site_role(&host).into(), reason));
+                }
+                Err(Unread::Replicated | Unread::Replica) => records.replicas.push(host),
+            }
+        }
+        records
+    }
+
+    /// Adds the files, apart from those of the `store_roles`, which have a database's own format.
+    pub(crate) fn add_files(
+        &mut self,
+        world: &World,
+        stores: &[Database],
+        store_roles: &BTreeSet<&str>,
+    ) {
+        for (_, host) in hosts(world, stores, Engine::Files) {
+            let role = Arc::from(site_role(&host));
+            if store_roles.contains(&*role) {
+                continue;
+            }
+            world.read_disk(&host, |disk| {
+                let mut paths = disk.starting_with(b"");
+                if paths.len() > RECORDS_MAX {
+                    let reason = format!("it has more than {RECORDS_MAX} files");
+                    return self.unread.push((Source::File, role, reason));
+                }
+                paths.sort();
+                for path in paths {
+                    let bytes = disk.read(&path).unwrap_or_default();
+                    let path = String::from_utf8_lossy(&path);
+                    if !is_system_file(&path, bytes) {
+                        self.all.push(Record::of_file(&role, &path, bytes));
+                    }
+                }
+            });
+        }
+    }
+}

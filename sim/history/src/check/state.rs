@@ -1,0 +1,266 @@
+//! The check of read-back, Redis and files. It comes last, because a read may fill a cache.
+//!
+//! A collection counts only if it differs at every look, so a cache that expires within the settle timeout may be stale.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
+use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::references::{Reference, References, Seed};
+use super::retry;
+use super::rule::DefaultRule;
+use super::state_references::StateReferences;
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::rules::state::{self, Circumstances, StateBreach, StateViolation, Weight};
+use crate::rules::{Doubt, cleanup, retries};
+use crate::state::writes::Writes;
+use crate::state::{CollectionId, Coverage, Difference, Omission, PRESENCE, Source, State};
+
+#[derive(Default)]
+pub(super) struct FinalState {
+    /// The first contender of each right order of the run's race. Empty without one.
+    orders: Vec<usize>,
+    /// The collections that have differed at every look. `None` before the first.
+    suspects: Option<BTreeSet<CollectionId>>,
+}
+
+impl Check for FinalState {
+    /// A key that blocks a retry may have expired during the wait.
+    fn prepare(&mut self, look: &Look<'_>) -> Result<(), Halt> {
+        if self.suspects.as_ref().is_some_and(|suspects| !suspects.is_empty())
+            && retry::repeat_refused(look, &retries::first_attempts(&look.run.history()), true)?
+        {
+            return look.run.wait(SHORT_WAIT);
+        }
+        Ok(())
+    }
+
+    fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
+        if !look.run.may_have_state() {
+            return Ok(Outcome::default());
+        }
+        let whole = references.get(Reference::Whole(Seed::Shared));
+        let Some(usual) = whole.as_ref().and_then(|whole| whole.state.as_ref()) else {
+            return Ok(Outcome::default());
+        };
+        if usual.collections.is_empty() && usual.unread.is_empty() {
+            return Ok(Outcome::default());
+        }
+        let baseline = references.baseline();
+        let mut remarks = vec![Remark::State];
+        let is_compared =
+            look.is_compared() && usual.collections.keys().any(|id| baseline.state.compares(id));
+        let anomalies = if !is_compared {
+            Ok(Vec::new())
+        } else if look.status.has_known_failure {
+            Err(NotJudged::KnownFailure)
+        } else {
+            self.compare(look, references, &mut remarks)
+        };
+        let mut rules = Vec::new();
+        for role in state::judged_roles(&baseline) {
+            let is_on = |rule: &DefaultRule| look.settings.has_rule(*rule, Place::Records(role));
+            rules.extend(Some(DefaultRule::SameData).filter(is_on));
+            if let Err(reason) = anomalies {
+                remarks.push(Remark::UnjudgedState { server: role.into(), reason });
+            }
+        }
+        let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
+        let is_unsure = anomalies.is_err();
+        Ok(Outcome { remarks, confirmation, is_unsure, ..Outcome::of(rules, anomalies) })
+    }
+}
+
+impl FinalState {
+    pub(super) fn of_race(orders: &[usize]) -> Self {
+        Self { orders: orders.into(), suspects: None }
+    }
+
+    fn compare(
+        &mut self,
+        look: &Look<'_>,
+        references: &dyn References,
+        remarks: &mut Vec<Remark>,
+    ) -> Result<Vec<Anomaly>, NotJudged> {
+        let baseline = &references.baseline();
+        let run = look.state()?;
+        let own = run.state.as_ref().ok_or(NotJudged::UnreadState)?;
+        remarks.extend(omissions(own, baseline));
+        if look.moment == Moment::Recovery && self.suspects.iter().flatten().all(|id| own.omits(id))
+        {
+            return Err(NotJudged::Unanswered);
+        }
+        let chosen = if self.orders.is_empty() {
+            StateReferences::of(run, look.seed, references)?
+        } else {
+            StateReferences::of_race(run, &self.orders, references)?
+        };
+        let Some(chosen) = chosen else {
+            self.suspects = Some(BTreeSet::new());
+            return Ok(Vec::new());
+        };
+        let circumstances = Circumstances {
+            is_race: !self.orders.is_empty(),
+            is_keyed: chosen.is_keyed,
+            has_excuse: look.has_excuse,
+            has_clock_step: look.status.has_clock_step,
+        };
+        let mut suspects = BTreeSet::new();
+        let mut results = Vec::new();
+        for (reference, compared) in &chosen.all {
+            let mut differences = state::differences(run, reference, baseline);
+            differences
+                .retain(|one| self.suspects.as_ref().is_none_or(|all| all.contains(&one.id)));
+            if let Some(least) = &chosen.least {
+                state::beyond_uncertain(&mut differences, [least, reference], baseline);
+            }
+            if look.moment != Moment::Early && !differences.is_empty() {
+                remarks.extend(remove_drift(&mut differences, run, references));
+            }
+            suspects.extend(differences.iter().map(|one| one.id.clone()));
+            let violations = state::judge([run, reference], differences, baseline, circumstances);
+            results.push((violations, reference, *compared));
+        }
+        self.suspects = Some(suspects);
+        let nearest = results.into_iter().min_by_key(|(all, ..)| all.first().map(|one| one.weight));
+        let (violations, reference, compared) = nearest.ok_or(NotJudged::NoReference)?;
+        let mut anomalies = Vec::<Anomaly>::new();
+        for violation in violations {
+            let rule = rule_of(&violation);
+            let place = Place::Records(&violation.difference.id.role);
+            let excuse = match violation.weight.min(chosen.weight_max) {
+                _ if !look.settings.has_rule(rule, place) => continue,
+                // One cause shows in several reads and keys.
+                _ if anomalies.iter().any(Anomaly::is_suspect) => break,
+                Weight::Note if look.has_excuse => continue,
+                Weight::Note => Some(Excuse::RecordedState),
+                Weight::Question if !look.settings.is_exact(place) => {
+                    Some(Excuse::Guess(self.doubt(&violation)))
+                }
+                Weight::Question | Weight::Failure => None,
+            };
+            let reference = Arc::clone(reference);
+            let evidence = Evidence::State { violation: violation.into(), reference, compared };
+            anomalies.push(Anomaly {
+                retry: chosen.retry.clone(),
+                ..Anomaly::new(rule, evidence, excuse)
+            });
+        }
+        Ok(anomalies)
+    }
+
+    fn doubt(&self, violation: &StateViolation) -> Doubt {
+        match violation.breach {
+            StateBreach::GivenUp => Doubt::FailedState,
+            _ if self.orders.is_empty() => Doubt::Rows,
+            _ => Doubt::Race,
+        }
+    }
+}
+
+/// What only this run cannot compare.
+fn omissions(own: &State, baseline: &Baseline) -> Vec<Remark> {
+    let mut usual = baseline.runs.iter().filter_map(|run| run.state.as_ref());
+    let has_failed_over = usual.any(|usual| usual.redis_replicas != own.redis_replicas);
+    let mut remarks = Vec::new();
+    for (id, collection) in &own.collections {
+        let has_moved = has_failed_over && id.source == Source::Key;
+        let omission = collection.omission.or(has_moved.then_some(Omission::Failover));
+        if omission.is_some() && baseline.state.compares(id) {
+            remarks.push(Remark::OmittedInRun(Coverage::of(id, PRESENCE, omission)));
+        }
+    }
+    for (_, server) in &own.unread {
+        let server = Arc::clone(server);
+        remarks.push(Remark::UnjudgedState { server, reason: NotJudged::UnreadState });
+    }
+    remarks
+}
+
+fn rule_of(violation: &StateViolation) -> DefaultRule {
+    match violation.breach {
+        StateBreach::Unfinished | StateBreach::GivenUp => DefaultRule::WorkFinishes,
+        StateBreach::Repeated
+        | StateBreach::Torn
+        | StateBreach::Unreadable
+        | StateBreach::Wrong => DefaultRule::SameData,
+    }
+}
+
+/// Removes the fields that a fault-free run changes if it lasts as long as this one. A record that expires there may be
+/// absent, but is compared while it exists.
+fn remove_drift(
+    differences: &mut Vec<Difference>,
+    run: &History,
+    references: &dyn References,
+) -> Vec<Remark> {
+    let short = references.get(Reference::Whole(Seed::Shared));
+    let Some((short, long)) = short.zip(references.get(Reference::Prolonged)) else {
+        return Vec::new();
+    };
+    let states = [&long, &short].map(|history| history.state.as_ref());
+    let ([Some(long), Some(short)], Some(own)) = (states, &run.state) else { return Vec::new() };
+    let mut remarks = Vec::new();
+    for drift in crate::state::differences([long, short], &references.baseline().state, &[]) {
+        let id = &drift.id;
+        let Some(difference) = differences.iter_mut().find(|one| one.id == *id) else { continue };
+        difference.fields.retain(|field| {
+            let drifts = drift.fields.iter().any(|other| {
+                let has_expired = other.own.is_empty() && !own.values(id, &field.path).is_empty();
+                other.path == field.path && (!has_expired || field.own.is_empty())
+            });
+            if drifts {
+                remarks.push(Remark::OmittedInRun(Coverage::of(
+                    id,
+                    &field.path,
+                    Some(Omission::Drifts),
+                )));
+            }
+            !drifts
+        });
+    }
+    differences.retain(|difference| !difference.fields.is_empty());
+    remarks
+}
+
+/// The check of the state before a test's last `DELETE` requests. It costs a run, so it is made only if the run has
+/// repeated a write. Rows have a check of their own.
+pub(super) struct StateBeforeCleanup;
+
+impl Check for StateBeforeCleanup {
+    fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
+        let is_due =
+            look.status.has_faults && !look.moment.follows_skip() && look.run.may_have_state();
+        let run = &look.run.history();
+        let Some(cleanup) =
+            cleanup::last_deletions(run).filter(|_| is_due && run.retries.is_empty())
+        else {
+            return Ok(Outcome::default());
+        };
+        let baseline = &references.baseline();
+        let bound = crate::Bound::Most;
+        let most =
+            references.get(Reference::SameRequests { seed: Seed::Shared, run, baseline, bound });
+        if most.is_none_or(|most| Writes::of(run, &most, &baseline.steady_sites).repeated.is_none())
+        {
+            return Ok(Outcome::default());
+        }
+        let unjudged =
+            || Outcome { remarks: vec![super::cleanup::unjudged(&cleanup)], ..Outcome::default() };
+        let Some((earlier, references)) = look.before(&cleanup, &[]) else { return Ok(unjudged()) };
+        let Outcome { mut anomalies, confirmation, is_unsure, .. } =
+            FinalState::default().judge(&earlier, &*references)?;
+        if is_unsure {
+            return Ok(unjudged());
+        }
+        // The repetition does not wait for late work.
+        anomalies.retain(|anomaly| anomaly.rule == DefaultRule::SameData.into());
+        for anomaly in &mut anomalies {
+            anomaly.cleanup = Some(cleanup.label().into());
+        }
+        Ok(Outcome { anomalies, confirmation, ..Outcome::default() })
+    }
+}

@@ -1,0 +1,175 @@
+//! Chooses the references with whose [state](crate::state) a run may end.
+
+use std::sync::Arc;
+
+use super::anomaly::{Compared, Retried};
+use super::outcome::NotJudged;
+use super::references::{Reference, References, Seed};
+use super::retry;
+use super::row_references::RowReferences;
+use crate::alignment::{Alignment, Bound};
+use crate::history::History;
+use crate::rules::copies;
+use crate::rules::retries::{self, Answer};
+use crate::rules::state::{self, Weight};
+use crate::state::read_back::changes_state;
+
+/// The references of a run that ends as none of them.
+pub(super) struct StateReferences {
+    pub(super) all: Vec<(Arc<History>, Compared)>,
+    /// The reference without a failed request that nobody has sent again.
+    pub(super) least: Option<Arc<History>>,
+    pub(super) retry: Option<Arc<Retried>>,
+    pub(super) is_keyed: bool,
+    /// The most that a difference from these can weigh.
+    pub(super) weight_max: Weight,
+}
+
+/// `None` if the run ends as some reference. Each costs a run, so the likeliest comes first.
+pub(super) type Choice = Result<Option<StateReferences>, NotJudged>;
+
+fn get(references: &dyn References, reference: Reference<'_>) -> Result<Arc<History>, NotJudged> {
+    references
+        .get(reference)
+        .filter(|history| history.state.is_some())
+        .ok_or(NotJudged::NoReference)
+}
+
+impl StateReferences {
+    fn among(all: Vec<(Arc<History>, Compared)>) -> Self {
+        Self { all, least: None, retry: None, is_keyed: false, weight_max: Weight::Failure }
+    }
+
+    /// `orders` has the first contender of each right order.
+    pub(super) fn of_race(run: &History, orders: &[usize], references: &dyn References) -> Choice {
+        let baseline = &references.baseline();
+        let is_right =
+            |reference: &History| state::differences(run, reference, baseline).is_empty();
+        let mut all = Vec::new();
+        for first in orders.iter().copied() {
+            let order = get(references, Reference::Serial { first, shift_ns: 0 })?;
+            if is_right(&order) {
+                return Ok(None);
+            }
+            all.push((order, Compared::SameRequests));
+        }
+        let refusals = |history: &History| {
+            let contenders = history.requests.iter().filter(|request| request.is_copy);
+            contenders.filter(|request| !history.outcomes[request.call].is_applied).count()
+        };
+        let has_refused = all.iter().all(|(order, _)| refusals(run) > refusals(order));
+        let mut found = Self::among(all);
+        if has_refused {
+            for index in [1, 0] {
+                if is_right(&*get(references, Reference::Alone(index))?) {
+                    return Ok(None);
+                }
+            }
+            found.weight_max = Weight::Question;
+        }
+        Ok(Some(found))
+    }
+
+    pub(super) fn of(run: &History, seed: Seed, references: &dyn References) -> Choice {
+        let baseline = &*references.baseline();
+        let is_right =
+            |reference: &History| state::differences(run, reference, baseline).is_empty();
+        let matched =
+            |bound| get(references, Reference::SameRequests { seed, run, baseline, bound });
+        let most = matched(Bound::Most)?;
+        let alignment = Alignment::of(run, &most, baseline);
+        let uncertain = alignment.failed().map(|(usual, _)| usual).chain(alignment.reworded());
+        let uncertain = uncertain.map(|call| &most.operations[call]);
+        let uncertain_count =
+            uncertain.filter(|call| call.writes || changes_state(&most, call)).count();
+        let seconds = copies::second_requests(run);
+        if let ([second], 0) = (&seconds[..], uncertain_count)
+            && second.is_carried_out
+        {
+            let chosen = RowReferences::of(run, seed, references).ok_or(NotJudged::NoReference)?;
+            let (serial, compared) = chosen.most();
+            if is_right(serial) {
+                return Ok(None);
+            }
+            if compared == Compared::WithCopyInSequence && !copies::have_same_requests(run, serial)
+            {
+                return Err(NotJudged::NoReference);
+            }
+            return Ok(Some(Self::among(vec![(Arc::clone(serial), compared)])));
+        }
+        let is_retried = !run.retries.is_empty();
+        if is_right(&most) && (!is_retried || retries::ends_as(run, &most, baseline)) {
+            return Ok(None);
+        }
+        let found = if is_retried {
+            Self::after_retries(run, &most, &|| matched(Bound::Least), references)?
+        } else if uncertain_count > 0 {
+            let least = matched(Bound::Least)?;
+            let all = vec![(most, Compared::WithFailedRequests)];
+            (!is_right(&least)).then(|| Self { least: Some(least), ..Self::among(all) })
+        } else {
+            Some(Self::among(vec![(most, Compared::SameRequests)]))
+        };
+        if found.is_some() && (uncertain_count > 1 || !seconds.is_empty()) {
+            return Err(NotJudged::SeveralOutcomes);
+        }
+        Ok(found)
+    }
+
+    /// These are the references of [`retry`]. The state must agree with the rows and the effects on which it is.
+    fn after_retries(
+        run: &History,
+        once: &Arc<History>,
+        least: &dyn Fn() -> Result<Arc<History>, NotJudged>,
+        references: &dyn References,
+    ) -> Choice {
+        let baseline = &*references.baseline();
+        let has_rest = |reference: &History| retries::ends_as(run, reference, baseline);
+        let is_right = |reference: &History| {
+            state::differences(run, reference, baseline).is_empty() && has_rest(reference)
+        };
+        let resent = retries::first_attempts(run);
+        let alignment = Alignment::of(run, once, baseline);
+        let failed = alignment.failed().filter(|(_, own)| resent.contains(own));
+        let (sources, requests): (Vec<_>, Vec<_>) =
+            failed.map(|(usual, own)| (usual, &run.operations[own])).unzip();
+        let latest = retries::latest(run, &requests).filter(|latest| !latest.is_empty());
+        let latest = latest.ok_or(NotJudged::NoReference)?;
+        let again =
+            |plain| get(references, Reference::Retried { plain, source: once, requests: &sources });
+        let is_keyed = requests.iter().all(|request| request.expects_redelivery());
+        let twice = again(once)?;
+        if !is_keyed && is_right(&twice) {
+            return Ok(None);
+        }
+        let least = least()?;
+        let late = again(&least)?;
+        let firsts: Vec<_> = sources.iter().map(|call| &once.operations[*call]).collect();
+        let answer = retry::answer(&latest, &firsts, [&twice, &late]);
+        let is_owed = answer == Answer::Accepted || answer == Answer::AlreadyDone && is_keyed;
+        if is_right(&late) || !is_owed && is_right(&least) {
+            return Ok(None);
+        }
+        if answer == Answer::Unusable {
+            return Err(NotJudged::Unanswered);
+        }
+        let retry = Some(Arc::new(retry::account(run, &least, requests[0], latest[0])));
+        let mut all = vec![
+            (Arc::clone(once), Compared::WithFailedRequests),
+            (late, Compared::WithLateRequests),
+        ];
+        if !is_keyed {
+            all.push((twice, Compared::WithRetries));
+        }
+        if answer == Answer::Refused {
+            all.push((least, Compared::WithoutFailedRequests));
+        }
+        if all.iter().any(|(reference, _)| has_rest(reference)) {
+            all.retain(|(reference, _)| has_rest(reference));
+        }
+        // A lock may last for longer than the user waits.
+        let weight_max =
+            if answer == Answer::Conflict { Weight::Question } else { Weight::Failure };
+        Ok(Some(Self { all, least: None, retry, is_keyed, weight_max }))
+    }
+}

@@ -1,0 +1,155 @@
+//! Answers, keys and files beside those of their references.
+
+use std::sync::Arc;
+
+use super::{Literal, verdict};
+use crate::check::{Driver, Reference, Setup, Stage};
+use crate::state::{Content, Omission, Record, Source, State};
+use crate::testing::{Link, Script, history};
+use crate::{Baseline, Bound, History};
+
+const DEPOSIT: &str = r#"POST /deposits {"account":"ann","item":"mug","cents":30}"#;
+
+/// A name and its content, with `=` between them. The name is a read's, a path or a key, which expires if it ends in `!`.
+fn record(text: &str) -> Record {
+    let (name, content) = text.split_once('=').unwrap();
+    let role = &"web".into();
+    if name.starts_with("GET") {
+        let leaves = Record::of_file(role, "/a", content.as_bytes()).leaves;
+        let mut record = Record::new(Source::Read, role, name);
+        record.leaves = leaves;
+        return record;
+    }
+    if name.starts_with('/') {
+        return Record::of_file(role, name, content.as_bytes());
+    }
+    let key = Record::of_key(&"db".into(), name, &Content::String(content.to_owned().into()));
+    if name.ends_with('!') { key.omitted(Omission::Expires) } else { key }
+}
+
+/// `records` have `;` between them.
+fn ending(records: &str, write: impl FnOnce(&mut Script)) -> Arc<History> {
+    let mut run = history(&[], write);
+    let records = records.split_terminator(';').map(record).collect();
+    run.state = Some(State::new(records, 1_767_225_600, &["worker-1".into(), "worker-2".into()]));
+    run.into()
+}
+
+/// A deposit whose job makes its write this often.
+fn deposit(records: &str, writes: usize) -> Arc<History> {
+    ending(records, |script| {
+        script.request(DEPOSIT, Link::Works, |_| "pending");
+        for _ in 0..writes {
+            script.redis("worker", "HINCRBY account", 1);
+        }
+    })
+}
+
+fn judged(run: &Literal) -> String {
+    verdict(&mut Driver::new(Setup { has_state: true, ..Setup::default() }), Stage::State, run)
+}
+
+fn assert_verdicts(cases: &[(&str, &str, usize, &str)]) {
+    for (usual, own, writes, expected) in cases {
+        let run = Literal::new(&deposit(usual, 1), &[&deposit(own, *writes)]);
+        assert_eq!(judged(&run), *expected, "{own} beside {usual}");
+    }
+}
+
+#[test]
+fn a_read_fails_if_it_shows_work_twice_or_not_at_all() {
+    let list = r#"GET /a=[{"id":1,"item":"mug"}]"#;
+    assert_verdicts(&[
+        (r#"GET /a={"cents":130}"#, r#"GET /a={"cents":160}"#, 2, "fails: same-data"),
+        (r#"GET /a={"cents":130}"#, r#"GET /a={"cents":130}"#, 2, ""),
+        (r#"GET /a={"cents":130}"#, r#"GET /a={"cents":100}"#, 0, "fails: work-finishes"),
+        (list, r#"GET /a=[{"id":1,"item":"mug"},{"id":2,"item":"mug"}]"#, 2, "fails: same-data"),
+        (list, "GET /a=[]", 0, "fails: work-finishes"),
+        (r#"GET /a={"end":"2026-02-01"}"#, r#"GET /a={"end":"2026-03-01"}"#, 2, "fails: same-data"),
+    ]);
+}
+
+#[test]
+fn bookkeeping_does_not_fail() {
+    assert_verdicts(&[
+        (r#"GET /a={"id":1,"url":"/a/1"}"#, r#"GET /a={"id":2,"url":"/a/2"}"#, 1, ""),
+        (r#"GET /a={"id":1,"seats":1}"#, r#"GET /a={"id":2,"seats":2}"#, 2, "fails: same-data"),
+        (r#"GET /a=["worker-1",1767225600]"#, r#"GET /a=[1767225900,"worker-2"]"#, 2, ""),
+        (r#"GET /a={"attempts":1}"#, r#"GET /a={"attempts":2}"#, 2, "asks: same-data"),
+        ("a=1;cache:ann!=30;bull:q:id=1", "a=1;cache:ann!=0;bull:q:id=2", 2, ""),
+        ("account:ann=30", "account:ann=60", 2, "fails: same-data"),
+        ("rounds=1", "rounds=2", 2, "asks: same-data"),
+    ]);
+}
+
+#[test]
+fn a_failure_excuses_only_its_own_missing_work() {
+    let usual = r#"GET /a={"state":"done","cents":30}"#;
+    assert_verdicts(&[
+        (usual, r#"GET /a={"state":"pending","cents":0}"#, 0, "fails: work-finishes"),
+        (usual, r#"GET /a={"state":"failed","cents":0}"#, 0, "notes: work-finishes"),
+        (usual, r#"GET /a={"state":"retrying","cents":0}"#, 0, "asks: work-finishes"),
+        (usual, r#"GET /a={"state":"failed","cents":60}"#, 2, "fails: same-data"),
+        ("item:1=done;item:2=done", "item:1=failed;item:2=pending", 0, "fails: work-finishes"),
+    ]);
+}
+
+#[test]
+fn a_file_must_exist_and_be_whole() {
+    let usual = "/data/a.csv=x,1\ny,2\n;/data/a.log=up";
+    assert_verdicts(&[
+        (usual, "/data/a.csv=x,1\ny", 1, "fails: same-data"),
+        (usual, "/data/a.log=up", 1, "fails: work-finishes"),
+        (usual, "/data/a.csv=x,1\ny,2\n;/data/a.log=down;/data/a.tmp=x", 1, ""),
+    ]);
+}
+
+#[test]
+fn a_cache_may_be_stale_until_the_deadline() {
+    let [fresh, stale] = ["GET /a=130", "GET /a=100"].map(|read| deposit(read, 1));
+    assert_eq!(judged(&Literal::new(&fresh, &[&stale, &stale, &fresh])), "");
+    assert_eq!(judged(&Literal::new(&fresh, &[&stale])), "fails: same-data");
+    let is_long = |reference: Reference<'_>| matches!(reference, Reference::Prolonged);
+    assert_eq!(judged(&Literal::new(&fresh, &[&stale]).with_reference(is_long, Some(&stale))), "");
+}
+
+#[test]
+fn a_value_that_varies_hides_no_other() {
+    let read = |code: &str, cents: u32| {
+        deposit(&format!(r#"GET /a={{"code":"{code}","cents":{cents}}}"#), 1)
+    };
+    for (cents, expected) in [(30, ""), (60, "fails: same-data")] {
+        let mut run = Literal::new(&read("ab", 30), &[&read("ef", cents)]);
+        run.baseline = Baseline::learn(vec![read("ab", 30), read("cd", 30)]).into();
+        assert_eq!(judged(&run), expected);
+    }
+}
+
+#[test]
+fn a_failed_request_may_stay_half_done_but_not_count_twice() {
+    let is_least = |reference: Reference<'_>| {
+        matches!(reference, Reference::SameRequests { bound: Bound::Least, .. })
+    };
+    let least = ending(r#"GET /a={"ann":100,"bob":100}"#, |_| {});
+    let usual = deposit(r#"GET /a={"ann":70,"bob":130}"#, 1);
+    for (ann, expected) in [(100, ""), (70, ""), (40, "fails: same-data")] {
+        let own = ending(&format!(r#"GET /a={{"ann":{ann},"bob":100}}"#), |script| {
+            script.request(DEPOSIT, Link::LosesResponse, |_| "pending");
+            script.redis("worker", "HINCRBY account", 1);
+        });
+        assert_eq!(
+            judged(&Literal::new(&usual, &[&own]).with_reference(is_least, Some(&least))),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_health_check_earns_no_pass() {
+    for (read, count) in [(r#"GET /health={"ok":true}"#, 0), (r#"GET /total={"sum":7}"#, 1)] {
+        let run = deposit(read, 1);
+        let mut driver = Driver::new(Setup { has_state: true, ..Setup::default() });
+        verdict(&mut driver, Stage::State, &Literal::new(&run, &[&run]));
+        assert_eq!(driver.checked_rules().count(), count, "{read}");
+    }
+}

@@ -1,0 +1,253 @@
+//! Judges the [state](crate::state) of a run beside that of one reference.
+//!
+//! For example, `GET /balance` says 90 where the reference says 95. A value that is doubled, lost or stale fails. What may be
+//! bookkeeping or the result of another right order raises a question. Work whose failure is on record is excused, but
+//! nothing that it has doubled.
+//!
+//! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
+
+mod weight;
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+
+pub use self::weight::Weight;
+use self::weight::{Scale, is_bookkeeping};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::operation::HostKind;
+use crate::rows::{TableDifference, layout, names_table};
+use crate::state::writes::Writes;
+use crate::state::{self, Difference, FieldDifference, PRESENCE, Source, State, Value};
+use crate::text::{Words, has_digit, words_of};
+
+/// A collection that differs from a reference.
+#[derive(Clone, Debug)]
+pub struct StateViolation {
+    /// Its gravest field comes first.
+    pub difference: Difference,
+    pub breach: StateBreach,
+    pub weight: Weight,
+    /// The index of the reference's write that the run has repeated or lacks, if one explains it.
+    pub write: Option<usize>,
+}
+
+/// What has happened to a collection.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StateBreach {
+    Repeated,
+    Unfinished,
+    /// Its first field has a state that no reference has.
+    GivenUp,
+    /// A file was written in part.
+    Torn,
+    /// A read gets a server's error.
+    Unreadable,
+    Wrong,
+}
+
+/// What a comparison knows about its run, beside the history.
+#[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
+pub struct Circumstances {
+    pub is_race: bool,
+    /// Whether a request was sent again, and has an idempotency key.
+    pub is_keyed: bool,
+    /// Whether another check has excused some missing work, or has asked about the run.
+    pub has_excuse: bool,
+    /// Whether a clock was set, so that data may have expired.
+    pub has_clock_step: bool,
+}
+
+/// The collections that differ, apart from those in which SQL rows differ too. Empty unless both states were read.
+pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> Vec<Difference> {
+    let Some((own, usual)) = run.state.as_ref().zip(reference.state.as_ref()) else {
+        return Vec::new();
+    };
+    let drawn = &(&run.sent_words() & &reference.sent_words()) - &baseline.workload.constants;
+    let drawn: Vec<f64> = drawn.iter().filter_map(|word| word.parse().ok()).collect();
+    let mut all = state::differences([own, usual], &baseline.state, &drawn);
+    if all.is_empty() {
+        return all;
+    }
+    let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    for difference in &mut all {
+        let mut origins =
+            own.collections.get(&difference.id).into_iter().flat_map(|one| &one.origins);
+        let has_read = origins.any(|(store, name)| {
+            tables.iter().any(|table| table.role == *store && names_table(name, &table.path))
+        });
+        difference.fields.retain(|field| !has_read && !is_in_rows(field, &tables));
+    }
+    weight::remove_gaps(&mut all);
+    all.retain(|difference| !difference.fields.is_empty());
+    all
+}
+
+/// Whether each value of a field is one in which the rows differ, on the same side.
+fn is_in_rows(field: &FieldDifference, tables: &[TableDifference]) -> bool {
+    let is_in = |value: &Value, side: usize| {
+        let mut rows = tables.iter().flat_map(|table| &table.rows);
+        rows.any(|row| {
+            let mut cells = [&row.own, &row.usual][side].iter().flatten();
+            cells.any(|(_, cell)| cell.as_deref().unwrap_or("null") == value.text)
+        })
+    };
+    field.own.iter().all(|value| is_in(value, 0)) && field.usual.iter().all(|value| is_in(value, 1))
+}
+
+/// Weighs the [`differences`] from a reference. The gravest comes first.
+pub fn judge(
+    [run, reference]: [&History; 2],
+    differences: Vec<Difference>,
+    baseline: &Baseline,
+    circumstances: Circumstances,
+) -> Vec<StateViolation> {
+    let (Some(own), Some(usual), [_, ..]) = (&run.state, &reference.state, &differences[..]) else {
+        return Vec::new();
+    };
+    let writes = Writes::of(run, reference, &baseline.steady_sites);
+    let sent = run.sent_words();
+    let scale = Scale { run, states: [own, usual], baseline, circumstances, writes: &writes, sent };
+    let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
+    if !circumstances.is_race {
+        excuse_given_up(&mut all, &scale, reference);
+    }
+    all.sort_by_key(|violation| std::cmp::Reverse(violation.weight));
+    all
+}
+
+/// A state of failure excuses the work that is missing. A state that no reference has takes its place, as one question.
+fn excuse_given_up(all: &mut [StateViolation], scale: &Scale<'_>, reference: &History) {
+    let [own, usual] = scale.states;
+    let failure = own.new_failure(usual);
+    let mut unknown = None;
+    if failure.is_none() && !scale.circumstances.has_excuse {
+        let known = &known_words(reference) | &scale.sent;
+        let is_new_state = |field: &FieldDifference| {
+            let is_new = |value: &Value| {
+                let mut words = words::tokens(&value.timeless);
+                !has_digit(&value.text)
+                    && !value.text.contains(' ')
+                    && !matches!(&*value.text, "true" | "false" | "null")
+                    && words.any(|word| !known.contains(word))
+            };
+            !field.usual.is_empty() && field.own.iter().any(is_new) && !is_bookkeeping(&field.path)
+        };
+        unknown = all.iter().enumerate().find_map(|(index, violation)| {
+            let place = violation.difference.fields.iter().position(is_new_state)?;
+            (violation.breach != StateBreach::Torn).then_some((index, place))
+        });
+        if unknown.is_none() {
+            return;
+        }
+    }
+    for (index, violation) in all.iter_mut().enumerate() {
+        let Difference { id, fields, .. } = &mut violation.difference;
+        // Another job of the same kind has stopped without such a record.
+        let is_bystander = |field: &FieldDifference| {
+            failure
+                .is_some_and(|(other, path, _)| other.pattern == id.pattern && path == field.path)
+                && field.own.len() == field.usual.len()
+                && field.own.iter().any(|value| !value.is_failure)
+        };
+        if violation.weight == Weight::Failure && fields.iter().any(|field| scale.is_doubled(field))
+        {
+            violation.breach = StateBreach::Repeated;
+            violation.write = scale.writes.repeated;
+        } else if let Some(place) = fields.iter().position(is_bystander) {
+            fields.swap(0, place);
+            // The items of a list may be the steps of one job.
+            if fields[0].path.contains("[]") {
+                violation.weight = violation.weight.min(Weight::Question);
+            }
+        } else if let Some((_, place)) = unknown.filter(|(marked, _)| *marked == index) {
+            fields.swap(0, place);
+            violation.breach = StateBreach::GivenUp;
+            violation.weight = Weight::Question;
+        } else {
+            violation.weight = Weight::Note;
+        }
+    }
+}
+
+/// The words that a reference passes through, as far as its messages and its end show them.
+fn known_words(reference: &History) -> Words {
+    let messages = reference.operations.iter().flat_map(|call| [&call.sent, &call.returned]);
+    let mut known: Words = messages
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .flat_map(|message| words_of(message))
+        .collect();
+    let collections = reference.state.iter().flat_map(|state| state.collections.values());
+    known.extend(collections.flat_map(|collection| collection.words()).map(String::from));
+    known
+}
+
+/// Keeps what a request with an unknown outcome does not explain. It may stay half done, but nothing may exceed the whole.
+pub fn beyond_uncertain(
+    differences: &mut Vec<Difference>,
+    [least, most]: [&History; 2],
+    baseline: &Baseline,
+) {
+    let work = self::differences(most, least, baseline);
+    for difference in differences.iter_mut() {
+        let Some(work) = work.iter().find(|other| other.id == difference.id) else {
+            difference.fields.retain(|field| !field.usual.is_empty());
+            continue;
+        };
+        let growth = |field: &FieldDifference| -> f64 {
+            field.numbers().into_iter().flatten().map(|[own, usual]| own - usual).sum()
+        };
+        difference.is_torn = false;
+        difference.fields.retain(|field| {
+            let step = work.fields.iter().find(|other| other.path == field.path);
+            field.is_copy
+                || field.path != PRESENCE
+                    && step.is_some_and(|step| growth(step) * growth(field) > 0.0)
+        });
+    }
+    differences.retain(|difference| !difference.fields.is_empty());
+}
+
+/// The roles whose compared state shows some of the workload's work. A health check shows none, and so earns no pass.
+pub fn judged_roles(baseline: &Baseline) -> BTreeSet<&str> {
+    let Some((run, state)) = baseline.runs.first().and_then(|run| Some((run, run.state.as_ref()?)))
+    else {
+        return BTreeSet::new();
+    };
+    let mut given = Words::new();
+    for request in &run.requests {
+        given.extend(request.tokens.iter().cloned());
+        given.extend(
+            words_of(&run.operations[request.call].returned)
+                .into_iter()
+                .filter(|word| has_digit(word)),
+        );
+    }
+    let fetched = run.operations.iter().filter(|call| call.goes_to(HostKind::StandIn));
+    given.extend(fetched.flat_map(|call| words_of(&call.returned)));
+    let ids = state.collections.keys().filter(|id| baseline.state.compares(id));
+    ids.filter(|id| shows_work(run, state, id, &given)).map(|id| &*id.role).collect()
+}
+
+fn shows_work(run: &History, state: &State, id: &state::CollectionId, given: &Words) -> bool {
+    let collection = &state.collections[id];
+    let is_written = |role: &str| {
+        let mut writes = run.operations.iter().filter(|call| call.is_write());
+        writes.any(|call| call.peer.as_ref().is_some_and(|peer| *peer.role == *role))
+    };
+    if id.source == Source::Key {
+        return is_written(&id.role);
+    }
+    let content = || collection.fields.iter().filter(|(path, _)| *path != PRESENCE);
+    let has_count = content()
+        .filter(|(path, _)| !is_bookkeeping(path))
+        .flat_map(|(_, values)| values)
+        .any(|value| value.number().is_some_and(|number| number != 0.0));
+    let is_given =
+        |word: &str| !matches!(word, "api" | "v1" | "true" | "data") && given.contains(word);
+    content().next().is_some()
+        && (has_count && !run.requests.is_empty() || collection.words().any(is_given))
+}

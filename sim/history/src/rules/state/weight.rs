@@ -1,0 +1,283 @@
+//! Decides whether a difference in the state is a failure, a question or a note.
+//!
+//! A name may turn a failure into a question. Only that of an id can make a difference pass, and only as a gap in a sequence.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+use holdover_wire::field_name;
+
+use super::{Circumstances, StateBreach, StateViolation};
+use crate::baseline::Baseline;
+use crate::comparison::replace_words;
+use crate::history::History;
+use crate::operation::HostKind;
+use crate::rows::suggests_log;
+use crate::state::writes::Writes;
+use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, State, Value};
+use crate::text::{Words, has_digit};
+
+/// The words in the names of values that describe how work was done.
+const BOOKKEEPING: &str = "attempt attempts tries retry retries deliveries version revision rev etag epoch generation fence \
+    fencing token lease seq sequence offset cursor duration elapsed latency took ms age uptime ttl worker leader pid host \
+    hostname stat stats metrics hits misses cached errors failures restarts boots";
+
+/// PostgreSQL skips up to 32 numbers after a crash.
+const GAP_MAX: f64 = 100.0;
+
+/// How grave a difference is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Weight {
+    Note,
+    Question,
+    Failure,
+}
+
+pub(super) fn is_bookkeeping(path: &str) -> bool {
+    words::has_any(path.rsplit('.').next().unwrap_or_default(), BOOKKEEPING)
+}
+
+/// The name of a field, which for a plain value or a member is that of its collection.
+fn name_of<'a>(id: &'a CollectionId, field: &'a FieldDifference) -> &'a str {
+    if matches!(&*field.path, "value" | "[]" | "lines[]") { &id.pattern } else { &field.path }
+}
+
+fn is_id(name: &str) -> bool {
+    field_name::split(name)
+        .last()
+        .is_some_and(|word| words::is_among(word, "id ids pk seq sequence"))
+}
+
+/// Removes the serial ids that have moved up, because an attempt has used up a number, and the texts that have those.
+pub(super) fn remove_gaps(all: &mut [Difference]) {
+    let mut moved = BTreeSet::new();
+    for Difference { id, fields, .. } in all.iter_mut() {
+        fields.retain(|field| {
+            let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
+            let has_moved = is_id(name_of(id, field))
+                && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap));
+            if has_moved {
+                moved.extend(field.values().map(|value| value.text.clone()));
+            }
+            !has_moved
+        });
+    }
+    for Difference { id, fields, .. } in all {
+        fields.retain(|field| {
+            let [own, usual] = [&field.own, &field.usual].map(|side| {
+                let without_ids = |value: &Value| {
+                    let is_own =
+                        |word: &str| has_digit(word) && words::contains_whole(&value.record, word);
+                    replace_words(&value.timeless, |word| moved.contains(word) || is_own(word))
+                };
+                let mut texts: Vec<_> = side.iter().map(without_ids).collect();
+                texts.sort();
+                texts
+            });
+            // A bare number may be an amount, unless it is in an index.
+            let is_index = id.source == Source::Key && field.path == "[]";
+            own != usual
+                || field
+                    .values()
+                    .any(|value| value.time_s.is_some() || value.number().is_some() && !is_index)
+        });
+    }
+}
+
+/// What is known about a run and one reference.
+pub(super) struct Scale<'a> {
+    pub(super) run: &'a History,
+    pub(super) states: [&'a State; 2],
+    pub(super) baseline: &'a Baseline,
+    pub(super) circumstances: Circumstances,
+    pub(super) writes: &'a Writes,
+    /// The words that the run's clients have sent.
+    pub(super) sent: Words,
+}
+
+impl Scale<'_> {
+    pub(super) fn weigh(&self, mut difference: Difference) -> StateViolation {
+        let Difference { id, fields, is_torn, .. } = &mut difference;
+        fields.sort_by_cached_key(|field| {
+            (std::cmp::Reverse(self.of_field(id, field)), field.path != PRESENCE)
+        });
+        let is_error = |value: &Value| value.number().is_some_and(|status| status >= 500.0);
+        let (breach, weight) = if *is_torn {
+            (StateBreach::Torn, Weight::Failure)
+        } else if fields[0].path == PRESENCE && fields[0].own.iter().any(is_error) {
+            (StateBreach::Unreadable, Weight::Question)
+        } else if fields.iter().all(|field| field.usual.is_empty()) {
+            self.of_additions(id, fields)
+        } else {
+            (self.breach(id, &fields[0]), self.of_field(id, &fields[0]))
+        };
+        let write = match breach {
+            StateBreach::Repeated => self.writes.repeated,
+            StateBreach::Unfinished => self.writes.lacking,
+            _ => None,
+        };
+        let weight = weight.min(self.limit(&difference));
+        StateViolation { difference, breach, weight, write }
+    }
+
+    fn breach(&self, id: &CollectionId, field: &FieldDifference) -> StateBreach {
+        let is_missing_file = id.source == Source::File && field.path == PRESENCE;
+        let is_amount = field.path != PRESENCE && field.numbers().is_some();
+        if self.circumstances.is_race {
+            StateBreach::Wrong
+        } else if self.is_doubled(field) {
+            StateBreach::Repeated
+        } else if self.writes.lacking.is_some() || is_missing_file {
+            StateBreach::Unfinished
+        } else if self.writes.repeated.is_some() && is_amount {
+            StateBreach::Repeated
+        } else {
+            StateBreach::Wrong
+        }
+    }
+
+    fn is_from_client(&self, value: &Value) -> bool {
+        let mut words = words::tokens(&value.timeless).peekable();
+        words.peek().is_some() && words.all(|word| self.sent.contains(word))
+    }
+
+    fn mentions_client(&self, value: &Value) -> bool {
+        words::tokens(&value.timeless).any(|word| word.len() > 1 && self.sent.contains(word))
+    }
+
+    /// Whether a repeated write has doubled an amount that a client has sent.
+    pub(super) fn is_doubled(&self, field: &FieldDifference) -> bool {
+        let is_twice =
+            |[own, usual]: &[f64; 2]| usual.abs() > 1.0 && (own - 2.0 * usual).abs() < f64::EPSILON;
+        self.writes.repeated.is_some()
+            && field.usual.iter().any(|value| self.is_from_client(value))
+            && field.numbers().is_some_and(|pairs| pairs.iter().any(is_twice))
+    }
+
+    /// Whether a field has what a client had sent before the value that it should have.
+    fn is_stale(&self, field: &FieldDifference) -> bool {
+        let request = |value: &Value| {
+            let words: Words = words::tokens(&value.timeless).map(Into::into).collect();
+            let mut requests = self.run.requests.iter().filter(|request| !request.is_copy);
+            let latest = requests.rfind(|request| words.is_subset(&request.tokens))?;
+            Some(&self.run.operations[latest.call])
+        };
+        let ([own], [usual]) = (&field.own[..], &field.usual[..]) else { return false };
+        request(own).zip(request(usual)).is_some_and(|(older, newer)| {
+            older.host.name == newer.host.name && older.end_ns() < newer.at_ns
+        })
+    }
+
+    /// The weight of a field, in a collection that has lost or changed some value.
+    fn of_field(&self, id: &CollectionId, field: &FieldDifference) -> Weight {
+        let name = name_of(id, field);
+        let is_changed = field.own.len() == field.usual.len();
+        let is_amount = field.path != PRESENCE && field.numbers().is_some();
+        let is_of_client = field.values().any(|value| self.mentions_client(value));
+        let is_sum = is_amount && !field.values().all(|value| self.is_from_client(value));
+        let is_empty = |value: &Value| matches!(&*value.text, "null" | "");
+        let is_page_text = field.path.starts_with('<');
+        let is_number_in_text = is_changed && {
+            let [own, usual] = [&field.own, &field.usual].map(|side| {
+                side.iter().map(|value| replace_words(&value.text, has_digit)).collect::<Words>()
+            });
+            own == usual
+        };
+        let doubts = [
+            is_bookkeeping(name) && !self.is_doubled(field),
+            is_id(name) && is_changed && field.values().all(|value| !is_empty(value)),
+            // The references do not show whether it is random.
+            is_changed
+                && !is_amount
+                && !is_of_client
+                && self.baseline.state.precision(id, &field.path).is_none(),
+            // It may be a remark on an earlier attempt.
+            field.usual.iter().all(is_empty) && !is_of_client && self.writes.lacking.is_none(),
+            field.usual.is_empty() && !field.is_copy,
+            is_page_text && !is_of_client && !is_number_in_text,
+            self.writes.may_be_reordered
+                && !self.circumstances.is_race
+                && !(is_sum && (self.writes.lacking.is_none() || self.writes.repeated.is_some()))
+                && !self.is_stale(field),
+            self.circumstances.has_clock_step && !is_sum,
+        ];
+        if doubts.contains(&true) { Weight::Question } else { Weight::Failure }
+    }
+
+    /// The result for a collection that has everything of the reference, and more.
+    fn of_additions(&self, id: &CollectionId, fields: &[FieldDifference]) -> (StateBreach, Weight) {
+        let Circumstances { is_race, is_keyed, .. } = self.circumstances;
+        let is_copy = fields.iter().any(|field| field.is_copy)
+            && fields
+                .iter()
+                .all(|field| field.is_copy || is_id(&field.path) || is_bookkeeping(&field.path));
+        let has_record = fields.iter().any(|field| field.path == PRESENCE);
+        let has_item = fields.iter().any(|field| field.path.contains("[]"));
+        let is_of_client =
+            fields.iter().flat_map(|field| &field.own).any(|value| self.mentions_client(value));
+        let list =
+            |field: &FieldDifference| field.path.split("[]").next().unwrap_or_default().to_owned();
+        let may_be_log =
+            suggests_log(&id.pattern) || fields.iter().all(|field| suggests_log(&list(field)));
+        let is_known = self.states[1].collections.contains_key(id);
+        let is_rest = self.run.has_failed_attempt() && !(is_copy && is_keyed);
+        let weight = match id.source {
+            Source::File if has_record => Weight::Note,
+            Source::Key if has_record && (is_rest || !is_known && !is_of_client) => Weight::Note,
+            Source::Key | Source::File if !has_record && !has_item => Weight::Note,
+            // The reader of a journal may skip its repeated lines.
+            Source::File if fields[0].path.starts_with("lines") => Weight::Question,
+            _ if may_be_log || !is_of_client && id.source != Source::Read => Weight::Question,
+            _ if is_copy || is_race && is_known && is_of_client => Weight::Failure,
+            _ => Weight::Question,
+        };
+        (if is_copy && !is_race { StateBreach::Repeated } else { StateBreach::Wrong }, weight)
+    }
+
+    /// The most that a collection can weigh. Any but a read's may be a server's own business.
+    fn limit(&self, difference: &Difference) -> Weight {
+        let id = &difference.id;
+        let collections = || self.states.iter().filter_map(|state| state.collections.get(id));
+        let is_of_client =
+            || collections().flat_map(|one| one.words()).any(|word| self.sent.contains(word));
+        let calls = || self.run.operations.iter();
+        let is_certain = match id.source {
+            // A count in a server's memory starts again with its process.
+            Source::Read => {
+                let is_reset = |field: &FieldDifference| {
+                    field.path != PRESENCE
+                        && field
+                            .numbers()
+                            .is_some_and(|pairs| pairs.iter().all(|[own, usual]| own < usual))
+                        && !field.usual.iter().any(|value| self.mentions_client(value))
+                };
+                let mut servers = calls()
+                    .filter_map(|call| call.peer.as_ref())
+                    .filter(|peer| peer.role == id.role);
+                !(difference.fields.iter().all(is_reset)
+                    && collections().all(|one| one.origins.is_empty())
+                    && servers.any(|server| self.run.has_stopped(&server.name, [0, u64::MAX])))
+            }
+            Source::Key => is_of_client() || self.circumstances.is_race,
+            Source::File => {
+                // A server that only other servers call, such as a broker, repairs the files of its own format.
+                let is_called_by = |kind: HostKind| {
+                    calls().any(|call| {
+                        call.host.kind == kind
+                            && call.peer.as_ref().is_some_and(|peer| peer.role == id.role)
+                    })
+                };
+                if is_called_by(HostKind::Server)
+                    && !is_called_by(HostKind::Client)
+                    && !is_of_client()
+                {
+                    return Weight::Note;
+                }
+                let has_replicas = self.run.replicas.iter().any(|name| name.starts_with(&*id.role));
+                let is_missing = difference.fields[0].path == PRESENCE;
+                difference.is_torn || is_missing || is_of_client() && !has_replicas
+            }
+        };
+        if is_certain { Weight::Failure } else { Weight::Question }
+    }
+}

@@ -1,0 +1,160 @@
+//! The records of one moment, grouped into collections and fields.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use holdover_standin::words;
+
+use super::leaves::Leaf;
+use super::queues;
+use super::record::{Omission, PRESENCE, Record, Source};
+use crate::comparison::{hide_replicas, mask_times, unix_s};
+use crate::text::ASSUMED_STATES;
+
+/// The name of a collection in any run of a workload.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct CollectionId {
+    pub source: Source,
+    pub role: Arc<str>,
+    pub pattern: String,
+    /// See [`Record::variant`].
+    pub variant: usize,
+}
+
+/// One value of a field.
+#[derive(Clone, Debug)]
+pub struct Value {
+    /// The name of its record.
+    pub record: Arc<str>,
+    pub text: String,
+    /// Its text without times and the numbers of replicas.
+    pub(crate) timeless: String,
+    /// The time that it is, if it is nothing else.
+    pub(crate) time_s: Option<i64>,
+    /// Whether it says that some work has failed for good, or waits for a person.
+    pub(crate) is_failure: bool,
+}
+
+impl Value {
+    pub(crate) fn number(&self) -> Option<f64> {
+        self.timeless.parse().ok().filter(|number: &f64| number.is_finite())
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Collection {
+    /// That of any of its records.
+    pub(crate) omission: Option<Omission>,
+    pub(crate) fields: BTreeMap<String, Vec<Value>>,
+    /// See [`Record::origins`].
+    pub(crate) origins: Vec<(Arc<str>, String)>,
+    /// The start of each file, by its path.
+    pub(super) files: BTreeMap<Arc<str>, Bytes>,
+}
+
+impl Collection {
+    pub(crate) fn values(&self, path: &str) -> &[Value] {
+        self.fields.get(path).map_or(&[], Vec::as_slice)
+    }
+
+    /// The words of its names, paths and values.
+    pub(crate) fn words(&self) -> impl Iterator<Item = &str> {
+        let names = self.values(PRESENCE).iter().map(|value| &*value.record);
+        let names = names.chain(self.fields.keys().map(String::as_str));
+        let content = self.fields.iter().filter(|(path, _)| *path != PRESENCE);
+        let values = content.flat_map(|(_, values)| values);
+        // A single digit occurs everywhere.
+        let values = values.flat_map(|value| words::tokens(&value.timeless));
+        names.flat_map(words::tokens).chain(values.filter(|word| word.len() > 1))
+    }
+}
+
+/// The answers, keys and files of a run.
+#[derive(Default)]
+pub struct State {
+    pub(crate) collections: BTreeMap<CollectionId, Collection>,
+    /// The hosts whose keys or files could not be read.
+    pub unread: BTreeSet<(Source, Arc<str>)>,
+    /// Keys are compared only if these are the same. After a failover, the former primary lacks the later writes.
+    pub redis_replicas: Vec<String>,
+    /// A second reading, which shows what the reads themselves change. Only one reference of a workload has it.
+    pub repeated: Option<Box<State>>,
+}
+
+impl State {
+    /// `now_s` is near the clocks of the run, and `replicas` are its interchangeable hosts.
+    pub fn new(mut records: Vec<Record>, now_s: i64, replicas: &[String]) -> Self {
+        queues::omit_bookkeeping(&mut records);
+        let mut state = Self::default();
+        for mut record in records {
+            let name = Arc::<str>::from(&*record.name);
+            let id = CollectionId {
+                source: record.source,
+                role: Arc::clone(&record.role),
+                pattern: std::mem::take(&mut record.pattern),
+                variant: record.variant,
+            };
+            let collection = state.collections.entry(id).or_default();
+            collection.omission = collection.omission.or(record.omission);
+            collection.origins.append(&mut record.origins);
+            if record.source == Source::File {
+                // It does not matter how many replicas have a file.
+                match collection.files.insert(Arc::clone(&name), record.bytes.clone()) {
+                    Some(other) if other == record.bytes => continue,
+                    Some(_) => record.leaves.retain(|leaf| leaf.path != PRESENCE),
+                    None => {}
+                }
+            }
+            for leaf in std::mem::take(&mut record.leaves) {
+                let is_failure = records_failure(&record, &leaf);
+                let timeless = mask_times(&hide_replicas(&leaf.value, replicas), now_s);
+                let time_s = if timeless == "*" { unix_s(&leaf.value) } else { None };
+                let record = Arc::clone(&name);
+                let value = Value { record, text: leaf.value, timeless, time_s, is_failure };
+                collection.fields.entry(leaf.path).or_default().push(value);
+            }
+        }
+        state
+    }
+
+    pub(crate) fn values(&self, id: &CollectionId, path: &str) -> &[Value] {
+        self.collections.get(id).map_or(&[], |collection| collection.values(path))
+    }
+
+    /// Whether nothing can be said about a collection. A run may have had no id for a read.
+    pub(crate) fn omits(&self, id: &CollectionId) -> bool {
+        match self.collections.get(id) {
+            Some(collection) => collection.omission.is_some(),
+            None => {
+                id.source == Source::Read
+                    || self.unread.contains(&(id.source, Arc::clone(&id.role)))
+            }
+        }
+    }
+
+    /// A field with more records of a failure than it has in another state, and one of those.
+    pub(crate) fn new_failure(&self, usual: &Self) -> Option<(&CollectionId, &str, &Value)> {
+        let count = |values: &[Value]| values.iter().filter(|value| value.is_failure).count();
+        for (id, collection) in &self.collections {
+            for (path, values) in &collection.fields {
+                if count(values) > count(usual.values(id, path)) {
+                    return Some((id, path, values.iter().find(|value| value.is_failure)?));
+                }
+            }
+        }
+        None
+    }
+}
+
+/// Whether a leaf is a state of failure, or a member of a key such as `jobs:dead`.
+fn records_failure(record: &Record, leaf: &Leaf) -> bool {
+    let is_assumed = |word: &str| ASSUMED_STATES.iter().any(|one| one.eq_ignore_ascii_case(word));
+    let is_member = record.source == Source::Key && leaf.path.starts_with("[]");
+    // This is Celery's word for it.
+    let is_of_queue = record.omission == Some(Omission::Queue) && leaf.value == "FAILURE";
+    leaf.is_declared
+        || is_assumed(&leaf.value)
+        || is_of_queue
+        || is_member && words::tokens(&record.name).any(is_assumed)
+}

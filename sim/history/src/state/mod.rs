@@ -1,0 +1,26 @@
+//! The state that has no schema: the answers to the tests' reads, the keys of Redis and the files of servers.
+//!
+//! Each is a [`Record`] with a name and some leaves. Records whose names differ only in ids form a *collection*, such as
+//! `order:*`. A *field* is one path in a collection, such as `items[].price`, and has the values of all its records in any
+//! order. So neither an id nor an order matters, but every doubled, missing or changed value does.
+//!
+//! This does not see two records of one collection that have swapped their values.
+
+pub(crate) mod collection;
+mod coverage;
+mod difference;
+mod files;
+pub(crate) mod layout;
+mod leaves;
+mod queues;
+pub mod read_back;
+mod record;
+pub(crate) mod writes;
+
+pub use collection::{CollectionId, State, Value};
+pub use coverage::{Coverage, coverage};
+pub(crate) use difference::differences;
+pub use difference::{Difference, FieldDifference};
+pub use files::is_system_file;
+pub use leaves::Leaf;
+pub use record::{BYTES_MAX, Content, Omission, PRESENCE, RECORDS_MAX, Record, Source};

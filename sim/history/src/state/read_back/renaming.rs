@@ -1,0 +1,178 @@
+//! Gives a read the ids and credentials that its client would send now.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_standin::words;
+use holdover_wire::field_name::is_credential;
+
+use super::exchange::Exchange;
+use super::message::{Message, is_cleared};
+use crate::state::leaves::Leaf;
+use crate::text::{group, has_digit};
+
+/// The characters around an id or a token.
+const DELIMITERS: [char; 11] = [' ', '/', '?', '&', '=', ';', ',', '"', '\\', '(', ')'];
+
+/// A shorter word may be anything, so it is replaced only where its route says that it is an id.
+const UNIQUE_CHARS_MIN: usize = 6;
+
+/// The values of a run that stand for those of the model.
+#[derive(Default)]
+pub(super) struct Renaming {
+    unique: BTreeMap<String, String>,
+    /// Each short id, by a part of the route that has returned it and its value in the model.
+    serial: BTreeMap<(String, String), String>,
+}
+
+impl Renaming {
+    /// Compares one exchange of the model with that of the run.
+    pub(super) fn learn(&mut self, model: &Exchange, own: &Exchange) {
+        let responses = model.success().zip(own.success());
+        for (usual, other) in [(&model.request, &own.request)].into_iter().chain(responses) {
+            let fields = group(other.values(), |leaf| leaf.path.clone());
+            for (path, usual) in group(usual.values(), |leaf| leaf.path.clone()) {
+                let others = fields.get(&path).filter(|others| others.len() == usual.len());
+                for (leaf, other) in usual.iter().zip(others.into_iter().flatten()) {
+                    self.learn_value(model, leaf, &other.value);
+                }
+            }
+        }
+    }
+
+    fn learn_value(&mut self, model: &Exchange, leaf: &Leaf, own: &str) {
+        let [old, new] = [&*leaf.value, own].map(|text| Vec::from_iter(text.split(DELIMITERS)));
+        if old.len() != new.len() {
+            // Base64 has delimiters of its own.
+            let [old, new] =
+                [&*leaf.value, own].map(|text| text.rsplit(' ').next().unwrap_or(text));
+            if old.len() >= 2 * UNIQUE_CHARS_MIN {
+                self.unique.entry(old.into()).or_insert_with(|| new.into());
+            }
+            return;
+        }
+        for (place, (piece, other)) in old.iter().zip(new).enumerate() {
+            // A state such as `pending` differs too, and names nothing.
+            let is_state = piece.bytes().all(|byte| byte.is_ascii_lowercase())
+                && words::has_any(&leaf.path, "state status");
+            if piece.len() >= UNIQUE_CHARS_MIN && !is_state {
+                self.unique.entry((*piece).into()).or_insert_with(|| other.into());
+            } else if has_digit(piece) && model.label.writes {
+                let route = model.request.head.target.split('?').next().unwrap_or_default();
+                let mut owners = Vec::from_iter(place.checked_sub(1).map(|before| old[before]));
+                if words::has_any(&leaf.path, "id pk number") {
+                    owners.extend(route.rsplit('/').find(|part| !part.is_empty()));
+                    owners.push("");
+                }
+                for owner in owners {
+                    let key = (owner.into(), (*piece).into());
+                    self.serial.entry(key).or_insert_with(|| other.into());
+                }
+            }
+        }
+    }
+
+    pub(super) fn apply(&self, request: &Message) -> Message {
+        let mut renamed = request.clone();
+        renamed.head.target = self.text(&request.head.target, true);
+        for (_, value) in renamed.head.headers.iter_mut().filter(|(name, _)| name != "host") {
+            *value = self.text(value, false);
+        }
+        if let Ok(body) = str::from_utf8(&request.body) {
+            renamed.body = self.text(body, true).into();
+        }
+        renamed
+    }
+
+    fn text(&self, text: &str, has_ids: bool) -> String {
+        let mut text = text.to_owned();
+        for (old, new) in self.unique.iter().filter(|(old, _)| old.contains(DELIMITERS)) {
+            text = text.replace(old, new);
+        }
+        let mut renamed = String::new();
+        let mut before = "";
+        for part in text.split_inclusive(DELIMITERS) {
+            let piece = part.trim_end_matches(DELIMITERS);
+            let mut new = self.unique.get(piece);
+            if has_ids {
+                // `POST /exports` may return the id for `GET /jobs/7`, but none for `?page=1`.
+                let is_id = renamed.ends_with('/') || words::has_any(before, "id");
+                let serial = |owner: &str| self.serial.get(&(owner.into(), piece.into()));
+                new = new.or(serial(before)).or(if is_id { serial("") } else { None });
+            }
+            renamed.extend([new.map_or(piece, String::as_str), &part[piece.len()..]]);
+            if piece.contains(char::is_alphanumeric) {
+                before = piece;
+            }
+        }
+        renamed
+    }
+
+    /// Whether the run has its own value for each of the `issued` ids in a request.
+    pub(super) fn knows_ids(&self, request: &Message, issued: &BTreeSet<String>) -> bool {
+        let body = String::from_utf8_lossy(&request.body);
+        let mut pieces = request.head.target.split(DELIMITERS).chain(body.split(DELIMITERS));
+        pieces.all(|piece| !issued.contains(piece) || self.unique.contains_key(piece))
+    }
+}
+
+/// The long ids in the responses of a run.
+pub(super) fn issued_ids(all: &[Exchange]) -> BTreeSet<String> {
+    let mut issued = BTreeSet::new();
+    let mut chosen = BTreeSet::new();
+    let ids = |message: &Message| -> BTreeSet<String> {
+        let values = message.values();
+        let pieces = values.iter().flat_map(|leaf| leaf.value.split(DELIMITERS));
+        let ids = pieces.filter(|piece| piece.len() >= UNIQUE_CHARS_MIN && has_digit(piece));
+        ids.map(Into::into).collect()
+    };
+    for exchange in all {
+        chosen.extend(ids(&exchange.request));
+        issued.extend(exchange.success().into_iter().flat_map(|answer| &ids(answer) - &chosen));
+    }
+    issued
+}
+
+/// Follows the cookies and the token of a request through its client's exchanges. A test may have several users, so only
+/// an exchange of the same session renews them. A logout does not, because the old cookie may still be valid.
+pub(super) fn renew_credentials(request: &mut Message, all: &[&Exchange]) {
+    for (index, exchange) in all.iter().enumerate() {
+        let Some(response) = exchange.success() else { continue };
+        let is_same_session = request.cookies().next().is_some()
+            && request.cookies().all(|own| exchange.request.cookies().any(|other| other == own));
+        if is_same_session && !response.cookies().any(|(_, value)| is_cleared(value)) {
+            request.adopt_cookies(response);
+        }
+        if let Some((_, header)) =
+            request.head.headers.iter_mut().find(|(name, _)| name == "authorization")
+            && let Some(token) = header.rsplit(' ').next().filter(|token| !token.is_empty())
+            && exchange.label.writes
+            && let Some(new) = successor(token, all, index)
+        {
+            *header = header.replace(token, &new);
+        }
+    }
+}
+
+/// The token that an exchange returns for an earlier one: it repeats the login, or sends what the login has returned.
+fn successor(token: &str, all: &[&Exchange], index: usize) -> Option<String> {
+    let uses_token =
+        |one: &&Exchange| one.request.headers("authorization").any(|line| line.ends_with(token));
+    if all[index + 1..].iter().any(uses_token) {
+        return None;
+    }
+    let (login, issued, path) = all[..index].iter().find_map(|login| {
+        let issued = login.success()?.values();
+        let path = issued.iter().find(|leaf| leaf.value == token)?.path.clone();
+        Some((login, issued, path))
+    })?;
+    let sent = all[index].request.values();
+    let is_sent = |leaf: &Leaf| {
+        (leaf.value == token || is_credential(&leaf.path, &leaf.value))
+            && leaf.value.len() >= UNIQUE_CHARS_MIN
+            && sent.iter().any(|other| other.value.ends_with(&leaf.value))
+    };
+    if !all[index].repeats(login) && !issued.iter().any(is_sent) {
+        return None;
+    }
+    Some(all[index].success()?.values().into_iter().find(|leaf| leaf.path == path)?.value)
+}

@@ -1,0 +1,123 @@
+//! The reads that runs get from a model.
+
+use super::*;
+
+/// `text` is a request line, headers and a body, with `|` between them. So is `answer`, which may be empty.
+fn exchange(text: &str, answer: &str) -> Exchange {
+    let [line, header, body] = parts(text);
+    let request =
+        format!("{line} HTTP/1.1\r\n{header}Content-Length: {}\r\n\r\n{body}", body.len());
+    let request = Message::of_request(request.as_bytes()).unwrap();
+    let [status, header, body] = parts(answer);
+    let response =
+        Message::of_response(&[format!("HTTP/1.1 {status} -\r\n{header}\r\n{body}").into()]);
+    Exchange {
+        call: usize::MAX,
+        client: "tests".into(),
+        role: "web".into(),
+        address: "web:80".into(),
+        label: http1::request(&request.head, &request.body).into(),
+        request,
+        is_settled: response.is_some(),
+        response,
+        is_retry: false,
+    }
+}
+
+fn parts(text: &str) -> [String; 3] {
+    let mut parts = text.split('|');
+    let [first, header, body] = std::array::from_fn(|_| parts.next().unwrap_or_default());
+    [
+        first.into(),
+        if header.is_empty() { String::new() } else { format!("{header}\r\n") },
+        body.into(),
+    ]
+}
+
+fn reads(model: &[Exchange], own: &[Exchange]) -> Vec<Read> {
+    Model::new(&History::default(), model.into(), &Readers::new()).reads(own)
+}
+
+fn lines(model: &[Exchange], own: &[Exchange]) -> Vec<String> {
+    let line = |read: &Read| {
+        let values = credentials(&read.request).into_iter().map(|(_, value)| value);
+        [read.record.name.clone()].into_iter().chain(values).collect::<Vec<_>>().join(" ")
+    };
+    reads(model, own).iter().map(line).collect()
+}
+
+#[test]
+fn a_read_that_was_never_sent_gets_the_id_and_the_token_of_its_run() {
+    let model = [
+        exchange("POST /login", r#"200||{"token": "aaaa1111"}"#),
+        exchange("POST /orders|Authorization: Bearer aaaa1111", r#"201||{"id": "5f0c2a9e"}"#),
+        exchange("GET /orders/5f0c2a9e|Authorization: Bearer aaaa1111", "200"),
+    ];
+    let order = "POST /orders|Authorization: Bearer bbbb2222";
+    let mut own =
+        vec![exchange("POST /login", r#"200||{"token": "bbbb2222"}"#), exchange(order, "")];
+    assert_eq!(lines(&model, &own), [""; 0]);
+    own.push(Exchange { is_retry: true, ..exchange(order, r#"201||{"id": "77e1d0b2"}"#) });
+    assert_eq!(lines(&model, &own), ["GET /orders/77e1d0b2 Bearer bbbb2222"]);
+}
+
+#[test]
+fn a_serial_id_is_replaced_only_for_its_own_route() {
+    let user = exchange("POST /users", r#"201||{"id": 1}"#);
+    let order = |id| exchange("POST /users/1/orders", &format!(r#"201||{{"id": {id}}}"#));
+    let model = [user.clone(), order(1), exchange("GET /users/1/orders/1?page=1", "200")];
+    assert_eq!(lines(&model, &[user, order(2)]), ["GET /users/1/orders/2?page=1"]);
+}
+
+#[test]
+fn each_user_keeps_a_session_and_gets_its_latest_credentials() {
+    let cookies = [
+        exchange("GET /cart|Cookie: s=ann1", "200"),
+        exchange("GET /cart|Cookie: s=bob1", "200"),
+        exchange("POST /cart|Cookie: s=ann1", "200|Set-Cookie: s=ann2; Path=/"),
+        exchange("GET /cart|Cookie: s=ann2", "200"),
+    ];
+    assert_eq!(lines(&cookies, &cookies), ["GET /cart s=ann2", "GET /cart s=bob1"]);
+    let tokens = [
+        exchange(
+            "POST /login||ann",
+            r#"200||{"access_token": "first1", "refresh_token": "again1"}"#,
+        ),
+        exchange("GET /me|Authorization: Bearer first1", "200"),
+        exchange("POST /login||bob", r#"200||{"access_token": "other1"}"#),
+        exchange(r#"POST /refresh||{"with": "again1"}"#, r#"200||{"access_token": "second"}"#),
+    ];
+    assert_eq!(lines(&tokens, &tokens), ["GET /me Bearer second"]);
+}
+
+#[test]
+fn a_graphql_query_is_a_read_and_a_mutation_is_none() {
+    let graphql = |query| {
+        exchange(
+            &format!(r#"POST /graphql|Content-Type: application/json|{{"query": "{query}"}}"#),
+            "200",
+        )
+    };
+    let all = ["mutation { pay }", "query { cart }", "query { cart }"].map(graphql);
+    let bodies: Vec<_> = reads(&all, &all).into_iter().map(|read| read.request.body).collect();
+    assert_eq!(bodies, [br#"{"query": "query { cart }"}"#]);
+}
+
+#[test]
+fn the_limit_leaves_each_route_a_read() {
+    let mut all: Vec<_> =
+        (0..READS_MAX).map(|id| exchange(&format!("GET /a/{id}"), "200")).collect();
+    all.push(exchange("GET /b", "200"));
+    let mut reads = reads(&all, &all);
+    reads.retain(|read| read.record.omission == Some(Omission::TooMany));
+    assert_eq!(Vec::from_iter(reads.iter().map(|read| &read.record.name)), ["GET /a/63"]);
+}
+
+#[test]
+fn a_refusal_is_compared_only_if_the_test_got_it_too() {
+    for (usual, expected) in [("200", Some(Omission::Unauthorized)), ("401", None)] {
+        let all = [exchange("GET /me|Cookie: s=1", usual)];
+        let refusal = exchange("GET /", "401").response.unwrap();
+        assert_eq!(reads(&all, &all).remove(0).answered(&refusal).omission, expected);
+    }
+}

@@ -1,0 +1,143 @@
+//! One answer, key or file, as it was read.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::leaves::{self, Leaf, pattern};
+
+/// The largest answer, string or file that is compared by its content.
+pub const BYTES_MAX: usize = 1 << 20;
+
+/// The most keys of a server, members of a key, or files of a host.
+pub const RECORDS_MAX: usize = 20_000;
+
+/// The path of the field that says whether a record exists. For a read, it has the status.
+pub const PRESENCE: &str = "";
+
+/// A longer member of a sorted set is a document, rather than the name of its score.
+const MEMBER_BYTES_MAX: usize = 64;
+
+/// The place from which a record comes. Reports prefer the earlier ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Source {
+    Read,
+    Key,
+    File,
+}
+
+/// The reason why a record or a field is not compared.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Omission {
+    Ignored,
+    Varies,
+    /// Time alone changes it.
+    Drifts,
+    /// The reads change it, as they do a count of views.
+    ChangedByReads,
+    TooLarge,
+    TooMany,
+    Expires,
+    Queue,
+    /// Another server has become the primary.
+    Failover,
+    /// It has the type of a module of Redis.
+    UnknownType,
+    Log,
+    Temporary,
+    /// The read makes its server write.
+    ChangesState,
+    /// The read is a stream, or does not use HTTP/1.
+    Unrepeatable,
+    Unanswered,
+    Unauthorized,
+}
+
+/// The value of a key.
+pub enum Content {
+    String(Bytes),
+    Hash(Vec<[Bytes; 2]>),
+    /// A list or a set.
+    Members(Vec<Bytes>),
+    /// Each member of a sorted set, and its score.
+    Scores(Vec<[Bytes; 2]>),
+    /// The fields of all entries of a stream.
+    Entries(Vec<[Bytes; 2]>),
+}
+
+/// One answer, key or file.
+#[derive(Clone, Debug)]
+pub struct Record {
+    pub source: Source,
+    /// The role of the host that has it.
+    pub role: Arc<str>,
+    /// The request line, the key or the path. It may have a credential.
+    pub name: String,
+    /// The name of its collection.
+    pub pattern: String,
+    /// Tells apart the reads of one route, and the databases of one server.
+    pub variant: usize,
+    pub leaves: Vec<Leaf>,
+    pub omission: Option<Omission>,
+    /// For a read, the roles of the stores and the collections that its server has used.
+    pub origins: Vec<(Arc<str>, String)>,
+    /// The start of a file.
+    pub(super) bytes: Bytes,
+}
+
+impl Record {
+    /// A record without any content.
+    pub fn new(source: Source, role: &Arc<str>, name: &str) -> Self {
+        Self {
+            source,
+            role: Arc::clone(role),
+            name: name.into(),
+            pattern: pattern(name),
+            variant: 0,
+            leaves: Vec::new(),
+            omission: None,
+            origins: Vec::new(),
+            bytes: Bytes::new(),
+        }
+    }
+
+    #[must_use]
+    pub fn omitted(self, omission: Omission) -> Self {
+        Self { omission: Some(omission), ..self }
+    }
+
+    pub fn of_key(role: &Arc<str>, name: &str, content: &Content) -> Self {
+        let mut all = vec![Leaf::new(PRESENCE, "exists")];
+        let path = |field: &Bytes| pattern(&String::from_utf8_lossy(field));
+        match content {
+            Content::String(value) => leaves::add_value("value", value, &mut all),
+            Content::Hash(fields) => {
+                for [field, value] in fields {
+                    leaves::add_value(&path(field), value, &mut all);
+                }
+            }
+            Content::Members(members) => {
+                for member in members {
+                    leaves::add_value("[]", member, &mut all);
+                }
+            }
+            Content::Scores(members) => {
+                for [member, score] in members {
+                    leaves::add_value("[]", member, &mut all);
+                    let is_name = member.len() <= MEMBER_BYTES_MAX && !member.starts_with(b"{");
+                    let name = if is_name { path(member) } else { "*".into() };
+                    leaves::add_value(&format!("score.{name}"), score, &mut all);
+                }
+            }
+            Content::Entries(fields) => {
+                for [field, value] in fields {
+                    leaves::add_value(&format!("[].{}", path(field)), value, &mut all);
+                }
+            }
+        }
+        Self { leaves: all, ..Self::new(Source::Key, role, name) }
+    }
+}
