@@ -12,7 +12,7 @@ fn a_shutdown_must_keep_the_work_that_it_cannot_flush() {
     require_python!();
     let folder = folder();
     fs::write(folder.path().join("buffer.py"), include_str!("shutdowns/buffer.py")).unwrap();
-    let found = ["FAILED work-finishes", "web was sent its stop signal"];
+    let found = ["FAILED work-finishes", "failed while web was shutting down"];
     for (fixed, code, parts) in [("", 1, &found[..]), ("1", 0, &[])] {
         let file = format!(
             "name = 'buffer'

@@ -226,7 +226,7 @@ impl History {
     }
 
     /// Whether a host's process ended between two times.
-    pub(crate) fn has_stopped(&self, host: &str, [from_ns, to_ns]: [u64; 2]) -> bool {
+    pub fn has_stopped(&self, host: &str, [from_ns, to_ns]: [u64; 2]) -> bool {
         let mut stops = self.stops_ns.get(host).into_iter().flatten();
         stops.any(|at_ns| (from_ns..=to_ns).contains(at_ns))
     }

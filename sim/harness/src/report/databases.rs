@@ -228,7 +228,7 @@ pub(super) fn left_out(results: &Results) -> Vec<LeftOut<'_>> {
             Fact::DriftingTable => "in some runs, time alone changes the rows".into(),
             Fact::LargeTable => format!("it has more than {ROWS_MAX} rows"),
             Fact::UnreadStore => {
-                "it is not declared as a store, or holdover does not read its kind".into()
+                "it lacks `store`, is ignored, or has nothing that holdover can read".into()
             }
             Fact::OmittedRecords { omission, .. } => records::reason(*omission),
             Fact::UnjudgedState { reason } => {

@@ -89,6 +89,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
             },
         ));
     }
+    lines.extend(super::databases::unread_stores(results));
     let questions: String =
         super::questions::all(results).iter().map(super::questions::Asked::text).collect();
     text += &printable(&questions);

@@ -98,6 +98,35 @@ fn public_key(pem: &str) -> Option<[BigUint; 2]> {
 mod tests {
     use super::*;
 
+    const NONCE: &[u8] = b"abcdefghijklmnopqrst";
+
+    #[test]
+    fn the_proofs_for_mysql_are_those_of_pymysql() {
+        assert_eq!(
+            hex::encode(native("pencil", NONCE)),
+            "5279aebaa4562b3363b3e2c4329e2c19e8fb2797"
+        );
+        assert_eq!(
+            hex::encode(cached_sha2("pencil", NONCE)),
+            "a4768237b040eef7295d9c34845afb4d4adbf9571c705e77f616caa29fa4edc8"
+        );
+    }
+
+    #[test]
+    fn a_password_is_encrypted_if_it_fits_the_key() {
+        let key = "-----BEGIN PUBLIC KEY-----
+            MIGfMA0GCSqGSIb3DQEBAQUAA4GNADCBiQKBgQCmmAUTi2QQryqMPj650BT+wL6O
+            lfhfGQkYwl/vanN5MpE2jAoD99z09XHTxSK4aRIZVKk2p4fWmmR2ttNCt0QKLIo2
+            CnLhOV8a3nnvb5wG/s59t3SGo+InmBhgNoo5VKncS+Bw/cEw4ezay1cbPzi9IBty
+            kwtzBp3Iykz5C8YIJQIDAQAB
+            -----END PUBLIC KEY-----";
+        // With the private key, OpenSSL decrypts the text that has this hash.
+        let cipher = encrypted("pencil", NONCE, key).unwrap();
+        assert_eq!(hex::encode(Sha1::digest(cipher)), "ad9b90814450f7b039c5bf99d0e187a8b97aa821");
+        assert_eq!(encrypted(&"x".repeat(86), NONCE, key), None);
+        assert_eq!(encrypted("pencil", NONCE, &key[..80]), None);
+    }
+
     #[test]
     fn scram_gives_the_proof_in_its_specification() {
         let first = "n=user,r=rOprNGfwEbeRWgbNEkqO";

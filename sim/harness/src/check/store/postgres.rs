@@ -37,6 +37,9 @@ const SERVER: &str = "SELECT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_
 const REPLICATION: &str = "SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_get_wal_senders() \
     JOIN pg_stat_get_activity(NULL) USING (pid) WHERE datid IS NULL)";
 
+/// Whether a table is the application's. One that was created in single-user mode has an OID like the server's own.
+const IS_OWN: &str = "nspname NOT IN ('pg_catalog', 'information_schema')";
+
 /// The size of a table with its partitions and other heirs, whose rows a query of it returns.
 const TOTAL_SIZE: &str = "CASE WHEN relhassubclass THEN (WITH RECURSIVE tree(id) AS (SELECT c.oid UNION \
     SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) SELECT sum(pg_relation_size(id)) FROM tree) \
@@ -49,11 +52,11 @@ const WHOLE_BYTES_MAX: u32 = 256 << 10;
 const UNTRACKED_BYTES_MAX: u32 = 4 << 20;
 
 /// The tables of which the user may see no rows, or only some.
-const FORBIDDEN: &str = "SELECT oid::regclass FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p') AND \
+const FORBIDDEN: &str = "SELECT oid::regclass FROM pg_class WHERE relkind IN ('r', 'p') AND \
     (row_security_active(oid) OR NOT has_table_privilege(oid, 'SELECT') OR NOT has_schema_privilege(relnamespace, 'USAGE'))";
 
 /// See [`listed_tables`]. Each partition would repeat its parent's rows.
-fn catalogue(size: &str, bytes_max: u32) -> String {
+fn catalogue(is_own: &str, size: &str, bytes_max: u32) -> String {
     format!(
         "SELECT c.oid::regclass, concat_ws('.', current_database(), nspname, relname), \
     concat_ws('.', nullif(nspname, 'public'), relname), {size} > {bytes_max}, attname, \
@@ -65,7 +68,7 @@ fn catalogue(size: &str, bytes_max: u32) -> String {
     atttypid = ANY ('{{date,time,timetz,timestamp,timestamptz}}'::regtype[]) \
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace \
     JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped \
-    WHERE c.oid >= 16384 AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't' \
+    WHERE {is_own} AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't' \
     ORDER BY nspname, relname, attnum"
     )
 }
@@ -183,9 +186,10 @@ impl Session {
     ) -> Result<Vec<Table>, Unread> {
         let listing = if source.database.reads_all {
             let bytes_max = if has_commit_times { WHOLE_BYTES_MAX } else { UNTRACKED_BYTES_MAX };
-            format!("{}; {PARTITIONS}; {FORBIDDEN}", catalogue(TOTAL_SIZE, bytes_max))
+            format!("{}; {PARTITIONS}; {FORBIDDEN}", catalogue(IS_OWN, TOTAL_SIZE, bytes_max))
         } else {
-            format!("{}; {PARTITIONS}", catalogue("pg_relation_size(c.oid)", WHOLE_BYTES_MAX))
+            let released = catalogue("c.oid >= 16384", "pg_relation_size(c.oid)", WHOLE_BYTES_MAX);
+            format!("{released}; {PARTITIONS}")
         };
         let mut results = self.query(&format!("{SETTINGS}; {listing}")).await?.into_iter();
         let mut listed = listed_tables(&source.role(), results.next().ok_or_else(malformed)?)?;

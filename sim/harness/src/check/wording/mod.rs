@@ -77,6 +77,13 @@ impl Wording<'_> {
             problem += &evidence;
             remedies.insert(0, expiry::REMEDY.into());
         }
+        if let Evidence::Missing { stopped, .. } | Evidence::Rows { stopped: Some(stopped), .. } =
+            &anomaly.evidence
+            && let Some(remedy) =
+                StopWording::of(stopped).shutdown_remedy(&self.world.faults_fired())
+        {
+            remedies.insert(0, remedy);
+        }
         let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
         let explanation =
             if remedies.is_empty() { problem } else { with_remedies(&problem, &remedies) };

@@ -65,6 +65,15 @@ fn clause(reason: NotJudged) -> &'static str {
 pub(crate) fn of_tables(baseline: &Baseline) -> Facts {
     let mut facts = Facts::new();
     let written: Vec<_> = baseline.runs.iter().take(1).flat_map(|run| &run.row_writes).collect();
+    // A reader that sees no table on a server that is written has missed the application's data.
+    for write in &written {
+        let is_statement = write.call.is_some_and(|call| {
+            baseline.runs[0].operations[call].delivery.store == Some(holdover_history::Store::Sql)
+        });
+        if is_statement && rows::tables(baseline).all(|(table, _)| table.role != write.store) {
+            facts.insert((write.store.to_string(), String::new(), Fact::UnreadStore));
+        }
+    }
     for (table, is_compared) in rows::tables(baseline) {
         let fact = if table.extent == Extent::TooLarge {
             Fact::LargeTable

@@ -6,8 +6,10 @@ use holdover_history::rules::finishes::{Remedy, Stop};
 use holdover_history::{History, Kind, Operation, OutsideWrite};
 
 use super::Words;
+use crate::fault::Fault;
 use crate::interface::Interface;
 use crate::rule::account::{StepPlace, numbered};
+use crate::world::FiredFault;
 
 pub(crate) struct StopWording<'a> {
     stop: &'a Stop,
@@ -104,6 +106,23 @@ impl<'a> StopWording<'a> {
                  waiting jobs after an error."
             }
         }
+    }
+
+    /// A further remedy, if the last attempt at the missing step has failed while its host was shutting down.
+    pub(super) fn shutdown_remedy(&self, faults: &[FiredFault]) -> Option<String> {
+        let attempt = &self.history.operations[self.stop.attempt?];
+        let sender = &*attempt.host.name;
+        let is_its_shutdown = |fired: &FiredFault| {
+            matches!(&fired.fault, Fault::Terminate { host, .. } if host == sender)
+                && fired.at_ns <= attempt.at_ns
+                && !self.history.has_stopped(sender, [fired.at_ns, attempt.at_ns])
+        };
+        faults.iter().any(is_its_shutdown).then(|| {
+            format!(
+                "The last attempt failed while {sender} was shutting down. A shutdown must keep the work that it \
+                 cannot finish, on disk or in its queue, for the next start."
+            )
+        })
     }
 
     pub(super) fn words(&self, missing: &OutsideWrite, interface: Interface) -> Words {
