@@ -45,6 +45,34 @@ fn club(mode: &str, steps: &str) -> TempDir {
     folder
 }
 
+/// A wallet without SQL. `store` has its balance, and `steps` are the requests of the test.
+fn wallet(store: &str, is_fixed: bool, steps: &str) -> TempDir {
+    let program = |role: &str| {
+        format!(
+            "command = ['python3', '-S', 'wallet.py', '{role}']
+             env = {{ STORE = '{store}', FIXED = '{is_fixed}', STEPS = '{steps}' }}"
+        )
+    };
+    let [serve, keep, test] = ["serve", "keep", "test"].map(program);
+    let keeper = match store {
+        "redis" => "service = 'redis'".into(),
+        "stand-in" => "service = 'http'".into(),
+        _ => keep + "\nready = { port = 80 }",
+    };
+    let webhooks = if steps.contains("notify") { "webhooks = ['POST /notify']" } else { "" };
+    let file = format!(
+        "name = 'wallet'
+         faults.only = ['race']
+         [clients.user]\n{test}\nafter = 'web'\n{webhooks}
+         [hosts.web]\n{serve}\nready = {{ port = 80 }}\nafter = 'store'
+         [hosts.store]\n{keeper}"
+    );
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    fs::write(folder.path().join("wallet.py"), include_str!("rows/wallet.py")).unwrap();
+    folder
+}
+
 /// Sweeps only the races.
 #[track_caller]
 fn assert_sweep(folder: &Path, code: i32, parts: &[&str]) {
@@ -69,6 +97,37 @@ fn a_later_request_loses_an_earlier_ones_update_of_a_file() {
     // The plan has no bytes of any request, and replays exactly.
     assert_sweep(broken.path(), 1, &["same-data"]);
     assert_sweep(club("sqlite", "deposit rename").path(), 0, &["HOLDS club"]);
+}
+
+#[test]
+fn an_update_of_a_stand_ins_object_is_lost() {
+    require_python!();
+    let steps = "add:10 add:20";
+    let parts = [
+        "`/wallets/7` on store ends with `points=",
+        "against `points=30`",
+        "A read with web's `GET /wallets/{id}`",
+    ];
+    assert_sweep(wallet("stand-in", false, steps).path(), 1, &parts);
+    assert_sweep(wallet("stand-in", true, steps).path(), 0, &["HOLDS wallet"]);
+}
+
+#[test]
+fn webhooks_are_reordered_without_a_database() {
+    require_python!();
+    let steps = "notify:1 notify:2";
+    let parts = ["(A) arrived after the later", "ends with `points=1`, against `points=2`"];
+    assert_sweep(wallet("stand-in", false, steps).path(), 1, &parts);
+    assert_sweep(wallet("stand-in", true, steps).path(), 0, &["HOLDS wallet"]);
+}
+
+#[test]
+fn the_handler_without_the_lock_is_named() {
+    if is_installed(Postgres::new().locate()) {
+        let fault = "race web -> db with rival 1 at INSERT jobs";
+        let parts = ["B read with web's `SELECT members` to db, and took no lock", "Let `POST /rename` (B) take A's lock"];
+        assert_run(club("saves-all", "rename reward").path(), fault, 1, &parts);
+    }
 }
 
 #[test]

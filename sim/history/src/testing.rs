@@ -228,6 +228,17 @@ impl Script {
         call.access = None;
     }
 
+    /// A command to the Redis server `cache`, with its real bytes.
+    pub(crate) fn command(&mut self, from: &str, command: &str, results: usize) {
+        self.redis(from, command, results);
+        let words: Vec<_> =
+            command.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+        let call = self.observed.operations.last_mut().unwrap();
+        call.peer = Some(host("cache"));
+        call.writes = !command.starts_with("GET");
+        call.sent = vec![format!("*{}\r\n{}", words.len(), words.concat()).into()];
+    }
+
     /// A script of Redis, whose keys are not known.
     pub(crate) fn redis_script(&mut self, from: &str, command: &str) {
         self.redis(from, command, 1);

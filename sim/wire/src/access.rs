@@ -51,6 +51,18 @@ impl Access {
     pub fn draws_number(&self) -> bool {
         self.mentions.contains("nextval")
     }
+
+    /// Whether it is a query that locks its rows, or takes an advisory lock.
+    pub fn locks(&self) -> bool {
+        let has = |name: &str| self.mentions.contains(name);
+        let is_advisory = |name: &String| {
+            name.starts_with("pg_") && name.contains("advisory") && name.ends_with("_lock")
+        };
+        self.change == Change::Read
+            && (has("for") && has("update")
+                || has("get_lock")
+                || self.mentions.iter().any(is_advisory))
+    }
 }
 
 /// The names and keywords in a request's shape.

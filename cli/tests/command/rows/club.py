@@ -47,6 +47,15 @@ def deposit(db, _):
     return 200
 
 
+def reward(db, _):
+    db("BEGIN")
+    locked = db("SELECT points FROM members WHERE id = 7 FOR UPDATE")
+    db("INSERT INTO jobs VALUES (8, 'done')")
+    db(f"UPDATE members SET points = {locked} + 5 WHERE id = 7")
+    db("COMMIT")
+    return 200
+
+
 def rename(db, _):
     points = db("SELECT points FROM members WHERE id = 7")
     others = f", points = {points}" if "saves-all" in MODE else ""

@@ -83,10 +83,11 @@ pub enum ProxyFaultKind {
     /// server accepts connections. The client receives the second response.
     RetryRequest,
     /// A write is held back while the rival with this number runs. The rivals are the clients' HTTP/1 requests that
-    /// write, in order and from 1, and then the jobs.
+    /// write, in order and from 1, and then the jobs that send statements. Their `GET` requests count from 10,001, and
+    /// all jobs from 20,001.
     ///
     /// If `from` is a client, the writes of `to` to its own files are slow instead. The rival is brought forward only
-    /// in a system with a database, and if the plan has no other fault.
+    /// in a system whose state is compared, and if the plan has no other fault.
     Race(u16),
     /// A stand-in carries out the next write, but answers with a 500 of its own. It saves that under the request's
     /// idempotency key, so a retry gets it too.

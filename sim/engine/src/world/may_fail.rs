@@ -1,8 +1,13 @@
 //! Clients that may fail or hang once a fault has been injected, such as ordinary tests.
 
-use super::World;
 use super::engine::Core;
 use super::host::{Host, Workload};
+use super::{Sight, World};
+
+/// Shown just before a client goes down because its workload is [ended](World::stop_clients). That is no fault.
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct WorkloadEnded;
 
 impl World {
     /// Lets the client `name` return an error, exit with any status or hang in a run with a fault.
@@ -94,6 +99,9 @@ impl World {
         let mut core = self.core.borrow_mut();
         for host in 0..core.hosts.len() {
             if core.hosts[host].is_busy_client() {
+                let at_ns = core.now_ns;
+                let name = core.hosts[host].name.to_string();
+                core.observers.see(&Sight::Shown { at_ns, host: &name, what: &WorkloadEnded });
                 core.stop_client(host);
             }
         }

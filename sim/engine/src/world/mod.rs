@@ -195,6 +195,8 @@ pub use link::LinkProfile;
 pub use listener::heard_by;
 #[doc(hidden)]
 pub use masking::masked;
+#[doc(hidden)]
+pub use may_fail::WorkloadEnded;
 pub use order::Order;
 pub use pulse::Pulse;
 pub use record::{FiredFault, Record};

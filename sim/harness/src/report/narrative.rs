@@ -17,6 +17,7 @@ use crate::count::counted;
 use crate::fault::{Fault, GoneFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::rule::account::{Account, StepPlace};
+use crate::run::races::{is_race, is_staging};
 use crate::run::{Finding, Run};
 use crate::stand_in::DefaultRule;
 use crate::trace::conversation::{Conversation, EPISODES_MAX, duration, nearest_faults};
@@ -80,7 +81,7 @@ impl<'a> Narrative<'a> {
         places.sort_unstable();
         places.dedup();
         let events = places.into_iter().map(|place| &run.records[place]).collect();
-        let mut faults = nearest_faults(run, evidence, &transcript.fault_ends_ns);
+        let mut faults = nearest_faults(plan, run, evidence, &transcript.fault_ends_ns);
         faults.truncate(EPISODES_MAX);
         faults.sort_unstable();
         Some(Self { plan, run, transcript, finding, events, faults })
@@ -119,7 +120,8 @@ impl<'a> Narrative<'a> {
 
     /// A sentence on the faults that the steps leave out, or on their absence.
     pub(super) fn other_faults(&self) -> Option<String> {
-        match self.run.faults_fired.len() - self.faults.len() {
+        let faults = self.run.faults_fired.iter().filter(|fired| !is_staging(self.plan, fired));
+        match faults.count() - self.faults.len() {
             0 if self.faults.is_empty() => Some("The run fails without any fault.".into()),
             0 => None,
             more => Some(format!("The other faults ({more}) are further from the evidence.")),
@@ -264,6 +266,10 @@ impl<'a> Narrative<'a> {
 
     /// The requests during and after the nearest fault.
     fn request_steps(&self, conversation: &Conversation, told: &BTreeSet<usize>) -> Vec<Step<'a>> {
+        // The requests of a race are holdover's own, and its finding has named them.
+        if is_race(self.plan) && self.transcript.has_listed_steps {
+            return Vec::new();
+        }
         let episode = conversation.episodes.first();
         let fired = episode.map(|episode| &self.run.faults_fired[episode.fault]);
         let mut clauses = Vec::new();

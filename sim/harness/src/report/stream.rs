@@ -7,9 +7,10 @@ use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault};
 use crate::plan::Plan;
 use crate::run::is_inspector;
+use crate::run::races::is_race;
 use crate::wire::Labels;
 use crate::world::guest::OutputLine;
-use crate::world::{ProcessExit, Sight, World};
+use crate::world::{ProcessExit, Sight, WorkloadEnded, World};
 
 const FAULT: &str = "FAULT";
 
@@ -21,6 +22,7 @@ pub fn attach(world: &mut World, plan: &Plan, page: Page, print: impl FnMut(Stri
         page,
         width: names.fold(FAULT.len(), usize::max),
         faults: plan.faults.clone(),
+        is_race: is_race(plan),
         programs: world.programs(),
         secrets: world.secrets(),
         exited: None,
@@ -35,6 +37,8 @@ struct Stream {
     /// The width of the hosts' names.
     width: usize,
     faults: Vec<PlannedFault>,
+    /// The delays that stage a race are left out.
+    is_race: bool,
     programs: Vec<String>,
     secrets: Secrets,
     /// The host whose exit was the last observation.
@@ -45,7 +49,9 @@ struct Stream {
 
 impl Stream {
     fn observe(&mut self, sight: &Sight<'_>) {
-        if let Sight::Struck { at_ns, fault } = *sight {
+        if let Sight::Struck { at_ns, fault } = *sight
+            && !(self.is_race && matches!(fault, Fault::Late { .. } | Fault::Disk(_)))
+        {
             self.line(at_ns, FAULT, 'x', &self.with_position(fault), Some(Ink::Fault));
         }
         self.flush();
@@ -56,6 +62,13 @@ impl Stream {
                     self.line(at_ns, host, '|', text.trim_end(), None);
                 } else if let Some(ProcessExit(status)) = what.downcast_ref() {
                     self.change(at_ns, host, &format!("exited with status {status}"));
+                    self.exited = Some(host.into());
+                } else if what.is::<WorkloadEnded>() {
+                    self.change(
+                        at_ns,
+                        host,
+                        "ends here, and holdover sends the requests of the race",
+                    );
                     self.exited = Some(host.into());
                 }
             }

@@ -287,7 +287,7 @@ fn plan_by_relevance(
     if plan.faults.len() <= EPISODES_MAX || run.finding.is_none() {
         return indented(&system.describe(plan, &transcript.labels));
     }
-    let nearest = nearest_faults(run, evidence, &transcript.fault_ends_ns);
+    let nearest = nearest_faults(plan, run, evidence, &transcript.fault_ends_ns);
     let mut order: Vec<_> = (0..plan.faults.len()).collect();
     order.sort_by_key(|index| {
         let place =

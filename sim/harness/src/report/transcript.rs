@@ -5,6 +5,7 @@ use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::rule::account::StepPlace;
 use crate::run::located::Located;
+use crate::run::races::is_staging;
 use crate::run::{Finding, Run, WorkStep, watchdog};
 use crate::stand_in::sender::call_of;
 use crate::sweep::Shown;
@@ -23,6 +24,8 @@ pub(super) struct Transcript {
     pub(super) stuck: Vec<String>,
     /// The end of each injected fault.
     pub(super) fault_ends_ns: Vec<u64>,
+    /// The indices of the injected faults that only stage a race.
+    pub(super) staging: Vec<usize>,
     /// The labelled position of each planned fault.
     positions: Vec<Option<String>>,
     locations: Vec<FaultLocation>,
@@ -99,6 +102,9 @@ impl Transcript {
             });
         let (activity, (mut transcript, mut located)) =
             observed.ok().filter(|(again, _)| again.digest == run.digest)?.1?;
+        let fired = 0..run.faults_fired.len();
+        transcript.staging =
+            fired.filter(|index| is_staging(plan, &run.faults_fired[*index])).collect();
         located.complete_by_running(system, plan, run);
         for sent in &mut transcript.evidence_calls {
             let record = run.records.iter().find(|record| record.sequence == sent.sequence);

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use holdover_history::check::Stake;
 use serde::{Deserialize, Serialize};
 
 use super::behind::Behind;
@@ -54,6 +55,17 @@ impl FailureSite {
     /// The site of any data that is wrong, such as `key order:*`.
     pub(super) fn of_data(label: String) -> Self {
         Self { label, server: None, names: Vec::new(), is_missing: false, released: None }
+    }
+
+    /// The site of a race that has gone wrong.
+    pub(super) fn of_stake(stake: &Stake) -> Self {
+        let (label, server) = match stake {
+            Stake::Table { name, .. } => return Self::of_table(name),
+            Stake::Write(write) => (write.write.operation.clone(), &write.host),
+            Stake::Response { server, request } => (request.clone(), server),
+        };
+        let server = Some(site_role(server).into());
+        Self { label, server, names: Vec::new(), is_missing: false, released: None }
     }
 
     /// The request that an event's host was handling, or else its own last write.

@@ -74,7 +74,9 @@ impl Question {
                 format!("May this field of {request} differ after a fault, as a version does?")
             }
             Doubt::Rows => format!("May `{operation}` on {host} differ like this after a fault?"),
-            Doubt::Race => format!("May `{operation}` on {host} end like this after a race?"),
+            Doubt::Race | Doubt::RaceResult => {
+                format!("May `{operation}` on {host} end like this after a race?")
+            }
             Doubt::FailedState => match &self.state {
                 Some(FailedState { column, value }) if value != ANY_VALUE => {
                     format!(
@@ -134,6 +136,7 @@ impl Question {
             | Doubt::Uncompensated
             | Doubt::LateWork
             | Doubt::Conflict
+            | Doubt::RaceResult
             | Doubt::EachHost => {
                 return self.known(interface);
             }
@@ -158,6 +161,7 @@ impl Question {
             | Doubt::Unrecorded
             | Doubt::Lagging
             | Doubt::Race
+            | Doubt::RaceResult
             | Doubt::FailedState
             | Doubt::Conflict
             | Doubt::Uncompensated => {

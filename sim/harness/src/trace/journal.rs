@@ -8,7 +8,7 @@ use super::conversation::Recorder;
 use super::output::PrintedLine;
 use crate::fault::Fault;
 use crate::wire::ROW_READER;
-use crate::world::{ProcessExit, Record, Sight, World};
+use crate::world::{ProcessExit, Record, Sight, WorkloadEnded, World};
 
 /// One observation.
 #[derive(Clone)]
@@ -19,7 +19,7 @@ pub(super) enum Note {
     Ended(Fault),
     Down {
         host: String,
-        /// Whether it is a client that has exited with 0.
+        /// Whether it is a client that has exited with 0, or whose workload a race has ended.
         has_succeeded: bool,
     },
     Up {
@@ -64,7 +64,8 @@ impl Journal {
         let (clients, mut succeeded) = (world.busy_clients(), None);
         world.watch(move |sight| {
             if let Sight::Shown { host, what, .. } = *sight
-                && let Some(ProcessExit(0)) = what.downcast_ref()
+                && (matches!(what.downcast_ref(), Some(ProcessExit(0)))
+                    || what.is::<WorkloadEnded>())
             {
                 succeeded = clients.iter().find(|client| *client == host).cloned();
             }
@@ -110,7 +111,7 @@ fn log(PrintedLine { at_ns, host, text, is_error, .. }: PrintedLine) -> (u64, No
     (at_ns, Note::Log { host, level, text, spans: Vec::new() })
 }
 
-/// `succeeded` is the client that is about to go down because it has exited with 0.
+/// `succeeded` is the client that is about to go down without a fault.
 fn note(sight: &Sight<'_>, succeeded: &mut Option<String>) -> Option<(u64, Note)> {
     let owned = str::to_owned;
     Some(match *sight {

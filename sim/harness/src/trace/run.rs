@@ -14,7 +14,9 @@ use super::log::{self, Log};
 use super::message::{Circumstances, Draft, drafts};
 use super::tenure::tenures;
 use super::{Clock, Found, Place, Trace, VERSION, withheld};
+use crate::fault::Fault;
 use crate::plan::{Plan, PlanError};
+use crate::run::races::is_race;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
 use crate::wire::ROW_READER;
@@ -85,7 +87,13 @@ impl Trace {
         let found = found(system, plan, run, end);
         mark_concerned(&mut events, run, found.as_ref());
 
-        let injections = injections(&notes);
+        let mut injections = injections(&notes);
+        if is_race(plan) {
+            // These delays are the means of the race, which has a span of its own.
+            injections.retain(|injection| {
+                !matches!(injection.fault, Some(Fault::Late { .. } | Fault::Disk(_)))
+            });
+        }
         let ids = events.iter().flat_map(|event| &event.operations);
         let circumstances = Circumstances {
             injections: &injections,

@@ -113,22 +113,37 @@ pub(crate) fn schedule(world: &mut World, planned: &PlannedFault) -> Result<usiz
     })
 }
 
-/// Schedules a fault at the `nth` request that writes, among those that one host sends to another from a time on.
-pub(crate) fn schedule_at_write(
+/// The packets that a trigger counts.
+#[derive(Clone)]
+pub(crate) enum Counted {
+    /// The first of each request that writes.
+    Writes,
+    /// Those of one site.
+    Site(Site),
+    /// Every packet, as in a protocol that is not decoded.
+    All,
+}
+
+/// Schedules a fault at the `nth` counted packet, among those that one host sends to another from a time on.
+pub(crate) fn schedule_among(
     world: &mut World,
     fault: Fault,
     [from, to]: [String; 2],
+    counted: Counted,
     (from_ns, nth): (u64, u64),
 ) -> Result<usize, UnknownHost> {
     let trigger = Trigger::BeforePacket { from, to, nth };
     let mut sites = LiveSites::default();
     world.plan_with_filter(PlannedFault { trigger, fault }, move |packet| {
-        sites.site(packet).is_some_and(|SentSite { label, .. }| {
-            packet.at_ns >= from_ns
-                && label.request.writes
-                && !label.is_response
-                && !label.is_continuation
-        })
+        let sent = sites.site(packet);
+        packet.at_ns >= from_ns
+            && match &counted {
+                Counted::Writes => sent.is_some_and(|SentSite { label, .. }| {
+                    label.request.writes && !label.is_response && !label.is_continuation
+                }),
+                Counted::Site(site) => sent.is_some_and(|sent| site.includes(&sent)),
+                Counted::All => true,
+            }
     })
 }
 

@@ -26,7 +26,7 @@ use holdover_wire::{Segment, Side, Transcript, Vocabulary};
 use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{ArrivedPacket, SentPacket, Tapped, World};
-pub(crate) use anchor::{Anchors, schedule, schedule_at_write};
+pub(crate) use anchor::{Anchors, Counted, schedule, schedule_among};
 use call::Decoded;
 pub(crate) use call::{Call, ConnectionId};
 pub(crate) use exchange::{Exchange, TlsRecord};

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::race::Stake;
 use super::rule::RuleId;
 use crate::comparison::Difference;
 use crate::history::History;
@@ -100,9 +101,7 @@ pub enum Evidence {
     },
     Race {
         violation: RaceViolation,
-        /// The role of the store, and the table for which the two have contended.
-        store: Arc<str>,
-        table: String,
+        stake: Stake,
         /// The contenders' statuses in the run, and in each order.
         statuses: [[Option<u16>; 2]; 3],
     },
@@ -119,8 +118,9 @@ impl Evidence {
     pub fn table(&self) -> Option<&str> {
         match self {
             Self::Rows { violation, .. } => Some(&violation.table.name),
-            Self::Race { table, .. } => Some(table),
-            Self::Write(_)
+            Self::Race { stake: Stake::Table { name, .. }, .. } => Some(name),
+            Self::Race { .. }
+            | Self::Write(_)
             | Self::Writes { .. }
             | Self::Missing { .. }
             | Self::State { .. }

@@ -12,9 +12,12 @@ use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References};
 use super::rule::DefaultRule;
 use crate::history::History;
-use crate::race::{self, Disorder};
+use crate::operation::{HostKind, Operation};
+use crate::outside::OutsideWrite;
+use crate::race::{self, Disorder, JobStart};
 use crate::rows::suggests_log;
-use crate::rules::races::{RaceJudge, RaceViolation};
+use crate::rules::Doubt;
+use crate::rules::races::{RaceBreach, RaceJudge, RaceViolation};
 
 const RULE: DefaultRule = DefaultRule::SameData;
 
@@ -36,6 +39,16 @@ pub struct Race {
     pub store: Arc<str>,
 }
 
+/// What the contenders of a race that has gone wrong have contended for.
+pub enum Stake {
+    /// A table, and the role of its store.
+    Table { store: Arc<str>, name: String },
+    /// An effect or an object at a stand-in.
+    Write(Box<OutsideWrite>),
+    /// Data that only the response to a request shows, and the role of its server.
+    Response { server: Arc<str>, request: String },
+}
+
 /// The condition under which a reference has its order. Another worker may take a job whose claim is held back.
 #[derive(Clone)]
 pub struct JobOrder {
@@ -43,11 +56,13 @@ pub struct JobOrder {
     pub early_ns: Range<u64>,
     /// The number of jobs that may be claimed in that time.
     pub early_jobs_max: usize,
+    /// The call by which a job counts as started.
+    pub start: JobStart,
 }
 
 impl JobOrder {
     fn is_kept(&self, reference: &History) -> bool {
-        let jobs = race::jobs(reference).into_iter();
+        let jobs = race::jobs(reference, self.start).into_iter();
         let early = jobs.filter(|job| self.early_ns.contains(&job.start().end_ns()));
         early.count() <= self.early_jobs_max
     }
@@ -63,9 +78,29 @@ impl Check for Race {
             let remarks = vec![Remark::SerialServer(server)];
             return Ok(Outcome { remarks, ..Outcome::of([RULE], Err(NotJudged::NotConcurrent)) });
         }
+        // Two responses say too little for a pass.
+        if anomalies.as_ref().is_ok_and(Vec::is_empty) && !has_compared_data(look) {
+            return Ok(Outcome::default());
+        }
         let remark = anomalies.as_ref().err().map(|reason| self.unjudged(*reason));
         Ok(Outcome { remarks: Vec::from_iter(remark), ..Outcome::of([RULE], anomalies) })
     }
+}
+
+fn has_compared_data(look: &Look<'_>) -> bool {
+    look.rows().is_ok_and(|rows| {
+        !rows.history.writes.is_empty() || rows.history.tables.iter().flatten().next().is_some()
+    })
+}
+
+/// The time at which a call's wait has ended, if a race has held it. A read at a stand-in waits for its response.
+fn released_ns(call: &Operation) -> Option<u64> {
+    let end_ns = if call.goes_to(HostKind::StandIn) && !call.writes {
+        call.delivery.reply.as_ref()?.at_ns
+    } else {
+        call.delivery.arrived_ns?
+    };
+    (end_ns >= call.at_ns + RACE_HOLD_US * 1_000).then_some(end_ns)
 }
 
 impl Race {
@@ -83,11 +118,7 @@ impl Race {
         let calls = || run.operations.iter().filter(|call| call.at_ns >= self.span_ns[0]);
         let rival = calls()
             .rfind(|call| call.delivery.packet.is_none() && call.sent.first() == Some(bytes))?;
-        let write = calls().find(|call| {
-            let is_held = |arrived_ns| arrived_ns >= call.at_ns + RACE_HOLD_US * 1_000;
-            call.access.is_some() && call.delivery.arrived_ns.is_some_and(is_held)
-        })?;
-        let landed_ns = write.delivery.arrived_ns?;
+        let (write, landed_ns) = calls().find_map(|call| Some((call, released_ns(call)?)))?;
         let has_acted = calls().any(|call| {
             let may_be_rival = call.host.role == write.host.role
                 || call.delivery.store.is_some() && rival.peer_name() == Some(&call.host.name);
@@ -128,6 +159,9 @@ impl Race {
         // A webhook is compared only with the test's order.
         orders.insert(0, serial(&judge, 0, 0)?);
         let usual = [&*orders[0], &*orders[orders.len() - 1]];
+        for history in [run, usual[0], usual[1]] {
+            judge.omit_objects(history, |host| look.settings.has_rule(RULE, Place::StandIn(host)));
+        }
         let violation = |judge: &RaceJudge<'_>| match self.disorder {
             Some(disorder) => judge.disorder_violation(disorder, [run, usual[0]], &|| alone(0)),
             None => judge.violation(run, usual, &alone),
@@ -145,34 +179,73 @@ impl Race {
             judge.narrow(&[Arc::clone(order), shifted]);
         }
         let statuses = [run, usual[0], usual[1]].map(|history| judge.statuses(history));
-        Ok(violation(&judge).and_then(|violation| self.anomaly(look, run, violation, statuses)))
+        Ok(violation(&judge).and_then(|violation| {
+            self.anomaly(look, [run, usual[0], usual[1]], violation, statuses)
+        }))
     }
 
-    /// `None` if the user has turned the comparison of its table off.
+    /// `None` if the user has turned the comparison of its stake off. `runs` are the race and its orders.
     fn anomaly(
         &self,
         look: &Look<'_>,
-        run: &History,
+        runs: [&History; 3],
         violation: RaceViolation,
         statuses: [[Option<u16>; 2]; 3],
     ) -> Option<Anomaly> {
-        let (store, table) = if let Some(table) = &violation.table {
-            (Arc::clone(&table.role), table.name.clone())
-        } else {
-            // Only effects or responses differ, so the table is the one for which the two have contended.
-            let writes = run.row_writes.iter().filter(|write| {
-                write.at_ns >= self.span_ns[0]
-                    && look.settings.compares_table(&write.store, &write.table)
-            });
-            let write = writes.min_by_key(|write| suggests_log(&write.table))?;
-            (Arc::clone(&write.store), write.table.clone())
+        let stake = self.stake(look, runs, &violation)?;
+        let (place, doubt) = match &stake {
+            Stake::Table { store, name } => (Place::Table(store, name), Doubt::Race),
+            Stake::Write(write) => (Place::StandIn(&write.host), Doubt::RaceResult),
+            Stake::Response { server, .. } => (Place::Table(server, ""), Doubt::RaceResult),
         };
-        let place = Place::Table(&store, &table);
         if !look.settings.has_rule(RULE, place) {
             return None;
         }
-        let doubt = if look.settings.is_exact(place) { None } else { violation.doubt };
-        let evidence = Evidence::Race { violation, store, table, statuses };
-        Some(Anomaly::new(RULE, evidence, doubt.map(Excuse::Guess)))
+        let is_doubtful = violation.doubt.is_some() && !look.settings.is_exact(place);
+        let evidence = Evidence::Race { violation, stake, statuses };
+        Some(Anomaly::new(RULE, evidence, is_doubtful.then_some(Excuse::Guess(doubt))))
+    }
+
+    /// `None` if the two have written only tables that the user ignores.
+    fn stake(
+        &self,
+        look: &Look<'_>,
+        runs: [&History; 3],
+        violation: &RaceViolation,
+    ) -> Option<Stake> {
+        if let Some(table) = &violation.table {
+            return Some(Stake::Table { store: Arc::clone(&table.role), name: table.name.clone() });
+        }
+        if let RaceBreach::Object(object) = &violation.breach {
+            return Some(Stake::Write(object.write.clone()));
+        }
+        // Only effects or responses differ, so the table is the one for which the two have contended.
+        let [run, ..] = runs;
+        let mut writes: Vec<_> = run.row_writes.iter().collect();
+        writes.retain(|write| {
+            write.at_ns >= self.span_ns[0] && look.settings.compares_table(&write.store, "")
+        });
+        if !writes.is_empty() {
+            writes.retain(|write| look.settings.compares_table(&write.store, &write.table));
+            let write = writes.iter().min_by_key(|write| suggests_log(&write.table))?;
+            return Some(Stake::Table {
+                store: Arc::clone(&write.store),
+                name: write.table.clone(),
+            });
+        }
+        let contender = match &violation.breach {
+            RaceBreach::Effects { route, .. } => {
+                let mut writes = runs.iter().flat_map(|run| &run.writes);
+                return Some(Stake::Write(
+                    writes.find(|write| write.route() == route)?.clone().into(),
+                ));
+            }
+            RaceBreach::Response(index) => *index,
+            RaceBreach::Rows | RaceBreach::Object(_) | RaceBreach::BothAccepted => 0,
+        };
+        let bytes = self.requests[contender].as_ref()?;
+        let call = run.operations.iter().find(|call| call.sent.first() == Some(bytes))?;
+        let server = Arc::clone(&call.peer.as_ref()?.role);
+        Some(Stake::Response { server, request: call.label().into() })
     }
 }

@@ -4,6 +4,7 @@
 //! in which the test has sent it.
 
 use super::contender::Contender;
+use crate::text::request_line;
 use crate::webhook::{awaits_person, causes};
 
 /// The way in which a webhook leaves its place.
@@ -24,7 +25,10 @@ impl Disorder {
         if !is_accepted(held) || !is_accepted(rival) {
             return None;
         }
-        if rival.is_job || rival.start().at_ns <= held.start().at_ns {
+        if rival.is_job
+            || request_line(&rival.start().sent).is_some_and(|(method, _)| method == "GET")
+            || rival.start().at_ns <= held.start().at_ns
+        {
             return None;
         }
         if call == held.first && held.start().webhook.is_some() {

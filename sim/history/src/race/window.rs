@@ -1,4 +1,4 @@
-//! The places at which a rival can change what a contender has read.
+//! The places at which a rival can change what a contender has read from a table. [`conflict`](super::conflict) has the others.
 //!
 //! Statements do not say which rows they touch. So two contenders conflict if they use one table, and the values that
 //! their statements share rank the conflicts.
@@ -10,6 +10,7 @@ use holdover_wire::Change;
 
 use super::contender::Contender;
 use super::disorder::{Disorder, cause_of};
+use super::touch::Touch;
 use crate::cause::{self, Rhythm};
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
@@ -17,15 +18,25 @@ use crate::rows::RowWrite;
 use crate::rows::table::bare_name;
 use crate::text::{Words, words_of};
 
-/// The gap between a contender's read of a table and its next write.
+/// The gap between a contender's read and its next write.
 #[derive(Clone, Debug)]
 pub struct Window {
     /// The index of the write. For a file, it is that of the request.
+    pub write: usize,
+    /// The index of the call that waits: the write, its commit, or the read at a stand-in before it.
     pub held: usize,
-    /// The index of the rival's first statement that names the table.
+    /// The index of the rival's first call that uses the same data.
     pub rival_call: Option<usize>,
-    /// The number of values that those statements or requests share.
+    /// The number of values that those calls or requests share.
     pub shared_count: usize,
+    /// Whether the data looks like a session or a rate limit, which even reads write.
+    pub is_unlikely: bool,
+}
+
+impl Window {
+    pub(super) fn at(write: usize, rival_call: Option<usize>, shared_count: usize) -> Self {
+        Self { write, held: write, rival_call, shared_count, is_unlikely: false }
+    }
 }
 
 /// One statement, with the names in its text and its values.
@@ -47,13 +58,36 @@ pub struct Footprint<'a> {
     /// The compared tables that its queries address.
     read_tables: Words,
     /// The compared tables of files that it has changed.
-    file_tables: Words,
-    request_values: Words,
+    pub(super) file_tables: Words,
+    pub(super) request_values: Words,
+    /// Its uses of compared data, in any store.
+    pub(super) touches: Vec<Touch>,
+    /// Whether it is a read that its server answers from memory at other times.
+    pub(super) is_remembered: bool,
 }
 
 /// A query that calls a function also counts as a write, but its result decides the next step.
 fn changes_data(call: &Operation) -> bool {
     call.request.as_ref().is_some_and(|request| request.writes) && call.change() != Change::Read
+}
+
+/// Whether the same request also succeeds without any call to the store that this one uses last.
+fn is_remembered(read: &Contender<'_>) -> bool {
+    let History { operations, outcomes, .. } = read.history;
+    let Some(last) = read.calls.last() else { return false };
+    operations.iter().enumerate().any(|(index, other)| {
+        let mut during = operations[index..].iter().take_while(|call| call.at_ns <= other.end_ns());
+        other.sent == read.start().sent
+            && outcomes[index].is_applied
+            && during.all(|call| call.peer_name() != operations[*last].peer_name())
+    })
+}
+
+/// Whether some server polls or waits for work.
+pub fn has_worker(history: &History) -> bool {
+    cause::steps(&history.operations, history.end_ns).iter().any(|step| {
+        step.host.kind == HostKind::Server && step.is_work && step.rhythm != Rhythm::Occasional
+    })
 }
 
 /// The names in the statements that workers send without any request.
@@ -73,7 +107,7 @@ pub fn polled_names(history: &History) -> Words {
 }
 
 impl<'a> Footprint<'a> {
-    /// `is_compared` takes the role of a store and the name of a table.
+    /// `is_compared` takes the role of a store and the name of a table, which is empty for other data.
     pub fn of(contender: Contender<'a>, is_compared: &dyn Fn(&str, &str) -> bool) -> Self {
         let History { operations, row_writes, .. } = contender.history;
         let mut statements = Vec::new();
@@ -107,7 +141,14 @@ impl<'a> Footprint<'a> {
                 && is_compared(&write.store, &write.table)
         };
         let file_tables = row_writes.iter().filter(is_own).map(|write| write.table.clone());
+        let mut touches = contender.touches();
+        touches.retain(|touch| {
+            let access = operations[touch.call].access.as_ref();
+            is_compared(&touch.store, access.map_or("", |access| &access.collection))
+        });
         Self {
+            is_remembered: contender.is_read() && is_remembered(&contender),
+            touches,
             statements,
             written,
             read_tables,
@@ -126,7 +167,7 @@ impl<'a> Footprint<'a> {
     }
 
     /// The windows in which a rival could make this contender's write stale. They are in order.
-    pub fn windows(&self, rival: &Footprint<'_>) -> Vec<Window> {
+    pub fn table_windows(&self, rival: &Footprint<'_>) -> Vec<Window> {
         let mut tables: BTreeSet<_> = rival.written.iter().map(|(table, _)| table).collect();
         // A rival that was refused has only read what this one wrote. At another time, it might write any table that this one reads.
         let is_read =
@@ -158,11 +199,8 @@ impl<'a> Footprint<'a> {
         };
         let shared_count = self.request_values.intersection(&rival.request_values).count();
         let shared_count = shared_count + usize::from(early.is_some());
-        (early.is_some() || writes_for(self, rival) || writes_for(rival, self)).then_some(Window {
-            held,
-            rival_call: None,
-            shared_count,
-        })
+        (early.is_some() || writes_for(self, rival) || writes_for(rival, self))
+            .then(|| Window::at(held, None, shared_count))
     }
 
     fn has_changed_rows(&self) -> bool {
@@ -192,7 +230,7 @@ impl<'a> Footprint<'a> {
         let is_written = |one: &&Statement| rival.written.iter().any(|(_, call)| *call == one.call);
         let rival_call = others().find(is_written).or(others().next()).map(|one| one.call);
         let shared = others().map(|other| other.values.intersection(&read.values).count());
-        Some(Window { held, rival_call, shared_count: shared.max().unwrap_or(0) })
+        Some(Window::at(held, rival_call, shared.max().unwrap_or(0)))
     }
 
     /// The rival reads while this contender commits.
@@ -202,10 +240,7 @@ impl<'a> Footprint<'a> {
             && !rival.contender.is_job
             && own.peer_name() == other.peer_name()
             && (rival.file_tables.is_empty() || !self.file_tables.is_disjoint(&rival.file_tables));
-        conflicts.then(|| Window {
-            held: self.contender.first,
-            rival_call: None,
-            shared_count: self.request_values.intersection(&rival.request_values).count(),
-        })
+        let shared_count = self.request_values.intersection(&rival.request_values).count();
+        conflicts.then(|| Window::at(self.contender.first, None, shared_count))
     }
 }

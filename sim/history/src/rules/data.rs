@@ -24,17 +24,26 @@ use crate::text::{group, has_digit, is_name, request_line};
 type Value = Vec<String>;
 
 /// A stand-in with an object's path without its ids, and a field without its index.
-type FieldName = (String, String);
+pub(super) type FieldName = (String, String);
 
 /// The writes that have set one field of one object, in order.
-struct Field<'a> {
+pub(super) struct Field<'a> {
     /// Its parameter in the last of them.
     parameter: &'a str,
     writes: Vec<(&'a OutsideWrite, Value)>,
 }
 
 impl Field<'_> {
-    fn last(&self) -> &Value {
+    pub(super) fn last_write(&self) -> &OutsideWrite {
+        self.writes[self.writes.len() - 1].0
+    }
+
+    /// Its last value, as `name=value`.
+    pub(super) fn shown(&self) -> String {
+        self.last_write().write.field(self.parameter)
+    }
+
+    pub(super) fn last(&self) -> &Value {
         &self.writes[self.writes.len() - 1].1
     }
 
@@ -46,7 +55,7 @@ impl Field<'_> {
 type Fields<'a> = BTreeMap<FieldName, Vec<Field<'a>>>;
 
 /// The fields of the objects that exist at the end.
-fn fields(history: &History) -> Fields<'_> {
+pub(super) fn fields(history: &History) -> Fields<'_> {
     let updates = history.writes.iter().filter(|write| write.write.updated_object().is_some());
     let mut all = Fields::new();
     for ((host, path), updates) in group(updates, |write| (&write.host, &write.write.object)) {

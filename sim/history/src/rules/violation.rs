@@ -92,6 +92,8 @@ pub enum Doubt {
     EachHost,
     /// What has made a retry conflict with its first attempt may expire.
     Conflict,
+    /// Like [`Race`](Self::Race), for a response or a write to a stand-in, which `ignore` cannot name.
+    RaceResult,
 }
 
 impl<'a> Violation<'a> {

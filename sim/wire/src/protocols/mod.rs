@@ -30,7 +30,7 @@ pub struct Protocol {
     pub is_store: bool,
     /// Whether the shape of a request is a statement without values, which a report may show.
     pub has_statements: bool,
-    /// Without it, its requests count neither as writes to rows nor as steps of a race.
+    /// Without it, its requests do not count as writes to rows. Redis has [`redis::accesses`] instead.
     pub access: Option<DecodeAccess>,
     /// Whether its streams are independent. Otherwise, the requests of one instant are one pipeline, and
     /// a fault can take a request only on an idle connection.

@@ -13,7 +13,7 @@ mod stops;
 mod writes;
 
 use holdover_events::text::one_line;
-use holdover_history::check::{Anomaly, Evidence, Excuse, Excused};
+use holdover_history::check::{Anomaly, Evidence, Excuse, Excused, Stake};
 use holdover_history::rules::Violation;
 use holdover_history::{History, OutsideWrite};
 
@@ -188,10 +188,14 @@ impl Wording<'_> {
                     RowWording { violation, compared: *compared, host, interface, secrets };
                 wording.words(stopped.as_ref().map(StopWording::of).as_ref())
             }
-            Evidence::Race { violation, store, table, statuses } => {
+            Evidence::Race { violation, stake, statuses } => {
                 let contenders = self.contenders.expect("only a race has this evidence");
-                let host = host_of(store, table);
-                RaceWording { violation, contenders, statuses, table, host, interface, secrets }
+                let host = match stake {
+                    Stake::Table { store, name } => host_of(store, name),
+                    Stake::Write(write) => &write.host,
+                    Stake::Response { server, .. } => host_of(server, ""),
+                };
+                RaceWording { violation, contenders, statuses, stake, host, interface, secrets }
                     .words()
             }
             Evidence::State { violation, reference, compared } => {

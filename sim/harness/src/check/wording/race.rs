@@ -1,9 +1,10 @@
 //! The explanation of a race that ends as in neither serial order.
 
 use holdover_events::text::one_line;
-use holdover_history::Operation;
-use holdover_history::race::Disorder;
-use holdover_history::rules::races::{RaceBreach, RaceViolation};
+use holdover_history::check::Stake;
+use holdover_history::race::{Culprit, Disorder};
+use holdover_history::rules::races::{ObjectDifference, RaceBreach, RaceViolation};
+use holdover_history::{HostKind, Operation, Store};
 
 use super::rows::{ORDER_REMEDY, ignore_entry, settings_place};
 use super::stops::describe;
@@ -16,12 +17,106 @@ use crate::stand_in::question::ignore_line;
 /// The held contender and its rival.
 const NAMES: [&str; 2] = ["A", "B"];
 
+const ROW_PROTECTION: &str = "Lock the row when you read it, or make the write conditional on what was read and \
+    check that it has changed a row.";
+
 pub(crate) struct Contenders {
     /// The held contender and its rival.
     pub(crate) labels: [String; 2],
     pub(crate) disorder: Option<Disorder>,
-    /// The held contender's read, if that is known, and its write. Empty for a file.
-    pub(crate) steps: Vec<Operation>,
+    pub(crate) culprit: Culprit<Operation>,
+}
+
+impl Contenders {
+    /// The start of a finding, which says how the two have met.
+    pub(super) fn meeting(&self) -> String {
+        let [held, rival] = &self.labels;
+        match self.disorder {
+            Some(Disorder::Early) => format!(
+                "the webhook {rival} (B) arrived before {held} (A) had the response to the call that causes it"
+            ),
+            Some(Disorder::Late) => {
+                format!("the webhook {held} (A) arrived after the later {rival} (B)")
+            }
+            None if held == rival => format!("A and B, each {held}, raced"),
+            None => format!("{held} (A) and {rival} (B) raced"),
+        }
+    }
+
+    pub(super) fn numbered_steps(&self) -> String {
+        if self.disorder == Some(Disorder::Late) {
+            return numbered(["B was handled first".into(), "A, the older event, followed".into()]);
+        }
+        let mut steps = Vec::new();
+        match &self.culprit {
+            Culprit::Held { read, write } => {
+                steps.extend(read.iter().map(|read| format!("A read with {}", describe(read))));
+                steps.push(format!("A's write, {}, waited while B ran", describe(write)));
+            }
+            Culprit::Rival { guard, read, write } => steps.extend([
+                format!("B read with {}, and took no lock", describe(read)),
+                format!("B then wrote with {}", describe(write)),
+                format!("A's lock, {}, keeps out only those who take it too", describe(guard)),
+            ]),
+            Culprit::Refill { clearing, write } => {
+                steps.extend(
+                    clearing
+                        .iter()
+                        .map(|call| format!("A changed the cache with {}", describe(call))),
+                );
+                steps.push(format!(
+                    "A's change waited at {}, so B still read the old data",
+                    describe(write)
+                ));
+            }
+            Culprit::File => steps.push("B started while A was writing to the file".into()),
+        }
+        numbered(steps)
+    }
+
+    pub(super) fn remedy(&self) -> String {
+        match (self.disorder, &self.culprit) {
+            (Some(Disorder::Early), _) => {
+                "If a handler cannot do its work yet, respond with an error, or store the event and handle it later. \
+                 The caller's write must not undo the handler's.".into()
+            }
+            (Some(Disorder::Late), _) => ORDER_REMEDY.into(),
+            (None, Culprit::Rival { .. }) => format!(
+                "Let {} (B) take A's lock before it reads, or write only the values that it changes.",
+                self.labels[1]
+            ),
+            (None, Culprit::Refill { .. }) => {
+                "Clear the cache after the change is committed. Until then, any read can fill it with the old data.".into()
+            }
+            (None, Culprit::Held { read, write }) => protection(read.as_ref().unwrap_or(write)).into(),
+            (None, Culprit::File) => ROW_PROTECTION.into(),
+        }
+    }
+}
+
+/// The ways to protect a read, in the kind of store that it goes to.
+fn protection(read: &Operation) -> &'static str {
+    let is_outside = read.peer.as_ref().is_some_and(|peer| peer.kind == HostKind::StandIn);
+    match read.delivery.store {
+        Some(Store::Sql) => ROW_PROTECTION,
+        Some(Store::Other) if read.access.is_none() => {
+            "Check and change the key in one command or script, or `WATCH` it before you read it."
+        }
+        _ if is_outside => {
+            "Send the object's `ETag` in `If-Match` and read it again after a 412, or hold a lock from the read to the write."
+        }
+        _ => {
+            "Make the change in one atomic update, or make the write conditional on what was read and check its result."
+        }
+    }
+}
+
+fn times(count: usize) -> String {
+    match count {
+        1 => "once".into(),
+        2 => "twice".into(),
+        _ => format!("{count} times"),
+    }
 }
 
 pub(super) struct RaceWording<'a> {
@@ -29,7 +124,7 @@ pub(super) struct RaceWording<'a> {
     pub(super) contenders: &'a Contenders,
     /// Their statuses in the run, with A first, and with B first.
     pub(super) statuses: &'a [[Option<u16>; 2]; 3],
-    pub(super) table: &'a str,
+    pub(super) stake: &'a Stake,
     /// The host's name in the system's definition.
     pub(super) host: &'a str,
     pub(super) interface: Interface,
@@ -49,94 +144,112 @@ impl RaceWording<'_> {
     }
 
     fn evidence(&self) -> String {
-        let RaceViolation { breach, order, table, .. } = self.violation;
-        let [held, rival] = &self.contenders.labels;
-        let contenders = if held == rival {
-            format!("A and B, each {held},")
+        let RaceViolation { order, table, .. } = self.violation;
+        let rows = table.as_ref().map(|table| row_table::rows(table, self.secrets));
+        let rows = rows.map_or(".".into(), |rows| format!(":{rows}"));
+        let references = if self.contenders.disorder.is_some() {
+            "The reference runs A first.".into()
         } else {
-            format!("{held} (A) and {rival} (B)")
+            format!(
+                "The references run the two in both orders. The nearest has {} first.{}",
+                NAMES[*order],
+                self.responses()
+            )
         };
-        let place = format!("`{}` on {}", one_line(self.table), self.host);
-        let problem = match breach {
+        let meeting = self.contenders.meeting();
+        let steps = self.contenders.numbered_steps();
+        format!("{meeting}, and {}{rows}{steps}\n  {references}", self.problem())
+    }
+
+    fn problem(&self) -> String {
+        let RaceViolation { breach, order, .. } = self.violation;
+        let place = match self.stake {
+            Stake::Table { name, .. } => format!("`{}` on {}", one_line(name), self.host),
+            Stake::Write(_) | Stake::Response { .. } => "the system".into(),
+        };
+        match breach {
             RaceBreach::Rows if self.contenders.disorder.is_some() => {
                 format!("{place} ends otherwise than in the test's order")
             }
             RaceBreach::Rows => format!("{place} ends as in neither of their orders"),
-            RaceBreach::Effects { route, count, usual: [one, other] } => {
-                let (api, operation) = route.split_once(' ').unwrap_or_default();
-                let usual =
-                    if one == other { one.to_string() } else { format!("{one} or {other}") };
-                format!(
-                    "the number of `{}` that took effect on {api} is {count}, against {usual} if they run in sequence",
-                    one_line(operation)
-                )
-            }
+            RaceBreach::Effects { route, count, usual } => self.effects(route, *count, *usual),
+            RaceBreach::Object(object) => self.object(object),
             RaceBreach::BothAccepted => {
                 format!("both succeeded, although {place} admits only one of them in sequence")
             }
-            RaceBreach::Response(index) => {
-                format!(
-                    "{} got the response of one order, but {place} ends as in the other",
-                    NAMES[*index]
-                )
+            RaceBreach::Response(index) => format!(
+                "{} succeeded as if it had come {}, but {place} ends as if {} had",
+                NAMES[*index],
+                if index == order { "first" } else { "last" },
+                NAMES[1 - index]
+            ),
+        }
+    }
+
+    /// The number of effects may be that of one order, while all else is as in the other.
+    fn effects(&self, route: &str, count: usize, usual: [usize; 2]) -> String {
+        let order = self.violation.order;
+        let (api, operation) = route.split_once(' ').unwrap_or_default();
+        let effect = format!("`{}` took effect on {api} {}", one_line(operation), times(count));
+        if usual[0] == usual[1] {
+            return format!("{effect}, against {} if they run in sequence", times(usual[0]));
+        }
+        if !usual.contains(&count) {
+            let [a_first, b_first] = usual.map(times);
+            return format!("{effect}, against {a_first} with A first and {b_first} with B first");
+        }
+        let [first, second] = [NAMES[order], NAMES[1 - order]];
+        let has_succeeded = self.statuses[0][order].is_some_and(|status| status < 400);
+        let verb = if has_succeeded { "succeeded" } else { "ended" };
+        let outcome = if count > usual[order] {
+            format!("{second} still ran")
+        } else {
+            "work is missing".into()
+        };
+        format!(
+            "{first} {verb} as if it had come first, but {outcome}: {effect}, against {} in that order",
+            times(usual[order])
+        )
+    }
+
+    fn object(&self, ObjectDifference { write, values, .. }: &ObjectDifference) -> String {
+        let path = one_line(write.write.object.as_deref().unwrap_or(&write.write.path));
+        let ending = match values {
+            [Some(own), Some(usual)] => format!("ends with `{own}`, against `{usual}`"),
+            [Some(own), None] => format!("ends with `{own}`, which it lacks"),
+            [None, usual] => {
+                format!("lacks `{}`, which it has", usual.as_deref().unwrap_or_default())
             }
         };
-        let rows = table.as_ref().map(|table| row_table::rows(table, self.secrets));
-        let rows = rows.map_or(".".into(), |rows| format!(":{rows}"));
-        match self.contenders.disorder {
-            Some(Disorder::Early) => {
-                let steps = self.numbered_steps();
-                return format!(
-                    "the webhook {rival} (B) arrived before {held} (A) had the response to the call that causes it, and {problem}{rows}{steps}\n  The reference runs A first."
-                );
-            }
-            Some(Disorder::Late) => {
-                return format!(
-                    "the webhook {held} (A) arrived after the later {rival} (B), and {problem}{rows}\n  The reference runs A first."
-                );
-            }
-            None => {}
-        }
-        format!(
-            "{contenders} raced, and {problem}{rows}{}\n  The references run the two in both orders. The nearest has {} \
-             first.{}",
-            self.numbered_steps(),
-            NAMES[*order],
-            self.responses()
-        )
+        let first = NAMES[self.violation.order];
+        self.secrets
+            .mask(&format!("`{path}` on {} {ending} if {first} runs first", self.host))
+            .to_string()
     }
 
     fn advice(&self) -> String {
-        let remedy = match self.contenders.disorder {
-            Some(Disorder::Early) => {
-                "If a handler cannot do its work yet, respond with an error, or store the event and handle it later. \
-                 The caller's write must not undo the handler's."
-            }
-            Some(Disorder::Late) => ORDER_REMEDY,
-            None => {
-                "Lock the row when you read it, or make the write conditional on what was read and check that it has \
-                 changed a row."
-            }
+        let entry = self.entry();
+        let exemption = match self.stake {
+            Stake::Table { name, .. } => format!(
+                "add `{}` to {}.{}",
+                ignore_line(&entry, self.interface),
+                settings_place(self.host, self.interface),
+                if entry == *name { " Nothing in that table is checked then." } else { "" }
+            ),
+            Stake::Write(_) | Stake::Response { .. } => "list it as a known failure.".into(),
         };
-        format!(
-            "{remedy}\nIf this result is intended, add `{}` to {}.",
-            ignore_line(&self.entry(), self.interface),
-            settings_place(self.host, self.interface)
-        )
+        format!("{}\nIf this result is intended, {exemption}", self.contenders.remedy())
     }
 
-    /// The narrowest entry of `ignore` that accepts the run.
+    /// The narrowest entry of `ignore` that accepts the run, or else the request at stake.
     fn entry(&self) -> String {
-        self.violation.table.as_ref().map_or_else(|| self.table.into(), ignore_entry)
-    }
-
-    fn numbered_steps(&self) -> String {
-        let waited = |write| format!("A's write, {}, waited while B ran", describe(write));
-        numbered(match &self.contenders.steps[..] {
-            [read, write] => vec![format!("A read with {}", describe(read)), waited(write)],
-            [write] => vec![waited(write)],
-            _ => vec!["B started while A was writing to the file".into()],
-        })
+        match self.stake {
+            Stake::Table { name, .. } => {
+                self.violation.table.as_ref().map_or_else(|| name.clone(), ignore_entry)
+            }
+            Stake::Write(write) => write.write.operation.clone(),
+            Stake::Response { request, .. } => request.clone(),
+        }
     }
 
     /// The statuses that differ between the runs.

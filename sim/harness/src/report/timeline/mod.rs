@@ -116,7 +116,9 @@ impl<'a> Rows<'a> {
             subject.zip(known).is_none_or(|(subject, event)| subject.concerns(event))
                 || self.evidence.contains(index)
         });
-        let faults = (0..self.run.faults_fired.len()).map(|index| self.fault(index));
+        let faults = (0..self.run.faults_fired.len())
+            .filter(|index| !self.transcript.staging.contains(index));
+        let faults = faults.map(|index| self.fault(index));
         // The sort is stable, so a fault stays before the event that followed it.
         let mut rows: Vec<_> = faults.chain(events.map(|index| self.event(index))).collect();
         rows.sort_by_key(|row| (row.at_ns, row.after_events));

@@ -3,7 +3,7 @@
 //! The held write lands at about the same time in all three, so that other work sees as little change as possible.
 
 use holdover_history::check::JobOrder;
-use holdover_history::race::{self, Contender, Disorder};
+use holdover_history::race::{self, Contender, Disorder, JobStart};
 
 use super::stage::Scene;
 use crate::fault::RACE_HOLD_US;
@@ -27,11 +27,12 @@ const JOB_DELAY_NS_MAX: u64 = 3_000_000_000;
 #[derive(Clone)]
 enum Entry {
     Request(RecordedRequest),
-    /// The link and the usual time of its first statement.
+    /// The link and the usual time of its start.
     Job {
         from: String,
         to: String,
         usual_ns: u64,
+        start: JobStart,
     },
 }
 
@@ -62,6 +63,11 @@ impl Arrangement {
                     from,
                     to: start.peer_name()?.into(),
                     usual_ns: start.at_ns,
+                    start: if start.access.is_some() {
+                        JobStart::Statement
+                    } else {
+                        JobStart::AnyCall
+                    },
                 });
             }
             // A provider knows the ids of its own objects, and a signature covers the whole body.
@@ -70,9 +76,12 @@ impl Arrangement {
             } else {
                 race::bytes_beside(own, sides[1 - index].1)?
             };
-            // A server with one worker would only queue the rival. A file is on one replica.
-            let prefers_replica =
-                index == 1 && call != held.first && start.peer_name() == held.start().peer_name();
+            // A server with one worker would only queue the rival. A file is on one replica, and so may a cache be.
+            let is_get = bytes.starts_with(b"GET ");
+            let prefers_replica = index == 1
+                && call != held.first
+                && !is_get
+                && start.peer_name() == held.start().peer_name();
             Some(Entry::Request(RecordedRequest {
                 bytes,
                 prefers_replica,
@@ -86,6 +95,10 @@ impl Arrangement {
         if held.is_job && rival.is_job && start_ns - stop_ns > JOB_DELAY_NS_MAX {
             return None;
         }
+        // A job's start cannot wait both for its turn and for its rival.
+        if held.is_job && call == held.first && usual_ns[0] < start_ns {
+            return None;
+        }
         let timetables = sides.iter().filter_map(|(scene, _)| scene.recipe.timetable.as_ref());
         let mut prelude: Vec<_> = timetables.flat_map(|one| one.starts.clone()).collect();
         prelude.retain(|start| matches!(start, Start::Request(_, at_ns) if *at_ns < start_ns));
@@ -96,7 +109,7 @@ impl Arrangement {
                 .map(|one| one.length_ns() + if one.is_job { JOB_MARGIN_NS } else { MARGIN_NS }),
             stop_ns,
             start_ns,
-            lead_ns: held.write_ns(call) - usual_ns[0] + MARGIN_NS,
+            lead_ns: held.write_ns(call).checked_sub(usual_ns[0])? + MARGIN_NS,
         })
     }
 
@@ -147,10 +160,11 @@ impl Arrangement {
     /// The condition under which a reference has its order, if that ends with a job.
     pub(super) fn job_order(&self, first: usize) -> Option<JobOrder> {
         let [_, (second, second_ns)] = self.offsets_ns(first);
-        let is_job = |index: usize| matches!(self.entries[index], Entry::Job { .. });
-        is_job(second).then(|| JobOrder {
+        let Entry::Job { start, .. } = self.entries[second] else { return None };
+        Some(JobOrder {
+            start,
             early_ns: self.start_ns..self.start_ns + second_ns - MARGIN_NS,
-            early_jobs_max: is_job(first).into(),
+            early_jobs_max: matches!(self.entries[first], Entry::Job { .. }).into(),
         })
     }
 
@@ -163,7 +177,7 @@ impl Arrangement {
             let at_ns = self.start_ns + offset_ns;
             match self.entries[index].clone() {
                 Entry::Request(request) => send(request, at_ns),
-                Entry::Job { from, to, usual_ns } => {
+                Entry::Job { from, to, usual_ns, .. } => {
                     Start::Job { from, to, usual_ns, start_ns: at_ns }
                 }
             }

@@ -9,8 +9,9 @@ mod choice;
 mod stage;
 
 use holdover_events::text::one_line;
+use holdover_history::Operation;
 use holdover_history::check::{self, NotJudged, Remark};
-use holdover_history::race::{Contender, Disorder};
+use holdover_history::race::{Contender, Culprit, Disorder};
 
 use super::reference_plan::ReferencePlan;
 use super::references::References;
@@ -22,8 +23,8 @@ use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::rule::account::StepPlace;
 use crate::system::AnySystem;
-use crate::wire::{self, site_role};
-use crate::world::{UnknownHost, World};
+use crate::wire::{self, Counted, site_role};
+use crate::world::{FiredFault, UnknownHost, World};
 use arrangement::Arrangement;
 pub(crate) use choice::candidates;
 use stage::{Scene, Stage};
@@ -33,12 +34,26 @@ pub(super) struct Race {
     arrangement: Arrangement,
     pub(super) check: check::Race,
     pub(super) contenders: Contenders,
-    /// The fault-free run that has the held contender, with the indices of its read and its write.
+    /// The fault-free run that has the held contender.
+    recipe: ReferencePlan,
+    /// The one that has the culprit, with the indices of its read and its write.
     pub(super) scene: Scene,
     pub(super) steps: Vec<(usize, StepPlace)>,
-    /// The sender of the held write and its recipient, and its number among the contender's writes to that host.
-    /// `None` for a write to a file.
-    write: Option<([String; 2], u64)>,
+    /// The sender of the held call and its recipient.
+    link: [String; 2],
+    /// See [`Scene::position`]. `None` for a write to a file.
+    position: Option<(Counted, u64)>,
+}
+
+/// Whether a plan's only fault is a race.
+pub(crate) fn is_race(plan: &Plan) -> bool {
+    let [planned] = &plan.faults[..] else { return false };
+    planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Race(_)))
+}
+
+/// Whether a fault only keeps a job of a race waiting for its turn. Reports leave it out.
+pub(crate) fn is_staging(plan: &Plan, fired: &FiredFault) -> bool {
+    is_race(plan) && fired.plan_index.is_some_and(|index| index > 0)
 }
 
 impl Race {
@@ -58,8 +73,9 @@ impl Race {
         let unjudged = |reason| Remark::UnjudgedRace { store: site_role(&fault.to).into(), reason };
         let stage = Stage::of(&references).ok_or(unjudged(NotJudged::NoFaultFreeRun))?;
         let [held_scene, rival_scene] = stage.scenes(&planned.trigger, rival.into());
-        let (held, call) =
-            held_scene.contender_at(&planned.trigger).ok_or(unjudged(NotJudged::NoContender))?;
+        let (held, call) = held_scene
+            .contender_at(&planned.trigger, stage.job_start(rival.into()))
+            .ok_or(unjudged(NotJudged::NoContender))?;
         let rival = stage
             .rival(&rival_scene, rival.into())
             .filter(|rival| rival.start().at_ns != held.start().at_ns || rival.first != held.first)
@@ -69,11 +85,13 @@ impl Race {
         let operation = &held.history.operations[call];
         let store = operation.peer_name().unwrap_or_default();
         let link = [operation.host.name.to_string(), store.into()];
-        let mut steps = Vec::new();
-        if call != held.first {
-            steps.extend(held.read_before(call).map(|read| (read, StepPlace::Earlier)));
-            steps.push((call, StepPlace::Last));
-        }
+        let position = if held.is_request(call) {
+            None
+        } else {
+            Some(held_scene.position(&held, call).ok_or(unjudged(NotJudged::NoContender))?)
+        };
+        let culprit = Culprit::of(&held, call, &rival);
+        let scene = if let Culprit::Rival { .. } = culprit { &rival_scene } else { &held_scene };
         let disorder = Disorder::of(&held, call, &rival);
         Ok(Some(Self {
             check: check::Race {
@@ -86,23 +104,28 @@ impl Race {
             contenders: Contenders {
                 labels: [&held, &rival].map(label),
                 disorder,
-                steps: steps
-                    .iter()
-                    .map(|(step, _)| held.history.operations[*step].clone())
-                    .collect(),
+                culprit: with_calls(culprit, &held, &rival),
             },
             arrangement,
-            steps,
-            write: (call != held.first).then(|| (link, held.write_count(call))),
-            scene: held_scene.clone(),
+            recipe: held_scene.recipe.clone(),
+            scene: scene.clone(),
+            steps: steps(culprit),
+            link,
+            position,
         }))
     }
 
     /// Schedules the plan's fault. Its own trigger counts the requests that this run leaves out.
     pub(super) fn schedule(&self, world: &mut World, fault: &Fault) -> Result<usize, UnknownHost> {
         let start_ns = self.arrangement.held_from_ns();
-        if let Some((link, nth)) = self.write.clone() {
-            return wire::schedule_at_write(world, fault.clone(), link, (start_ns, nth));
+        if let Some((counted, nth)) = self.position.clone() {
+            return wire::schedule_among(
+                world,
+                fault.clone(),
+                self.link.clone(),
+                counted,
+                (start_ns, nth),
+            );
         }
         let trigger = Trigger::At { at_us: start_ns.div_ceil(1_000) };
         world.plan(PlannedFault { trigger, fault: fault.clone() })
@@ -118,14 +141,40 @@ impl Race {
     /// See [`check::Reference::Serial`].
     pub(super) fn serial(&self, first: usize, shift_ns: u64) -> ReferencePlan {
         let timetable = Some(self.arrangement.serial(first, shift_ns));
-        ReferencePlan { timetable, ..self.scene.recipe.clone() }
+        ReferencePlan { timetable, ..self.recipe.clone() }
     }
 
     pub(super) fn alone(&self, index: usize) -> ReferencePlan {
-        ReferencePlan {
-            timetable: Some(self.arrangement.alone(index)),
-            ..self.scene.recipe.clone()
+        ReferencePlan { timetable: Some(self.arrangement.alone(index)), ..self.recipe.clone() }
+    }
+}
+
+/// The calls that the explanation lists first. Reports show their code.
+fn steps(culprit: Culprit) -> Vec<(usize, StepPlace)> {
+    match culprit {
+        Culprit::Held { read: earlier, write } | Culprit::Refill { clearing: earlier, write } => {
+            let earlier = earlier.map(|call| (call, StepPlace::Earlier));
+            earlier.into_iter().chain([(write, StepPlace::Last)]).collect()
         }
+        Culprit::Rival { read, write, .. } => {
+            vec![(read, StepPlace::Last), (write, StepPlace::Last)]
+        }
+        Culprit::File => Vec::new(),
+    }
+}
+
+fn with_calls(culprit: Culprit, held: &Contender<'_>, rival: &Contender<'_>) -> Culprit<Operation> {
+    let own = |call: usize| held.history.operations[call].clone();
+    let other = |call: usize| rival.history.operations[call].clone();
+    match culprit {
+        Culprit::Held { read, write } => Culprit::Held { read: read.map(own), write: own(write) },
+        Culprit::Rival { guard, read, write } => {
+            Culprit::Rival { guard: own(guard), read: other(read), write: other(write) }
+        }
+        Culprit::Refill { clearing, write } => {
+            Culprit::Refill { clearing: clearing.map(own), write: own(write) }
+        }
+        Culprit::File => Culprit::File,
     }
 }
 

@@ -3,13 +3,13 @@
 //! A request may keep a job from running, as a cancellation does. So a job that follows its rival is taken from a run
 //! without that request. That also leaves out the jobs which the request causes.
 
-use holdover_history::race::{self, Contender};
+use holdover_history::race::{self, Contender, JobStart, Rivals};
 
 use crate::fault::Trigger;
 use crate::run::reference_plan::ReferencePlan;
 use crate::run::references::{Made, References};
 use crate::run::timetable::{self, Start, Timetable};
-use crate::wire::Site;
+use crate::wire::{Counted, Site};
 use crate::world::RecordedRequest;
 
 /// One fault-free run.
@@ -25,10 +25,34 @@ impl Scene {
         timetable::recorded(&self.observation.calls[request])
     }
 
-    /// The trigger at a call, by its site. `None` if it has none.
+    /// The trigger at a call, by its site if it is decoded. `None` if a plan cannot have that site.
     pub(super) fn trigger(&self, call: usize) -> Option<Trigger> {
         let trigger = self.observation.anchors.anchor(&self.packet(call)?);
-        Site::of(&trigger).map(|_| trigger)
+        let is_decoded = self.history.operations[call].request.is_some();
+        (Site::of(&trigger).is_some() || !is_decoded).then_some(trigger)
+    }
+
+    /// How to find a contender's call in another run: the packets to count on its link from the contender's start,
+    /// and its number among them.
+    pub(super) fn position(&self, held: &Contender<'_>, index: usize) -> Option<(Counted, u64)> {
+        let operations = &self.history.operations;
+        let call = &operations[index];
+        // A queue's own writes on the link of such a job vary with the timing.
+        let shares_link = held.is_job && held.start().access.is_none();
+        if call.request.is_some() && call.writes && !shares_link {
+            return Some((Counted::Writes, held.write_count(index)));
+        }
+        let mut on_link = (held.first..=index).filter(|other| {
+            let other = &operations[*other];
+            other.host.name == call.host.name && other.peer_name() == call.peer_name()
+        });
+        let Some((site, _)) = Site::of(&self.trigger(index)?) else {
+            let first = operations[on_link.next()?].delivery.packet?;
+            return Some((Counted::All, call.delivery.packet?.checked_sub(first)? + 1));
+        };
+        let sent = on_link.filter_map(|other| self.observation.anchors.site(&self.packet(other)?));
+        let count = sent.filter(|sent| site.includes(sent)).count();
+        Some((Counted::Site(site), count as u64))
     }
 
     /// The trigger at a call, by the number of its packet.
@@ -41,8 +65,13 @@ impl Scene {
         })
     }
 
-    /// The contender that has the call at a trigger, and the index of that call.
-    pub(super) fn contender_at(&self, trigger: &Trigger) -> Option<(Contender<'_>, usize)> {
+    /// The contender that has the call at a trigger, and the index of that call. A job has the given `start`, unless
+    /// that follows the call.
+    pub(super) fn contender_at(
+        &self,
+        trigger: &Trigger,
+        start: JobStart,
+    ) -> Option<(Contender<'_>, usize)> {
         let packet = match Site::of(trigger) {
             Some((site, nth)) => {
                 let nth = self.observation.anchors.packet_number(&site, nth)?;
@@ -52,10 +81,12 @@ impl Scene {
         };
         let mut calls = 0..self.history.operations.len();
         let call = calls.find(|call| self.packet(*call).as_ref() == Some(&packet))?;
-        let mut all = race::requests(&self.history).into_iter().chain(race::jobs(&self.history));
-        let contender = all
-            .find(|one| if call == one.first { !one.is_job } else { one.calls.contains(&call) })?;
-        self.history.operations[call].writes.then_some((contender, call))
+        let jobs = [start, JobStart::AnyCall]
+            .into_iter()
+            .flat_map(|start| race::jobs(&self.history, start));
+        let requests =
+            [race::requests, race::reads].into_iter().flat_map(|find| find(&self.history));
+        Some((requests.chain(jobs).find(|contender| contender.can_hold(call))?, call))
     }
 }
 
@@ -86,18 +117,25 @@ impl<'a> Stage<'a> {
 
     /// The rival with a number. Jobs follow the requests of the whole run.
     pub(super) fn rival<'b>(&self, scene: &'b Scene, number: usize) -> Option<Contender<'b>> {
-        match number.checked_sub(self.requests.len() + 1) {
-            Some(index) => race::jobs(&scene.history).into_iter().nth(index),
-            None => race::requests(&scene.history).into_iter().nth(number.checked_sub(1)?),
+        let kind = Rivals::with_number(number, self.requests.len());
+        let mut all = kind.numbered(&scene.history, self.requests.len()).into_iter();
+        Some(all.find(|(own, _)| *own == number)?.1)
+    }
+
+    /// The start of a held job whose rival has this number. Two jobs start alike.
+    pub(super) fn job_start(&self, number: usize) -> JobStart {
+        match Rivals::with_number(number, self.requests.len()) {
+            Rivals::Jobs(start) => start,
+            Rivals::Requests | Rivals::Reads => JobStart::Statement,
         }
     }
 
     /// The runs that have the contender at a trigger, and the rival with a number.
     pub(super) fn scenes(&self, trigger: &Trigger, number: usize) -> [Scene; 2] {
-        let held = self.whole.contender_at(trigger).map(|(held, _)| held);
+        let held = self.whole.contender_at(trigger, self.job_start(number)).map(|(held, _)| held);
         let rival = self.rival(&self.whole, number);
         let scene_of = |job: Option<&Contender<'_>>, request: Option<&Contender<'_>>| {
-            let request = request.filter(|one| !one.is_job)?;
+            let request = request.filter(|request| self.requests.contains(&request.first))?;
             let is_usual = job.is_some_and(|job| !job.is_job || job.first < request.first);
             if is_usual { None } else { self.without(request.first) }
         };

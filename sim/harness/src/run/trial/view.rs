@@ -155,9 +155,8 @@ impl<'a, 'b> View<'a, 'b> {
                 let calls = &self.made(reference).observation.calls;
                 Some(FailureSite::of_call(&calls[stop.site], calls))
             }
-            Evidence::Rows { .. } | Evidence::Race { .. } => {
-                evidence.table().map(FailureSite::of_table)
-            }
+            Evidence::Race { stake, .. } => Some(FailureSite::of_stake(stake)),
+            Evidence::Rows { .. } => evidence.table().map(FailureSite::of_table),
             Evidence::State { violation, .. } => {
                 Some(FailureSite::of_data(site_label(&violation.difference.id, &world.secrets())))
             }

@@ -18,7 +18,7 @@ const RANK: usize = 1;
 /// Two statements without a common value probably touch different rows.
 const UNRELATED_RANK: usize = 3;
 
-/// A race on a log or a store of sessions is usually harmless.
+/// A race on a log, a session or a rate limit is usually harmless.
 const BOOKKEEPING_RANK: usize = 5;
 
 /// The cells of a fault-free plan, whose run has `all` these occurrences.
@@ -60,23 +60,15 @@ pub(super) fn cells(
     cells.collect()
 }
 
-/// Whether two requests or two servers write to a compared database. Finding its races takes another run.
+/// Whether the state is compared, and a write may meet another request or server. Finding races takes another run.
 fn may_race(all: &[Occurrence<'_>], census: &Census, databases: &[Database]) -> bool {
-    let databases: Vec<_> = databases.iter().filter(|database| database.is_read()).collect();
-    let has_file =
-        census.sqlite_owners.iter().any(|host| databases.iter().any(|one| one.is_on(host)));
-    let is_request = |one: &&Occurrence<'_>| {
-        one.exchange.is_some_and(|exchange| exchange.is_http1)
-            && one.writes()
-            && census.clients.contains(link(one).0)
-    };
-    let request_count = all.iter().filter(is_request).count();
-    let writers = all.iter().filter(|one| one.exchange.is_some() && one.writes()).map(link);
-    let writers: BTreeSet<_> = writers
-        .filter(|(writer, store)| {
-            !census.clients.contains(*writer)
-                && databases.iter().any(|one| one.is_server() && one.is_on(store))
-        })
-        .collect();
-    writers.len() > 1 || request_count > 1 && (has_file || !writers.is_empty())
+    let calls = all.iter().filter(|call| call.exchange.is_some());
+    let (mut requests, others): (Vec<_>, Vec<_>) =
+        calls.partition(|call| census.clients.contains(link(call).0));
+    requests.retain(|request| request.exchange.is_some_and(|exchange| exchange.is_http1));
+    let writers: BTreeSet<_> =
+        others.into_iter().filter(|call| call.writes()).map(|call| link(call).0).collect();
+    let has_write = !writers.is_empty() || requests.iter().any(|request| request.writes());
+    databases.iter().any(Database::is_read)
+        && (writers.len() > 1 || requests.len() > 1 && has_write)
 }

@@ -11,8 +11,10 @@ use std::sync::Arc;
 use super::routine::Habit;
 use super::series::has_effect;
 use super::{Conversation, effect_ns};
+use crate::plan::Plan;
 use crate::rule::clues::Clues;
 use crate::run::Run;
+use crate::run::races::is_staging;
 use crate::wire::Call;
 use crate::world::{FiredFault, nanoseconds};
 
@@ -53,9 +55,15 @@ impl Episode {
 
 /// The indices of the injected faults, ordered by their distance in time from the evidence. `ends_ns` are
 /// their ends, where known.
-pub(crate) fn nearest_faults(run: &Run, evidence: &[usize], ends_ns: &[u64]) -> Vec<usize> {
+pub(crate) fn nearest_faults(
+    plan: &Plan,
+    run: &Run,
+    evidence: &[usize],
+    ends_ns: &[u64],
+) -> Vec<usize> {
     let records: Vec<_> = evidence.iter().map(|index| &run.records[*index]).collect();
     let mut faults: Vec<_> = (0..run.faults_fired.len()).collect();
+    faults.retain(|index| !is_staging(plan, &run.faults_fired[*index]));
     faults.sort_by_key(|index| {
         let FiredFault { at_ns, fault, .. } = &run.faults_fired[*index];
         let period_ns = *at_ns..=*ends_ns.get(*index).unwrap_or(at_ns);

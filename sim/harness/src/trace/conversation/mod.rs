@@ -80,7 +80,7 @@ impl Conversation {
             end_ns: nanoseconds(run.simulated),
         };
         let clues = clues::Clues::of(&run.records, evidence);
-        let nearest = nearest_faults(run, evidence, &fault_ends_ns);
+        let nearest = nearest_faults(plan, run, evidence, &fault_ends_ns);
         let episode = |index: &usize| {
             let fired = &run.faults_fired[*index];
             let planned = fired.plan_index.and_then(|index| plan.faults.get(index));

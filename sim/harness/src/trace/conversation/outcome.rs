@@ -42,7 +42,10 @@ impl Conversation {
         };
         if self.has_outlived_client(call) {
             format!("{kind}, but {client} had stopped")
-        } else if received.is_none() && self.has_copy(index) {
+        } else if received.is_none()
+            && (call.packets.is_some() || self.has_original(index))
+            && self.has_copy(index)
+        {
             format!("{kind}, which a proxy discarded")
         } else if self.has_lost_response(call) {
             format!("{kind}, but the response was lost{end}")

@@ -7,7 +7,7 @@ use crate::History;
 use crate::check::{
     DefaultRule, Driver, JobOrder, NotJudged, Race, Reference, Remark, Setup, Stage,
 };
-use crate::race::Disorder;
+use crate::race::{Disorder, JobStart};
 use crate::testing::Link::{self, LosesRequest, Works};
 
 const BUYERS: [&str; 2] = ["ann", "bob"];
@@ -119,7 +119,7 @@ fn a_race_without_rows_or_a_response_is_not_judged() {
 #[test]
 fn an_order_whose_job_starts_early_is_no_reference() {
     let with = |early_jobs_max| {
-        let order = JobOrder { early_ns: 0..u64::MAX, early_jobs_max };
+        let order = JobOrder { early_ns: 0..u64::MAX, early_jobs_max, start: JobStart::Statement };
         judge(Race { job_orders: [Some(order), None], ..race() }, &lost_update())
     };
     assert_eq!(with(0), Err(NotJudged::JobTaken));

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use holdover_standin::WebhookStyle;
 
-use super::{Gap, RaceBreach, RaceJudge, RaceViolation, is_minor};
+use super::{Gap, ObjectDifference, RaceBreach, RaceJudge, RaceViolation, is_minor};
 use crate::history::History;
 use crate::outside::landed;
 use crate::race::Disorder;
@@ -23,7 +23,7 @@ impl RaceJudge<'_> {
         [run, usual]: [&History; 2],
         held_alone: &dyn Fn() -> Option<Arc<History>>,
     ) -> Option<RaceViolation> {
-        let Gap { tables, routes } = self.gap(run, usual)?;
+        let Gap { tables, routes, mut objects } = self.gap(run, usual)?;
         if self.has_final_refusal(run, usual) {
             return None;
         }
@@ -47,13 +47,21 @@ impl RaceJudge<'_> {
             };
             is_skipped(table) || self.style(run, 1).is_none() && !is_undone()
         };
-        let (breach, is_doubtful) = match (table, effects) {
-            (Some(table), _) if !is_skipped(table) => (RaceBreach::Rows, is_doubtful(table)),
-            (_, Some(effects)) => (effects, self.style(run, 1).is_none()),
-            (Some(table), None) => (RaceBreach::Rows, is_doubtful(table)),
-            (None, None) => return self.log_disorder(run, usual),
+        // Like an effect, a field may be left out with an event that is out of date.
+        objects.retain(|object| disorder == Disorder::Early || object.values[0].is_some());
+        let object = objects.into_iter().min_by_key(ObjectDifference::is_minor);
+        let is_rival_a_user = self.style(run, 1).is_none();
+        let (breach, table, is_doubtful) = match (table, effects, object) {
+            (Some(rows), ..) if !is_skipped(rows) => (RaceBreach::Rows, table, is_doubtful(rows)),
+            (_, Some(effects), _) => (effects, table, is_rival_a_user),
+            (_, None, Some(object)) => {
+                let is_doubtful = is_rival_a_user || object.is_minor();
+                (RaceBreach::Object(object), None, is_doubtful)
+            }
+            (Some(rows), None, None) => (RaceBreach::Rows, table, is_doubtful(rows)),
+            (None, None, None) => return self.log_disorder(run, usual),
         };
-        let is_doubtful = is_doubtful || self.has_third_party(run, table);
+        let is_doubtful = is_doubtful || self.has_third_party(run, &breach, table);
         let doubt = is_doubtful.then_some(Doubt::Race);
         Some(RaceViolation { breach, order: 0, table: table.cloned(), doubt })
     }

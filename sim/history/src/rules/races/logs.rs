@@ -25,7 +25,9 @@ impl RaceJudge<'_> {
         let judge = self.of_logs();
         let mut violation = judge.violation_in_scope(run, orders, alone)?;
         // If the results show the order, the responses must agree only with those.
-        if violation.breach != RaceBreach::Rows && !self.gap(orders[0], orders[1])?.is_empty() {
+        if !matches!(violation.breach, RaceBreach::Rows)
+            && !self.gap(orders[0], orders[1])?.is_empty()
+        {
             return None;
         }
         match judge.table_with_lost_amount(run, orders, alone) {

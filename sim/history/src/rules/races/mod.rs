@@ -1,18 +1,22 @@
 //! The rule `same-data`, for two requests or jobs that have raced.
 //!
-//! The run must end as one of their two serial orders does: in its rows, in the number of its effects, and in what
-//! its responses promise. A server may also refuse one of the two, as after a deadlock. The other must then have its
+//! The run must end as one of their two serial orders does: in its rows, in the number of its effects, in its
+//! objects at stand-ins, and in what its responses promise. A server may also refuse one of the two, as after a deadlock. The other must then have its
 //! effect.
 //!
 //! An order has the index of the contender that comes first in it.
 
 mod disorder;
 mod logs;
+mod objects;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
+pub use self::objects::ObjectDifference;
+use super::data::{FieldName, fields};
 use super::reply::Reply;
 use super::rows::annotation::is_log;
 use super::rows::bookkeeping::differences;
@@ -21,13 +25,13 @@ use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::landed;
-use crate::race;
+use crate::race::{self, JobStart};
 use crate::rows::TableDifference;
 use crate::rows::layout::Layout;
 use crate::text::{Words, common, words_of};
 
 /// The ways in which a race can be wrong.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub enum RaceBreach {
     /// The rows end as in neither order.
     Rows,
@@ -40,6 +44,8 @@ pub enum RaceBreach {
         /// The numbers in the orders.
         usual: [usize; 2],
     },
+    /// An object at a stand-in ends as in no order that has these rows and effects.
+    Object(ObjectDifference),
     /// The data ends as in one order, but the contender with this index got the response of the other.
     Response(usize),
     /// Both requests have succeeded, although each order refuses its second one.
@@ -70,6 +76,8 @@ pub struct RaceJudge<'a> {
     layout: Layout,
     /// The routes whose number of effects depends on the timing.
     varying_routes: Words,
+    /// The fields of objects that vary, or whose stand-in is not compared.
+    omitted_fields: BTreeSet<FieldName>,
     /// The words that a response may only echo.
     sent_words: Words,
     scope: Scope,
@@ -88,11 +96,12 @@ enum Scope {
 struct Gap {
     tables: Vec<TableDifference>,
     routes: Vec<String>,
+    objects: Vec<ObjectDifference>,
 }
 
 impl Gap {
     fn is_empty(&self) -> bool {
-        self.tables.is_empty() && self.routes.is_empty()
+        self.tables.is_empty() && self.routes.is_empty() && self.objects.is_empty()
     }
 }
 
@@ -111,6 +120,7 @@ impl<'a> RaceJudge<'a> {
             scope: Scope::Results,
             layout: baseline.layout.clone(),
             varying_routes: routes.map(|(route, _)| route.clone()).collect(),
+            omitted_fields: objects::varying(baseline.runs.iter().map(Arc::as_ref)),
             sent_words: baseline.runs.first().map(|run| run.sent_words()).unwrap_or_default(),
         }
     }
@@ -119,6 +129,16 @@ impl<'a> RaceJudge<'a> {
     pub fn narrow(&mut self, runs: &[Arc<History>; 2]) {
         self.layout.narrow(runs);
         self.varying_routes.extend(self.differing_routes(&runs[0], &runs[1]));
+        self.omitted_fields.extend(objects::varying(runs.iter().map(Arc::as_ref)));
+    }
+
+    /// Leaves out a run's objects at the stand-ins that are not compared.
+    pub fn omit_objects(&mut self, run: &History, is_compared: impl Fn(&str) -> bool) {
+        for (name, objects) in fields(run) {
+            if !is_compared(&objects[0].last_write().host) {
+                self.omitted_fields.insert(name);
+            }
+        }
     }
 
     /// The HTTP status of each contender that is a request, and was answered.
@@ -172,7 +192,7 @@ impl<'a> RaceJudge<'a> {
                 Some(RaceViolation { breach, order: other, table, doubt })
             }
         }?;
-        if self.has_third_party(run, violation.table.as_ref()) {
+        if self.has_third_party(run, &violation.breach, violation.table.as_ref()) {
             violation.doubt = Some(Doubt::Race);
         }
         Some(violation)
@@ -230,11 +250,12 @@ impl<'a> RaceJudge<'a> {
         alone: &dyn Fn(usize) -> Option<Arc<History>>,
     ) -> Option<RaceViolation> {
         let has_other_statuses = |order: usize| self.statuses(orders[order]) != self.statuses(run);
-        let row_count = |order: usize| gaps[order].tables.iter().map(|one| one.rows.len()).sum();
-        let distance =
-            |order: &usize| -> (_, usize) { (has_other_statuses(*order), row_count(*order)) };
+        let distance = |order: &usize| {
+            let row_count: usize = gaps[*order].tables.iter().map(|table| table.rows.len()).sum();
+            (has_other_statuses(*order), row_count, gaps[*order].objects.len())
+        };
         let order = [1, 0].into_iter().min_by_key(distance)?;
-        let Gap { tables, routes } = &gaps[order];
+        let Gap { tables, routes, objects } = &gaps[order];
         let counts = |route: &String| {
             [run, orders[0], orders[1]]
                 .map(|one| landed(&one.writes).get(route).copied().unwrap_or(0))
@@ -262,10 +283,14 @@ impl<'a> RaceJudge<'a> {
                 let [count, usual @ ..] = counts(route);
                 RaceBreach::Effects { route: route.clone(), count, usual }
             }
-            None => RaceBreach::Rows,
+            None => match objects.iter().min_by_key(|object| object.is_minor()) {
+                Some(object) if table.is_none() => RaceBreach::Object(object.clone()),
+                _ => RaceBreach::Rows,
+            },
         };
         let is_nearly_serial = gaps.iter().zip(orders).any(|(gap, order)| {
             gap.routes.is_empty()
+                && gap.objects.iter().all(ObjectDifference::is_minor)
                 && gap.tables.iter().all(|table| is_minor(table, &claims))
                 && self.replies(order).iter().flatten().all(Reply::is_accepted)
         });
@@ -291,13 +316,20 @@ impl<'a> RaceJudge<'a> {
         (0..2).filter(is_refused).collect()
     }
 
-    /// Whether each table is as in an order, or as the other contender leaves it, apart from further rows.
+    /// Whether each table and object is as in an order, or as the other contender leaves it, apart from additions.
     fn has_only_leftovers(&self, run: &History, alone: &History, gaps: &[Gap; 2]) -> bool {
-        let tables = self.gap(run, alone).map(|gap| gap.tables).unwrap_or_default();
-        tables.iter().all(|table| {
-            table.rows.iter().all(|row| row.usual.is_none())
-                || gaps.iter().any(|gap| gap.tables.iter().all(|other| other.id() != table.id()))
-        })
+        let Some(Gap { tables, objects, .. }) = self.gap(run, alone) else { return true };
+        let is_leftover = |object: &ObjectDifference| {
+            object.values[1].is_none()
+                || gaps.iter().any(|gap| gap.objects.iter().all(|other| other.name != object.name))
+        };
+        objects.iter().all(is_leftover)
+            && tables.iter().all(|table| {
+                table.rows.iter().all(|row| row.usual.is_none())
+                    || gaps
+                        .iter()
+                        .any(|gap| gap.tables.iter().all(|other| other.id() != table.id()))
+            })
     }
 
     /// Whether the values that differ may be drawn at random, as a one-time code is. The baseline does not show that
@@ -313,7 +345,7 @@ impl<'a> RaceJudge<'a> {
         let has_only_such_cells = |gap: &Gap| {
             let rows = gap.tables.iter().flat_map(|table| &table.rows);
             let count: usize = rows.map(|row| row.columns.len().max(1)).sum();
-            gap.routes.is_empty() && self.unlearned_cells(gap).len() == count
+            gap.routes.is_empty() && count > 0 && self.unlearned_cells(gap).len() == count
         };
         gaps.iter().any(has_only_such_cells)
             && gaps
@@ -345,17 +377,29 @@ impl<'a> RaceJudge<'a> {
     }
 
     /// Whether another job has run during the race, so that there are more than two right orders.
-    fn has_third_party(&self, run: &History, table: Option<&TableDifference>) -> bool {
+    fn has_third_party(
+        &self,
+        run: &History,
+        breach: &RaceBreach,
+        table: Option<&TableDifference>,
+    ) -> bool {
         let [from_ns, to_ns] = self.span_ns;
-        let jobs = race::jobs(run).into_iter().filter(|job| {
-            let start_ns = job.start().at_ns;
-            let mut writes = run
+        let (start, writes): (_, Vec<_>) = if let RaceBreach::Object(object) = breach {
+            let writes =
+                run.writes.iter().filter(|write| write.write.object == object.write.write.object);
+            (JobStart::AnyCall, writes.filter_map(|write| write.call).collect())
+        } else {
+            let writes = run
                 .row_writes
                 .iter()
                 .filter(|write| table.is_none_or(|table| write.goes_to(&table.role, &table.path)));
+            (JobStart::Statement, writes.filter_map(|write| write.call).collect())
+        };
+        let jobs = race::jobs(run, start).into_iter().filter(|job| {
+            let start_ns = job.start().at_ns;
             start_ns <= to_ns
                 && start_ns + job.length_ns() >= from_ns
-                && writes.any(|write| write.call.is_some_and(|call| job.calls.contains(&call)))
+                && writes.iter().any(|call| job.calls.contains(call))
         });
         jobs.count() > self.requests.iter().filter(|bytes| bytes.is_none()).count()
     }
@@ -364,14 +408,17 @@ impl<'a> RaceJudge<'a> {
         let mut tables = differences(run, order, &self.layout)?;
         let is_aside = |table: &TableDifference| is_log(order, &table.role, &table.path);
         let mut routes = Vec::new();
+        let mut objects = Vec::new();
         match self.scope {
             Scope::Results => {
                 tables.retain(|table| !is_aside(table));
                 routes = self.differing_routes(run, order);
+                objects = objects::differences(run, order);
+                objects.retain(|object| !self.omitted_fields.contains(&object.name));
             }
             Scope::Logs => tables.retain(is_aside),
         }
-        Some(Gap { tables, routes })
+        Some(Gap { tables, routes, objects })
     }
 
     fn differing_routes(&self, one: &History, other: &History) -> Vec<String> {

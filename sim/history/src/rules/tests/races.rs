@@ -22,6 +22,8 @@ struct Ending {
     responses: [&'static str; 2],
     statements: &'static [&'static str],
     charge_count: usize,
+    /// The body with which a shop at a stand-in ends.
+    shop: Option<&'static str>,
     /// The write of a job that runs meanwhile.
     job: Option<&'static str>,
     styles: [Option<WebhookStyle>; 2],
@@ -67,6 +69,9 @@ impl Ending {
             for _ in 0..self.charge_count {
                 script.call("web", r#"POST /charges {"item":"mug"}"#, Works);
             }
+            if let Some(body) = self.shop {
+                script.call("web", &format!("PUT /shops/7 {body}"), Works);
+            }
             if let Some(write) = self.job {
                 work(script, write);
             }
@@ -98,6 +103,7 @@ fn name(violation: Option<RaceViolation>) -> String {
         RaceBreach::Rows => violation.table.unwrap().name,
         RaceBreach::Effects { count, .. } => format!("{count} effects"),
         RaceBreach::Response(index) => format!("response to {}", ["A", "B"][index]),
+        RaceBreach::Object(object) => object.values[0].clone().unwrap_or("no field".into()),
         RaceBreach::BothAccepted => "both accepted".into(),
     };
     name + violation.doubt.map_or("", |_| "?")
@@ -338,6 +344,45 @@ fn further_rows_in_a_log_raise_a_question() {
     let log = |rows| ends(rows).after(&["UPDATE pages SET text", "INSERT audit_log"]);
     let usual = log("audit_log: action, edit");
     assert_eq!(verdict(&log("audit_log: action, edit, edit"), [&usual; 2]), "audit_log?");
+}
+
+fn shop(body: &'static str) -> Ending {
+    Ending { shop: Some(body), ..order("open") }
+}
+
+#[test]
+fn an_object_at_a_stand_in_must_end_as_in_either_order() {
+    let orders = [&shop(r#"{"points":30}"#), &shop(r#"{"points":40}"#)];
+    let lost = shop(r#"{"points":10}"#);
+    assert_eq!(orders.map(|own| verdict(own, orders)), ["holds"; 2]);
+    assert_eq!(verdict(&lost, orders), "points=10");
+    assert_eq!(verdict(&shop("{}"), orders), "no field");
+    let refused = lost.answers("200", "409");
+    assert_eq!(verdict_with(&refused, orders, &[lost]), "holds");
+    assert_eq!(verdict_with(&refused, orders, &[shop(r#"{"points":20}"#)]), "points=10?");
+    assert_eq!(verdict(&shop(r#"{"cart_id":3}"#), [&shop(r#"{"cart_id":2}"#); 2]), "cart_id=3?");
+}
+
+#[test]
+fn a_field_that_varies_or_is_exempt_is_not_compared() {
+    let [usual, later, own] = [r#"{"at":1}"#, r#"{"at":2}"#, r#"{"at":3}"#].map(shop);
+    let baseline = usual.baseline();
+    let mut narrowed = judge_of(&baseline);
+    narrowed.narrow(&[usual.history(), later.history()]);
+    let mut exempt = judge_of(&baseline);
+    exempt.omit_objects(&own.history(), |_| false);
+    let judges = [judge_of(&baseline), narrowed, exempt];
+    let verdicts = judges.map(|judge| verdict_of(&judge, &own, [&usual; 2], &[]));
+    assert_eq!(verdicts, ["at=3", "holds", "holds"]);
+}
+
+#[test]
+fn a_late_webhook_may_not_leave_an_object_stale() {
+    let usual = shop(r#"{"kyc":"verified","asked":"passport"}"#);
+    let stale = shop(r#"{"kyc":"required","asked":"passport"}"#);
+    assert_eq!(out_of_order(Late, WEBHOOKS, &stale, &usual), "kyc=required");
+    assert_eq!(out_of_order(Late, [Some(Stripe), None], &stale, &usual), "kyc=required?");
+    assert_eq!(out_of_order(Late, WEBHOOKS, &shop(r#"{"kyc":"verified"}"#), &usual), "holds");
 }
 
 const WEBHOOKS: [Option<WebhookStyle>; 2] = [Some(Stripe); 2];

@@ -1,5 +1,6 @@
 //! The Redis protocol. Clients send commands in the same form in RESP2 and RESP3.
 
+mod access;
 mod command;
 mod refusal;
 mod reply;
@@ -12,6 +13,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use resp_rs::resp3::parse_frame;
 
+pub use self::access::{KeyAccess, accesses};
 use self::command::is_among;
 pub use self::command::script;
 use self::scanner::Scanner;

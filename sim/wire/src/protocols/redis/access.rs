@@ -1,0 +1,138 @@
+//! What commands do to their keys.
+//!
+//! A key is a value, and a pipeline or script has several. So these accesses come from a call's bytes, unlike an
+//! [`Access`](crate::Access), which belongs to its label.
+
+use bytes::Bytes;
+
+use super::command::{self, is_among};
+use super::scanner::Scanner;
+use crate::access::Change;
+use crate::codec::{Detection, Side};
+
+/// The commands whose first argument is no key.
+const KEYLESS: &str = "ECHO FLUSHALL FLUSHDB KEYS PSUBSCRIBE PUBLISH PUNSUBSCRIBE SCAN SUBSCRIBE \
+    UNSUBSCRIBE WAIT XGROUP XINFO";
+
+/// The reads that a label counts as writes. Plans store that, so it stays.
+const FURTHER_READS: &str = "BITCOUNT GETBIT GETEX GETRANGE HRANDFIELD HSTRLEN JSON.GET PFCOUNT SDIFF \
+    SINTER SMISMEMBER SRANDMEMBER STRLEN SUNION XREVRANGE ZMSCORE ZRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK";
+
+/// The commands that add to what a key has, and overwrite nothing.
+const ADDITIONS: &str = "APPEND DECR DECRBY HINCRBY HINCRBYFLOAT HSETNX INCR INCRBY INCRBYFLOAT LPUSH \
+    PFADD RPUSH SADD SETNX XADD ZINCRBY";
+
+const REMOVALS: &str = "BLPOP BRPOP BZPOPMAX BZPOPMIN DEL GETDEL HDEL LPOP LREM LTRIM RPOP SPOP SREM \
+    UNLINK XDEL ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYRANK ZREMRANGEBYSCORE";
+
+/// What one command does to one key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct KeyAccess {
+    /// The key, which must not be shown.
+    pub key: Bytes,
+    /// That of a script is unknown.
+    pub change: Change,
+    /// Whether it may keep other writers out, as `SET NX` and `WATCH` do.
+    pub is_guard: bool,
+}
+
+/// The accesses of a client's commands, in order. The bytes of another protocol have none.
+pub fn accesses(mut commands: &[u8]) -> Vec<KeyAccess> {
+    let mut all = Vec::new();
+    if !matches!(command::detect(commands), Detection::Yes) {
+        return all;
+    }
+    let mut scanner = Scanner::default();
+    while let Some((_, kept)) = scanner.next(&mut commands, Side::Client) {
+        let Some(words) = command::words(&kept) else { break };
+        let Some((name, arguments)) = words.split_first() else { break };
+        let name = String::from_utf8_lossy(name).to_ascii_uppercase();
+        let is_guard = matches!(&*name, "SETNX" | "WATCH")
+            || name == "SET" && arguments.iter().skip(2).any(|option| is_among("NX", option));
+        let change = change(&name);
+        let keys = keys(&name, arguments).into_iter();
+        all.extend(keys.map(|key| KeyAccess { key: key.clone(), change, is_guard }));
+    }
+    all
+}
+
+fn change(name: &str) -> Change {
+    let is_in = |names| is_among(names, name.as_bytes());
+    if command::is_read(name) || is_in(FURTHER_READS) {
+        Change::Read
+    } else if is_in(ADDITIONS) {
+        Change::Add
+    } else if is_in(REMOVALS) {
+        Change::Delete
+    } else if is_in("EVAL EVALSHA FCALL") {
+        Change::Unknown
+    } else {
+        Change::Set
+    }
+}
+
+/// A command that is not known here is assumed to have one key, as its first argument.
+fn keys<'a>(name: &str, arguments: &'a [Bytes]) -> Vec<&'a Bytes> {
+    let all = arguments.iter();
+    match name {
+        _ if command::is_setup(name) || is_among(KEYLESS, name.as_bytes()) => Vec::new(),
+        "DEL" | "EXISTS" | "MGET" | "SDIFF" | "SINTER" | "SUNION" | "UNLINK" | "WATCH" => {
+            all.collect()
+        }
+        "MSET" | "MSETNX" => all.step_by(2).collect(),
+        "BLMOVE" | "BRPOPLPUSH" | "LMOVE" | "RENAME" | "RENAMENX" | "RPOPLPUSH" | "SMOVE" => {
+            all.take(2).collect()
+        }
+        "BLPOP" | "BRPOP" | "BZPOPMAX" | "BZPOPMIN" => {
+            all.take(arguments.len().saturating_sub(1)).collect()
+        }
+        "EVAL" | "EVALSHA" | "EVALSHA_RO" | "EVAL_RO" | "FCALL" | "FCALL_RO" => {
+            let count = arguments.get(1).and_then(|count| str::from_utf8(count).ok()?.parse().ok());
+            all.skip(2).take(count.unwrap_or(0)).collect()
+        }
+        "XREAD" | "XREADGROUP" => {
+            let keys_and_ids = all.skip_while(|word| !is_among("STREAMS", word)).skip(1);
+            keys_and_ids.clone().take(keys_and_ids.count() / 2).collect()
+        }
+        _ => all.take(1).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A guard ends with `!`.
+    fn described(pipeline: &str) -> String {
+        let encode = |text: &str| command::encode(&text.split(' ').collect::<Vec<_>>());
+        let bytes: Vec<_> = pipeline.split("; ").flat_map(encode).collect();
+        let texts = accesses(&bytes).into_iter().map(|KeyAccess { key, change, is_guard }| {
+            format!("{change:?} {}{}", key.escape_ascii(), if is_guard { "!" } else { "" })
+        });
+        texts.collect::<Vec<_>>().join(", ")
+    }
+
+    #[test]
+    fn each_key_of_a_pipeline_has_its_own_access() {
+        for (pipeline, expected) in [
+            ("MULTI; hget a f; HINCRBY b f 1; DEL c d; EXEC", "Read a, Add b, Delete c, Delete d"),
+            ("MSET a 1 b 2; JSON.GET c", "Set a, Set b, Read c"),
+            ("EVALSHA 0f 2 a b c; EVAL x many a", "Unknown a, Unknown b"),
+            ("BRPOP a b 5; XREAD COUNT 1 STREAMS c 0", "Delete a, Delete b, Read c"),
+            ("SET a 1 PX 9 nx; SET b NX; WATCH c", "Set a!, Set b, Read c!"),
+            ("AUTH secret; PUBLISH news 1; GET", ""),
+        ] {
+            assert_eq!(described(pipeline), expected);
+        }
+    }
+
+    #[test]
+    fn other_bytes_have_no_access() {
+        for bytes in
+            [&b"GET /a HTTP/1.1\r\n\r\n"[..], b"", b"*0\r\n", b"*2\r\n$3\r\nGET\r\n$9\r\na"]
+        {
+            assert_eq!(accesses(bytes), []);
+        }
+    }
+}
