@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::Path;
 
-use holdover::process::Postgres;
+use holdover::process::{Postgres, Redis};
 use tempfile::TempDir;
 
 use super::lost_work::assert_run;
@@ -113,6 +113,37 @@ fn an_update_of_a_stand_ins_object_is_lost() {
 }
 
 #[test]
+fn an_update_in_redis_is_lost() {
+    if is_installed(Redis::new().locate()) {
+        let steps = "add:10 add:20";
+        let parts =
+            ["the key `wallet:7` on store ends as in neither of their orders", "`WATCH` it"];
+        assert_sweep(wallet("redis", false, steps).path(), 1, &parts);
+        assert_sweep(wallet("redis", true, steps).path(), 0, &["HOLDS wallet"]);
+    }
+}
+
+#[test]
+fn read_back_shows_a_lost_update_in_any_server() {
+    require_python!();
+    let steps = "add:10 add:20 balance";
+    for store in ["service", "undecoded"] {
+        let parts = ["`GET /balance` ends as in neither of their orders", "A read with web's"];
+        assert_sweep(wallet(store, false, steps).path(), 1, &parts);
+        assert_sweep(wallet(store, true, steps).path(), 0, &["without a failure: same-data"]);
+    }
+}
+
+#[test]
+fn a_read_refills_a_cache_that_was_cleared_too_early() {
+    require_python!();
+    let steps = "reset:50 cached cached";
+    let parts = ["`POST /reset` (A) and `GET /cached` (B) raced", "Clear the cache after"];
+    assert_sweep(wallet("service", false, steps).path(), 1, &parts);
+    assert_sweep(wallet("service", true, steps).path(), 0, &["HOLDS wallet"]);
+}
+
+#[test]
 fn webhooks_are_reordered_without_a_database() {
     require_python!();
     let steps = "notify:1 notify:2";
@@ -125,7 +156,10 @@ fn webhooks_are_reordered_without_a_database() {
 fn the_handler_without_the_lock_is_named() {
     if is_installed(Postgres::new().locate()) {
         let fault = "race web -> db with rival 1 at INSERT jobs";
-        let parts = ["B read with web's `SELECT members` to db, and took no lock", "Let `POST /rename` (B) take A's lock"];
+        let parts = [
+            "B read with web's `SELECT members` to db, and took no lock",
+            "Let `POST /rename` (B) take A's lock",
+        ];
         assert_run(club("saves-all", "rename reward").path(), fault, 1, &parts);
     }
 }

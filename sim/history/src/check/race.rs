@@ -11,6 +11,7 @@ use super::look::{Check, Look, Place};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References};
 use super::rule::DefaultRule;
+use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::outside::OutsideWrite;
@@ -130,6 +131,16 @@ impl Race {
         (has_waited && self.disorder.is_none()).then(|| Arc::clone(&write.host.role))
     }
 
+    pub(super) fn judge_with<'a>(&'a self, baseline: &'a Baseline) -> RaceJudge<'a> {
+        RaceJudge::new(baseline, self.requests.each_ref().map(Option::as_ref), self.span_ns)
+    }
+
+    /// Whether a reference has run its contenders in the order that starts with `first`.
+    pub(super) fn has_order(&self, first: usize, reference: &History) -> bool {
+        self.disorder.is_some()
+            || self.job_orders[first].as_ref().is_none_or(|jobs| jobs.is_kept(reference))
+    }
+
     fn unjudged(&self, reason: NotJudged) -> Remark {
         Remark::UnjudgedRace { store: Arc::clone(&self.store), reason }
     }
@@ -141,8 +152,7 @@ impl Race {
     ) -> Result<Option<Anomaly>, NotJudged> {
         let run = &*look.rows()?.history;
         let baseline = references.baseline();
-        let requests = self.requests.each_ref().map(Option::as_ref);
-        let mut judge = RaceJudge::new(&baseline, requests, self.span_ns);
+        let mut judge = self.judge_with(&baseline);
         let serial = |judge: &RaceJudge<'_>, first, shift_ns| {
             let order = references.get(Reference::Serial { first, shift_ns });
             order.filter(|order| judge.is_complete(order)).ok_or(NotJudged::FailedOrder)
@@ -171,8 +181,7 @@ impl Race {
             return if is_judged { Ok(None) } else { Err(NotJudged::Unanswered) };
         }
         for (first, order) in orders.iter().enumerate() {
-            let jobs = self.job_orders[first].as_ref();
-            if self.disorder.is_none() && jobs.is_some_and(|jobs| !jobs.is_kept(order)) {
+            if !self.has_order(first, order) {
                 return Err(NotJudged::JobTaken);
             }
             let shifted = serial(&judge, first, SHIFT_NS)?;
@@ -196,7 +205,7 @@ impl Race {
         let (place, doubt) = match &stake {
             Stake::Table { store, name } => (Place::Table(store, name), Doubt::Race),
             Stake::Write(write) => (Place::StandIn(&write.host), Doubt::RaceResult),
-            Stake::Response { server, .. } => (Place::Table(server, ""), Doubt::RaceResult),
+            Stake::Response { server, .. } => (Place::Records(server), Doubt::RaceResult),
         };
         if !look.settings.has_rule(RULE, place) {
             return None;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::race::Race;
 use super::references::{Reference, References, Seed};
 use super::retry;
 use super::rule::DefaultRule;
@@ -21,8 +22,7 @@ use crate::state::{CollectionId, Coverage, Difference, Omission, PRESENCE, Sourc
 
 #[derive(Default)]
 pub(super) struct FinalState {
-    /// The first contender of each right order of the run's race. Empty without one.
-    orders: Vec<usize>,
+    race: Option<Race>,
     /// The collections that have differed at every look. `None` before the first.
     suspects: Option<BTreeSet<CollectionId>>,
 }
@@ -75,8 +75,8 @@ impl Check for FinalState {
 }
 
 impl FinalState {
-    pub(super) fn of_race(orders: &[usize]) -> Self {
-        Self { orders: orders.into(), suspects: None }
+    pub(super) fn of_race(race: Race) -> Self {
+        Self { race: Some(race), suspects: None }
     }
 
     fn compare(
@@ -93,17 +93,16 @@ impl FinalState {
         {
             return Err(NotJudged::Unanswered);
         }
-        let chosen = if self.orders.is_empty() {
-            StateReferences::of(run, look.seed, references)?
-        } else {
-            StateReferences::of_race(run, &self.orders, references)?
+        let chosen = match &self.race {
+            Some(race) => StateReferences::of_race(run, race, references)?,
+            None => StateReferences::of(run, look.seed, references)?,
         };
         let Some(chosen) = chosen else {
             self.suspects = Some(BTreeSet::new());
             return Ok(Vec::new());
         };
         let circumstances = Circumstances {
-            is_race: !self.orders.is_empty(),
+            is_race: self.race.is_some(),
             is_keyed: chosen.is_keyed,
             has_excuse: look.has_excuse,
             has_clock_step: look.status.has_clock_step,
@@ -155,7 +154,7 @@ impl FinalState {
     fn doubt(&self, violation: &StateViolation) -> Doubt {
         match violation.breach {
             StateBreach::GivenUp => Doubt::FailedState,
-            _ if self.orders.is_empty() => Doubt::Rows,
+            _ if self.race.is_none() => Doubt::Rows,
             _ => Doubt::Race,
         }
     }

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use super::anomaly::{Compared, Retried};
 use super::outcome::NotJudged;
+use super::race::Race;
 use super::references::{Reference, References, Seed};
 use super::retry;
 use super::row_references::RowReferences;
 use crate::alignment::{Alignment, Bound};
 use crate::history::History;
+use crate::race::{Disorder, JobStart, is_get};
 use crate::rules::copies;
 use crate::rules::retries::{self, Answer};
 use crate::rules::state::{self, Weight};
@@ -40,12 +42,13 @@ impl StateReferences {
         Self { all, least: None, retry: None, is_keyed: false, weight_max: Weight::Failure }
     }
 
-    /// `orders` has the first contender of each right order.
-    pub(super) fn of_race(run: &History, orders: &[usize], references: &dyn References) -> Choice {
+    pub(super) fn of_race(run: &History, race: &Race, references: &dyn References) -> Choice {
         let baseline = &references.baseline();
         let is_right =
             |reference: &History| state::differences(run, reference, baseline).is_empty();
         let mut all = Vec::new();
+        // A webhook is compared only with the test's order.
+        let orders: &[usize] = if race.disorder.is_some() { &[0] } else { &[1, 0] };
         for first in orders.iter().copied() {
             let order = get(references, Reference::Serial { first, shift_ns: 0 })?;
             if is_right(&order) {
@@ -53,21 +56,34 @@ impl StateReferences {
             }
             all.push((order, Compared::SameRequests));
         }
-        let refusals = |history: &History| {
-            let contenders = history.requests.iter().filter(|request| request.is_copy);
-            contenders.filter(|request| !history.outcomes[request.call].is_applied).count()
-        };
-        let has_refused = all.iter().all(|(order, _)| refusals(run) > refusals(order));
-        let mut found = Self::among(all);
-        if has_refused {
-            for index in [1, 0] {
-                if is_right(&*get(references, Reference::Alone(index))?) {
-                    return Ok(None);
-                }
-            }
-            found.weight_max = Weight::Question;
+        let usual: Vec<_> = all.iter().map(|(order, _)| &**order).collect();
+        if !orders.iter().zip(&usual).all(|(first, order)| race.has_order(*first, order)) {
+            return Err(NotJudged::JobTaken);
         }
-        Ok(Some(found))
+        let is_as_alone =
+            |index| get(references, Reference::Alone(index)).map(|alone| is_right(&alone));
+        let judge = race.judge_with(baseline);
+        let is_doubtful = match (&judge.newly_refused(run, &usual)[..], race.disorder) {
+            ([index], _) if is_as_alone(1 - index)? => return Ok(None),
+            ([_, ..], _) => true,
+            // A user's request may rightly have another result before an event than after it, unless it has none.
+            ([], Some(Disorder::Late)) if judge.style(run, 1).is_none() => !is_as_alone(0)?,
+            // A handler may skip an event that is out of date.
+            ([], Some(Disorder::Late)) => {
+                let differences = state::differences(run, usual[0], baseline);
+                let mut fields = differences.iter().flat_map(|difference| &difference.fields);
+                fields.all(|field| field.own.is_empty()) || is_as_alone(1)?
+            }
+            ([], Some(Disorder::Early)) => false,
+            // If the order matters, a third job makes further orders right.
+            ([], None) => {
+                judge.has_further_job(run, JobStart::AnyCall, |call| run.operations[call].writes)
+                    && race.requests.iter().flatten().all(|bytes| !is_get(bytes))
+                    && !state::differences(usual[0], usual[1], baseline).is_empty()
+            }
+        };
+        let weight_max = if is_doubtful { Weight::Question } else { Weight::Failure };
+        Ok(Some(Self { weight_max, ..Self::among(all) }))
     }
 
     pub(super) fn of(run: &History, seed: Seed, references: &dyn References) -> Choice {

@@ -57,11 +57,9 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
         checks.push((Stage::Retry, Box::<Retry>::default()));
     }
     if let Some(race) = setup.race {
-        // A webhook is compared only with the test's order.
-        let orders: &[usize] = if race.disorder.is_some() { &[0] } else { &[1, 0] };
-        checks.push((Stage::Race, Box::new(race)));
+        checks.push((Stage::Race, Box::new(race.clone())));
         if setup.has_state {
-            checks.push((Stage::State, Box::new(FinalState::of_race(orders))));
+            checks.push((Stage::State, Box::new(FinalState::of_race(race))));
         }
     } else if setup.has_state {
         checks.push((Stage::State, Box::<FinalState>::default()));

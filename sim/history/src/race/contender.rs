@@ -143,6 +143,11 @@ pub fn requests(history: &History) -> Vec<Contender<'_>> {
     requests_with(history, &["POST", "PUT", "PATCH", "DELETE"])
 }
 
+/// Whether these are the bytes of one of the [`reads`].
+pub fn is_get(request: &[u8]) -> bool {
+    request.starts_with(b"GET ")
+}
+
 /// The `GET` requests of a run that were answered, in order.
 pub fn reads(history: &History) -> Vec<Contender<'_>> {
     requests_with(history, &["GET"])

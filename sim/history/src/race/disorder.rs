@@ -3,8 +3,7 @@
 //! A provider promises no order. So unlike two requests of users, such a pair has one right result: that of the order
 //! in which the test has sent it.
 
-use super::contender::Contender;
-use crate::text::request_line;
+use super::contender::{Contender, is_get};
 use crate::webhook::{awaits_person, causes};
 
 /// The way in which a webhook leaves its place.
@@ -26,7 +25,7 @@ impl Disorder {
             return None;
         }
         if rival.is_job
-            || request_line(&rival.start().sent).is_some_and(|(method, _)| method == "GET")
+            || is_get(&rival.start().sent.concat())
             || rival.start().at_ns <= held.start().at_ns
         {
             return None;

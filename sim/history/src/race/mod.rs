@@ -14,7 +14,7 @@ mod tests;
 mod touch;
 mod window;
 
-pub use contender::{Contender, JobStart, jobs, reads, requests};
+pub use contender::{Contender, JobStart, is_get, jobs, reads, requests};
 pub use culprit::Culprit;
 pub use disorder::Disorder;
 pub use replay::bytes_beside;

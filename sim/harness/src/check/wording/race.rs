@@ -43,6 +43,14 @@ impl Contenders {
         }
     }
 
+    /// What is wrong with data that differs from every reference.
+    pub(super) fn wrong_ending(&self) -> &'static str {
+        match self.disorder {
+            Some(_) => "ends otherwise than in the test's order",
+            None => "ends as in neither of their orders",
+        }
+    }
+
     pub(super) fn numbered_steps(&self) -> String {
         if self.disorder == Some(Disorder::Late) {
             return numbered(["B was handled first".into(), "A, the older event, followed".into()]);
@@ -168,10 +176,7 @@ impl RaceWording<'_> {
             Stake::Write(_) | Stake::Response { .. } => "the system".into(),
         };
         match breach {
-            RaceBreach::Rows if self.contenders.disorder.is_some() => {
-                format!("{place} ends otherwise than in the test's order")
-            }
-            RaceBreach::Rows => format!("{place} ends as in neither of their orders"),
+            RaceBreach::Rows => format!("{place} {}", self.contenders.wrong_ending()),
             RaceBreach::Effects { route, count, usual } => self.effects(route, *count, *usual),
             RaceBreach::Object(object) => self.object(object),
             RaceBreach::BothAccepted => {

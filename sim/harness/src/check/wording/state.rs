@@ -66,7 +66,10 @@ impl StateWording<'_> {
             column: field,
             value: self.cells(first, [Some(value), None])[0].clone(),
         });
-        let remedies = vec![self.remedy().into(), self.exemption(&subject)];
+        let remedies = vec![
+            self.contenders.map_or_else(|| self.remedy().into(), Contenders::remedy),
+            self.exemption(&subject),
+        ];
         Words {
             host: self.host.into(),
             subject,
@@ -103,9 +106,12 @@ impl StateWording<'_> {
             }
             Source::Key | Source::File => "",
         };
-        if let Some(Contenders { labels: [held, rival], .. }) = self.contenders {
+        if let Some(contenders) = self.contenders {
+            let meeting = contenders.meeting();
+            let steps = contenders.numbered_steps();
             return format!(
-                "{held} (A) and {rival} (B) raced, and {place} ends as in neither of their orders:{table}{origin}"
+                "{meeting}, and {place} {}:{table}{steps}{origin}",
+                contenders.wrong_ending()
             );
         }
         let problem = match self.violation.breach {
@@ -190,10 +196,6 @@ impl StateWording<'_> {
 
     fn remedy(&self) -> &'static str {
         match self.violation.breach {
-            _ if self.contenders.is_some() => {
-                "Let one atomic operation do the read and the write, or write only if the version is unchanged. Clear a \
-                 cache only after the change is committed."
-            }
             StateBreach::Repeated => {
                 "Make the change safe to repeat: store the id of its request or job in the same atomic operation."
             }

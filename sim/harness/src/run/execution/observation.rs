@@ -48,7 +48,13 @@ impl<'a> Execution<'a> {
 
     pub(in crate::run) fn read_rows(&mut self) -> Result<Reading, Finding> {
         let settings = std::rc::Rc::clone(&self.settings);
-        let Some(databases) = &settings.databases else { return Ok(Reading::default()) };
+        let Some(databases) = &settings.databases else {
+            // A race is judged only if no table is left unread.
+            return Ok(Reading {
+                tables: settings.has_state().then(Vec::new),
+                ..Reading::default()
+            });
+        };
         let reader = databases.start_reading(&mut self.world);
         self.advance(|world| reader.wait(world))?;
         let reading = databases.finish_reading(&reader);

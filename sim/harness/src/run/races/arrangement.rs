@@ -77,10 +77,9 @@ impl Arrangement {
                 race::bytes_beside(own, sides[1 - index].1)?
             };
             // A server with one worker would only queue the rival. A file is on one replica, and so may a cache be.
-            let is_get = bytes.starts_with(b"GET ");
             let prefers_replica = index == 1
                 && call != held.first
-                && !is_get
+                && !race::is_get(&bytes)
                 && start.peer_name() == held.start().peer_name();
             Some(Entry::Request(RecordedRequest {
                 bytes,

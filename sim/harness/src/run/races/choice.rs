@@ -117,7 +117,7 @@ impl<'a> Entrant<'a> {
 pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec<Candidate> {
     let references = References::new(system, plan, policy, Arc::default());
     let Some(stage) = Stage::of(&references) else { return Vec::new() };
-    let databases = system.databases(&plan.work);
+    let databases = system.stores(&plan.work);
     // A store without settings is judged through the application.
     let is_compared = |role: &str, table: &str| {
         let mut own = databases.iter().filter(|database| database.has_role(role)).peekable();

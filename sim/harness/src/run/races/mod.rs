@@ -45,6 +45,12 @@ pub(super) struct Race {
     position: Option<(Counted, u64)>,
 }
 
+/// Whether a system has a store or a read-back, by which races are judged. Any program of a system file has files.
+pub(crate) fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
+    system.stores(&plan.work).iter().any(Database::is_read)
+        || !system.read_back(&plan.work).is_empty()
+}
+
 /// Whether a plan's only fault is a race.
 pub(crate) fn is_race(plan: &Plan) -> bool {
     let [planned] = &plan.faults[..] else { return false };
@@ -57,7 +63,7 @@ pub(crate) fn is_staging(plan: &Plan, fired: &FiredFault) -> bool {
 }
 
 impl Race {
-    /// `Ok(None)` unless the plan's only fault is a race, and the system has a database.
+    /// `Ok(None)` unless the plan's only fault is a race, and races [are judged](are_judged).
     pub(super) fn of(
         system: &AnySystem,
         plan: &Plan,
@@ -66,7 +72,7 @@ impl Race {
         let [planned] = &plan.faults[..] else { return Ok(None) };
         let Some(fault) = planned.fault.as_proxy() else { return Ok(None) };
         let ProxyFaultKind::Race(rival) = fault.kind else { return Ok(None) };
-        if !system.databases(&plan.work).iter().any(Database::is_read) {
+        if !are_judged(system, plan) {
             return Ok(None);
         }
         let references = References::new(system, plan, Policy::of(world), world.pulse());

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::catalogue::{Cell, CoreFault};
 use super::site::{Occurrence, SiteKey};
 use super::timing::link;
-use crate::database::Database;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
 use crate::run::races;
@@ -30,7 +29,8 @@ pub(super) fn cells(
 ) -> Vec<(SiteKey, Cell)> {
     let Some(census) = all.first().map(|one| one.census) else { return Vec::new() };
     if !environment.has_proxy_fault(ProxyFaultKind::Race(1))
-        || !may_race(all, census, &system.databases(&plan.work))
+        || !races::are_judged(system, plan)
+        || !may_race(all, census)
     {
         return Vec::new();
     }
@@ -60,8 +60,8 @@ pub(super) fn cells(
     cells.collect()
 }
 
-/// Whether the state is compared, and a write may meet another request or server. Finding races takes another run.
-fn may_race(all: &[Occurrence<'_>], census: &Census, databases: &[Database]) -> bool {
+/// Whether a write may meet another request or server. Finding races takes another run.
+fn may_race(all: &[Occurrence<'_>], census: &Census) -> bool {
     let calls = all.iter().filter(|call| call.exchange.is_some());
     let (mut requests, others): (Vec<_>, Vec<_>) =
         calls.partition(|call| census.clients.contains(link(call).0));
@@ -69,6 +69,5 @@ fn may_race(all: &[Occurrence<'_>], census: &Census, databases: &[Database]) -> 
     let writers: BTreeSet<_> =
         others.into_iter().filter(|call| call.writes()).map(|call| link(call).0).collect();
     let has_write = !writers.is_empty() || requests.iter().any(|request| request.writes());
-    databases.iter().any(Database::is_read)
-        && (writers.len() > 1 || requests.len() > 1 && has_write)
+    writers.len() > 1 || requests.len() > 1 && has_write
 }

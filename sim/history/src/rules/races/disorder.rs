@@ -77,7 +77,7 @@ impl RaceJudge<'_> {
     }
 
     /// The style of the contender with an index, if that is a webhook.
-    fn style(&self, run: &History, index: usize) -> Option<WebhookStyle> {
+    pub(crate) fn style(&self, run: &History, index: usize) -> Option<WebhookStyle> {
         let bytes = self.requests[index]?;
         run.operations.iter().find(|call| call.sent.first() == Some(bytes))?.webhook
     }

@@ -316,6 +316,21 @@ impl<'a> RaceJudge<'a> {
         (0..2).filter(is_refused).collect()
     }
 
+    /// The writes that were refused, by their status or their words, as in no order.
+    pub(crate) fn newly_refused(&self, run: &History, orders: &[&History]) -> Vec<usize> {
+        let own = self.replies(run);
+        let usual: Vec<_> = orders.iter().map(|order| self.replies(order)).collect();
+        let is_refused = |index: &usize| {
+            let Some(own) = &own[*index] else { return false };
+            let mut others = usual.iter().filter_map(|order| order[*index].as_ref());
+            self.requests[*index].is_some_and(|bytes| !race::is_get(bytes))
+                && others.all(|other| {
+                    !own.says_the_same(other) && (!own.is_accepted() || own.denies(other))
+                })
+        };
+        (0..2).filter(is_refused).collect()
+    }
+
     /// Whether each table and object is as in an order, or as the other contender leaves it, apart from additions.
     fn has_only_leftovers(&self, run: &History, alone: &History, gaps: &[Gap; 2]) -> bool {
         let Some(Gap { tables, objects, .. }) = self.gap(run, alone) else { return true };
@@ -383,7 +398,6 @@ impl<'a> RaceJudge<'a> {
         breach: &RaceBreach,
         table: Option<&TableDifference>,
     ) -> bool {
-        let [from_ns, to_ns] = self.span_ns;
         let (start, writes): (_, Vec<_>) = if let RaceBreach::Object(object) = breach {
             let writes =
                 run.writes.iter().filter(|write| write.write.object == object.write.write.object);
@@ -395,11 +409,22 @@ impl<'a> RaceJudge<'a> {
                 .filter(|write| table.is_none_or(|table| write.goes_to(&table.role, &table.path)));
             (JobStart::Statement, writes.filter_map(|write| write.call).collect())
         };
+        self.has_further_job(run, start, |call| writes.contains(&call))
+    }
+
+    /// Whether a job that is no contender has made one of some calls during the race.
+    pub(crate) fn has_further_job(
+        &self,
+        run: &History,
+        start: JobStart,
+        is_relevant: impl Fn(usize) -> bool,
+    ) -> bool {
+        let [from_ns, to_ns] = self.span_ns;
         let jobs = race::jobs(run, start).into_iter().filter(|job| {
             let start_ns = job.start().at_ns;
             start_ns <= to_ns
                 && start_ns + job.length_ns() >= from_ns
-                && writes.iter().any(|call| job.calls.contains(call))
+                && job.calls.iter().any(|call| is_relevant(*call))
         });
         jobs.count() > self.requests.iter().filter(|bytes| bytes.is_none()).count()
     }

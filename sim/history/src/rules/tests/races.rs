@@ -346,6 +346,20 @@ fn further_rows_in_a_log_raise_a_question() {
     assert_eq!(verdict(&log("audit_log: action, edit, edit"), [&usual; 2]), "audit_log?");
 }
 
+#[test]
+fn a_refusal_is_new_only_if_no_order_has_it() {
+    let usual = member("Ann 0");
+    let baseline = usual.baseline();
+    let [a_first, b_first] =
+        [usual.answers("200", "409"), usual.clone()].map(|order| order.history());
+    let refused = |to_a, to_b| {
+        judge_of(&baseline)
+            .newly_refused(&usual.answers(to_a, to_b).history(), &[&a_first, &b_first])
+    };
+    assert_eq!(refused("200 saved: false", "409"), [0]);
+    assert_eq!(refused("200 saved", "503"), [1]);
+}
+
 fn shop(body: &'static str) -> Ending {
     Ending { shop: Some(body), ..order("open") }
 }
