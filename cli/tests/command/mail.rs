@@ -92,3 +92,22 @@ fn the_keys_of_http_are_refused_at_their_line() {
         is_refused(folder.path(), &["run"], &["holdover.toml:7: ", problem]);
     }
 }
+
+#[test]
+fn a_mail_that_a_test_reads_and_deletes_still_counts() {
+    require_python!();
+    let reader = r#"
+[clients.reader]
+after = "tests"
+command = ["python3", "-S", "-c", """
+import json
+from urllib.request import Request, urlopen
+assert json.load(urlopen('http://mail:1080/email'))[0]['subject'] == 'Receipt'
+urlopen(Request('http://mail:8025/api/v1/messages', method='DELETE'))
+print('left:', json.load(urlopen('http://mail:8025/api/v2/messages'))['total'])
+"""]"#;
+    let folder = shop("retries", 25, reader);
+    let report = output(folder.path(), "run", 0);
+    assert!(report.contains("left: 0") && report.contains("HOLDS"), "{report}");
+    assert_run(folder.path(), LOST_REPLY, 1, &["FAILS shop: effect-once"]);
+}

@@ -94,7 +94,8 @@ impl StandIn {
     }
 
     /// Follows the current behaviour of Stripe, the model APIs and Shopify's webhooks. For example, capture is
-    /// asynchronous, and `effect-once` counts a payment through Checkout.
+    /// asynchronous, and `effect-once` counts a payment through Checkout. A mail server gains the HTTP APIs of
+    /// Mailpit, MailHog and MailDev.
     ///
     /// Turn it on in a new test. It changes a run's packets, so it is off by default, and saved plans keep
     /// their runs. A system file turns it on for each new plan.
@@ -107,7 +108,7 @@ impl StandIn {
     #[doc(hidden)]
     pub fn has_provider(&self) -> bool {
         self.definition.provider == Provider::Stripe
-            || self.server == Server::Model
+            || matches!(self.server, Server::Model | Server::Mail)
             || self.webhook_style() == Some(WebhookStyle::Shopify)
     }
 

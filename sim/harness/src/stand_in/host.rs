@@ -120,8 +120,7 @@ async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<Provider>) -> io:
             Ok(request) => request,
             Err(refusal) => return stream.write_all(&refusal.parts("", true).concat()).await,
         };
-        let closes = head.minor_version == 0
-            || head.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
+        let closes = closes(&head);
         let request =
             Request { method: head.method, target: head.target, headers: head.headers, body };
         let Handled { response, mut delay, awaited_event } = handle(&api, &request, peer);
@@ -141,8 +140,16 @@ async fn converse(stream: TcpStream, peer: SocketAddr, api: Rc<Provider>) -> io:
     }
 }
 
+/// Whether a request is the last of its connection.
+pub(super) fn closes(head: &Head) -> bool {
+    head.minor_version == 0
+        || head.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"))
+}
+
 /// Returns the next request, or the response to a malformed one. One that is cut short has no effect.
-async fn read(stream: &mut BufReader<TcpStream>) -> io::Result<Result<(Head, Vec<u8>), Response>> {
+pub(super) async fn read(
+    stream: &mut BufReader<TcpStream>,
+) -> io::Result<Result<(Head, Vec<u8>), Response>> {
     let (mut reader, mut head, mut body) = (Reader::default(), None, Vec::new());
     loop {
         let mut data = stream.fill_buf().await?;

@@ -9,11 +9,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use holdover_engine::net::TcpStream;
-use holdover_standin::{Accepted, Mailbox, SmtpSession, SmtpStep};
+use holdover_standin::{Accepted, Mailbox, Request, SmtpSession, SmtpStep};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::clock::now;
-use super::host::{listen, report};
+use super::host::{closes, listen, read, report};
 use crate::time::sleep;
 
 /// Its clients start with a handshake, so it does not offer `STARTTLS`.
@@ -22,20 +22,49 @@ const IMPLICIT_TLS_PORT: u16 = 465;
 /// The standard ports, and those of common providers and development servers.
 const PORTS: [u16; 5] = [25, IMPLICIT_TLS_PORT, 587, 1025, 2525];
 
+/// Those of MailDev, and of Mailpit and MailHog.
+const HTTP_PORTS: [u16; 2] = [1080, 8025];
+
 /// The time from a message's effect to its confirmation.
 const QUEUEING_TIME: Duration = Duration::from_millis(5);
 
 pub(super) async fn serve(mailbox: Mailbox, has_tls: bool, further_port: Option<NonZeroU16>) {
     let mailbox = Rc::new(RefCell::new(mailbox));
     let ports: BTreeSet<_> = PORTS.into_iter().chain(further_port.map(NonZeroU16::get)).collect();
-    for port in ports {
+    for &port in &ports {
         let mailbox = Rc::clone(&mailbox);
         drop(tokio::task::spawn_local(listen(port, move |stream, peer| {
             let session = SmtpSession::new(has_tls && port != IMPLICIT_TLS_PORT);
             converse(stream, peer, session, Rc::clone(&mailbox))
         })));
     }
+    if mailbox.borrow().has_http_api() {
+        for port in HTTP_PORTS.into_iter().filter(|port| !ports.contains(port)) {
+            let mailbox = Rc::clone(&mailbox);
+            drop(tokio::task::spawn_local(listen(port, move |stream, _| {
+                show_mail(stream, Rc::clone(&mailbox))
+            })));
+        }
+    }
     std::future::pending::<()>().await;
+}
+
+async fn show_mail(stream: TcpStream, mailbox: Rc<RefCell<Mailbox>>) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    loop {
+        let (head, body) = match read(&mut stream).await? {
+            Ok(request) => request,
+            Err(refusal) => return stream.write_all(&refusal.parts("", true).concat()).await,
+        };
+        let closes = closes(&head);
+        let request =
+            Request { method: head.method, target: head.target, headers: head.headers, body };
+        let response = mailbox.borrow_mut().answer(&request);
+        stream.write_all(&response.parts(&request.method, closes).concat()).await?;
+        if closes {
+            return Ok(());
+        }
+    }
 }
 
 async fn converse(
@@ -61,7 +90,7 @@ async fn converse(
             Some(SmtpStep::Close(text)) => return stream.write_all(text.as_bytes()).await,
             Some(SmtpStep::Accept(mail)) => {
                 let Accepted { reply, answered, write, event } =
-                    mailbox.borrow_mut().accept(&mail, peer, now().unix_s);
+                    mailbox.borrow_mut().accept(mail, peer, now().unix_s);
                 report(&answered, write, event);
                 sleep(QUEUEING_TIME).await;
                 stream.write_all(reply.as_bytes()).await?;

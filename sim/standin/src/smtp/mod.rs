@@ -1,5 +1,6 @@
 //! A stand-in for a mail server. Each message that it accepts is an effect.
 
+mod catcher;
 mod mail;
 mod session;
 #[cfg(test)]
@@ -14,6 +15,7 @@ use serde_json::{Map, Value};
 pub use self::mail::Mail;
 pub use self::session::{SmtpSession, SmtpStep};
 use crate::api::Definition;
+use crate::message::{Request, Response};
 use crate::precondition::Preconditions;
 use crate::route::Route;
 use crate::write::{Answered, Basis, Change, Fate, Role, Write};
@@ -41,6 +43,7 @@ impl Write {
 pub struct Mailbox {
     definition: Arc<Definition>,
     messages: u32,
+    inbox: catcher::Inbox,
 }
 
 /// The result of accepting a message.
@@ -55,10 +58,20 @@ pub struct Accepted {
 
 impl Mailbox {
     pub fn new(definition: Arc<Definition>) -> Self {
-        Self { definition, messages: 0 }
+        Self { definition, messages: 0, inbox: catcher::Inbox::default() }
     }
 
-    pub fn accept(&mut self, mail: &Mail, peer: SocketAddr, unix_s: i64) -> Accepted {
+    /// Whether tests can read it over HTTP. The plans of earlier releases had those connections refused.
+    pub fn has_http_api(&self) -> bool {
+        self.definition.is_current
+    }
+
+    /// Answers as Mailpit, MailHog or MailDev would.
+    pub fn answer(&mut self, request: &Request) -> Response {
+        catcher::answer(&mut self.inbox, request)
+    }
+
+    pub fn accept(&mut self, mail: Mail, peer: SocketAddr, unix_s: i64) -> Accepted {
         self.messages += 1;
         let routes = &self.definition.routes;
         let index = routes.iter().position(|route| route.request == MESSAGE_LABEL);
@@ -94,9 +107,12 @@ impl Mailbox {
             preconditions: Preconditions::default(),
         };
         let operation = write.operation.clone();
+        // An application may store the id, which must look generated to the rules.
+        let id = format!("Q{:09X}", self.messages);
+        let reply = format!("250 2.0.0 OK: queued as {id}\r\n");
+        self.inbox.add(id, mail, unix_s);
         Accepted {
-            // An application may store the id, which must look generated to the rules.
-            reply: format!("250 2.0.0 OK: queued as Q{:09X}\r\n", self.messages),
+            reply,
             answered: Answered {
                 is_fallback: false,
                 operation,

@@ -1,0 +1,84 @@
+//! A stored message, and the parts of it that all catchers show.
+
+use jiff::Timestamp;
+use mail_parser::{Address, Message, MessageParser, MessagePart, MimeHeaders as _};
+
+use super::super::mail::Mail;
+
+pub(super) struct Letter {
+    pub(super) id: String,
+    pub(super) mail: Mail,
+    pub(super) unix_s: i64,
+    pub(super) is_read: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Person {
+    pub(super) name: String,
+    pub(super) address: String,
+}
+
+impl Letter {
+    /// The result has at least one part, which the parser's methods assume.
+    pub(super) fn parse(&self) -> Message<'_> {
+        let message = MessageParser::default()
+            .parse(&self.mail.data)
+            .filter(|message| !message.parts.is_empty());
+        message.unwrap_or_else(|| Message {
+            parts: vec![MessagePart::default()],
+            ..Message::default()
+        })
+    }
+
+    pub(super) fn time(&self) -> String {
+        format!("{:.3}", Timestamp::from_second(self.unix_s).unwrap_or_default())
+    }
+
+    /// The recipients that no header names.
+    pub(super) fn blind_copies(&self, message: &Message<'_>) -> Vec<Person> {
+        let named: Vec<_> = [message.to(), message.cc()].into_iter().flat_map(people).collect();
+        let is_blind = |address: &&String| {
+            !named.iter().any(|person| person.address.eq_ignore_ascii_case(address))
+        };
+        let blind = self.mail.recipients.iter().filter(is_blind);
+        blind.map(|address| Person { name: String::new(), address: address.clone() }).collect()
+    }
+
+    pub(super) fn raw(&self, start: u32, end: u32) -> String {
+        String::from_utf8_lossy(
+            self.mail.data.get(start as usize..end as usize).unwrap_or_default(),
+        )
+        .into()
+    }
+
+    /// The names and values as they were sent, but each on one line.
+    pub(super) fn headers(&self, part: &MessagePart<'_>) -> Vec<(String, String)> {
+        let lines =
+            part.headers.iter().map(|header| self.raw(header.offset_field, header.offset_end));
+        let split = |line: String| {
+            let (name, value) = line.split_once(':')?;
+            Some((name.into(), value.trim().replace(['\r', '\n'], "")))
+        };
+        lines.filter_map(split).collect()
+    }
+}
+
+pub(super) fn people(header: Option<&Address<'_>>) -> Vec<Person> {
+    let all = header.into_iter().flat_map(Address::iter);
+    all.map(|own| Person {
+        name: own.name().unwrap_or_default().into(),
+        address: own.address().unwrap_or_default().into(),
+    })
+    .collect()
+}
+
+/// The parser would make up HTML for a plain text.
+pub(super) fn html<'a>(message: &'a Message<'_>) -> Option<&'a str> {
+    message.html_bodies().find(|part| part.is_text_html())?.text_contents()
+}
+
+pub(super) fn media_type(part: &MessagePart<'_>) -> String {
+    part.content_type().map_or("text/plain".into(), |own| {
+        format!("{}/{}", own.ctype(), own.subtype().unwrap_or_default())
+    })
+}
