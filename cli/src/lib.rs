@@ -20,6 +20,8 @@
 
 pub mod accept;
 pub mod cases;
+#[doc(hidden)]
+pub mod conversion;
 #[cfg(all(
     target_os = "linux",
     target_env = "gnu",
@@ -41,6 +43,8 @@ pub mod output;
 mod overtime;
 pub mod picture;
 pub mod progress;
+#[doc(hidden)]
+pub mod recording;
 pub mod replay;
 mod reports;
 mod resources;

@@ -7,7 +7,7 @@ use holdover::system::{AnySystem, Boots, System};
 
 use super::adapter::Discovery;
 use super::baseline::Baseline;
-pub use super::compose::from_compose;
+pub use super::convert::convert;
 use super::preflight::{FAILING_RACE, satisfied, shorten_if_unchecked, sweep_after, warnings};
 pub use super::secrets::conceal;
 use super::system::ProgramSystem;

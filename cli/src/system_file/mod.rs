@@ -6,7 +6,7 @@ mod agents;
 mod baseline;
 #[doc(hidden)]
 pub mod command;
-mod compose;
+mod convert;
 mod databases;
 mod env_file;
 mod error;

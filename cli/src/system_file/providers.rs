@@ -12,7 +12,11 @@ const MESSAGE: &str = "MESSAGE";
 impl Service {
     /// The setting, as messages quote it.
     pub(super) fn setting(self) -> String {
-        let name = match self {
+        format!("`service = \"{}\"`", self.name())
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
             Self::Postgres => "postgres",
             Self::Mysql => "mysql",
             Self::Redis => "redis",
@@ -20,8 +24,7 @@ impl Service {
             Self::Stripe => "stripe",
             Self::Model => "model",
             Self::Smtp => "smtp",
-        };
-        format!("`service = \"{name}\"`")
+        }
     }
 
     /// Fails unless a stand-in's table may have this key.

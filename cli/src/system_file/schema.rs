@@ -272,7 +272,7 @@ pub(super) enum States {
     Nested(BTreeMap<String, States>),
 }
 
-#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Service {
     Postgres,

@@ -24,18 +24,14 @@ pub mod command {
     use holdover::system::AnySystem;
 
     use super::UNSUPPORTED;
+    use crate::conversion::{Conversion, Converted};
     use crate::{Problem, Verdict};
 
     pub fn json_schema() -> Result<String, Problem> {
         Err(UNSUPPORTED.into())
     }
 
-    pub fn from_compose(
-        _: &[PathBuf],
-        _: &[String],
-        _: &Path,
-        _: &str,
-    ) -> Result<(String, String), Problem> {
+    pub fn convert(_: &Conversion<'_>) -> Result<Converted, Problem> {
         Err(UNSUPPORTED.into())
     }
 

@@ -12,7 +12,7 @@ use toml::{Table, Value, toml};
 use super::host_keys::assert_has;
 use super::{folder, is_refused, text};
 
-fn project(files: &[(&str, &str)]) -> TempDir {
+pub(super) fn project(files: &[(&str, &str)]) -> TempDir {
     let folder = folder();
     for (name, content) in files {
         let path = folder.path().join(name);
@@ -24,7 +24,7 @@ fn project(files: &[(&str, &str)]) -> TempDir {
 
 /// Runs a command with only these variables, and returns its output.
 #[track_caller]
-fn run(folder: &Path, arguments: &str, variables: &[(&str, &str)]) -> String {
+pub(super) fn run(folder: &Path, arguments: &str, variables: &[(&str, &str)]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_holdover"));
     command.args(arguments.split(' ')).current_dir(folder).env_clear();
     let output = command.env("PATH", "/usr/bin:/bin").envs(variables.to_vec()).output().unwrap();
@@ -33,7 +33,7 @@ fn run(folder: &Path, arguments: &str, variables: &[(&str, &str)]) -> String {
     all
 }
 
-fn system(folder: &Path) -> (String, Table) {
+pub(super) fn system(folder: &Path) -> (String, Table) {
     let text = fs::read_to_string(folder.join("holdover.toml")).unwrap();
     let mut table: Table = text.parse().unwrap();
     table.remove("start-time").unwrap();
@@ -81,7 +81,7 @@ networks: {back: }
 secrets: {key: {file: schema.sql}}
 "#;
     let folder = project(&[("app/compose.yaml", compose), ("app/schema.sql", "")]);
-    let report = run(folder.path(), "init --from app", &[]);
+    let report = run(folder.path(), "init --from app --keep-images", &[]);
     let (text, table) = system(folder.path());
     let expected = toml! {
         name = "shop"
@@ -168,7 +168,11 @@ services:
         ("lib/cache.yaml", "services: {cache: {image: 'redis:$TAG', environment: [TAG]}}"),
         ("lib/.env", "TAG='7'"),
     ]);
-    let report = run(folder.path(), "init --from compose.yaml --profile tools", &[("A", "shell")]);
+    let report = run(
+        folder.path(),
+        "init --from compose.yaml --profile tools --keep-images",
+        &[("A", "shell")],
+    );
     assert_has(&report, "Not set, so empty or left out: UNSET\n");
     let expected = toml! {
         cache = { image = "redis:7", restart = "never", stop-grace = "10s", env = { TAG = "7" } }

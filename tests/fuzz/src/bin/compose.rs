@@ -2,7 +2,8 @@
 
 #![no_main]
 
-use holdover_cli::system_file::command::from_compose;
+use holdover_cli::conversion::Conversion;
+use holdover_cli::system_file::command::convert;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let (compose, variables) = text.split_once('\0').unwrap_or((text, ""));
@@ -10,7 +11,15 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     let file = directory.path().join("compose.yaml");
     std::fs::write(&file, compose).unwrap();
     std::fs::write(directory.path().join(".env"), variables).unwrap();
-    if let Ok((system, _)) = from_compose(&[file], &[], directory.path(), "2026-01-01") {
-        system.parse::<toml::Table>().unwrap();
+    let conversion = Conversion {
+        sources: &[file],
+        profiles: &[],
+        keeps_images: false,
+        file: &directory.path().join("holdover.toml"),
+        start_time: "2026-01-01",
+        client: None,
+    };
+    if let Ok(converted) = convert(&conversion) {
+        converted.system.parse::<toml::Table>().unwrap();
     }
 });

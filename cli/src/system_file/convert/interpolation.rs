@@ -35,6 +35,8 @@ pub(super) struct Interpolator {
     pub(super) credentials: BTreeSet<String>,
     /// The variables that were needed, but have no value.
     pub(super) unset: BTreeSet<String>,
+    /// A fresh checkout lacks its dotenv files, so their examples are read instead.
+    pub(super) is_for_checkout: bool,
     secrets: Vec<Variable>,
     work_bytes: usize,
 }
@@ -49,9 +51,17 @@ struct Context<'a> {
 }
 
 impl Interpolator {
+    pub(super) fn for_checkout() -> Self {
+        Self { is_for_checkout: true, ..Self::default() }
+    }
+
     /// Starts again, and hides each credential even before the use that revealed it as one.
     pub(super) fn restart(self) -> Self {
-        Self { credentials: self.credentials, ..Self::default() }
+        Self {
+            credentials: self.credentials,
+            is_for_checkout: self.is_for_checkout,
+            ..Self::default()
+        }
     }
 
     pub(super) fn charge(&mut self, bytes: usize) -> Result<(), String> {
@@ -205,6 +215,10 @@ impl Interpolator {
             .filter(|(_, piece)| !piece.is_empty())
             .map(part)
             .collect()
+    }
+
+    pub(super) fn has_secret(&self, text: &str) -> bool {
+        self.parts(text).iter().any(|part| matches!(part, Part::Secret(_)))
     }
 
     /// Replaces placeholders with their values, for text such as a path, which is no credential.

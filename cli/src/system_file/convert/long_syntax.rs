@@ -14,6 +14,12 @@ pub(super) fn service(base: &Base<'_>, service: &mut Table) -> Result<(), String
             *value =
                 one_or_many(value.take()).into_iter().map(|file| env_file(base, file)).collect();
         }
+        if key == "build" {
+            if value.is_string() {
+                *value = json!({ "context": value });
+            }
+            base.resolve(value, "context");
+        }
         let Value::Array(items) = value else { continue };
         if !["environment", "depends_on", "networks", "volumes", "secrets", "configs"]
             .contains(&key.as_str())

@@ -9,7 +9,8 @@ use toml::Value;
 use super::environment::References;
 use super::keys::Omission;
 use super::location::relative;
-use super::service::Service;
+use super::preset::Preset;
+use super::service::{Local, Role, Service};
 use super::topology::Place;
 
 #[derive(Default)]
@@ -52,14 +53,8 @@ impl Output {
         }
     }
 
-    /// `compose` is the command for this project, and `directory` that of the system file.
-    pub(super) fn host(
-        &mut self,
-        service: &Service,
-        place: &Place,
-        references: References,
-        (compose, directory): (&str, &Path),
-    ) {
+    /// Starts a service's table, and returns its name.
+    fn header(&mut self, service: &Service, place: &Place) -> String {
         let header =
             format!("{}.{}", if place.is_client { "clients" } else { "hosts" }, place.host);
         self.line(&format!("\n[{header}]"));
@@ -67,7 +62,72 @@ impl Output {
             self.comment(&format!("The service `{}`.", service.name));
         }
         self.omissions(&service.omissions);
-        if service.is_built {
+        for guess in &service.guesses {
+            self.comment(&format!("Guess: {guess}"));
+        }
+        header
+    }
+
+    /// `script` is the name of its `init` file.
+    pub(super) fn preset(
+        &mut self,
+        service: &Service,
+        preset: &Preset,
+        place: &Place,
+        script: Option<&str>,
+        directory: &Path,
+    ) {
+        let header = self.header(service, place);
+        self.set("service", Some(preset.kind.name()));
+        self.set("init", script);
+        self.list("aliases", &place.aliases);
+        self.set("port", preset.port.map(u32::from));
+        self.set("idempotency.header", preset.idempotency_header);
+        self.table(&format!("{header}.settings"), preset.settings.clone().into_iter());
+        self.mounts(&header, service, directory);
+    }
+
+    pub(super) fn process(
+        &mut self,
+        service: &Service,
+        local: &Local,
+        place: &Place,
+        references: References,
+        directory: &Path,
+    ) {
+        let header = self.header(service, place);
+        self.set("command", service.command.clone());
+        self.set("cwd", Some(relative(&local.directory, directory)).filter(|path| path != "."));
+        if local.role == Role::Migration {
+            self.set("prepare", Some(true));
+        } else {
+            self.set("replicas", u32::try_from(service.replicas).ok().filter(|count| *count > 1));
+            self.set("ready.port", service.port.map(u32::from));
+            self.set("stop-signal", service.stop_signal.clone());
+            self.set("stop-grace", service.stop_grace.clone());
+        }
+        self.list("aliases", &place.aliases);
+        self.list("after", &place.after);
+        self.list("volumes", service.mounts.iter().map(|mount| mount.target.to_string_lossy()));
+        let forwards =
+            place.forwards.iter().map(|(port, host)| (port.to_string(), host.as_str().into()));
+        self.set(
+            "forward",
+            Some(forwards.collect::<toml::Table>()).filter(|table| !table.is_empty()),
+        );
+        self.variables(&header, references, directory);
+    }
+
+    /// `compose` is the command for this project, and `directory` that of the system file.
+    pub(super) fn image(
+        &mut self,
+        service: &Service,
+        place: &Place,
+        references: References,
+        (compose, directory): (&str, &Path),
+    ) {
+        let header = self.header(service, place);
+        if service.build.is_some() {
             self.comment(&format!(
                 "Build the image with: {compose} build {}",
                 shell_word(&service.name)
@@ -100,20 +160,32 @@ impl Output {
         // Compose's default is shorter than holdover's.
         let default_grace = (!place.is_client).then(|| "10s".to_owned());
         self.set("stop-grace", service.stop_grace.clone().or(default_grace));
-        let mounts =
-            service.mounts.iter().map(|mount| (mount.target.to_string_lossy(), &mount.source));
-        self.list(
-            "volumes",
-            mounts.clone().filter_map(|(target, source)| source.is_none().then_some(target)),
-        );
+        let volumes = service.mounts.iter().filter(|mount| mount.source.is_none());
+        self.list("volumes", volumes.map(|mount| mount.target.to_string_lossy()));
+        self.variables(&header, references, directory);
+        self.mounts(&header, service, directory);
+    }
+
+    fn variables(&mut self, header: &str, references: References, directory: &Path) {
         self.set("env-file", references.env_file.map(|path| relative(&path, directory)));
         self.list("secrets", references.secrets);
         self.set("expand", references.expand.then_some(true));
         self.table(&format!("{header}.env"), references.env.into_iter());
-        let mounts = mounts.filter_map(|(target, source)| {
-            Some((target.into(), relative(source.as_ref()?, directory)))
+    }
+
+    fn mounts(&mut self, header: &str, service: &Service, directory: &Path) {
+        let mounts = service.mounts.iter().filter_map(|mount| {
+            Some((
+                mount.target.to_string_lossy().into(),
+                relative(mount.source.as_ref()?, directory),
+            ))
         });
         self.table(&format!("{header}.mounts"), mounts);
+    }
+
+    pub(super) fn visitor(&mut self, client: &str, host: &str, port: u16) {
+        let text = include_str!("visitor.toml").replace("$CLIENT", client).replace("$HOST", host);
+        self.0.extend(["\n", &text.replace("$PORT", &port.to_string())]);
     }
 
     pub(super) fn workload(&mut self, client: &str, places: &[Place]) {

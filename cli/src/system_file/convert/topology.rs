@@ -6,7 +6,7 @@ use holdover::run::is_inspector;
 
 use super::super::names::{NAME_BYTES_MAX, is_domain};
 use super::keys::Omission;
-use super::service::{Condition, Service};
+use super::service::{Condition, Role, Runner, Service};
 
 /// A service's place in the system.
 #[derive(Default)]
@@ -16,6 +16,8 @@ pub(super) struct Place {
     pub(super) is_client: bool,
     pub(super) aliases: Vec<String>,
     pub(super) after: BTreeSet<String>,
+    /// The host behind each port of `localhost`.
+    pub(super) forwards: BTreeMap<u16, String>,
 }
 
 /// The names of all hosts, replicas and aliases.
@@ -55,10 +57,18 @@ pub(super) fn arrange(
 ) -> Result<Vec<Place>, String> {
     let place = |service: &Service| Place {
         host: names.reserve(&service.name, service.replicas),
+        is_client: service.role() == Some(Role::Migration),
         ..Place::default()
     };
     let mut places: Vec<_> = services.iter().map(place).collect();
     for index in 0..services.len() {
+        if let Runner::Checkout(local) = &services[index].runner {
+            let forwards = local.forwards.iter().filter_map(|(port, name)| {
+                let other = services.iter().position(|other| other.name == *name)?;
+                Some((*port, places[other].host.clone()))
+            });
+            places[index].forwards = forwards.collect();
+        }
         for dependency in std::mem::take(&mut services[index].dependencies) {
             let (name, key) = (&dependency.service, format!("depends_on.{}", dependency.service));
             let Some(other) = services.iter().position(|other| other.name == *name) else {
@@ -80,7 +90,8 @@ pub(super) fn arrange(
                 services[index]
                     .omit(&key, "`after` waits until that host is ready, not only started");
             }
-            places[other].is_client |= dependency.condition == Condition::Completed;
+            places[other].is_client |=
+                dependency.condition == Condition::Completed && services[other].preset().is_none();
             services[other].aliases.extend(dependency.alias.map(|alias| ("links", alias)));
         }
     }

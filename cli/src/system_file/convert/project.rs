@@ -28,6 +28,7 @@ const DEPTH_MAX: usize = 16;
 
 pub(super) struct Project {
     pub(super) name: String,
+    pub(super) directory: PathBuf,
     pub(super) tree: Table,
     /// The variables of the shell and `.env`.
     pub(super) scope: Scope,
@@ -65,7 +66,7 @@ pub(super) fn load(files: &[PathBuf], interpolator: &mut Interpolator) -> Result
     scope.insert(PROJECT_NAME.into(), variable);
     let mut tree = loader.merged(files, directory, &scope, 0)?;
     tree.remove("name");
-    Ok(Project { name, tree, scope })
+    Ok(Project { name, directory: directory.into(), tree, scope })
 }
 
 struct Loader<'a> {
@@ -85,7 +86,8 @@ impl Loader<'_> {
         mut files: Vec<PathBuf>,
     ) -> Result<Scope, String> {
         if files.is_empty() {
-            files.extend(Some(directory.join(".env")).filter(|path| path.is_file()));
+            let path = dotenv::locate(directory.join(".env"), self.interpolator);
+            files.extend(Some(path).filter(|path| path.is_file()));
         }
         let mut scope = Scope::new();
         for file in files {

@@ -1,12 +1,17 @@
 //! Converts the keys of one service.
 
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
 use serde_json::Value;
 
 use super::super::schema::{Scalar, StopSignal, Time};
 use super::environment::Environment;
 use super::interpolation::{Interpolator, Scope};
 use super::keys::{Keys, NO_EQUIVALENT, Omission};
+use super::location::Base;
 use super::long_syntax::one_or_many;
+use super::preset::Preset;
 use super::storage::{self, Mount};
 use super::words;
 
@@ -36,13 +41,56 @@ pub(super) struct Dependency {
     pub(super) alias: Option<String>,
 }
 
+impl Dependency {
+    pub(super) fn ready(service: &str) -> Self {
+        Self {
+            service: service.into(),
+            condition: Condition::Healthy,
+            is_required: true,
+            alias: None,
+        }
+    }
+}
+
+/// What runs on a service's host.
+#[derive(Default)]
+pub(super) enum Runner {
+    #[default]
+    Image,
+    Preset(Preset),
+    Checkout(Local),
+}
+
+/// A process that runs on the machine's own files.
+pub(super) struct Local {
+    pub(super) role: Role,
+    pub(super) directory: PathBuf,
+    /// The service behind each port of `localhost`.
+    pub(super) forwards: BTreeMap<u16, String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Role {
+    Web,
+    Worker,
+    Migration,
+}
+
+/// The absolute paths of a `build`.
+#[derive(Clone)]
+pub(super) struct Build {
+    pub(super) context: PathBuf,
+    pub(super) dockerfile: PathBuf,
+}
+
 /// A service in the terms of a system file. Its commands have placeholders for credentials.
 #[derive(Default)]
 pub(super) struct Service {
     /// The name in the Compose file.
     pub(super) name: String,
     pub(super) image: String,
-    pub(super) is_built: bool,
+    pub(super) build: Option<Build>,
+    pub(super) runner: Runner,
     pub(super) entrypoint: Option<Vec<String>>,
     pub(super) command: Option<Vec<String>>,
     pub(super) health_check: Option<Vec<String>>,
@@ -60,11 +108,13 @@ pub(super) struct Service {
     /// Each with the key that gives it.
     pub(super) aliases: Vec<(&'static str, String)>,
     pub(super) omissions: Vec<Omission>,
+    pub(super) guesses: Vec<String>,
 }
 
 /// The settings that all services share.
 pub(super) struct Context<'a> {
     pub(super) project: &'a str,
+    pub(super) directory: &'a Path,
     pub(super) scope: &'a Scope,
     /// The top-level `secrets` and `configs`.
     pub(super) files: &'a Value,
@@ -78,13 +128,19 @@ impl Service {
         context: &Context<'_>,
         interpolator: &mut Interpolator,
     ) -> Result<Self, String> {
-        let is_built = !keys.take("build").is_null();
+        let build = Some(keys.take("build")).filter(|build| !build.is_null()).map(|build| {
+            let path = |directory, text| Base { directory, interpolator }.path(text);
+            let context = path(context.directory, build["context"].as_str().unwrap_or("."));
+            let dockerfile = path(&context, build["dockerfile"].as_str().unwrap_or("Dockerfile"));
+            Build { context, dockerfile }
+        });
+        let is_built = build.is_some();
         let built = is_built.then(|| format!("{}-{name}", context.project));
         let image = keys.text("image", interpolator)?.or(built);
         let mut service = Self {
             name: name.into(),
             image: image.ok_or_else(|| keys.expected("image", "an `image` or a `build`"))?,
-            is_built,
+            build,
             user: keys.text("user", interpolator)?,
             cwd: keys.text("working_dir", interpolator)?,
             ..Self::default()
@@ -106,6 +162,22 @@ impl Service {
         service.read_stop(&mut keys, interpolator)?;
         service.omissions.extend(keys.rest(NO_EQUIVALENT));
         Ok(service)
+    }
+
+    pub(super) fn named(name: &str) -> Self {
+        Self { name: name.into(), replicas: 1, ..Self::default() }
+    }
+
+    pub(super) fn preset(&self) -> Option<&Preset> {
+        if let Runner::Preset(preset) = &self.runner { Some(preset) } else { None }
+    }
+
+    pub(super) fn role(&self) -> Option<Role> {
+        if let Runner::Checkout(local) = &self.runner { Some(local.role) } else { None }
+    }
+
+    pub(super) fn guess(&mut self, text: String) {
+        self.guesses.push(text);
     }
 
     pub(super) fn omit(&mut self, key: &str, reason: &str) {
@@ -284,6 +356,10 @@ impl Service {
             }
         }
         self.stop_grace = keys.text("stop_grace_period", interpolator)?;
+        // A system file has no duration of zero.
+        if matches!(self.stop_grace.as_deref(), Some("0" | "0s")) {
+            self.stop_grace = Some("1ms".into());
+        }
         if self.stop_grace.clone().is_some_and(|text| Time::try_from(Scalar::Text(text)).is_err()) {
             return Err(
                 keys.expected("stop_grace_period", "a duration such as 1m30s, of at most 24h")

@@ -13,10 +13,12 @@ use super::location::shown;
 use super::long_syntax::one_or_many;
 
 /// A service's variables, with placeholders for credentials.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Environment {
-    values: BTreeMap<String, String>,
-    files: Vec<PathBuf>,
+    pub(super) values: BTreeMap<String, String>,
+    pub(super) files: Vec<PathBuf>,
+    /// The variables whose values no file of the project states.
+    pub(super) guessed: BTreeSet<String>,
 }
 
 /// The keys of a host that hold variables or can refer to them.
@@ -65,7 +67,10 @@ impl Environment {
             let path = entry.text("path", interpolator)?.map(PathBuf::from);
             let path = path.ok_or_else(|| entry.expected("path", "a path"))?;
             let is_raw = entry.text("format", interpolator)?.is_some_and(|format| format == "raw");
-            if entry.flag("required", interpolator)? == Some(false) && !path.exists() {
+            let path = dotenv::locate(path, interpolator);
+            let is_optional = entry.flag("required", interpolator)? == Some(false)
+                || interpolator.is_for_checkout;
+            if is_optional && !path.exists() {
                 omissions.push(
                     service.omission("env_file", &format!("{} does not exist", shown(&path))),
                 );
@@ -81,7 +86,7 @@ impl Environment {
             .map(|variable| (variable.name.clone(), interpolator.value(variable)))
             .collect();
         values.extend(own.into_iter().filter_map(|(name, value)| Some((name, value?))));
-        Ok(Self { values, files })
+        Ok(Self { values, files, guessed: BTreeSet::new() })
     }
 
     /// Rewrites `words` for the system file. `exports` collects the secrets that the shell must provide.
@@ -121,8 +126,7 @@ impl Environment {
         });
         let mut texts: Vec<_> = env.values_mut().collect();
         texts.extend(words);
-        let is_secret = |part: &Part<'_>| matches!(part, Part::Secret(_));
-        let expand = texts.iter().any(|text| interpolator.parts(text).iter().any(is_secret));
+        let expand = texts.iter().any(|text| interpolator.has_secret(text));
         for text in texts.into_iter().filter(|_| expand) {
             let mut template = String::new();
             for part in interpolator.parts(text) {

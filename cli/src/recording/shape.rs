@@ -1,0 +1,126 @@
+//! What a value or its name suggests: an id, a token or a credential.
+
+use std::sync::LazyLock;
+
+use holdover_wire::field_name;
+use regex::Regex;
+
+/// An untraced value of this length may open a door, as the token in a link does.
+const TOKEN_CHARS_MIN: usize = 20;
+
+pub(super) static UUID: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new("(?i-u)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+        .expect("the pattern is a valid constant")
+});
+
+/// As in `password: "x"` and `password=x`.
+static LABELLED: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#"([A-Za-z_]+)(?:"?: ?"([^"]+)"|=([^\s&;"']+))"#)
+        .expect("the pattern is a valid constant")
+});
+
+const ID_WORDS: [&str; 7] = ["id", "ids", "pk", "uuid", "slug", "number", "code"];
+
+pub(super) fn is_number(value: &str) -> bool {
+    !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn is_uuid(value: &str) -> bool {
+    UUID.find(value).is_some_and(|found| found.len() == value.len())
+}
+
+/// Whether a value is too random to be equal to another by chance. `oauth2` and `createOrder` are not.
+pub(super) fn is_generated(value: &str) -> bool {
+    if value.contains('.') && value.parse::<f64>().is_ok() {
+        return false;
+    }
+    let is_random = |word: &str| {
+        let is_change = |pair: &&[u8]| {
+            pair[0].is_ascii_digit() != pair[1].is_ascii_digit()
+                || pair[0].is_ascii_uppercase() != pair[1].is_ascii_uppercase()
+        };
+        let changes = word.as_bytes().windows(2).filter(is_change).count();
+        let has_digit = word.bytes().any(|byte| byte.is_ascii_digit());
+        let is_long_hex = word.len() >= 12 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+        is_long_hex
+            || word.len() >= 6
+                && if has_digit {
+                    changes >= 3
+                } else {
+                    changes * 5 >= word.len() * 2 && changes >= 6
+                }
+    };
+    let is_token =
+        value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:+/=|~%".contains(&byte));
+    is_uuid(value)
+        || is_token
+            && !value.contains("://")
+            && value.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_random)
+}
+
+pub(super) fn is_id(name: &str) -> bool {
+    field_name::split(name).last().is_some_and(|word| ID_WORDS.contains(&word.as_str()))
+}
+
+/// Whether a client sends back the value that it has last read, for optimistic locking.
+pub(super) fn is_version(name: &str) -> bool {
+    let name = field_name::split(name).concat();
+    ["version", "revision", "etag", "updatedat", "ifmatch"]
+        .iter()
+        .any(|ending| name.ends_with(ending))
+}
+
+pub(super) fn is_csrf(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    name == "_token"
+        || ["csrf", "xsrf", "authenticity", "requestverification"]
+            .iter()
+            .any(|word| name.contains(word))
+}
+
+pub(super) fn is_credential(name: &str, value: &str) -> bool {
+    let words = field_name::split(name);
+    let last = words
+        .last()
+        .map_or("", |word| word.trim_end_matches(|letter: char| letter.is_ascii_digit()));
+    !["", "on", "true", "false"].contains(&value)
+        && (["pass", "pw", "pwd", "authorization"].contains(&last)
+            || field_name::is_credential(name, value))
+}
+
+pub(super) fn labelled_credentials(text: &str) -> Vec<&str> {
+    let pairs = LABELLED.captures_iter(text).map(|found| found.extract().1);
+    pairs.filter(|[name, value]| is_credential(name, value)).map(|[_, value]| value).collect()
+}
+
+/// Whether a value without a known source is safer left out of the script, whatever its name.
+pub(super) fn may_be_credential(name: &str, value: &str) -> bool {
+    value.len() >= TOKEN_CHARS_MIN
+        && is_generated(value)
+        && !UUID.is_match(value)
+        && !is_id(name)
+        && !name.to_ascii_lowercase().contains("idempoten")
+}
+
+/// The thing that a name is about: `order` for `orders`, `orderId` and `item[order_ids][]`.
+pub(super) fn noun(name: &str) -> Option<String> {
+    let is_empty = |word: &str| {
+        ID_WORDS.contains(&word) || ["data", "results", "result", "node", "edges"].contains(&word)
+    };
+    let word = field_name::split(name)
+        .into_iter()
+        .rfind(|word| !is_empty(word) && word.chars().all(char::is_alphabetic))?;
+    Some(match word.strip_suffix("ies") {
+        Some(stem) => format!("{stem}y"),
+        None if word.ends_with("ss") => word,
+        None if word.ends_with("sses") || word.ends_with("xes") => word[..word.len() - 2].into(),
+        None => word.strip_suffix('s').unwrap_or(&word).into(),
+    })
+}
+
+/// The noun of the last segment that is no id.
+pub(super) fn noun_of_path(path: &str) -> Option<String> {
+    let is_verb =
+        |segment: &str| ["new", "create", "add", "edit", "update", "delete"].contains(&segment);
+    path.rsplit('/').filter(|segment| !is_generated(segment) && !is_verb(segment)).find_map(noun)
+}

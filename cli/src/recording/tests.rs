@@ -1,0 +1,196 @@
+//! Recordings as literal data.
+
+use serde_json::{Value, json};
+
+use super::{Script, convert_text};
+
+const TOKEN: &str = "q7Zt2Lw9Xk4Rb8Nc1Vm6Hs3D";
+
+/// `line` is a method and a URL or path. Each body's type follows from its first character.
+fn entry(line: &str, body: &str, response: &str) -> Value {
+    let (method, target) = line.split_once(' ').unwrap();
+    let url = if target.starts_with('/') {
+        format!("http://localhost:8000{target}")
+    } else {
+        target.into()
+    };
+    let media_type = |text: &str| match text.chars().next() {
+        Some('{' | '[') => "application/json",
+        Some('<') => "text/html",
+        Some('-') => "multipart/form-data",
+        _ => "application/x-www-form-urlencoded",
+    };
+    json!({
+        "request": { "method": method, "url": url, "postData": { "mimeType": media_type(body), "text": body } },
+        "response": { "status": 200, "content": { "mimeType": media_type(response), "text": response } },
+    })
+}
+
+fn with_header(mut entry: Value, side: &str, name: &str, value: &str) -> Value {
+    entry[side]["headers"] = json!([{ "name": name, "value": value }]);
+    entry
+}
+
+fn convert(creator: &str, entries: &[Value]) -> Result<Script, String> {
+    convert_text(
+        &json!({ "log": { "creator": { "name": creator }, "entries": entries } }).to_string(),
+        None,
+    )
+}
+
+/// Returns the session's function and the report.
+#[track_caller]
+fn assert_writes(creator: &str, entries: &[Value], parts: &[&str]) -> String {
+    let script = convert(creator, entries).unwrap();
+    let all = script.text.split("# The rest").next().unwrap().to_owned() + &script.report;
+    for part in parts {
+        assert!(all.contains(part), "no {part} in {all}");
+    }
+    all
+}
+
+#[test]
+fn equal_numbers_are_told_apart_by_their_names() {
+    let entries = [
+        entry("POST /users", "{}", r#"{"id": 1}"#),
+        entry("POST /orders", "{}", r#"{"count": 1, "data": {"id": 1, "version": 1}}"#),
+        entry("PUT /orders/1", r#"{"quantity": 1, "userId": "1", "version": 1}"#, ""),
+        entry("POST /items/9", "assignee_id=1", ""),
+    ];
+    let parts = [
+        r#"order_id = reply.json("data", "id")"#,
+        r#"f"/orders/{order_id}""#,
+        r#"data={"quantity": 1, "userId": str(user_id), "version": version}"#,
+        "Not traced: the path's value for `item`",
+        "Guess: `assignee_id` is",
+    ];
+    assert_writes("", &entries, &parts);
+}
+
+#[test]
+fn values_come_from_fields_links_scripts_and_headers() {
+    let page = format!(
+        "<input type=hidden name=_token value='a&amp;b12345'><a href='/lists/3/notes/4/edit'></a>\
+         <a href='/lists/3/notes/5/edit'></a><script>nonce = \"{TOKEN}\"</script>"
+    );
+    let mut created = with_header(entry("POST /lists", "", ""), "response", "Location", "/lists/3");
+    created["response"]["status"] = 303.into();
+    let entries = [
+        created,
+        entry("GET /lists/3", "", &page),
+        entry("POST /lists/3/notes/5", &format!("_token=a%26b12345&n={TOKEN}&t=a&t=b"), ""),
+    ];
+    let parts = [
+        r#"list_id = reply.find("/lists/{number}", header="Location")"#,
+        r#"browser.follow(f"/lists/{list_id}")"#,
+        r#"note_id = reply.find("/lists/*/notes/{number}/", -1)"#,
+        r#"n = reply.find('nonce = "{}')"#,
+        r#"[("_token", token), ("n", n), ("t", "a"), ("t", "b")]"#,
+    ];
+    assert_writes("", &entries, &parts);
+}
+
+#[test]
+fn no_credential_is_copied() {
+    let entries = [
+        entry(
+            "POST /users",
+            r#"{"confirm": "hidden", "password": "hidden", "card": {"number": "4242424242424242"}}"#,
+            "",
+        ),
+        entry("POST /graphql", r#"{"query": "mutation { login(password: \"hidden too\") }"}"#, ""),
+        entry(
+            "POST /hooks",
+            "url=https://me:hiddenthree@a.example/x&json=%7B%22pin%22:%22hidden4%22%7D",
+            "",
+        ),
+        with_header(
+            entry(&format!("GET /share/{TOKEN}/9?api_key=hidden5"), "", ""),
+            "request",
+            "Authorization",
+            "Basic hidden6",
+        ),
+        with_header(
+            entry("POST /soap", "<password>hidden7</password>", ""),
+            "request",
+            "Cookie",
+            "a=hidden8",
+        ),
+    ];
+    let all = assert_writes(
+        "",
+        &entries,
+        &["RECORDED_PASSWORD", "Not traced: the path's value for `share`"],
+    );
+    assert!(!all.contains("hidden") && !all.contains("4242") && !all.contains(TOKEN), "{all}");
+}
+
+#[test]
+fn recorded_text_stays_text() {
+    let body = json!({ "a\nexit()_id": 7, "b": "\"'\\\n\u{202e}", "c": TOKEN, "next": format!("/{{exit()}}/{TOKEN}") });
+    let entries = [
+        entry("GET /", "", &json!({ "import": TOKEN }).to_string()),
+        entry("POST /", &body.to_string(), ""),
+    ];
+    let parts = [
+        "# Not traced: `a?exit()_id`",
+        r#""\"'\\\n\U0000202e""#,
+        r#"f"/{{exit()}}/{value_import}""#,
+    ];
+    assert_writes("", &entries, &parts);
+}
+
+#[test]
+fn only_chromes_sanitised_export_gets_a_guessed_login() {
+    let entries = [
+        entry("POST /login", "{}", &json!({ "token": TOKEN }).to_string()),
+        entry("GET /me", "", "{}"),
+    ];
+    assert_writes(
+        "WebInspector",
+        &entries,
+        &[r#"browser.authorization = f"Bearer {token}""#, "Guess: later"],
+    );
+    assert!(!assert_writes("Firefox", &entries, &[]).contains("Bearer"));
+}
+
+#[test]
+fn assets_trackers_and_polls_are_left_out() {
+    let tracker = entry("POST https://stats.example/e", "{}", "");
+    let poll = |time: &str| {
+        let mut entry = entry("GET /status", "", "{}");
+        entry["startedDateTime"] = format!("2026-01-01T00:00:{time}+01:00").into();
+        entry
+    };
+    let entries =
+        [entry("GET /", "", "<p>"), entry("GET /a.css", "", ""), tracker, poll("01"), poll("08")];
+    let parts = [
+        "assets (1), repeated reads (1), writes to https://stats.example (1)",
+        "time.sleep(7)",
+        "has no write",
+    ];
+    assert_writes("", &entries, &parts);
+}
+
+#[test]
+fn a_short_text_file_is_copied() {
+    let body = "--b\r\nContent-Disposition: form-data; name=\"f\"; filename=\"a.csv\"\r\nContent-Type: text/csv\r\n\r\na,b\n\r\n--b--\r\n";
+    assert_writes(
+        "",
+        &[entry("POST /", body, "")],
+        &[r#"multipart={"f": Upload("a.csv", "text/csv", "a,b\n")}"#],
+    );
+}
+
+#[test]
+fn an_error_names_its_place() {
+    for (entries, expected) in [
+        (vec![], "no request"),
+        (vec![entry("GET /", "", ""), json!(7)], "log.entries[1].request.url: expected"),
+        (vec![entry("G\"T /", "", "")], "log.entries[0].request.method: expected"),
+        (vec![entry("POST /", "", ""); 501], "the limit is 500"),
+    ] {
+        let error = convert("", &entries).err().unwrap();
+        assert!(error.contains(expected), "{error}");
+    }
+}

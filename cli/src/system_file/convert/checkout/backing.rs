@@ -1,0 +1,377 @@
+//! Gives a process its database, Redis and mail server, and points its variables at them.
+//!
+//! A setting is either a URL, or a group of variables with one prefix, such as `DB_HOST` and `DB_USER`. Users and
+//! databases keep their names. A password is never copied, because the system file is committed.
+
+use holdover::evidence::Secrets;
+use percent_encoding::percent_decode_str;
+use url::Url;
+
+use super::super::interpolation::Interpolator;
+use super::super::preset::{Kind, Preset};
+use super::super::service::{Role, Runner};
+use super::super::system::System;
+use super::application::{Application, Process};
+
+const PASSWORD: &str = "dummy";
+
+struct Backing {
+    kind: Kind,
+    host: &'static str,
+    /// The usual one is first.
+    schemes: &'static [&'static str],
+    packages: &'static [&'static str],
+    /// The words before `_HOST` or `_URL` in its variables.
+    prefixes: &'static [&'static str],
+}
+
+const BACKINGS: [Backing; 4] = [
+    Backing {
+        kind: Kind::Postgres,
+        host: "db",
+        schemes: &["postgresql", "postgres", "postgis", "psql"],
+        packages: &[
+            "psycopg",
+            "psycopg2",
+            "psycopg2-binary",
+            "psycopg-binary",
+            "asyncpg",
+            "pg",
+            "postgres",
+            "pg-promise",
+        ],
+        prefixes: &["DB", "DATABASE", "SQL", "POSTGRES", "POSTGRESQL", "PG"],
+    },
+    Backing {
+        kind: Kind::Mysql,
+        host: "db",
+        schemes: &["mysql", "mysql2", "mariadb", "trilogy"],
+        packages: &[
+            "mysqlclient",
+            "pymysql",
+            "aiomysql",
+            "mysql-connector-python",
+            "mysql",
+            "mysql2",
+            "mariadb",
+            "trilogy",
+        ],
+        prefixes: &["DB", "DATABASE", "SQL", "MYSQL", "MARIADB"],
+    },
+    Backing {
+        kind: Kind::Redis,
+        host: "redis",
+        schemes: &["redis", "rediss"],
+        packages: &[
+            "redis",
+            "django-redis",
+            "rq",
+            "django-rq",
+            "arq",
+            "ioredis",
+            "bull",
+            "bullmq",
+            "sidekiq",
+        ],
+        prefixes: &["REDIS", "BROKER"],
+    },
+    Backing {
+        kind: Kind::Smtp,
+        host: "mail",
+        schemes: &["smtp", "smtps"],
+        packages: &["flask-mail", "fastapi-mail", "emails", "aiosmtplib", "nodemailer", "mail"],
+        prefixes: &["SMTP", "MAIL", "EMAIL", "MAILER"],
+    },
+];
+
+#[derive(Clone, Copy, PartialEq)]
+enum Field {
+    Url,
+    Host,
+    Port,
+    User,
+    Password,
+    Database,
+}
+
+impl Backing {
+    /// Splits `APP_DB_HOST` into its group `APP_DB` and its field.
+    fn field<'a>(&self, name: &'a str) -> Option<(&'a str, Field)> {
+        let (group, last) = name.rsplit_once('_').or_else(|| name.split_at_checked("PG".len()))?;
+        let field = match last {
+            "URL" | "URI" | "DSN" => Field::Url,
+            "HOST" | "HOSTNAME" | "SERVER" => Field::Host,
+            "ADDRESS" if group == "SMTP" => Field::Host,
+            "PORT" => Field::Port,
+            "USER" | "USERNAME" => Field::User,
+            "PASSWORD" | "PASS" => Field::Password,
+            "NAME" | "DB" | "DATABASE" => Field::Database,
+            _ => return None,
+        };
+        self.prefixes.contains(&group.rsplit('_').next()?).then_some((group, field))
+    }
+
+    fn url(&self, value: &str) -> Option<Url> {
+        let url = Url::parse(value).ok().filter(Url::has_authority)?;
+        self.schemes.contains(&url.scheme().split('+').next()?).then_some(url)
+    }
+
+    /// The variable that chooses it, with a URL or as `DB_ENGINE=mysql` does.
+    fn sign_in_variables(&self, process: &Process, interpolator: &Interpolator) -> Option<String> {
+        let chooses = |(name, value): &(&String, &String)| {
+            is_engine_setting(name)
+                && self.schemes.contains(&value.rsplit('.').next().unwrap_or_default())
+                || self.url(&interpolator.reveal(value)).is_some()
+        };
+        let (name, _) = process.service.environment.values.iter().find(chooses)?;
+        Some(format!("the variable {name}"))
+    }
+
+    fn sign_in_code(&self, application: &Application) -> Option<String> {
+        let code = application.code();
+        if let Some(package) = application.manifest.first_of(self.packages) {
+            Some(format!("the package {package}"))
+        } else if code.prisma_provider == Some(self.schemes[0]) {
+            Some("Prisma's schema".into())
+        } else {
+            (self.kind == Kind::Smtp && code.sends_mail).then(|| "code that sends mail".into())
+        }
+    }
+}
+
+fn is_engine_setting(name: &str) -> bool {
+    let last = name.rsplit('_').next().unwrap_or_default();
+    ["ADAPTER", "BACKEND", "CLIENT", "CONNECTION", "DB", "DIALECT", "DRIVER", "ENGINE", "TYPE"]
+        .contains(&last)
+}
+
+/// Adds the presets that a process needs and Compose lacks.
+pub(super) fn add_presets(
+    process: &Process,
+    application: &Application,
+    system: &mut System,
+    interpolator: &Interpolator,
+) {
+    // Variables come first, because a project may have the drivers of several databases.
+    let mut signs: Vec<_> = BACKINGS
+        .iter()
+        .map(|backing| (backing, backing.sign_in_variables(process, interpolator)))
+        .collect();
+    signs.extend(BACKINGS.iter().map(|backing| (backing, backing.sign_in_code(application))));
+    if process.role == Role::Migration && !application.has_manifest() {
+        signs.push((&BACKINGS[0], Some("the Procfile's migration".into())));
+    }
+    let mut variables = process.service.environment.values.iter();
+    if variables.any(|(name, value)| is_engine_setting(name) && value.contains("sqlite")) {
+        signs.retain(|(backing, _)| !Preset::new(backing.kind).is_sql());
+    }
+    for (backing, sign) in signs {
+        let Some(sign) = sign else { continue };
+        let new = Preset::new(backing.kind);
+        if system
+            .presets()
+            .any(|(_, preset)| preset.kind == new.kind || preset.is_sql() && new.is_sql())
+        {
+            continue;
+        }
+        let service = system.add_preset(backing.host, new, &sign);
+        if backing.kind == Kind::Redis {
+            service.guess(
+                "it syncs each write; for Redis's default, add settings = { appendonly = \"no\" }"
+                    .into(),
+            );
+        }
+    }
+}
+
+pub(super) fn connect(
+    process: &mut Process,
+    application: &Application,
+    system: &mut System,
+    interpolator: &Interpolator,
+) {
+    let hosts: Vec<_> = system.services.iter().map(|service| service.name.clone()).collect();
+    for service in &mut system.services {
+        let Runner::Preset(preset) = &mut service.runner else { continue };
+        let Some(backing) = BACKINGS.iter().find(|backing| backing.kind == preset.kind) else {
+            continue;
+        };
+        // The application's own copy of the password is removed.
+        preset.settings.remove("requirepass");
+        preset.settings.remove("port");
+        let names = process.variable_names(application);
+        let mut link =
+            Link { backing, host: &service.name, hosts: &hosts, preset, process, interpolator };
+        let has_group = link.rewrite_groups(&names);
+        let has_url = link.rewrite_urls(&names);
+        if backing.kind != Kind::Smtp {
+            link.add_urls(&names, has_group || has_url, application);
+        }
+    }
+}
+
+/// One process and one preset.
+struct Link<'a> {
+    backing: &'a Backing,
+    host: &'a str,
+    hosts: &'a [String],
+    preset: &'a mut Preset,
+    process: &'a mut Process,
+    interpolator: &'a Interpolator,
+}
+
+impl Link<'_> {
+    fn value(&self, name: &str) -> Option<String> {
+        self.process.variable(name).map(|value| self.interpolator.reveal(value))
+    }
+
+    fn is_other_host(&self, name: &str) -> bool {
+        name != self.host && self.hosts.iter().any(|host| host == name)
+    }
+
+    fn usual_user(&self) -> String {
+        let own = if self.preset.kind == Kind::Mysql { "root" } else { "postgres" };
+        self.preset.users.keys().find(|user| *user != own).map_or(own, String::as_str).into()
+    }
+
+    fn usual_database(&self) -> String {
+        let own = if self.preset.kind == Kind::Mysql { "app" } else { "postgres" };
+        self.preset.databases.first().map_or(own, String::as_str).into()
+    }
+
+    /// Returns whether a group names the host.
+    fn rewrite_groups(&mut self, names: &[String]) -> bool {
+        let fields: Vec<_> =
+            names.iter().filter_map(|name| Some((name, self.backing.field(name)?))).collect();
+        let mut has_group = false;
+        for (host_name, (group, _)) in fields.iter().filter(|(_, (_, field))| *field == Field::Host)
+        {
+            if self
+                .value(host_name)
+                .is_some_and(|host| host.contains("://") || self.is_other_host(&host))
+            {
+                continue;
+            }
+            has_group = true;
+            for (name, (_, field)) in fields.iter().filter(|(_, (own, _))| own == group) {
+                if let Some(value) = self.new_value(*field, self.value(name)) {
+                    self.process.set(name, &value);
+                }
+            }
+        }
+        has_group
+    }
+
+    fn new_value(&mut self, field: Field, old: Option<String>) -> Option<String> {
+        match field {
+            Field::Host => Some(self.host.into()),
+            Field::Port => Some(self.port(old.and_then(|port| port.parse().ok())).to_string()),
+            Field::User if self.preset.is_sql() => {
+                let user = old.unwrap_or_else(|| self.usual_user());
+                self.preset.users.insert(user.clone(), PASSWORD.into());
+                Some(user)
+            }
+            Field::Database if self.preset.is_sql() => {
+                let database = old.unwrap_or_else(|| self.usual_database());
+                self.preset.add_database(&database);
+                Some(database)
+            }
+            Field::Password if self.preset.is_sql() => {
+                self.preset.users.values_mut().for_each(|password| *password = PASSWORD.into());
+                Some(PASSWORD.into())
+            }
+            Field::Password if self.preset.kind == Kind::Redis => old.map(|_| String::new()),
+            Field::Url | Field::User | Field::Database | Field::Password => None,
+        }
+    }
+
+    /// The port of a mail server stays, because a client may choose its kind of TLS by it.
+    fn port(&mut self, old: Option<u16>) -> u16 {
+        match old {
+            Some(port @ 1..) if self.preset.kind == Kind::Smtp => {
+                self.preset.accept_mail_on(port);
+                port
+            }
+            _ => self.preset.ports()[0],
+        }
+    }
+
+    /// Returns whether a URL names the host.
+    fn rewrite_urls(&mut self, names: &[String]) -> bool {
+        let mut has_url = false;
+        for name in names {
+            let Some(url) = self.value(name).and_then(|value| self.backing.url(&value)) else {
+                continue;
+            };
+            if !self.is_other_host(url.host_str().unwrap_or_default()) {
+                let new = self.new_url(&url);
+                self.process.set(name, &new);
+                has_url = true;
+            }
+        }
+        has_url
+    }
+
+    fn new_url(&mut self, old: &Url) -> String {
+        let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let mut login = String::new();
+        let mut path = old.path().to_owned();
+        if self.preset.is_sql() {
+            let user =
+                if old.username().is_empty() { self.usual_user() } else { old.username().into() };
+            if path.len() <= 1 {
+                path = format!("/{}", self.usual_database());
+            }
+            self.preset.users.insert(decode(&user), PASSWORD.into());
+            self.preset.add_database(&decode(path.trim_start_matches('/')));
+            login = format!("{user}:{PASSWORD}@");
+        }
+        let is_kept = |option: &&str| {
+            let name = option.split('=').next().unwrap_or_default();
+            !["", "host", "channel_binding"].contains(&name)
+                && !name.starts_with("ssl")
+                && !Secrets::is_credential(name)
+        };
+        let options: Vec<_> = old.query().unwrap_or_default().split('&').filter(is_kept).collect();
+        let query =
+            if options.is_empty() { String::new() } else { format!("?{}", options.join("&")) };
+        let scheme = old.scheme().replace("rediss", "redis");
+        let port = self.port(old.port());
+        format!("{scheme}://{login}{}:{port}{path}{query}", self.host)
+    }
+
+    /// Fills in the URLs that have no value, or that of a SQLite file.
+    fn add_urls(&mut self, names: &[String], is_connected: bool, application: &Application) {
+        let is_sql = self.preset.is_sql();
+        if is_sql && is_connected {
+            return;
+        }
+        let is_url = |name: &&str| matches!(self.backing.field(name), Some((_, Field::Url)));
+        let mut names: Vec<_> = names.iter().map(String::as_str).filter(is_url).collect();
+        if names.is_empty() && !is_connected {
+            names.push(if is_sql { "DATABASE_URL" } else { "REDIS_URL" });
+        }
+        let Ok(blank) = Url::parse(&format!("{}://host", self.scheme(application))) else { return };
+        for name in names {
+            if self.value(name).is_none_or(|value| value.starts_with("sqlite")) {
+                let url = self.new_url(&blank);
+                self.process.set(name, &url);
+            }
+        }
+    }
+
+    /// The URLs of `SQLAlchemy` and Rails name the driver.
+    fn scheme(&self, application: &Application) -> String {
+        let manifest = &application.manifest;
+        let usual = self.backing.schemes[0];
+        let has_alchemy =
+            manifest.first_of(&["sqlalchemy", "sqlmodel", "flask-sqlalchemy"]).is_some();
+        match manifest.first_of(self.backing.packages) {
+            Some(driver @ ("psycopg" | "asyncpg" | "pymysql" | "aiomysql")) if has_alchemy => {
+                format!("{usual}+{driver}")
+            }
+            Some(driver @ ("mysql2" | "trilogy")) if manifest.has("rails") => driver.into(),
+            _ => usual.into(),
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! Turns a line for the shell into a command that starts its program directly.
+//!
+//! Only a sequence of simple commands is taken apart. Any other line goes to `sh -c` as it is.
+
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::manifest::Manifest;
+use super::source_code::pattern;
+
+/// These bound the expansion of npm scripts that call each other.
+const SCRIPT_STEPS_MAX: usize = 3;
+const SCRIPT_DEPTH_MAX: usize = 4;
+
+static PORT_VARIABLE: LazyLock<Regex> = LazyLock::new(|| pattern(r"\$PORT\b|\$\{PORT(:?-\d+)?\}"));
+
+static PORT_OPTION: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r#"(?:--port[ =]| -p ?|runserver |(?:0\.0\.0\.0|\[::\]|[ ='"]0?):)([0-9]{2,5})\b"#)
+});
+
+static LOOPBACK_OPTION: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"( (?:--bind|--host|-b|runserver)[ =])(?:127\.0\.0\.1|localhost)"));
+
+/// A quoted string or an escape, which is skipped, or the end of a step.
+static SEPARATOR: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r#"'[^']*'|"(?:[^"\\]|\\.)*"|(?s:\\.)|(&&|;|\n)"#));
+
+/// Syntax with which one step affects another.
+static COMPOUND: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"^(?:cd|export|source|set|if|for|while|until|case|\.) |^[({]|^\w+=\S*$|[|#]|<<|&(?: |$)",
+    )
+});
+
+static MIGRATION: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"(?:^|[ /:])(?:migrate|migrations?:(?:run|up)|upgrade heads?|db[ :](?:upgrade|prepare|setup|push)|seed|loaddata|prestart\.sh)(?:$|[ :.])",
+    )
+});
+
+static WATCHER: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"\b(?:nodemon|ts-node-dev|watch|watchmedo|watchfiles|(?:next|nuxt) dev|sleep infinity|tail -f)\b",
+    )
+});
+
+/// Returns the line that runs `words`.
+pub(super) fn join(words: &[String]) -> String {
+    if let [shell, option, line] = words
+        && matches!(shell.rsplit('/').next(), Some("sh" | "bash"))
+        && option == "-c"
+        && (!shell.ends_with("bash") || steps(line).iter().all(|step| is_simple(step)))
+    {
+        return line.trim().into();
+    }
+    // shlex refuses the NUL of a secret's placeholder.
+    let quote = |word: &String| {
+        let is_plain =
+            word.chars().all(|letter| letter.is_alphanumeric() || "-_./:=,@".contains(letter));
+        if is_plain && !word.is_empty() {
+            word.clone()
+        } else {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        }
+    };
+    words.iter().map(quote).collect::<Vec<_>>().join(" ")
+}
+
+/// Splits `a && b; c`.
+pub(super) fn steps(line: &str) -> Vec<String> {
+    let mut steps = Vec::new();
+    let mut start = 0;
+    for separator in SEPARATOR.captures_iter(line).filter_map(|found| found.get(1)) {
+        steps.push(line[start..separator.start()].trim().to_owned());
+        start = separator.end();
+    }
+    steps.push(line[start..].trim().into());
+    steps.retain(|step| !step.is_empty());
+    if steps.iter().any(|step| is_compound(step)) { vec![line.into()] } else { steps }
+}
+
+pub(super) fn is_migration(step: &str) -> bool {
+    MIGRATION.is_match(step)
+}
+
+/// Whether a container's command suits the checkout: it has no path of the image, and does not wait for edits.
+pub(super) fn is_portable(line: &str) -> bool {
+    let is_of_image = |word: &str| {
+        (word.starts_with('/') || word.starts_with("../"))
+            && !["/bin/", "/usr/bin/", "/dev/", "/tmp/"].iter().any(|start| word.starts_with(start))
+    };
+    !line.is_empty()
+        && !line.starts_with('-')
+        && !WATCHER.is_match(line)
+        && !line.split([' ', '=', '\'', '"']).any(is_of_image)
+}
+
+/// Removes launchers and reloaders, which slow down each run and keep signals from the server.
+pub(super) fn direct(line: &str, manifest: &Manifest) -> String {
+    let line = without_launchers(line, manifest, 0).replace("fastapi dev", "fastapi run");
+    let mut words: Vec<_> = line.split(' ').filter(|word| *word != "--reload").collect();
+    if let Some(index) = words.iter().position(|word| *word == "runserver")
+        && !words.contains(&"--noreload")
+    {
+        let has_address = words.get(index + 1).is_some_and(|word| !word.starts_with(['-', '&']));
+        words.insert(index + 1 + usize::from(has_address), "--noreload");
+    }
+    words.join(" ")
+}
+
+fn without_launchers(line: &str, manifest: &Manifest, depth: usize) -> String {
+    let convert = |step: &String| {
+        let launchers = ["exec ", "uv run ", "poetry run ", "pipenv run ", "cross-env "];
+        let step = launchers.iter().fold(step.as_str(), |step, launcher| {
+            step.strip_prefix(launcher).filter(|rest| !rest.starts_with('-')).unwrap_or(step)
+        });
+        let words: Vec<_> = step.split(' ').collect();
+        if let ["npm" | "yarn" | "pnpm", "run", name] | ["npm" | "yarn" | "pnpm", name] = words[..]
+            && let Some(script) = manifest.script(name)
+            && depth < SCRIPT_DEPTH_MAX
+            && !is_migration(step)
+            && manifest.script(&format!("pre{name}")).is_none()
+            && !script.contains('\0')
+            && !script.trim().is_empty()
+            && steps(script).len() <= SCRIPT_STEPS_MAX
+            && steps(script).iter().all(|step| is_simple(step))
+        {
+            return without_launchers(script, manifest, depth + 1);
+        }
+        // npm puts the programs of packages on a script's PATH.
+        let program = words.iter().position(|word| !word.contains('=')).unwrap_or_default();
+        let is_global = [
+            "node", "npm", "npx", "yarn", "pnpm", "bun", "sh", "bash", "echo", "mkdir", "cp", "rm",
+            "sleep",
+        ]
+        .contains(&words[program]);
+        if depth == 0 || is_global || words[program].contains('/') {
+            return step.to_owned();
+        }
+        let path = format!("node_modules/.bin/{}", words[program]);
+        [&words[..program], &[path.as_str()], &words[program + 1..]].concat().join(" ")
+    };
+    steps(line).iter().map(convert).collect::<Vec<_>>().join(" && ")
+}
+
+fn is_compound(step: &str) -> bool {
+    // Quoted text has no syntax, apart from a substituted command.
+    step.contains('`')
+        || step.contains("$(")
+        || COMPOUND.is_match(&SEPARATOR.replace_all(step, "_"))
+}
+
+fn is_simple(step: &str) -> bool {
+    !is_compound(step) && SEPARATOR.captures_iter(step).all(|found| found.get(1).is_none())
+}
+
+/// Makes a server that would listen on loopback reachable from other hosts.
+pub(super) fn on_all_addresses(line: &str) -> String {
+    LOOPBACK_OPTION.replace_all(line, "${1}0.0.0.0").into()
+}
+
+pub(super) fn port(line: &str) -> Option<u16> {
+    PORT_OPTION.captures_iter(line).last()?[1].parse().ok()
+}
+
+pub(super) fn with_port(line: &str, port: u16) -> String {
+    PORT_VARIABLE.replace_all(line, port.to_string()).into()
+}
+
+pub(super) fn words(line: &str) -> Vec<String> {
+    let mut steps = steps(line);
+    if let Some(last) = steps.last_mut().filter(|step| is_simple(step)) {
+        if last.split(' ').next().is_some_and(|word| word.contains('=')) {
+            last.insert_str(0, "env ");
+        }
+        let words =
+            shlex::split(last).filter(|words| !words.concat().contains(['$', '<', '>', '*', '~']));
+        last.insert_str(0, "exec ");
+        if let (Some(words), 1) = (words, steps.len()) {
+            return words;
+        }
+    }
+    vec!["sh".into(), "-c".into(), steps.join(" && ")]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_stays_only_where_it_is_needed() {
+        for (line, expected) in [
+            (
+                "gunicorn 'a:create_app()' -b :${PORT:-5}",
+                &["gunicorn", "a:create_app()", "-b", ":80"][..],
+            ),
+            ("python -c 'a; b && c'", &["python", "-c", "a; b && c"]),
+            ("A=1 node a.js", &["env", "A=1", "node", "a.js"]),
+            ("a; b $PORTAL", &["sh", "-c", "a && exec b $PORTAL"]),
+            ("cd api && b", &["sh", "-c", "cd api && b"]),
+            ("a & b", &["sh", "-c", "a & b"]),
+            ("a; while b; do c; done", &["sh", "-c", "a; while b; do c; done"]),
+        ] {
+            assert_eq!(words(&with_port(line, 80)), expected);
+        }
+    }
+
+    #[test]
+    fn ports_and_migrations_are_told_from_similar_words() {
+        assert_eq!(port("gunicorn a:app --bind 0.0.0.0:5000 -w 40"), Some(5000));
+        assert_eq!(port("rq worker --url redis://cache:6379"), None);
+        assert!(is_migration("npm run migration:run") && is_migration("bin/rails db:migrate"));
+        assert!(!is_migration("gunicorn seedbank.wsgi") && !is_migration("node immigrate.js"));
+    }
+}

@@ -1,0 +1,376 @@
+//! Chooses the project's servers, workers and migrations, and their commands.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::super::keys::Omission;
+use super::super::location::shown;
+use super::super::service::{Condition, Dependency, Local, Role, Runner, Service};
+use super::super::system::{SERVICES_MAX, System};
+use super::application::{Application, Applications, Process};
+use super::command_line;
+use super::conventions::{self, Convention};
+use super::manifest::read_text;
+use super::process_files::{self, Dockerfile};
+
+/// Takes the project's own services out of `system`.
+pub(super) fn find(
+    root: &Path,
+    applications: &mut Applications,
+    system: &mut System,
+) -> Result<Vec<Process>, String> {
+    let ranked = applications.values().filter_map(|application| {
+        Some((
+            application.server_rank()?,
+            application.directory.components().count(),
+            &application.directory,
+        ))
+    });
+    let main = ranked.min().map_or(root, |(.., directory)| directory).to_owned();
+    let mut processes = of_compose(&main, applications, system);
+    let application = applications.get_mut(&main).expect("the root is always listed");
+    if application.has_file("Procfile") {
+        application.files.push(main.join("Procfile"));
+        apply_procfile(application, &mut processes, system)?;
+    }
+    for process in processes.iter_mut().filter(|process| process.role != Role::Migration) {
+        process.line =
+            command_line::direct(&process.line, &applications[&process.directory].manifest);
+    }
+    for application in applications.values() {
+        let is_used = processes.iter().any(|process| process.directory == application.directory);
+        if is_used || application.directory == main && application.server_rank().is_some() {
+            complete(application, &mut processes, system)?;
+        } else if application.server_rank().is_some() {
+            let reason =
+                "it may be a further server, but neither a Procfile nor Compose starts it".into();
+            system
+                .omissions
+                .push(Omission { key: format!("{}/", shown(&application.directory)), reason });
+        }
+    }
+    Ok(processes)
+}
+
+fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> Vec<Process> {
+    // A worker often names the image that the server builds.
+    let builds: BTreeMap<_, _> = system
+        .services
+        .iter()
+        .filter_map(|service| Some((service.image.clone(), service.build.clone()?)))
+        .collect();
+    let dependencies = system.services.iter().flat_map(|service| &service.dependencies);
+    let one_off: Vec<_> = dependencies
+        .filter(|dependency| dependency.condition == Condition::Completed)
+        .map(|dependency| dependency.service.clone())
+        .collect();
+    let mut processes = Vec::new();
+    for mut service in std::mem::take(&mut system.services) {
+        let build = service.build.as_ref().or(builds.get(&service.image));
+        let application = build.and_then(|build| {
+            let own = [build.dockerfile.parent()?, &build.context].into_iter();
+            let candidates = own.chain(main.starts_with(&build.context).then_some(main));
+            candidates
+                .filter_map(|path| applications.get(path))
+                .find(|found| found.has_manifest() || found.has_file("Procfile"))
+        });
+        let (Runner::Image, Some(build), Some(application)) = (&service.runner, build, application)
+        else {
+            system.services.push(service);
+            continue;
+        };
+        if application.is_for_browser() {
+            system.leave_out(&service.name, "it builds or tests pages for a browser");
+            continue;
+        }
+        let dockerfile = Dockerfile::parse(&read_text(&build.dockerfile).unwrap_or_default());
+        if service.command.is_none() {
+            service.port = service.port.or(dockerfile.port);
+        }
+        let words = service.command.as_ref().or(service.entrypoint.as_ref());
+        let line =
+            words.map(|words| command_line::join(words)).or(dockerfile.line).unwrap_or_default();
+        if line.split([' ', '-']).any(|word| word == "flower") {
+            system.leave_out(&service.name, "it only monitors Celery");
+            continue;
+        }
+        let role = if one_off.contains(&service.name) {
+            Role::Migration
+        } else if service.port.or(command_line::port(&line)).is_some() {
+            Role::Web
+        } else if command_line::steps(&line)
+            .last()
+            .is_some_and(|step| command_line::is_migration(step))
+        {
+            Role::Migration
+        } else if words.is_none() && application.server_rank().is_some() {
+            Role::Web
+        } else {
+            Role::Worker
+        };
+        service.omissions.retain(|omission| omission.key == "env_file");
+        if service.command.is_some()
+            && service.entrypoint.as_ref().is_some_and(|words| !words.is_empty())
+        {
+            service.omit("entrypoint", "it belongs to the image");
+        }
+        let is_portable =
+            command_line::is_portable(&command_line::direct(&line, &application.manifest));
+        let line = if is_portable { line } else { String::new() };
+        processes.push(Process { service, role, directory: application.directory.clone(), line });
+    }
+    processes
+}
+
+/// A Procfile replaces the commands of its directory's services, and keeps the server's variables and name.
+fn apply_procfile(
+    application: &Application,
+    processes: &mut Vec<Process>,
+    system: &mut System,
+) -> Result<(), String> {
+    let path = application.directory.join("Procfile");
+    let entries = process_files::procfile(&path)?;
+    if entries.len() > SERVICES_MAX {
+        return Err(format!("{}: expected at most {SERVICES_MAX} processes", shown(&path)));
+    }
+    let role_of = |name: &str| match &*name.to_ascii_lowercase() {
+        "web" => Role::Web,
+        "release" | "postdeploy" | "migrate" => Role::Migration,
+        _ => Role::Worker,
+    };
+    let is_replaced = |process: &mut Process| {
+        process.directory == application.directory
+            && entries.iter().any(|(name, _)| role_of(name) == process.role)
+    };
+    let replaced: Vec<_> = processes.extract_if(.., is_replaced).collect();
+    for (name, line) in entries {
+        if name == "console" {
+            system.omissions.push(Omission { key: name, reason: "it needs a terminal".into() });
+            continue;
+        }
+        let role = role_of(&name);
+        let name = free_name(&name, processes, system);
+        let mut process = sibling(&name, role, line, application, &replaced);
+        if let Some(server) = replaced.iter().find(|old| old.role == Role::Web && role == Role::Web)
+        {
+            process.service.port = server.service.port;
+            process.service.aliases.push(("name", server.service.name.clone()));
+        }
+        processes.push(process);
+    }
+    for old in replaced {
+        system.leave_out(&old.service.name, "the Procfile has the commands");
+    }
+    Ok(())
+}
+
+fn free_name(wanted: &str, processes: &[Process], system: &mut System) -> String {
+    system.reserved.extend(processes.iter().map(|process| process.service.name.clone()));
+    system.reserve_name(wanted)
+}
+
+/// A new process, with the variables of its application's server.
+fn sibling(
+    name: &str,
+    role: Role,
+    line: String,
+    application: &Application,
+    others: &[Process],
+) -> Process {
+    let mut service = Service::named(name);
+    let own = others.iter().filter(|other| other.directory == application.directory);
+    if let Some(model) = own.min_by_key(|other| other.role) {
+        service.environment = model.service.environment.clone();
+        let awaited = model.service.dependencies.iter().map(|dependency| &dependency.service);
+        let servers =
+            awaited.filter(|name| others.iter().all(|other| other.service.name != **name));
+        service.dependencies = servers.map(|name| Dependency::ready(name)).collect();
+    }
+    Process { service, role, directory: application.directory.clone(), line }
+}
+
+/// Adds the processes that an application's files do not state, and drops those without a command.
+fn complete(
+    application: &Application,
+    processes: &mut Vec<Process>,
+    system: &mut System,
+) -> Result<(), String> {
+    let is_own = |process: &Process| process.directory == application.directory;
+    for (role, name) in [(Role::Web, "web"), (Role::Worker, "worker"), (Role::Migration, "migrate")]
+    {
+        let has_role = |process: &Process| is_own(process) && process.role == role;
+        if processes.iter().any(|process| has_role(process) && !process.line.is_empty()) {
+            continue;
+        }
+        let conventions = match role {
+            Role::Web if application.has_file("Procfile") && processes.iter().any(is_own) => {
+                Vec::new()
+            }
+            Role::Web => Vec::from_iter(
+                application.server_rank().and_then(|_| conventions::web(application)),
+            ),
+            Role::Worker => workers(application, processes)?,
+            Role::Migration => {
+                let own = processes.iter_mut().filter(|process| is_own(process));
+                let moved: Vec<_> = own.filter_map(take_migration).collect();
+                Vec::from_iter(
+                    moved.into_iter().next().or_else(|| conventions::migration(application)),
+                )
+            }
+        };
+        for Convention { line, sign } in conventions {
+            let vacant = (0..processes.len())
+                .filter(|index| has_role(&processes[*index]) && processes[*index].line.is_empty());
+            let index = vacant.min_by_key(|index| !processes[*index].service.name.contains(name));
+            let index = index.unwrap_or_else(|| {
+                let name = free_name(name, processes, system);
+                processes.push(sibling(&name, role, String::new(), application, processes));
+                processes.len() - 1
+            });
+            processes[index].line = command_line::direct(&line, &application.manifest);
+            processes[index].service.guess(format!("the command, from {sign}"));
+        }
+    }
+    for process in processes.extract_if(.., |process| is_own(process) && process.line.is_empty()) {
+        system.leave_out(
+            &process.service.name,
+            "its command needs its image; add a host if it does work",
+        );
+    }
+    system.reserved.extend(processes.iter().map(|process| process.service.name.clone()));
+    Ok(())
+}
+
+fn workers(application: &Application, processes: &[Process]) -> Result<Vec<Convention>, String> {
+    let mut workers = Vec::new();
+    let settings =
+        ["uwsgi.ini", "docker/uwsgi.ini"].into_iter().find(|name| application.has_file(name));
+    if let Some(name) = settings
+        && !processes.iter().any(|process| process.line.contains("uwsgi"))
+    {
+        let daemons = process_files::uwsgi_daemons(&read_text(&application.directory.join(name))?);
+        let portable = daemons.into_iter().filter(|line| command_line::is_portable(line));
+        workers
+            .extend(portable.take(SERVICES_MAX).map(|line| Convention { line, sign: name.into() }));
+    }
+    if workers.is_empty() {
+        workers.extend(conventions::worker(application));
+    }
+    Ok(workers)
+}
+
+/// Removes the migrations that precede a server in its line, so that they run once instead of in each run.
+fn take_migration(process: &mut Process) -> Option<Convention> {
+    let mut steps = command_line::steps(&process.line);
+    let server = steps.len().checked_sub(1)?;
+    let migrations: Vec<_> =
+        steps.extract_if(..server, |step| command_line::is_migration(step)).collect();
+    if migrations.is_empty() {
+        return None;
+    }
+    process.line = steps.join(" && ");
+    Some(Convention {
+        line: migrations.join(" && "),
+        sign: format!("that of {}", process.service.name),
+    })
+}
+
+/// Gives each process its port, its command and its place in the start order.
+pub(super) fn finish(
+    mut processes: Vec<Process>,
+    applications: &Applications,
+    system: &mut System,
+) -> Vec<Service> {
+    let awaits_image = |process: &Process| {
+        let mut images =
+            system.services.iter().filter(|service| matches!(service.runner, Runner::Image));
+        images.any(|image| process.service.dependencies.iter().any(|own| own.service == image.name))
+    };
+    if !system.presets().any(|(_, preset)| preset.is_sql()) && !processes.iter().any(awaits_image) {
+        migrate_on_server(&mut processes, system);
+    }
+    if processes.iter().all(|process| process.role != Role::Worker) {
+        system.notes.push(
+            "Found no worker. If a separate process does background jobs, add a host for it."
+                .into(),
+        );
+    }
+    processes.sort_by_key(|process| process.role);
+    let migrations = processes.iter().filter(|process| process.role == Role::Migration);
+    let migrations: Vec<_> = migrations.map(|process| process.service.name.clone()).collect();
+    let awaited_by_migration: Vec<_> =
+        (processes.iter().filter(|process| process.role == Role::Migration))
+            .flat_map(|process| process.service.dependencies.iter().map(|own| own.service.clone()))
+            .collect();
+    let mut services = Vec::new();
+    for mut process in processes {
+        if process.role == Role::Web {
+            let application = &applications[&process.directory];
+            choose_port(&mut process, application);
+        }
+        let Process { mut service, role, directory, line } = process;
+        let mut forwards = BTreeMap::new();
+        for (name, preset) in system.presets() {
+            // A migration reaches only the hosts that it waits for.
+            if role == Role::Migration || !preset.ports().is_empty() {
+                service.dependencies.push(Dependency::ready(name));
+            }
+            for port in preset.ports() {
+                forwards.entry(*port).or_insert(name.into());
+            }
+        }
+        if role != Role::Migration && !awaited_by_migration.contains(&service.name) {
+            service.dependencies.extend(migrations.iter().map(|name| Dependency::ready(name)));
+        }
+        service.command = Some(command_line::words(&line));
+        service.entrypoint = None;
+        service.health_check = None;
+        service.restart = "never";
+        // A volume matters only if a setting leads to it, as to a SQLite file.
+        let values = &service.environment.values;
+        service.mounts.retain(|mount| {
+            mount.source.is_none()
+                && !directory.starts_with(&mount.target)
+                && values.values().any(|value| value.contains(&*mount.target.to_string_lossy()))
+        });
+        service.runner = Runner::Checkout(Local { role, directory, forwards });
+        services.push(service);
+    }
+    services
+}
+
+/// Without a database server, the data is taken to be in a file, which only its own host sees.
+fn migrate_on_server(processes: &mut Vec<Process>, system: &mut System) {
+    let migrations: Vec<_> =
+        processes.extract_if(.., |process| process.role == Role::Migration).collect();
+    for migration in migrations.iter().rev() {
+        let own = processes.iter_mut().filter(|process| process.directory == migration.directory);
+        let Some(server) = own.min_by_key(|process| process.role) else {
+            system.leave_out(&migration.service.name, "no database server keeps its result");
+            continue;
+        };
+        server.line = format!("{} && {}", migration.line, server.line);
+        server.service.guess("its database is a file, so it migrates at each start".into());
+    }
+    if !migrations.is_empty() && processes.len() > 1 {
+        system.notes.push("Hosts cannot share a SQLite file. Add a database server, or start all processes on one host.".into());
+    }
+}
+
+fn choose_port(process: &mut Process, application: &Application) {
+    process.line = command_line::on_all_addresses(&process.line);
+    let names = ["PORT", "APP_PORT", "SERVER_PORT", "HTTP_PORT"];
+    let of_variable = names.iter().find_map(|name| process.variable(name)?.parse().ok());
+    let of_command = command_line::port(&process.line);
+    let stated = of_command.or(of_variable).or(process.service.port).filter(|port| *port != 0);
+    let port = stated.unwrap_or_else(|| conventions::port(application, &process.line));
+    let line = command_line::with_port(&process.line, port);
+    if stated.is_none() && line == process.line {
+        process.service.guess(format!("it listens on 0.0.0.0:{port}"));
+    }
+    if of_command.is_none() {
+        process.service.environment.values.insert("PORT".into(), port.to_string());
+    }
+    process.line = line;
+    process.service.port = Some(port);
+}

@@ -1,0 +1,66 @@
+//! A process's dotenv file, and the variables without which frameworks refuse to serve.
+
+use std::path::Path;
+
+use super::super::dotenv;
+use super::super::interpolation::{Interpolator, Scope};
+use super::super::location::shown;
+use super::application::{Application, Process};
+
+/// Long enough for the frameworks that demand 32 or 50 characters.
+const SIGNING_KEY: &str = "holdover-dummy-key-0123456789-abcdefghijklmnopqrstuvwxyz";
+
+/// Adds the variables of `.env`, or of its example, below those that Compose gives.
+pub(super) fn add_dotenv(
+    process: &mut Process,
+    root: &Path,
+    interpolator: &mut Interpolator,
+) -> Result<(), String> {
+    let environment = &mut process.service.environment;
+    let candidates =
+        [&*process.directory, root].map(|directory| dotenv::or_example(directory.join(".env")));
+    if environment.files.is_empty()
+        && let Some(path) = candidates.into_iter().find(|path| path.is_file())
+    {
+        let mut variables = Scope::new();
+        dotenv::read(
+            (Path::new(&shown(&path)), false),
+            &mut variables,
+            &Scope::new(),
+            interpolator,
+        )?;
+        for (name, variable) in variables {
+            environment.values.entry(name).or_insert_with(|| interpolator.value(&variable));
+        }
+        environment.files.push(path);
+    }
+    if let Some(example) = environment.files.iter().find(|path| dotenv::is_example(path)) {
+        let guess = format!("{} has usable settings", shown(example));
+        process.service.guess(guess);
+    }
+    Ok(())
+}
+
+pub(super) fn add_required(process: &mut Process, application: &Application) {
+    if application.code().needs_python_path {
+        process.set("PYTHONPATH", "src");
+    }
+    for name in process.variable_names(application) {
+        let value = process.variable(&name);
+        match name.trim_start_matches("DJANGO_").trim_start_matches("FLASK_") {
+            "SECRET_KEY" | "SECRET_KEY_BASE" | "SESSION_SECRET" | "JWT_SECRET" | "AUTH_SECRET"
+            | "NEXTAUTH_SECRET"
+                if value.is_none() =>
+            {
+                process.set(&name, SIGNING_KEY);
+            }
+            "ALLOWED_HOSTS" if !value.is_some_and(|list| list.starts_with('[')) => {
+                process.set(&name, "*")
+            }
+            "HOST" if matches!(value, Some("localhost" | "127.0.0.1")) => {
+                process.set(&name, "0.0.0.0")
+            }
+            _ => {}
+        }
+    }
+}
