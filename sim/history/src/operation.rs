@@ -163,11 +163,14 @@ impl Operation {
     /// Whether it gives a key of Redis an expiry, as the fill of a cache does.
     pub(crate) fn fills_cache(&self) -> bool {
         const EXPIRIES: [&str; 6] = ["EX", "PX", "SETEX", "PSETEX", "EXPIRE", "PEXPIRE"];
-        let mut lines = self.sent.iter().flat_map(|data| data.split(|byte| *byte == b'\n'));
-        self.delivery.store == Some(Store::Other)
-            && lines.any(|line| {
-                EXPIRIES.iter().any(|word| line.trim_ascii().eq_ignore_ascii_case(word.as_bytes()))
-            })
+        let is_expiry =
+            |line: &[u8]| EXPIRIES.iter().any(|word| line.eq_ignore_ascii_case(word.as_bytes()));
+        self.delivery.store == Some(Store::Other) && self.sent_lines().any(is_expiry)
+    }
+
+    /// In a command of Redis, each argument has a line of its own.
+    pub(crate) fn sent_lines(&self) -> impl Iterator<Item = &[u8]> {
+        self.sent.iter().flat_map(|data| data.split(|byte| *byte == b'\n')).map(<[u8]>::trim_ascii)
     }
 
     pub(crate) fn goes_to(&self, kind: HostKind) -> bool {

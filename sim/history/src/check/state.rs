@@ -46,13 +46,20 @@ impl Check for FinalState {
         let Some(usual) = whole.as_ref().and_then(|whole| whole.state.as_ref()) else {
             return Ok(Outcome::default());
         };
-        if usual.collections.is_empty() && usual.unread.is_empty() {
+        let is_data = |state: &State| state.collections.values().any(|one| one.omission.is_none());
+        // A queue that ends empty has no key.
+        let has_own_data = || {
+            usual.has_redis
+                && look.is_compared()
+                && look.state().is_ok_and(|run| run.state.as_ref().is_some_and(is_data))
+        };
+        if usual.collections.is_empty() && usual.unread.is_empty() && !has_own_data() {
             return Ok(Outcome::default());
         }
         let baseline = references.baseline();
         let mut remarks = vec![Remark::State];
-        let is_compared =
-            look.is_compared() && usual.collections.keys().any(|id| baseline.state.compares(id));
+        let is_compared = look.is_compared()
+            && (usual.collections.keys().any(|id| baseline.state.compares(id)) || has_own_data());
         let anomalies = if !is_compared {
             Ok(Vec::new())
         } else if look.status.has_known_failure {
@@ -168,7 +175,7 @@ fn omissions(own: &State, baseline: &Baseline) -> Vec<Remark> {
     for (id, collection) in &own.collections {
         let has_moved = has_failed_over && id.source == Source::Key;
         let omission = collection.omission.or(has_moved.then_some(Omission::Failover));
-        if omission.is_some() && baseline.state.compares(id) {
+        if omission.is_some() && baseline.state.knows(id) && baseline.state.compares(id) {
             remarks.push(Remark::OmittedInRun(Coverage::of(id, PRESENCE, omission)));
         }
     }

@@ -20,6 +20,8 @@ pub struct CollectionId {
     pub pattern: String,
     /// See [`Record::variant`].
     pub variant: usize,
+    /// Keys and files that are left out have a collection of their own, so that they hide no other.
+    apart: Option<Omission>,
 }
 
 /// One value of a field.
@@ -44,7 +46,8 @@ impl Value {
 
 #[derive(Default)]
 pub(crate) struct Collection {
-    /// That of any of its records.
+    /// See [`Record::is_public`].
+    pub(crate) is_public: Option<bool>,
     pub(crate) omission: Option<Omission>,
     pub(crate) fields: BTreeMap<String, Vec<Value>>,
     /// See [`Record::origins`].
@@ -78,6 +81,8 @@ pub struct State {
     pub unread: BTreeSet<(Source, Arc<str>)>,
     /// Keys are compared only if these are the same. After a failover, the former primary lacks the later writes.
     pub redis_replicas: Vec<String>,
+    /// Whether some Redis server was read, although it may have no key.
+    pub has_redis: bool,
     /// A second reading, which shows what the reads themselves change. Only one reference of a workload has it.
     pub repeated: Option<Box<State>>,
 }
@@ -94,9 +99,11 @@ impl State {
                 role: Arc::clone(&record.role),
                 pattern: std::mem::take(&mut record.pattern),
                 variant: record.variant,
+                apart: if record.source == Source::Read { None } else { record.omission },
             };
             let collection = state.collections.entry(id).or_default();
-            collection.omission = collection.omission.or(record.omission);
+            collection.omission = record.omission;
+            collection.is_public = record.is_public;
             collection.origins.append(&mut record.origins);
             if record.source == Source::File {
                 // It does not matter how many replicas have a file.

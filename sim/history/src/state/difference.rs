@@ -1,6 +1,6 @@
 //! The fields in which the states of two runs differ.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_engine::evidence::announces_credential;
 
@@ -9,6 +9,10 @@ use super::files;
 use super::layout::{Layout, Precision};
 use super::leaves::SIZE;
 use super::record::{PRESENCE, Source};
+use crate::comparison::replace_words;
+
+/// Compression moves the size of a whole file by less than a tenth.
+const WHOLE_SHARE_MIN: f64 = 0.9;
 
 /// A collection that differs.
 #[derive(Clone, Debug)]
@@ -43,6 +47,26 @@ impl FieldDifference {
         };
         let pairs = sorted(&self.own)?.into_iter().zip(sorted(&self.usual)?);
         (self.own.len() == self.usual.len()).then(|| pairs.map(Into::into).collect())
+    }
+
+    /// For each text that both sides have with other numbers, as in `8 seats left`, how much larger those of the run are.
+    pub(crate) fn growths(&self) -> BTreeMap<String, f64> {
+        let [own, usual] = [&self.own, &self.usual].map(|side| {
+            let mut sums = BTreeMap::<_, f64>::new();
+            for value in side {
+                let mut sum = 0.0;
+                let shape = replace_words(&value.timeless, |word| {
+                    let number = word.parse::<f64>().ok().filter(|number| number.is_finite());
+                    sum += number.unwrap_or(0.0);
+                    number.is_some()
+                });
+                *sums.entry(shape.replace("-*", "*")).or_default() += value.number().unwrap_or(sum);
+            }
+            sums
+        });
+        let growths =
+            own.into_iter().filter_map(|(shape, sum)| Some((sum - usual.get(&shape)?, shape)));
+        growths.map(|(growth, shape)| (shape, growth)).collect()
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &Value> {
@@ -106,7 +130,8 @@ fn has_torn_file(states: [&State; 2], id: &CollectionId, fields: &[FieldDifferen
         return false;
     };
     let is_shorter = |field: &FieldDifference| {
-        field.path == SIZE && field.numbers().iter().flatten().any(|[own, usual]| own < usual)
+        field.path == SIZE
+            && field.numbers().iter().flatten().any(|[own, usual]| *own < WHOLE_SHARE_MIN * usual)
     };
     let lacking: BTreeSet<_> =
         fields.iter().flat_map(|field| &field.usual).map(|value| &value.record).collect();

@@ -102,6 +102,10 @@ impl Layout {
         Self { collections: ids.into_iter().map(|id| (id.clone(), fields(id, &states))).collect() }
     }
 
+    pub(crate) fn knows(&self, id: &CollectionId) -> bool {
+        self.collections.contains_key(id)
+    }
+
     /// Whether a collection is compared. One that these runs lack is not if its host has others with random names.
     pub(crate) fn compares(&self, id: &CollectionId) -> bool {
         let Some(fields) = self.collections.get(id) else {

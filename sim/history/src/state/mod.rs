@@ -23,4 +23,5 @@ pub(crate) use difference::differences;
 pub use difference::{Difference, FieldDifference};
 pub use files::is_system_file;
 pub use leaves::Leaf;
+pub(crate) use leaves::SIZE;
 pub use record::{BYTES_MAX, Content, Omission, PRESENCE, RECORDS_MAX, Record, Source};

@@ -84,6 +84,8 @@ pub struct Record {
     pub omission: Option<Omission>,
     /// For a read, the roles of the stores and the collections that its server has used.
     pub origins: Vec<(Arc<str>, String)>,
+    /// Whether a read gets the same answer without its credentials, if that was tried.
+    pub is_public: Option<bool>,
     /// The start of a file.
     pub(super) bytes: Bytes,
 }
@@ -100,6 +102,7 @@ impl Record {
             leaves: Vec::new(),
             omission: None,
             origins: Vec::new(),
+            is_public: None,
             bytes: Bytes::new(),
         }
     }

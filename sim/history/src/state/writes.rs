@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName};
 use crate::state::read_back::steps;
-use crate::text::group;
+use crate::text::{Words, group, words_of};
 
 /// The indices are those of the reference's operations.
 pub(crate) struct Writes {
@@ -15,6 +15,8 @@ pub(crate) struct Writes {
     pub(crate) lacking: Option<usize>,
     /// The last that it has made more often.
     pub(crate) repeated: Option<usize>,
+    /// The words of the repeated writes that no lacking one has.
+    pub(crate) repeated_words: Words,
     /// Whether a request has overtaken earlier work, or several senders have no fixed order.
     pub(crate) may_be_reordered: bool,
 }
@@ -60,12 +62,21 @@ impl Writes {
         let senders: BTreeSet<_> = own_requests.iter().map(|request| &request.host.name).collect();
         let overlap = |pair: &[&Operation]| pair[1].at_ns < pair[0].end_ns();
         let may_be_reordered = senders.len() > 1 || own_requests.windows(2).any(overlap);
-        let mut writes = Self { lacking: None, repeated: None, may_be_reordered };
+        let mut writes =
+            Self { lacking: None, repeated: None, repeated_words: Words::new(), may_be_reordered };
+        let mut lacking_words = Words::new();
         for (site, usual_calls) in &usual {
             let own_calls = own.get(site).map_or(&[][..], Vec::as_slice);
             writes.lacking =
                 writes.lacking.into_iter().chain(usual_calls.get(own_calls.len()).copied()).min();
-            if own_calls.len() > usual_calls.len() {
+            let words =
+                usual_calls.iter().flat_map(|call| words_of(&reference.operations[*call].sent));
+            if own_calls.len() < usual_calls.len() {
+                lacking_words.extend(words);
+            } else if own_calls.len() > usual_calls.len() {
+                let sent = group(own_calls, |call| &run.operations[**call].sent);
+                let copies = sent.into_iter().filter(|(_, calls)| calls.len() > 1);
+                writes.repeated_words.extend(copies.flat_map(|(data, _)| words_of(data)));
                 writes.repeated = writes.repeated.max(usual_calls.last().copied());
             }
             for (place, call) in usual_calls.iter().enumerate() {
@@ -84,6 +95,7 @@ impl Writes {
                     });
             }
         }
+        writes.repeated_words.retain(|word| !lacking_words.contains(word));
         writes
     }
 }

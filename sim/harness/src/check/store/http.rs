@@ -17,9 +17,22 @@ const CHUNK_BYTES: usize = 1 << 14;
 
 /// The longest time that [`record`] takes.
 pub(super) const READ_TIMEOUT: Duration =
-    ATTEMPT_GAP.saturating_add(ATTEMPT_TIMEOUT).saturating_mul(2 * ATTEMPTS);
+    ATTEMPT_GAP.saturating_add(ATTEMPT_TIMEOUT).saturating_mul(4 * ATTEMPTS);
 
-pub(super) async fn record(mut read: Read) -> Record {
+/// If the reading `is_repeated`, it also finds out whether the read's credentials make any difference.
+pub(super) async fn record(read: Read, is_repeated: bool) -> Record {
+    let anonymous = read.anonymous();
+    let mut record = answer(read).await;
+    if let Some(anonymous) = anonymous
+        && is_repeated
+        && record.omission.is_none()
+    {
+        record.is_public = Some(answer(anonymous).await.leaves == record.leaves);
+    }
+    record
+}
+
+async fn answer(mut read: Read) -> Record {
     if read.record.omission.is_some() {
         return read.record;
     }

@@ -58,6 +58,7 @@ impl Records {
         world: &mut World,
         stores: &[Database],
         reads: Vec<Read>,
+        is_repeated: bool,
     ) -> (Option<Self>, RunEnd) {
         let servers = hosts(world, stores, Engine::Redis);
         if servers.is_empty() && reads.is_empty() {
@@ -68,7 +69,7 @@ impl Records {
         let result = Rc::new(Cell::new(None));
         let shared = Rc::clone(&result);
         world.built_in_host(&format!("{ROW_READER}{}", world.hosts().len()), move || {
-            let reading = Self::read(reads.clone(), servers.clone());
+            let reading = Self::read(reads.clone(), servers.clone(), is_repeated);
             let shared = Rc::clone(&shared);
             async move {
                 shared.set(Some(reading.await));
@@ -83,10 +84,10 @@ impl Records {
         (records, end)
     }
 
-    async fn read(reads: Vec<Read>, servers: Vec<(Database, String)>) -> Self {
+    async fn read(reads: Vec<Read>, servers: Vec<(Database, String)>, is_repeated: bool) -> Self {
         let mut records = Self::default();
         for read in reads {
-            records.all.push(http::record(read).await);
+            records.all.push(http::record(read, is_repeated).await);
         }
         for (database, host) in servers {
             match server::with_retries(|| redis::records(&database, &host)).await {

@@ -51,10 +51,22 @@ pub(super) fn is_in_record(record: &str, path: &str, value: &str, is_named_besid
     let has_no_name =
         is_setting_value(last) || matches!(last, "" | "*" | "lines") || last.contains(['<', '[']);
     let mut parts = record.split([':', '/', '.', ' ', '?']).chain([record]);
-    names().any(|name| is_in_value(name, value) || is_credential(name.trim_end_matches('s'), value))
+    let is_count = value.parse::<u16>().is_ok();
+    grants_access(last) && !is_count
+        || names().any(|name| {
+            is_in_value(name, value) || is_credential(name.trim_end_matches('s'), value)
+        })
         || has_no_name
             && (is_named_beside
                 || parts.any(|part| is_credential(part.trim_end_matches('s'), value)))
+}
+
+/// Whether a value with this name, or the part of a key that follows it, lets its holder in.
+pub(super) fn grants_access(name: &str) -> bool {
+    let name = field_name::split(name).concat();
+    let endings = ["token", "session", "sessionid", "apikey", "recoverycode", "backupcode"];
+    matches!(&*name, "sess" | "sid")
+        || endings.iter().any(|ending| name.trim_end_matches('s').ends_with(ending))
 }
 
 /// Whether a column identifies a row or tracks its progress. A report on a job `reset_password` needs those.

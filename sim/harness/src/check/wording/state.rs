@@ -32,11 +32,11 @@ pub(crate) fn shown_name(name: &str, secrets: &Secrets) -> String {
     let mut shown = String::new();
     let mut follows_credential = false;
     // In a key such as `token:abc`, the credential follows its name.
-    for part in secrets.mask(name).split_inclusive(':') {
-        let word = part.trim_end_matches(':');
+    for part in secrets.mask(name).split_inclusive([':', '.']) {
+        let word = part.trim_end_matches([':', '.']);
         let is_hidden = follows_credential && !word.starts_with('*');
         shown.extend([if is_hidden { "*" } else { word }, &part[word.len()..]]);
-        follows_credential = announces_credential(word) || word.to_lowercase().ends_with("token");
+        follows_credential = announces_credential(word) || credential::grants_access(word);
     }
     let more = if shown.chars().count() > NAME_CHARS_MAX { "*" } else { "" };
     one_line(&format!("{shown:.NAME_CHARS_MAX$}{more}"))
@@ -57,7 +57,7 @@ impl StateWording<'_> {
         let StateViolation { difference, breach, .. } = self.violation;
         let first = &difference.fields[0];
         let collection = shown_name(&difference.id.pattern, self.secrets);
-        let field = format!("{collection}.{}", shown_name(&first.path, self.secrets));
+        let field = format!("{collection}.{}", self.path(first));
         let is_given_up = *breach == StateBreach::GivenUp;
         let is_field =
             difference.fields.len() == 1 && first.path != PRESENCE && !difference.is_torn;
@@ -78,6 +78,18 @@ impl StateWording<'_> {
             remedies,
             state,
         }
+    }
+
+    /// The fields of a hash such as `api_keys` may be named by the credentials themselves.
+    fn path(&self, field: &FieldDifference) -> String {
+        let id = &self.violation.difference.id;
+        if id.source == Source::Key
+            && credential::grants_access(&id.pattern)
+            && !id.pattern.ends_with('*')
+        {
+            return "*".into();
+        }
+        shown_name(&field.path, self.secrets)
     }
 
     /// The record, by its own name unless that may have a credential.
@@ -147,7 +159,7 @@ impl StateWording<'_> {
         let mut count = 0;
         for field in &difference.fields {
             let name = match difference.id.source {
-                _ if field.path != PRESENCE => shown_name(&field.path, self.secrets),
+                _ if field.path != PRESENCE => self.path(field),
                 Source::Read => "(status)".into(),
                 Source::Key => "(key)".into(),
                 Source::File => "(file)".into(),
@@ -235,6 +247,7 @@ mod tests {
     fn a_name_has_no_credential_and_no_control_character() {
         let shown = |name| shown_name(name, &Secrets::default());
         assert_eq!(shown("reset_token:opensesame:user"), "reset_token:*:user");
+        assert_eq!(shown("session:qwerty"), "session:*");
         assert_eq!(shown("order:*:items"), "order:*:items");
         assert!(!shown("a\n::error::\x1b[2J").contains(['\n', '\x1b']));
     }

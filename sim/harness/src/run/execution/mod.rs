@@ -93,6 +93,7 @@ pub(super) struct Execution<'a> {
     pub(super) has_retried: bool,
     /// Whether a read was sent again that reaches another host, and so may have filled a cache.
     pub(super) has_read_back: bool,
+    state_readings: usize,
     /// The rows of the latest reading.
     pub(super) latest_tables: Option<Vec<Table>>,
     /// The reasons why the checks have got no rows from it.
@@ -179,6 +180,7 @@ impl<'a> Execution<'a> {
             rule_hosts: 0,
             has_retried: false,
             has_read_back: false,
+            state_readings: 0,
             latest_tables: None,
             unread_facts: Facts::new(),
         })

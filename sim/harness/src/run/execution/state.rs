@@ -10,6 +10,7 @@ use holdover_history::{History, HostKind};
 
 use super::Execution;
 use crate::check::store::Records;
+use crate::database::Database;
 use crate::run::history::{is_own_call, replicas};
 use crate::run::reference_plan::ReferencePlan;
 use crate::stand_in::facts::{Fact, Facts};
@@ -102,7 +103,13 @@ impl Execution<'_> {
         let reads = model.reads(&self.exchanges(history));
         // The system's own rules expect only the workload.
         let rules = self.runner.rules.take();
-        let (records, end) = Records::of_servers(&mut self.world, &settings.record_stores, reads);
+        let (records, end) = Records::of_servers(
+            &mut self.world,
+            &settings.record_stores,
+            reads,
+            self.state_readings > 0,
+        );
+        self.state_readings += 1;
         self.runner.rules.replace(rules);
         self.advance(|_| end).ok()?;
         let mut records = records?;
@@ -116,6 +123,7 @@ impl Execution<'_> {
         }
         let now_s = self.world.clock_range().earliest_s;
         let mut state = State::new(records.all, now_s, &replicas(&self.world.hosts()));
+        state.has_redis = settings.record_stores.iter().any(Database::is_server);
         state.redis_replicas = records.replicas;
         let mut facts = Facts::new();
         for (source, role, reason) in records.unread {

@@ -23,7 +23,11 @@ fn record(text: &str) -> Record {
     if name.starts_with('/') {
         return Record::of_file(role, name, content.as_bytes());
     }
-    let key = Record::of_key(&"db".into(), name, &Content::String(content.to_owned().into()));
+    let key = Record::of_key(
+        &"db".into(),
+        name.trim_end_matches('!'),
+        &Content::String(content.to_owned().into()),
+    );
     if name.ends_with('!') { key.omitted(Omission::Expires) } else { key }
 }
 
@@ -40,7 +44,7 @@ fn deposit(records: &str, writes: usize) -> Arc<History> {
     ending(records, |script| {
         script.request(DEPOSIT, Link::Works, |_| "pending");
         for _ in 0..writes {
-            script.redis("worker", "HINCRBY account", 1);
+            script.redis("worker", "HINCRBY account | 30", 1);
         }
     })
 }
@@ -70,7 +74,7 @@ fn a_read_fails_if_it_shows_work_twice_or_not_at_all() {
 }
 
 #[test]
-fn bookkeeping_does_not_fail() {
+fn only_bookkeeping_may_differ() {
     assert_verdicts(&[
         (r#"GET /a={"id":1,"url":"/a/1"}"#, r#"GET /a={"id":2,"url":"/a/2"}"#, 1, ""),
         (r#"GET /a={"id":1,"seats":1}"#, r#"GET /a={"id":2,"seats":2}"#, 2, "fails: same-data"),
@@ -78,6 +82,14 @@ fn bookkeeping_does_not_fail() {
         (r#"GET /a={"attempts":1}"#, r#"GET /a={"attempts":2}"#, 2, "asks: same-data"),
         ("a=1;cache:ann!=30;bull:q:id=1", "a=1;cache:ann!=0;bull:q:id=2", 2, ""),
         ("account:ann=30", "account:ann=60", 2, "fails: same-data"),
+        ("item:1=30;item:2!=0", "item:1=60;item:2!=0", 2, "fails: same-data"),
+        (r#"GET /a={"item_id":30}"#, r#"GET /a={"item_id":42}"#, 0, "fails: work-finishes"),
+        (
+            r#"GET /a={"cents":30}"#,
+            r#"GET /a={"errors":[{"message":"Log in"}]}"#,
+            1,
+            "asks: same-data",
+        ),
         ("rounds=1", "rounds=2", 2, "asks: same-data"),
     ]);
 }
@@ -90,6 +102,7 @@ fn a_failure_excuses_only_its_own_missing_work() {
         (usual, r#"GET /a={"state":"failed","cents":0}"#, 0, "notes: work-finishes"),
         (usual, r#"GET /a={"state":"retrying","cents":0}"#, 0, "asks: work-finishes"),
         (usual, r#"GET /a={"state":"failed","cents":60}"#, 2, "fails: same-data"),
+        ("GET /a=70", "GET /a=40;last!=error", 2, "fails: same-data"),
         ("item:1=done;item:2=done", "item:1=failed;item:2=pending", 0, "fails: work-finishes"),
     ]);
 }
@@ -130,12 +143,12 @@ fn a_failed_request_may_stay_half_done_but_not_count_twice() {
     let is_least = |reference: Reference<'_>| {
         matches!(reference, Reference::SameRequests { bound: Bound::Least, .. })
     };
-    let least = ending(r#"GET /a={"ann":100,"bob":100}"#, |_| {});
-    let usual = deposit(r#"GET /a={"ann":70,"bob":130}"#, 1);
+    let least = ending(r#"GET /a={"ann":"100 left","bob":100}"#, |_| {});
+    let usual = deposit(r#"GET /a={"ann":"70 left","bob":130}"#, 1);
     for (ann, expected) in [(100, ""), (70, ""), (40, "fails: same-data")] {
-        let own = ending(&format!(r#"GET /a={{"ann":{ann},"bob":100}}"#), |script| {
+        let own = ending(&format!(r#"GET /a={{"ann":"{ann} left","bob":100}}"#), |script| {
             script.request(DEPOSIT, Link::LosesResponse, |_| "pending");
-            script.redis("worker", "HINCRBY account", 1);
+            script.redis("worker", "HINCRBY account | 30", 1);
         });
         assert_eq!(
             judged(&Literal::new(&usual, &[&own]).with_reference(is_least, Some(&least))),

@@ -72,15 +72,16 @@ pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> V
         return all;
     }
     let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    let judged = super::retries::differing_tables(run, reference, baseline);
     for difference in &mut all {
         let mut origins =
             own.collections.get(&difference.id).into_iter().flat_map(|one| &one.origins);
         let has_read = origins.any(|(store, name)| {
-            tables.iter().any(|table| table.role == *store && names_table(name, &table.path))
+            judged.iter().any(|table| table.role == *store && names_table(name, &table.path))
         });
         difference.fields.retain(|field| !has_read && !is_in_rows(field, &tables));
     }
-    weight::remove_gaps(&mut all);
+    weight::remove_gaps(&mut all, run);
     all.retain(|difference| !difference.fields.is_empty());
     all
 }
@@ -109,22 +110,30 @@ pub fn judge(
     };
     let writes = Writes::of(run, reference, &baseline.steady_sites);
     let sent = run.sent_words();
-    let scale = Scale { run, states: [own, usual], baseline, circumstances, writes: &writes, sent };
+    let scale = Scale {
+        run,
+        reference,
+        states: [own, usual],
+        baseline,
+        circumstances,
+        writes: &writes,
+        sent,
+    };
     let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
     if !circumstances.is_race {
-        excuse_given_up(&mut all, &scale, reference);
+        excuse_given_up(&mut all, &scale);
     }
     all.sort_by_key(|violation| std::cmp::Reverse(violation.weight));
     all
 }
 
 /// A state of failure excuses the work that is missing. A state that no reference has takes its place, as one question.
-fn excuse_given_up(all: &mut [StateViolation], scale: &Scale<'_>, reference: &History) {
+fn excuse_given_up(all: &mut [StateViolation], scale: &Scale<'_>) {
     let [own, usual] = scale.states;
     let failure = own.new_failure(usual);
     let mut unknown = None;
     if failure.is_none() && !scale.circumstances.has_excuse {
-        let known = &known_words(reference) | &scale.sent;
+        let known = &known_words(scale.reference) | &scale.sent;
         let is_new_state = |field: &FieldDifference| {
             let is_new = |value: &Value| {
                 let mut words = words::tokens(&value.timeless);
@@ -166,6 +175,10 @@ fn excuse_given_up(all: &mut [StateViolation], scale: &Scale<'_>, reference: &Hi
             fields.swap(0, place);
             violation.breach = StateBreach::GivenUp;
             violation.weight = Weight::Question;
+        } else if violation.breach == StateBreach::Repeated && violation.weight == Weight::Failure {
+            if !fields.iter().any(|field| field.is_copy) {
+                violation.weight = Weight::Question;
+            }
         } else {
             violation.weight = Weight::Note;
         }
@@ -197,15 +210,14 @@ pub fn beyond_uncertain(
             difference.fields.retain(|field| !field.usual.is_empty());
             continue;
         };
-        let growth = |field: &FieldDifference| -> f64 {
-            field.numbers().into_iter().flatten().map(|[own, usual]| own - usual).sum()
-        };
         difference.is_torn = false;
         difference.fields.retain(|field| {
             let step = work.fields.iter().find(|other| other.path == field.path);
-            field.is_copy
-                || field.path != PRESENCE
-                    && step.is_some_and(|step| growth(step) * growth(field) > 0.0)
+            let steps = step.map(FieldDifference::growths).unwrap_or_default();
+            let is_beyond = |(shape, growth): (String, f64)| {
+                step.is_none() || steps.get(&shape).is_some_and(|step| step * growth > 0.0)
+            };
+            field.is_copy || field.path != PRESENCE && field.growths().into_iter().any(is_beyond)
         });
     }
     differences.retain(|difference| !difference.fields.is_empty());

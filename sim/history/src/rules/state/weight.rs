@@ -11,16 +11,19 @@ use super::{Circumstances, StateBreach, StateViolation};
 use crate::baseline::Baseline;
 use crate::comparison::replace_words;
 use crate::history::History;
-use crate::operation::HostKind;
+use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
+use crate::state::read_back::steps;
 use crate::state::writes::Writes;
-use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, State, Value};
+use crate::state::{
+    CollectionId, Difference, FieldDifference, PRESENCE, SIZE, Source, State, Value,
+};
 use crate::text::{Words, has_digit};
 
 /// The words in the names of values that describe how work was done.
 const BOOKKEEPING: &str = "attempt attempts tries retry retries deliveries version revision rev etag epoch generation fence \
     fencing token lease seq sequence offset cursor duration elapsed latency took ms age uptime ttl worker leader pid host \
-    hostname stat stats metrics hits misses cached errors failures restarts boots";
+    hostname stat stats metrics requests hits misses cached errors failures restarts boots";
 
 /// PostgreSQL skips up to 32 numbers after a crash.
 const GAP_MAX: f64 = 100.0;
@@ -48,13 +51,26 @@ fn is_id(name: &str) -> bool {
         .is_some_and(|word| words::is_among(word, "id ids pk seq sequence"))
 }
 
+/// Whether a field refers to something by an id that a client has chosen, as with `{"assignee_id": 17}`.
+fn is_chosen(field: &FieldDifference, run: &History) -> bool {
+    let name = field.path.rsplit('.').next().unwrap_or_default();
+    let stem = words::tokens(name).next().filter(|stem| !matches!(*stem, "id" | "pk"));
+    run.requests.iter().any(|request| {
+        let is_sent = |value: &Value| request.tokens.contains(&value.text);
+        stem.is_some_and(|stem| request.tokens.contains(stem))
+            && field.usual.iter().any(is_sent)
+            && !field.own.iter().any(is_sent)
+    })
+}
+
 /// Removes the serial ids that have moved up, because an attempt has used up a number, and the texts that have those.
-pub(super) fn remove_gaps(all: &mut [Difference]) {
+pub(super) fn remove_gaps(all: &mut [Difference], run: &History) {
     let mut moved = BTreeSet::new();
     for Difference { id, fields, .. } in all.iter_mut() {
         fields.retain(|field| {
             let is_gap = |[own, usual]: &[f64; 2]| (1.0..=GAP_MAX).contains(&(own - usual));
             let has_moved = is_id(name_of(id, field))
+                && !is_chosen(field, run)
                 && field.numbers().is_some_and(|pairs| pairs.iter().all(is_gap));
             if has_moved {
                 moved.extend(field.values().map(|value| value.text.clone()));
@@ -87,6 +103,7 @@ pub(super) fn remove_gaps(all: &mut [Difference]) {
 /// What is known about a run and one reference.
 pub(super) struct Scale<'a> {
     pub(super) run: &'a History,
+    pub(super) reference: &'a History,
     pub(super) states: [&'a State; 2],
     pub(super) baseline: &'a Baseline,
     pub(super) circumstances: Circumstances,
@@ -102,9 +119,14 @@ impl Scale<'_> {
             (std::cmp::Reverse(self.of_field(id, field)), field.path != PRESENCE)
         });
         let is_error = |value: &Value| value.number().is_some_and(|status| status >= 500.0);
+        let is_graphql_error = |field: &FieldDifference| {
+            id.source == Source::Read && field.path == "errors[].message" && field.usual.is_empty()
+        };
         let (breach, weight) = if *is_torn {
             (StateBreach::Torn, Weight::Failure)
-        } else if fields[0].path == PRESENCE && fields[0].own.iter().any(is_error) {
+        } else if fields[0].path == PRESENCE && fields[0].own.iter().any(is_error)
+            || fields.iter().any(is_graphql_error)
+        {
             (StateBreach::Unreadable, Weight::Question)
         } else if fields.iter().all(|field| field.usual.is_empty()) {
             self.of_additions(id, fields)
@@ -145,13 +167,37 @@ impl Scale<'_> {
         words::tokens(&value.timeless).any(|word| word.len() > 1 && self.sent.contains(word))
     }
 
-    /// Whether a repeated write has doubled an amount that a client has sent.
+    /// Whether a number is off by an amount that a client has sent, and that a repeated write has, or is twice that amount.
     pub(super) fn is_doubled(&self, field: &FieldDifference) -> bool {
-        let is_twice =
-            |[own, usual]: &[f64; 2]| usual.abs() > 1.0 && (own - 2.0 * usual).abs() < f64::EPSILON;
+        let is_off = |[own, usual]: &[f64; 2]| {
+            let step = (own - usual).abs();
+            let is_twice = (own - 2.0 * usual).abs() < f64::EPSILON;
+            let amount = step.to_string();
+            step > 1.0
+                && self.sent.contains(&amount)
+                && (is_twice || self.writes.repeated_words.contains(&amount))
+        };
         self.writes.repeated.is_some()
-            && field.usual.iter().any(|value| self.is_from_client(value))
-            && field.numbers().is_some_and(|pairs| pairs.iter().any(is_twice))
+            && field.path != PRESENCE
+            && field.numbers().is_some_and(|pairs| pairs.iter().any(is_off))
+    }
+
+    /// Whether a client writes one of these keys, by itself or through the handler of its request.
+    fn is_written_by_request(&self, fields: &[FieldDifference]) -> bool {
+        let keys: BTreeSet<_> = fields
+            .iter()
+            .flat_map(FieldDifference::values)
+            .map(|value| value.record.as_bytes())
+            .collect();
+        [self.run, self.reference].into_iter().any(|history| {
+            let requests = history.requests.iter().map(|request| &history.operations[request.call]);
+            let calls =
+                requests.flat_map(|request| steps(history, request).into_iter().chain([request]));
+            calls
+                .filter(|call| call.writes)
+                .flat_map(Operation::sent_lines)
+                .any(|line| keys.contains(line))
+        })
     }
 
     /// Whether a field has what a client had sent before the value that it should have.
@@ -184,8 +230,12 @@ impl Scale<'_> {
             own == usual
         };
         let doubts = [
-            is_bookkeeping(name) && !self.is_doubled(field),
-            is_id(name) && is_changed && field.values().all(|value| !is_empty(value)),
+            is_bookkeeping(name),
+            field.path == SIZE,
+            is_id(name)
+                && is_changed
+                && !is_chosen(field, self.run)
+                && field.values().all(|value| !is_empty(value)),
             // The references do not show whether it is random.
             is_changed
                 && !is_amount
@@ -221,6 +271,17 @@ impl Scale<'_> {
             suggests_log(&id.pattern) || fields.iter().all(|field| suggests_log(&list(field)));
         let is_known = self.states[1].collections.contains_key(id);
         let is_rest = self.run.has_failed_attempt() && !(is_copy && is_keyed);
+        // A job is still in the queue into which its request has put it.
+        if id.source == Source::Key
+            && has_item
+            && !is_known
+            && !is_rest
+            && !is_race
+            && self.writes.lacking.is_some()
+            && self.is_written_by_request(fields)
+        {
+            return (StateBreach::Unfinished, Weight::Failure);
+        }
         let weight = match id.source {
             Source::File if has_record => Weight::Note,
             Source::Key if has_record && (is_rest || !is_known && !is_of_client) => Weight::Note,
@@ -234,6 +295,14 @@ impl Scale<'_> {
         (if is_copy && !is_race { StateBreach::Repeated } else { StateBreach::Wrong }, weight)
     }
 
+    /// Whether a read is now answered as it is without credentials. Either the session or its data is gone.
+    fn may_be_logged_out(&self, id: &CollectionId) -> bool {
+        let is_public = |state: &State| state.collections.get(id)?.is_public;
+        let model =
+            self.baseline.runs.first().and_then(|run| run.state.as_ref()?.repeated.as_deref());
+        is_public(self.states[0]) == Some(true) && model.and_then(is_public) == Some(false)
+    }
+
     /// The most that a collection can weigh. Any but a read's may be a server's own business.
     fn limit(&self, difference: &Difference) -> Weight {
         let id = &difference.id;
@@ -242,6 +311,7 @@ impl Scale<'_> {
             || collections().flat_map(|one| one.words()).any(|word| self.sent.contains(word));
         let calls = || self.run.operations.iter();
         let is_certain = match id.source {
+            Source::Read if self.may_be_logged_out(id) => false,
             // A count in a server's memory starts again with its process.
             Source::Read => {
                 let is_reset = |field: &FieldDifference| {
@@ -258,7 +328,11 @@ impl Scale<'_> {
                     && collections().all(|one| one.origins.is_empty())
                     && servers.any(|server| self.run.has_stopped(&server.name, [0, u64::MAX])))
             }
-            Source::Key => is_of_client() || self.circumstances.is_race,
+            Source::Key => {
+                is_of_client()
+                    || self.circumstances.is_race
+                    || self.is_written_by_request(&difference.fields)
+            }
             Source::File => {
                 // A server that only other servers call, such as a broker, repairs the files of its own format.
                 let is_called_by = |kind: HostKind| {

@@ -5,6 +5,7 @@
 //! a run whose retry of that request has returned `b2`, holdover reads `/orders/b2`.
 
 mod exchange;
+mod handling;
 mod message;
 mod renaming;
 #[cfg(test)]
@@ -14,15 +15,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_wire::field_name::is_credential;
-use holdover_wire::{Change, http1};
+use holdover_wire::http1;
 
 pub use self::exchange::Exchange;
+pub(crate) use self::handling::{changes_state, steps};
 pub use self::message::{Collector, Message};
 use self::renaming::Renaming;
 use super::leaves::{self, Leaf};
 use super::record::{Omission, PRESENCE, Record, Source};
 use crate::history::History;
-use crate::operation::{HostKind, Operation, Store};
 
 /// The most reads that a run sends. Each route gets one before any gets a second.
 pub const READS_MAX: usize = 64;
@@ -134,6 +135,14 @@ impl Model {
 }
 
 impl Read {
+    /// The same read without its credentials, if it has any.
+    pub fn anonymous(&self) -> Option<Self> {
+        let credentials = credentials(&self.request);
+        let mut read = self.clone();
+        read.request.head.headers.retain(|header| !credentials.contains(header));
+        (!credentials.is_empty()).then_some(read)
+    }
+
     /// The record of its answer. The text of an error is not compared.
     pub fn answered(self, response: &Message) -> Record {
         let status = response.head.status;
@@ -263,54 +272,4 @@ fn apply_limit(reads: &mut [Record], own_count: usize) {
     for (_, read) in ranked.into_iter().skip(READS_MAX) {
         read.omission = Some(Omission::TooMany);
     }
-}
-
-/// The calls that a server, and those that it calls, make while it handles a request.
-pub(crate) fn steps<'a>(run: &'a History, request: &'a Operation) -> Vec<&'a Operation> {
-    let first = run.operations.partition_point(|call| call.at_ns < request.at_ns);
-    let arrived_ns = request.delivery.arrived_ns.unwrap_or(request.at_ns);
-    let mut hosts = BTreeSet::from_iter(request.peer_name());
-    let mut steps = Vec::new();
-    for call in run.operations[first..].iter().take_while(|call| call.at_ns <= request.end_ns()) {
-        if call.host.kind == HostKind::Server
-            && hosts.contains(&*call.host.name)
-            && call.at_ns >= arrived_ns
-            && call.end_ns() <= request.end_ns()
-            && call.is_work
-        {
-            hosts.extend(call.peer_name());
-            steps.push(call);
-        }
-    }
-    steps
-}
-
-/// Whether a read has an effect, or changes a store other than by filling a cache. If it overlaps with a client's write, the
-/// changes are taken for those of the write.
-pub(crate) fn changes_state(run: &History, read: &Operation) -> bool {
-    let is_within = |read: &Operation, at_ns| (read.at_ns..=read.end_ns()).contains(&at_ns);
-    let is_other_write =
-        |call: &&Operation| call.at_ns <= read.end_ns() && read.at_ns <= call.end_ns();
-    let mut writes = run.requests.iter().map(|request| &run.operations[request.call]);
-    if writes.any(|call| is_other_write(&call)) {
-        return false;
-    }
-    let is_change = |step: &&Operation| {
-        let is_effect = |write: &crate::OutsideWrite| {
-            write.call.is_some_and(|call| std::ptr::eq(&raw const run.operations[call], *step))
-        };
-        match step.delivery.store {
-            _ if !step.writes || step.is_idle || step.fills_cache() => false,
-            Some(Store::Sql) => step.change().is_direct(),
-            Some(Store::Other) => !matches!(step.change(), Change::Read | Change::Set),
-            None => step.delivery.is_one_way || run.writes.iter().any(is_effect),
-        }
-    };
-    steps(run, read).iter().any(is_change)
-        || run.row_writes.iter().any(|write| {
-            write.call.is_none()
-                && read.peer_name() == Some(&write.writer.name)
-                && is_within(read, write.at_ns)
-                && read.delivery.arrived_ns.is_some_and(|arrived_ns| arrived_ns <= write.at_ns)
-        })
 }

@@ -1,0 +1,81 @@
+//! What the servers do while they handle a request, and whether that keeps a read from being sent again.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+use holdover_wire::{Access, Change, redis};
+
+use crate::history::History;
+use crate::operation::{HostKind, Operation};
+
+/// The words in the names of columns that any request of a user renews.
+const TOUCHED_FIELDS: &str = "last seen accessed expire expires";
+
+/// The calls that a server, and those that it calls, make while it handles a request.
+pub(crate) fn steps<'a>(run: &'a History, request: &'a Operation) -> Vec<&'a Operation> {
+    let first = run.operations.partition_point(|call| call.at_ns < request.at_ns);
+    let arrived_ns = request.delivery.arrived_ns.unwrap_or(request.at_ns);
+    let mut hosts = BTreeSet::from_iter(request.peer_name());
+    let mut steps = Vec::new();
+    for call in run.operations[first..].iter().take_while(|call| call.at_ns <= request.end_ns()) {
+        if call.host.kind == HostKind::Server
+            && hosts.contains(&*call.host.name)
+            && call.at_ns >= arrived_ns
+            && call.end_ns() <= request.end_ns()
+            && call.is_work
+        {
+            hosts.extend(call.peer_name());
+            steps.push(call);
+        }
+    }
+    steps
+}
+
+/// Whether a read has an effect, or changes a store in more than a cache, a rate limit or the time of a visit. If it overlaps
+/// with a client's write, the changes are taken for those of the write.
+pub(crate) fn changes_state(run: &History, read: &Operation) -> bool {
+    let mut writes = run.requests.iter().map(|request| &run.operations[request.call]);
+    if writes.any(|write| write.at_ns <= read.end_ns() && read.at_ns <= write.end_ns()) {
+        return false;
+    }
+    let steps = steps(run, read);
+    let is_change = |step: &&Operation| {
+        if let Some(access) = &step.access {
+            return !step.is_idle && changes_rows(access);
+        }
+        let mut effects = run.writes.iter().filter_map(|write| run.operations.get(write.call?));
+        step.writes && (step.delivery.is_one_way || effects.any(|call| std::ptr::eq(call, *step)))
+    };
+    let handled_ns = read.delivery.arrived_ns.unwrap_or(read.at_ns)..=read.end_ns();
+    let mut file_writes = run.row_writes.iter().filter(|write| {
+        write.call.is_none()
+            && read.peer_name() == Some(&write.writer.name)
+            && handled_ns.contains(&write.at_ns)
+    });
+    steps.iter().any(is_change)
+        || changes_keys(run, &steps)
+        || file_writes.any(|write| changes_rows(&write.access))
+}
+
+fn changes_rows(access: &Access) -> bool {
+    let is_touch = access.change == Change::Set
+        && !access.fields.is_empty()
+        && access.fields.iter().all(|field| words::has_any(field, TOUCHED_FIELDS));
+    access.change.is_direct() && !is_touch
+}
+
+/// A key does not count if it ever gets an expiry, or is set after a read has found nothing.
+fn changes_keys(run: &History, steps: &[&Operation]) -> bool {
+    let accesses = |call: &Operation| redis::accesses(&call.sent.concat());
+    let misses = steps.iter().filter(|step| step.is_idle && !step.writes);
+    let missed: BTreeSet<_> =
+        misses.flat_map(|step| accesses(step)).map(|access| access.key).collect();
+    let expires = |key: &[u8]| {
+        let mut expiries = run.operations.iter().filter(|call| call.fills_cache());
+        expiries.any(|call| call.sent_lines().any(|line| line == key))
+    };
+    steps.iter().flat_map(|step| accesses(step)).any(|access| {
+        let is_fill = access.change == Change::Set && missed.contains(&access.key);
+        access.change != Change::Read && !is_fill && !expires(&access.key)
+    })
+}
