@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::race::Stake;
 use super::rule::RuleId;
 use crate::comparison::Difference;
 use crate::history::History;
@@ -134,6 +133,16 @@ impl Evidence {
         let Self::Writes { pair, .. } = self else { return Vec::new() };
         pair.iter().filter_map(|write| write.record).collect()
     }
+}
+
+/// What the contenders of a race that has gone wrong have contended for.
+pub enum Stake {
+    /// A table, and the role of its store.
+    Table { store: Arc<str>, name: String },
+    /// An effect or an object at a stand-in.
+    Write(Box<OutsideWrite>),
+    /// Data that only the response to a request shows, and the role of its server.
+    Response { server: Arc<str>, request: String },
 }
 
 /// The place at which work has stopped, with the histories to which its indices refer.

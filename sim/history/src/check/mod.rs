@@ -31,11 +31,11 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Retried, Stopped};
+pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Retried, Stake, Stopped};
 pub use driver::{Driver, Excused};
 pub use look::{Check, Complaint, Look, Moment, Output, Place, ReadRows, Run, Settings, Status};
 pub use outcome::{Halt, NotJudged, Remark};
-pub use race::{JobOrder, Race, Stake};
+pub use race::{JobOrder, Race};
 pub use references::{PartialOutput, Reference, References, Seed};
 pub use rule::{DefaultRule, RuleId};
 pub use table::{Setup, Stage};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use holdover_engine::fault::RACE_HOLD_US;
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Evidence, Excuse, Stake};
 use super::look::{Check, Look, Place};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References};
@@ -14,7 +14,6 @@ use super::rule::DefaultRule;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
-use crate::outside::OutsideWrite;
 use crate::race::{self, Disorder, JobStart};
 use crate::rows::suggests_log;
 use crate::rules::Doubt;
@@ -38,16 +37,6 @@ pub struct Race {
     pub job_orders: [Option<JobOrder>; 2],
     /// The role at the other end of the held write or request.
     pub store: Arc<str>,
-}
-
-/// What the contenders of a race that has gone wrong have contended for.
-pub enum Stake {
-    /// A table, and the role of its store.
-    Table { store: Arc<str>, name: String },
-    /// An effect or an object at a stand-in.
-    Write(Box<OutsideWrite>),
-    /// Data that only the response to a request shows, and the role of its server.
-    Response { server: Arc<str>, request: String },
 }
 
 /// The condition under which a reference has its order. Another worker may take a job whose claim is held back.

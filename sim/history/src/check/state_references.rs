@@ -19,7 +19,7 @@ use crate::state::read_back::changes_state;
 /// The references of a run that ends as none of them.
 pub(super) struct StateReferences {
     pub(super) all: Vec<(Arc<History>, Compared)>,
-    /// The reference without a failed request that nobody has sent again.
+    /// The reference without a failed request that was not sent again.
     pub(super) least: Option<Arc<History>>,
     pub(super) retry: Option<Arc<Retried>>,
     pub(super) is_keyed: bool,

@@ -57,7 +57,7 @@ mod tests {
             let stops = stops(now);
             assert!(stops[0] > now && stops[stops.len() - 2] >= now + HORIZON);
             let window = now + 60 * MINUTE..now + RECOVERY_MAX;
-            assert!(stops.iter().filter(|stop| window.contains(stop)).count() > 10);
+            assert!(stops.iter().filter(|stop| window.contains(*stop)).count() > 10);
         }
     }
 }

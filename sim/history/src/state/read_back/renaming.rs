@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::words;
-use holdover_wire::field_name::is_credential;
 
 use super::exchange::Exchange;
 use super::message::{Message, is_cleared};
@@ -167,7 +166,7 @@ fn successor(token: &str, all: &[&Exchange], index: usize) -> Option<String> {
     })?;
     let sent = all[index].request.values();
     let is_sent = |leaf: &Leaf| {
-        (leaf.value == token || is_credential(&leaf.path, &leaf.value))
+        (leaf.value == token || words::has_any(&leaf.path, "refresh token"))
             && leaf.value.len() >= UNIQUE_CHARS_MIN
             && sent.iter().any(|other| other.value.ends_with(&leaf.value))
     };

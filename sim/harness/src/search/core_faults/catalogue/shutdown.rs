@@ -10,7 +10,7 @@ use crate::search::core_faults::relation::Part;
 use crate::system::Depth;
 use crate::wire::RequestFault;
 
-/// Nobody else knows of the work that a host does in the background, so its shutdown must keep that.
+/// No other host knows of the work that a host does in the background, so its shutdown must keep that.
 const BACKGROUND_RANK: usize = 2;
 
 /// A handler can still return the error to its client.
