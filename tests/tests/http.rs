@@ -40,7 +40,7 @@ fn router() -> Router {
                 counter.load(Ordering::SeqCst).to_string()
             })
             .put(|State(counter): State<Arc<AtomicU64>>| async move {
-                counter.store(1, Ordering::SeqCst)
+                counter.store(1, Ordering::SeqCst);
             }),
         )
         .with_state(counter)

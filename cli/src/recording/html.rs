@@ -46,7 +46,7 @@ pub(super) fn upload_form(html: &str) -> Option<Vec<(String, Part)>> {
             ("form", _) => parts.clear(),
             ("select", _) => select = name,
             ("option", _) if value.is_some() => {
-                parts.extend(select.take().zip(value.map(Part::Text)))
+                parts.extend(select.take().zip(value.map(Part::Text)));
             }
             ("input", "file") => {
                 let file = File {

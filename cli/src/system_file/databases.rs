@@ -41,6 +41,10 @@ pub(super) fn all(
         };
         added.map_err(|error| error.within(name).within(section))?;
     }
+    // Agents compare the state through the tools that read it.
+    if file.clients.values().any(|client| client.mcp.is_some()) {
+        return Ok(Databases::default());
+    }
     Ok(all)
 }
 
@@ -188,7 +192,7 @@ fn by_column(entries: &BTreeMap<String, States>) -> Vec<(String, Vec<String>)> {
         match states {
             States::One(value) => columns.push((key.clone(), spellings(value))),
             States::Many(values) => {
-                columns.push((key.clone(), values.iter().flat_map(spellings).collect()))
+                columns.push((key.clone(), values.iter().flat_map(spellings).collect()));
             }
             States::Nested(inner) if inner.is_empty() => columns.push((key.clone(), Vec::new())),
             States::Nested(inner) => {

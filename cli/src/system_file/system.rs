@@ -260,11 +260,7 @@ impl ProgramSystem {
                     .map_err(|error| error.within(name).within(section))
             });
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
-        let mut databases = databases::all(file, &groups, directory)?;
-        // Agents compare the state through the tools that read it.
-        if file.clients.values().any(|client| client.mcp.is_some()) {
-            databases = Databases::default();
-        }
+        let databases = databases::all(file, &groups, directory)?;
         events::apply(file, &mut groups)?;
         preparation::apply(file, source, &context, &stand_ins, &mut groups)?;
         let surroundings = Surroundings {

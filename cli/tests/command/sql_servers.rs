@@ -19,7 +19,7 @@ const UNREAD: &str = "NOT COMPARED: the data in db";
 const ORDER: &str = "INSERT INTO orders (item, cents) VALUES ('mug', 500)";
 
 /// Each user has another method of authentication.
-const POSTGRES_SETUP: &str = r#"
+const POSTGRES_SETUP: &str = r"
 set -e
 initdb --no-sync --no-locale --wal-segsize=1 -U postgres /data/db
 printf 'host all %s all %s\n' postgres trust old md5 plain password all scram-sha-256 > /data/db/pg_hba.conf
@@ -28,7 +28,7 @@ CREATE TABLE orders (item text, cents int); CREATE TABLE private (note text);
 CREATE USER shop SUPERUSER PASSWORD 'hunter2'; CREATE USER plain PASSWORD 'hunter3'; GRANT SELECT ON orders TO plain;
 SET password_encryption = md5; CREATE USER old SUPERUSER PASSWORD 'hunter4';
 END
-"#;
+";
 
 struct Shop {
     folder: TempDir,

@@ -135,8 +135,8 @@ impl Service {
             Build { context, dockerfile }
         });
         let is_built = build.is_some();
-        let built = is_built.then(|| format!("{}-{name}", context.project));
-        let image = keys.text("image", interpolator)?.or(built);
+        let built_image = is_built.then(|| format!("{}-{name}", context.project));
+        let image = keys.text("image", interpolator)?.or(built_image);
         let mut service = Self {
             name: name.into(),
             image: image.ok_or_else(|| keys.expected("image", "an `image` or a `build`"))?,

@@ -50,8 +50,8 @@ impl check::Settings for Settings {
     fn has_rule(&self, rule: DefaultRule, place: Place<'_>) -> bool {
         match place {
             Place::StandIn(host) => self.stand_in(host).is_some_and(|api| api.has_rule(rule)),
-            Place::Records(role) => {
-                self.record_store(role).is_none_or(|store| store.has_rule(rule))
+            Place::Records(host) => {
+                self.record_store(host).is_none_or(|store| store.has_rule(rule))
             }
             Place::Table(host, table) => {
                 self.database(host, table).is_some_and(|store| store.has_rule(rule))

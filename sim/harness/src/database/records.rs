@@ -90,6 +90,6 @@ mod tests {
         assert_eq!(used, ["job:*.state", "job:*.tries", "session:*"]);
         assert_eq!(records.each_ref().map(|key| key.omission), [None, Some(Omission::Ignored)]);
         let leaves = records[0].leaves.iter().map(|leaf| (&*leaf.path, leaf.is_declared));
-        assert_eq!(Vec::from_iter(leaves), [(PRESENCE, false), ("state", true)]);
+        assert_eq!(leaves.collect::<Vec<_>>(), [(PRESENCE, false), ("state", true)]);
     }
 }

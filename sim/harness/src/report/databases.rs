@@ -100,7 +100,6 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         }
         Fact::ForbiddenTable => format!("warning: {}", skipped(FORBIDDEN)),
         Fact::VirtualTable => format!("note: {}", skipped(VIRTUAL)),
-        Fact::Server(ServerState::Primary) => return None,
         Fact::Server(ServerState::Replica) => {
             format!("note: {host} is a replica, so its own rows were not read")
         }
@@ -184,6 +183,7 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         | Fact::Notice(_)
         | Fact::NoHandledWebhook
         | Fact::WaitingBuyer
+        | Fact::Server(ServerState::Primary)
         | Fact::LostWebhook => return None,
     })
 }

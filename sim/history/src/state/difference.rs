@@ -115,7 +115,7 @@ pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -
 
 fn field(path: &str, sides: [&[Value]; 2], precision: &Precision) -> Option<FieldDifference> {
     let [own, usual] =
-        precision.surpluses(sides).map(|side| Vec::from_iter(side.into_iter().cloned()));
+        precision.surpluses(sides).map(|side| side.into_iter().cloned().collect::<Vec<_>>());
     if own.is_empty() && usual.is_empty() {
         return None;
     }

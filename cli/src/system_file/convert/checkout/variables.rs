@@ -55,10 +55,10 @@ pub(super) fn add_required(process: &mut Process, application: &Application) {
                 process.set(&name, SIGNING_KEY);
             }
             "ALLOWED_HOSTS" if !value.is_some_and(|list| list.starts_with('[')) => {
-                process.set(&name, "*")
+                process.set(&name, "*");
             }
             "HOST" if matches!(value, Some("localhost" | "127.0.0.1")) => {
-                process.set(&name, "0.0.0.0")
+                process.set(&name, "0.0.0.0");
             }
             _ => {}
         }

@@ -18,6 +18,7 @@ use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::rows::{TableDifference, layout, names_table};
+use crate::state::collection::Collection;
 use crate::state::writes::Writes;
 use crate::state::{self, Difference, FieldDifference, PRESENCE, Source, State, Value};
 use crate::text::{Words, has_digit, words_of};
@@ -194,7 +195,7 @@ fn known_words(reference: &History) -> Words {
         .flat_map(|message| words_of(message))
         .collect();
     let collections = reference.state.iter().flat_map(|state| state.collections.values());
-    known.extend(collections.flat_map(|collection| collection.words()).map(String::from));
+    known.extend(collections.flat_map(Collection::words).map(String::from));
     known
 }
 

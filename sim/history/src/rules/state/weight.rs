@@ -13,6 +13,7 @@ use crate::comparison::replace_words;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
+use crate::state::collection::Collection;
 use crate::state::read_back::steps;
 use crate::state::writes::Writes;
 use crate::state::{
@@ -308,7 +309,7 @@ impl Scale<'_> {
         let id = &difference.id;
         let collections = || self.states.iter().filter_map(|state| state.collections.get(id));
         let is_of_client =
-            || collections().flat_map(|one| one.words()).any(|word| self.sent.contains(word));
+            || collections().flat_map(Collection::words).any(|word| self.sent.contains(word));
         let calls = || self.run.operations.iter();
         let is_certain = match id.source {
             Source::Read if self.may_be_logged_out(id) => false,

@@ -67,9 +67,9 @@ fn changes_rows(access: &Access) -> bool {
 /// A key does not count if it ever gets an expiry, or is set after a read has found nothing.
 fn changes_keys(run: &History, steps: &[&Operation]) -> bool {
     let accesses = |call: &Operation| redis::accesses(&call.sent.concat());
-    let misses = steps.iter().filter(|step| step.is_idle && !step.writes);
+    let empty_reads = steps.iter().filter(|step| step.is_idle && !step.writes);
     let missed: BTreeSet<_> =
-        misses.flat_map(|step| accesses(step)).map(|access| access.key).collect();
+        empty_reads.flat_map(|step| accesses(step)).map(|access| access.key).collect();
     let expires = |key: &[u8]| {
         let mut expiries = run.operations.iter().filter(|call| call.fills_cache());
         expiries.any(|call| call.sent_lines().any(|line| line == key))

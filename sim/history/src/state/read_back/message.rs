@@ -109,9 +109,9 @@ impl Message {
 
     /// The names and values of the cookies that a request has, or that a response sets.
     pub(super) fn cookies(&self) -> impl Iterator<Item = (&str, &str)> {
-        let sent = self.headers("cookie").flat_map(|line| line.split(';'));
+        let carried = self.headers("cookie").flat_map(|line| line.split(';'));
         let set = self.headers("set-cookie").filter_map(|line| line.split(';').next());
-        sent.chain(set).filter_map(|cookie| cookie.trim().split_once('='))
+        carried.chain(set).filter_map(|cookie| cookie.trim().split_once('='))
     }
 
     /// Gives this request the cookies that a response sets.

@@ -39,7 +39,7 @@ impl Renaming {
     }
 
     fn learn_value(&mut self, model: &Exchange, leaf: &Leaf, own: &str) {
-        let [old, new] = [&*leaf.value, own].map(|text| Vec::from_iter(text.split(DELIMITERS)));
+        let [old, new] = [&*leaf.value, own].map(|text| text.split(DELIMITERS).collect::<Vec<_>>());
         if old.len() != new.len() {
             // Base64 has delimiters of its own.
             let [old, new] =

@@ -110,7 +110,7 @@ fn the_limit_leaves_each_route_a_read() {
     all.push(exchange("GET /b", "200"));
     let mut reads = reads(&all, &all);
     reads.retain(|read| read.record.omission == Some(Omission::TooMany));
-    assert_eq!(Vec::from_iter(reads.iter().map(|read| &read.record.name)), ["GET /a/63"]);
+    assert_eq!(reads.iter().map(|read| &read.record.name).collect::<Vec<_>>(), ["GET /a/63"]);
 }
 
 #[test]
