@@ -81,7 +81,7 @@ fn a_bad_setting_says_what_is_accepted() {
         ("store = 'oracle'", "`postgres`"),
         ("store-login.user = 'ann'", "`store-login` needs a database server"),
         ("store = 'mysql'\nstore-login.database = 'shop'", "`database` needs PostgreSQL"),
-        ("[hosts.cache]\nservice = 'redis'\nignore = ['a']", "PostgreSQL, MySQL or SQLite"),
+        ("[clients.other]\ncommand = ['true']\nignore = ['a']", "a server with data"),
     ] {
         assert_run(shop("", keys).path(), RETRY, 2, &[expected]);
     }

@@ -63,7 +63,8 @@ fn the_settings_add_a_read_or_accept_its_answer() {
 fn the_values_of_a_file_are_masked_and_escaped() {
     require_python!();
     let folder = wallet("write", "file", ["", ""]);
-    let output = holdover(folder.path(), &["run", "--fault", LOST, "--html", "a.html"]);
+    let output = holdover(folder.path(), &["run", "--fault", LOST, "--save", "plan.toml"]);
+    holdover(folder.path(), &["replay", "plan.toml", "--html", "a.html"]);
     let terminal = String::from_utf8(output.stdout).unwrap();
     assert!(
         terminal.contains("`/data/deposits.json`") && terminal.contains("<masked>"),

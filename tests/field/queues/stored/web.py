@@ -36,7 +36,7 @@ def reconcile() -> None:
         try:
             for order in store.sscan_iter("open"):
                 enqueue(order.decode())
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - each queue has its own errors
             print(error, flush=True)
 
 
