@@ -42,7 +42,7 @@ impl Execution<'_> {
             && (Records::may_exist(&self.world, &settings.record_stores)
                 || settings.read_back.values().any(|further| !further.is_empty())
                 // A server that has fetched something may have lost its only file.
-|| !settings.stand_ins.is_empty()
+                || !settings.stand_ins.is_empty()
                 || has_sent(history()))
     }
 
