@@ -78,7 +78,11 @@ pub fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         let file = file.map_err(|error| saves.push(Err(error))).ok();
         if !arguments.reports.json {
             let instructions = file.as_deref().map(reports::replay_instructions);
-            say(&results.class_report(&class, &instructions.unwrap_or_default(), page()));
+            let instructions = instructions.unwrap_or_default();
+            say(&match results.symptom_report(&class) {
+                Some(line) if !arguments.reports.verbose => format!("{line}\n{instructions}\n"),
+                _ => results.class_report(&class, &instructions, page()),
+            });
         }
         class.file = file.map(|file| file.to_string_lossy().into_owned().into());
         results.classes.push(class);

@@ -27,7 +27,8 @@ pub(crate) struct Reports {
     /// Print one JSON object instead of text.
     #[arg(long)]
     pub(crate) json: bool,
-    /// Also print the runs per fault and situation. A sweep adds its search parameters, how many
+    /// Also print what was compared, the statistics, and the report of each symptom of a failure.
+    /// A sweep adds its search parameters, how many
     /// starts and turns were replayed, and the CPU time by host and phase.
     #[arg(long, short)]
     pub(crate) verbose: bool,

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Sender};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fs, panic, thread};
 
 use holdover::events::text::one_line;
@@ -15,9 +15,13 @@ use holdover::report::{annotation, once, stream};
 use holdover::sweep::Once;
 use holdover::system::AnySystem;
 
+use crate::progress::Watch;
 use crate::{Problem, Verdict, cases, interrupt, note, output, reports, say};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Progress is shown once the run has printed nothing for this long.
+const SILENCE: Duration = Duration::from_millis(500);
 
 /// Run the system once, and show each host's output with its simulated time.
 ///
@@ -50,6 +54,7 @@ pub struct Arguments {
 
 /// The output of the run's thread. It does not print, because a slow reader would make the run look hung.
 enum Message {
+    Phase(&'static str),
     Header(String),
     Line(String),
     Report(String),
@@ -73,17 +78,33 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
     }
     let (stop, name) = (interrupt::flag()?, system.name());
     let (sender, messages) = mpsc::channel();
+    let observed = system.clone();
     let runner = thread::Builder::new().name("run".into()).spawn(move || {
         execute(&arguments, &system, &sender).map_err(|problem| problem.to_string())
     })?;
+    let started_at = Instant::now();
+    let mut printed_at = started_at;
+    let mut phase = "finding the sites of the faults";
+    let mut watch = None;
     loop {
         if stop.load(Ordering::Relaxed) {
+            drop(watch);
             say(&format!("INCOMPLETE {}: the run was interrupted", one_line(&name)));
             return Ok(Verdict::Found);
         }
         // A run that hung keeps its sender, so only the thread shows the end.
         let has_ended = runner.is_finished();
-        match messages.try_recv() {
+        let message = messages.try_recv();
+        if message.is_ok() {
+            watch = None;
+            printed_at = Instant::now();
+        } else if printed_at.elapsed() >= SILENCE {
+            let work = Once::chore(&observed).unwrap_or(phase);
+            let status = format!("{work} ({} s in all)", started_at.elapsed().as_secs());
+            watch.get_or_insert_with(Watch::telling).tell(status);
+        }
+        match message {
+            Ok(Message::Phase(next)) => phase = next,
             Ok(Message::Header(header)) => note(header.trim_end()),
             Ok(Message::Line(line)) => {
                 if output::try_print(&line).is_err() {
@@ -107,10 +128,12 @@ fn execute(
 ) -> Result<Verdict, Problem> {
     let (plan, notes) = Once::plan(system, seed.map(Seed), fault)?;
     let _ = sender.send(Message::Header(once::header(system, &plan, &notes)));
+    let _ = sender.send(Message::Phase("running the hosts, and checking their work"));
     let (watched, lines, page) = (plan.clone(), sender.clone(), crate::page());
     let result = Once::run(system, &plan, target.is_some(), move |world| {
         stream::attach(world, &watched, page, move |line| drop(lines.send(Message::Line(line))));
     })?;
+    let _ = sender.send(Message::Phase("writing the report"));
     let file = target.as_ref().filter(|_| result.tests_its_faults());
     let file = file.map(|target| save(&result.shown.saved, target)).transpose();
     let again = match &file {

@@ -396,8 +396,13 @@ fn execute(
         let (with_details, with_trace) =
             (is_shard || cases.are_wanted(), is_shard || html.is_some());
         let mut class = ClassRecord::new(sweep, &example, Path::new(""), with_details, with_trace);
-        let report =
-            (!prints_json).then(|| terminal::example(&example, &outcome, "", crate::page()));
+        let mut brief = None;
+        if !arguments.reports.verbose {
+            draft.update(|draft| brief = draft.results.symptom_report(&class));
+        }
+        let report = (!prints_json).then(|| {
+            brief.unwrap_or_else(|| terminal::example(&example, &outcome, "", crate::page()))
+        });
         draft.update(|draft| {
             let saved = &example.shown.saved;
             if let Some(journal) = &mut draft.journal {

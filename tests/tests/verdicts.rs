@@ -55,7 +55,7 @@ fn a_rule_needs_an_event_of_its_own_type() {
     assert!(verdict(busy_shop().rule(unused), false, "the rule mine was not checked").is_silent());
     verdict(busy_shop().rule(move || unused().allow_absent()), true, "mine: Refunded");
     let used = move || unused().on(|(), Recharged| Ok(()));
-    verdict(busy_shop().rule(used), true, "rules checked without a failure:\n  mine\n");
+    verdict(busy_shop().rule(used), true, "rules checked without a failure: mine\n");
 }
 
 #[test]

@@ -35,7 +35,8 @@ impl Service {
             _ => &["idempotency", "openapi", "port", "routes", "webhooks"],
         };
         if own.contains(&key)
-            || ["service", "aliases", "tls", "work-finishes", "same-data"].contains(&key)
+            || ["service", "aliases", "public-address", "tls", "work-finishes", "same-data"]
+                .contains(&key)
         {
             return Ok(());
         }

@@ -75,6 +75,8 @@ pub(super) struct Host {
     pub(super) store_login: Option<StoreLogin>,
     /// For a stand-in: a port on which it listens besides its standard ones.
     pub(super) port: Option<NonZeroU16>,
+    /// For a stand-in: `false` gives it a private address like the other hosts, instead of one that counts as public.
+    pub(super) public_address: Option<bool>,
     /// For `service = "http"`: the place of the API's idempotency key. Omit it if the API has none.
     pub(super) idempotency: Option<Idempotency>,
     /// For `service = "http"`: a description in JSON or YAML, which supplies routes and responses.

@@ -40,6 +40,7 @@ pub(super) fn all(
                 ("idempotency", host.idempotency.is_some()),
                 ("openapi", host.openapi.is_some()),
                 ("port", host.port.is_some()),
+                ("public-address", host.public_address.is_some()),
                 ("routes", !host.routes.is_empty()),
             ];
             Invalid::reject_without("`service = \"http\"`", &own).map_err(locate)?;
@@ -58,6 +59,7 @@ pub(super) fn all(
             let endpoint = webhooks::endpoint(file, host).map_err(locate)?;
             let plain = endpoint.into_iter().fold(plain, StandIn::webhooks);
             let plain = plain
+                .public_address(host.public_address != Some(false))
                 .work_finishes(file.is_on(DefaultRule::WorkFinishes, host.work_finishes))
                 .same_data(file.is_on(DefaultRule::SameData, host.same_data))
                 .exact_data(host.same_data == Some(true));

@@ -104,6 +104,9 @@ pub(super) struct Work {
     /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     current_apis: bool,
+    /// Whether stand-ins may have public addresses. Earlier releases' plans keep their packets without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    public_addresses: bool,
     /// The time without any activity after which the run may end before its faults heal.
     #[serde(skip_serializing_if = "Option::is_none")]
     quiet_us: Option<u64>,
@@ -296,6 +299,7 @@ impl ProgramSystem {
                 retries_failed,
                 reads_state: agents.is_none(),
                 current_apis: stand_ins.iter().any(StandIn::has_provider),
+                public_addresses: !stand_ins.is_empty(),
                 start_time: file.start_time.0.first().copied(),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
@@ -457,6 +461,7 @@ impl System for ProgramSystem {
             omits_retries: !work.retries_failed,
             omits_read_back: !work.reads_state,
             uses_current_apis: work.current_apis,
+            omits_public_addresses: !work.public_addresses,
         }
     }
 
@@ -497,6 +502,7 @@ impl System for ProgramSystem {
             "current_apis",
             "late_recovery",
             "long_startups",
+            "public_addresses",
             "quiet_us",
             "reads_all_stores",
             "reads_rows",

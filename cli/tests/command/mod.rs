@@ -74,6 +74,7 @@ mod start_times;
 mod state;
 mod store_errors;
 mod stripe;
+mod summaries;
 mod system_files;
 mod timing;
 mod tls;

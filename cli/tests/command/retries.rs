@@ -52,6 +52,14 @@ fn a_retry_shows_a_debit_without_its_credit() {
 }
 
 #[test]
+fn a_retry_has_the_secrets_of_its_first_attempt() {
+    require_python!();
+    let folder = bank("transfer", "", ["", "env-file = '.env'\nsecrets = ['LOGIN']"]);
+    fs::write(folder.path().join(".env"), "LOGIN=opensesame").unwrap();
+    assert_run(folder.path(), NO_LIMITS, 1, &["FAILS bank: same-data"]);
+}
+
+#[test]
 fn two_failed_requests_are_judged_together() {
     require_python!();
     let outage = "partition bank | outside for 20s before GET /limits";

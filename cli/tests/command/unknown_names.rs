@@ -55,3 +55,18 @@ fn a_failure_mentions_localhost_only_after_a_stream_to_it() {
         assert_eq!(report.contains("localhost is the simulated"), protocol == "tcp", "{report}");
     }
 }
+
+#[test]
+fn a_stand_in_has_a_public_address_unless_its_table_says_otherwise() {
+    require_python!();
+    let script = "import ipaddress as i, socket as s; print('public', i.ip_address(s.create_connection(('api', 80)).getpeername()[0]).is_global)";
+    for (key, expected) in [("", "| public True"), ("public-address = false", "| public False")] {
+        let folder = super::folder();
+        let file = format!(
+            "name = 'guard'\nclients.guard.command = ['python3', '-Sc', {script:?}]\n[hosts.api]\nservice = 'http'\n{key}"
+        );
+        std::fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        let report = super::text(&super::holdover(folder.path(), &["run"]).stdout);
+        assert!(report.contains(expected), "{report}");
+    }
+}

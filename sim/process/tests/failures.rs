@@ -69,6 +69,22 @@ fn an_unknown_system_call_is_a_finding() {
 }
 
 #[test]
+fn a_probe_of_an_optional_system_call_gets_its_usual_error() {
+    require!("cc");
+    let directory = tempfile::tempdir().unwrap();
+    let source = r#"
+#include <errno.h>
+#include <stdio.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int fails(long number, int error) { return syscall(number, 0, 0, 0, 0, 0) == -1 && errno == error; }
+int main() {
+    printf("%d%d%d%d\n", fails(SYS_name_to_handle_at, EOPNOTSUPP), fails(SYS_ptrace, EPERM), fails(SYS_seccomp, ENOSYS), fails(500, ENOSYS));
+}"#;
+    assert_eq!(Scene::of(Program::new(compile_c(directory.path(), source))).lines(), ["0 1111"]);
+}
+
+#[test]
 fn a_spin_is_rescued_unless_it_counts() {
     require!("cc");
     let directory = tempfile::tempdir().unwrap();

@@ -7,6 +7,7 @@ import sqlite3
 import sys
 
 MODE = os.environ.get("MODE", "").split()
+LOGIN = "X-Login: opensesame\r\n"
 SCHEMA = """
 PRAGMA synchronous = EXTRA;
 CREATE TABLE IF NOT EXISTS accounts AS SELECT 'ann' AS name, 1000 AS cents UNION SELECT 'bob', 1000;
@@ -17,7 +18,7 @@ CREATE TABLE IF NOT EXISTS cards (id INTEGER PRIMARY KEY, holder, state);
 def send(host, line):
     """Whether the request has succeeded."""
     with contextlib.suppress(OSError), socket.create_connection((host.encode(), 80), 3) as peer:
-        peer.sendall(f"{line} HTTP/1.1\r\nContent-Length: 0\r\n\r\n".encode())
+        peer.sendall(f"{line} HTTP/1.1\r\n{LOGIN}Content-Length: 0\r\n\r\n".encode())
         return b" 20" in peer.recv(999)[:12]
     return False
 
@@ -51,7 +52,8 @@ def serve():
     listener = socket.create_server(("", 80))
     while True:
         with contextlib.suppress(OSError), listener.accept()[0] as peer:
-            if line := peer.recv(999).split(b" HTTP")[0]:
+            line, _, headers = peer.recv(999).partition(b" HTTP")
+            if LOGIN.encode() in headers:
                 status = "200 OK" if handlers.get(line, transfer)(db) else "500 Internal Server Error"
                 peer.sendall(f"HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n".encode())
         if "prints" in MODE and db.execute("SELECT 1 FROM cards WHERE state = 'ordered'").fetchone():

@@ -41,14 +41,18 @@ def forward(handler: ClientHandler, environ: dict[str, Any]) -> HttpResponse:
     return response
 
 
+def redirect_test_client() -> None:
+    patch.object(ClientHandler, "__call__", forward).start()
+    # The server sees only committed rows. Each test now empties the tables when it ends.
+    patch.object(
+        TestCase, "_databases_support_transactions", return_value=False
+    ).start()
+
+
 class Runner(DiscoverRunner):
     def setup_test_environment(self, **options: Any) -> None:
         super().setup_test_environment(**options)
-        patch.object(ClientHandler, "__call__", forward).start()
-        # The server sees only committed rows. Each test now empties the tables when it ends.
-        patch.object(
-            TestCase, "_databases_support_transactions", return_value=False
-        ).start()
+        redirect_test_client()
 
     def setup_databases(self, **_options: Any) -> list[Any]:
         """Uses the server's database instead of creating one."""

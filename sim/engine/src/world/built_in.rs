@@ -16,6 +16,13 @@ impl World {
         self.isolator = isolator;
         self.mark_built_in(name);
     }
+
+    /// Gives the next host that is added addresses that count as public.
+    #[doc(hidden)]
+    pub fn make_next_host_public(&mut self) {
+        let core = &mut *self.core.borrow_mut();
+        core.network.public_hosts.insert(core.hosts.len());
+    }
 }
 
 /// Emits events of any types, with no fault between them.

@@ -139,6 +139,7 @@ mod sight;
 mod skip;
 mod status;
 mod step;
+mod subnet;
 #[doc(hidden)]
 pub mod syscall;
 mod tap;

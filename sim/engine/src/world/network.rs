@@ -9,7 +9,7 @@
 //! retries would never catch up.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
@@ -17,6 +17,7 @@ use rand_chacha::ChaCha8Rng;
 use super::link::{DatagramFate, Link, LinkProfile};
 use super::order::{Order, Sent, Strategy};
 use super::proxy::Proxies;
+use super::subnet::{PRIVATE, PUBLIC, Subnet};
 use crate::kernel::packet::{Packet, Payload};
 use crate::kernel::socket::tls::TlsTerminator;
 use crate::random::{Seed, between};
@@ -47,6 +48,8 @@ pub(super) struct Network {
     /// The time until which a late segment blocks its connection, by source and target.
     held_up: BTreeMap<(SocketAddr, SocketAddr), u64>,
     pub(super) aliases: BTreeMap<String, Alias>,
+    /// The hosts whose addresses are in [`PUBLIC`].
+    pub(super) public_hosts: BTreeSet<usize>,
     /// Each host with a name that it has looked up in vain, in order.
     pub(super) unknown_names: Vec<(usize, String)>,
     /// The number of names that each host has asked a name server for.
@@ -125,6 +128,7 @@ impl Network {
             late: Vec::new(),
             held_up: BTreeMap::new(),
             aliases: BTreeMap::new(),
+            public_hosts: BTreeSet::new(),
             unknown_names: Vec::new(),
             lookup_counts: BTreeMap::new(),
             terminators: BTreeMap::new(),
@@ -136,7 +140,12 @@ impl Network {
     /// Returns the addresses of the new host.
     pub(super) fn add_host(&mut self) -> Vec<IpAddr> {
         self.links.push(BTreeMap::new());
-        addresses(self.links.len() - 1)
+        let host = self.links.len() - 1;
+        self.subnet_of(host).addresses(host)
+    }
+
+    fn subnet_of(&self, host: usize) -> Subnet {
+        if self.public_hosts.contains(&host) { PUBLIC } else { PRIVATE }
     }
 
     /// The hosts that receive a packet: at most one, or all for a broadcast or multicast.
@@ -148,7 +157,10 @@ impl Network {
         if ip.is_multicast() || ip == IpAddr::from(Ipv4Addr::BROADCAST) {
             return 0..self.links.len();
         }
-        let host = host_at(ip).filter(|host| *host < self.links.len());
+        let host = [PRIVATE, PUBLIC].into_iter().find_map(|subnet| {
+            let host = subnet.host_at(ip)?;
+            (host < self.links.len() && self.subnet_of(host) == subnet).then_some(host)
+        });
         host.map_or(0..0, |host| host..host + 1)
     }
 
@@ -317,31 +329,6 @@ impl Network {
     }
 }
 
-/// A host's private IPv4 and IPv6 addresses. There are enough for 65,534 hosts.
-fn addresses(host: usize) -> Vec<IpAddr> {
-    let number = u16::try_from(host + 1).expect("the world has too many hosts");
-    let [high, low] = number.to_be_bytes();
-    vec![
-        Ipv4Addr::new(192, 168, high, low).into(),
-        Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, number).into(),
-    ]
-}
-
-/// The index of the host that would have this address. The host may not exist.
-fn host_at(address: IpAddr) -> Option<usize> {
-    let number = match address {
-        IpAddr::V4(address) => match address.octets() {
-            [192, 168, high, low] => u16::from_be_bytes([high, low]),
-            _ => return None,
-        },
-        IpAddr::V6(address) => match address.segments() {
-            [0xfd00, 0, 0, 0, 0, 0, 0, number] => number,
-            _ => return None,
-        },
-    };
-    usize::from(number).checked_sub(1)
-}
-
 /// Consumes the armed `Late` fault that matches this packet, and returns its delay.
 fn take_late(
     late: &mut Vec<(usize, usize, u64)>,
@@ -373,22 +360,5 @@ fn hold_up(
             at_ns
         }
         None => at_ns,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_assigned_addresses_map_to_hosts() {
-        for host in [0, 1, 254, 255, 256, 65_533] {
-            for address in addresses(host) {
-                assert_eq!(host_at(address), Some(host), "{address}");
-            }
-        }
-        for address in ["192.168.0.0", "192.169.0.1", "10.0.0.1", "fd00::", "fd00::1:1", "::1"] {
-            assert_eq!(host_at(address.parse().unwrap()), None, "{address}");
-        }
     }
 }

@@ -1,5 +1,6 @@
 //! The parts of a report on clients that fail under faults.
 
+use super::detail::Detail;
 use crate::count::counted;
 use crate::interface::Setting;
 use crate::run::Run;
@@ -7,10 +8,10 @@ use crate::sweep::Results;
 use crate::system::AnySystem;
 
 /// A line for the runs in which a client's failure was tolerated, and one for those that it ended.
-pub(super) fn counts(results: &Results) -> Vec<String> {
+pub(super) fn counts(results: &Results, detail: Detail) -> Vec<String> {
     let (tolerated, aborted) = results.client_failures();
     let (runs, mut lines) = (counted(results.counts.runs, "run"), Vec::new());
-    if tolerated > 0 {
+    if tolerated > 0 && detail == Detail::Full {
         let key = results.definition.interface.name_of(Setting::MayFail);
         lines.push(format!("a client failed or hung in {tolerated} of {runs}, as {key} allows"));
     }

@@ -7,6 +7,7 @@ use holdover_history::rules::rows::given_up::ANY_VALUE;
 use holdover_history::state::Source;
 use serde::Serialize;
 
+use super::detail::Detail;
 use super::records;
 use crate::interface::{Interface, Setting};
 use crate::stand_in::facts::{Fact, ServerState};
@@ -18,13 +19,18 @@ const TABLES_MAX: usize = 12;
 const FORBIDDEN: &str = "the user with which holdover logs in may not read all rows";
 const VIRTUAL: &str = "only its own module can read such a virtual table";
 
-pub(super) fn lines(results: &Results) -> Vec<String> {
+pub(super) fn lines(results: &Results, detail: Detail) -> Vec<String> {
     let hosts: BTreeSet<_> = results.stand_in_facts().map(|(host, ..)| host).collect();
     let mut lines = Vec::new();
     for host in hosts {
         let own = || results.stand_in_facts().filter(move |(other, ..)| other == host);
         let kinds: BTreeSet<_> = own().map(|(.., fact)| fact).collect();
         for kind in kinds {
+            if detail == Detail::Brief
+                && matches!(kind, Fact::ComparedTable | Fact::ComparedRecords(_))
+            {
+                continue;
+            }
             let tables = own().filter(|(.., fact)| fact == kind);
             let mut names: Vec<_> = tables.map(|(_, table, _)| format!("`{table}`")).collect();
             if let more @ 1.. = names.len().saturating_sub(TABLES_MAX)

@@ -21,6 +21,7 @@ mod class;
 mod clients;
 mod core_faults;
 mod databases;
+mod detail;
 #[doc(hidden)]
 pub mod count {
     pub use crate::count::counted;

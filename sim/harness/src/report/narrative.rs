@@ -111,7 +111,7 @@ impl<'a> Narrative<'a> {
             }
             if let Some((words, line)) = code.filter(|(_, line)| !lines.contains(line)) {
                 lines.push(line);
-                text = format!("{text};\n{words} at {}", race::code(line));
+                text = format!("{text};\n{words} at {}{}", race::code(line), race::callers(line));
             }
             sentences.push(if text.ends_with('.') { text } else { text + "." });
         }

@@ -2,6 +2,7 @@
 
 use holdover_events::text::{one_line, printable};
 
+use super::detail::Detail;
 use super::page::Page;
 use super::summary::{known, notes};
 use super::{clients, terminal};
@@ -68,10 +69,10 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         text += &page.lines(UnknownName::advice(unknown_names, system.interface()).trim_start());
     }
     lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
-    lines.extend(super::stand_ins::lines(results));
+    lines.extend(super::stand_ins::lines(results, Detail::Full));
     // A failure ends the run, so the other rules have no verdict.
     if run.finding.is_none() {
-        lines.extend(clients::counts(results));
+        lines.extend(clients::counts(results, Detail::Full));
         lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
         lines.extend(results.reach().map(Reach::summary));
         lines.extend(results.own_rules().into_iter().map(

@@ -253,6 +253,17 @@ pub(super) fn code(line: &SourceLine) -> String {
     }
 }
 
+/// Such as `, called from api.py:12, from views.py:40`, or nothing.
+pub(super) fn callers(line: &SourceLine) -> String {
+    let callers = std::iter::successors(line.caller.as_deref(), |line| line.caller.as_deref());
+    let places = callers.map(|caller| match caller.line {
+        Some(number) => format!("{}:{number}", caller.file),
+        None => caller.function.clone(),
+    });
+    let places = places.collect::<Vec<_>>().join(", from ");
+    if places.is_empty() { places } else { format!(", called from {places}") }
+}
+
 /// Joins names with commas and a final "and".
 pub(super) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<_> = names.into_iter().collect();

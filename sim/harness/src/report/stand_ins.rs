@@ -5,29 +5,42 @@ use std::mem::discriminant;
 
 use holdover_standin::{NoticeKind, Omission};
 
+use super::detail::Detail;
 use crate::interface::Interface;
 use crate::stand_in::facts::{Fact, Facts};
-use crate::stand_in::{Role, notice_wording};
+use crate::stand_in::{DefaultRule, Role, notice_wording};
 use crate::sweep::Results;
 
-/// More routes of one class are listed only on request.
-const OPERATIONS_MAX: usize = 12;
-
-/// The [`lines`], and one for each default rule that did not apply.
-pub(super) fn summary(results: &Results) -> Vec<String> {
-    let rules = results.inapplicable_rules().filter(|_| results.decides_coverage());
-    let rules = rules.map(|rule| {
-        format!("rule {}: not checked, because {}", rule.name(), rule.unchecked_reason())
-    });
-    lines(results).into_iter().chain(rules).collect()
+/// The [`lines`], and the default rules that did not apply.
+pub(super) fn summary(results: &Results, detail: Detail) -> Vec<String> {
+    let mut lines = lines(results, detail);
+    if !results.decides_coverage() {
+        return lines;
+    }
+    let names: Vec<_> = results.inapplicable_rules().map(DefaultRule::name).collect();
+    if detail == Detail::Brief && names.len() > 1 && results.missing_evidence().is_none() {
+        lines.push(format!(
+            "rules not checked, for lack of anything to compare: {}",
+            names.join(", ")
+        ));
+    } else {
+        lines.extend(results.inapplicable_rules().map(|rule| {
+            format!(
+                "rule {}: not checked, because {}",
+                rule.name(),
+                results.inapplicable_reason(rule)
+            )
+        }));
+    }
+    lines
 }
 
-pub(super) fn lines(results: &Results) -> Vec<String> {
+pub(super) fn lines(results: &Results, detail: Detail) -> Vec<String> {
     let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
     let (facts, interface) = (&activity.stand_ins, results.definition.interface);
     let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
     let mut lines: Vec<_> =
-        hosts.iter().filter_map(|host| roles(facts, host, OPERATIONS_MAX, interface)).collect();
+        hosts.iter().filter_map(|host| roles(facts, host, detail, interface)).collect();
     let mut distinct: Vec<_> = facts.iter().collect();
     distinct.dedup_by_key(|(host, operation, fact)| {
         let record =
@@ -50,7 +63,7 @@ pub(super) fn lines(results: &Results) -> Vec<String> {
             .filter_map(|(host, operation, fact)| remark(host, operation, fact, interface)),
     );
     lines.extend(hosts.iter().flat_map(|host| notices(results, host)));
-    lines.extend(super::databases::lines(results));
+    lines.extend(super::databases::lines(results, detail));
     lines
 }
 
@@ -81,19 +94,8 @@ fn notices(results: &Results, host: &str) -> Vec<String> {
     lines
 }
 
-/// The classes of all routes, for the stand-ins that have more than the summary lists.
-pub(super) fn all_routes(results: &Results) -> Vec<String> {
-    let Some(activity) = results.counts.situations.activity() else { return Vec::new() };
-    let facts = &activity.stand_ins;
-    let hosts: BTreeSet<_> = facts.iter().map(|(host, ..)| host).collect();
-    let line = |host, most| roles(facts, host, most, results.definition.interface);
-    let lines = hosts.iter().filter_map(|host| {
-        line(host, usize::MAX).filter(|all| Some(all) != line(host, OPERATIONS_MAX).as_ref())
-    });
-    lines.collect()
-}
-
-fn roles(facts: &Facts, host: &str, operations_max: usize, interface: Interface) -> Option<String> {
+/// The class of each route. A brief summary has only the writes that no rule watches.
+fn roles(facts: &Facts, host: &str, detail: Detail, interface: Interface) -> Option<String> {
     let titles = [
         (Role::Effect, "as effects"),
         (Role::Update, "as updates, which may be repeated"),
@@ -101,12 +103,12 @@ fn roles(facts: &Facts, host: &str, operations_max: usize, interface: Interface)
         (Role::Read, "as reads"),
     ];
     let lists = titles.iter().filter_map(|(role, title)| {
+        if detail == Detail::Brief && *role != Role::Exempt {
+            return None;
+        }
         let own =
             facts.iter().filter(|(own, _, fact)| own == host && *fact == Fact::Received(*role));
-        let mut names: Vec<_> = own.map(|(_, operation, _)| format!("`{operation}`")).collect();
-        if let more @ 1.. = names.len().saturating_sub(operations_max) {
-            names.splice(operations_max.., [format!("and {more} more, which --verbose lists")]);
-        }
+        let names: Vec<_> = own.map(|(_, operation, _)| format!("`{operation}`")).collect();
         (!names.is_empty()).then(|| format!("{title}: {}", names.join(", ")))
     });
     let lists = Some(lists.collect::<Vec<_>>().join("; ")).filter(|lists| !lists.is_empty())?;

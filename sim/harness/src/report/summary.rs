@@ -4,35 +4,27 @@ use std::fmt::Write;
 use std::path::Path;
 
 use holdover_events::text::{one_line, printable};
+use holdover_history::check::Harm;
 
+use super::detail::Detail;
 use super::{clients, core_faults, questions};
 use crate::count::counted;
 use crate::rule::{MissingReceipt, is_subscription_of};
-use crate::run::FailureSite;
+use crate::run::{FailureSite, Reach};
+use crate::sweep::causes::Symptoms;
 use crate::sweep::results::{Ending, Results};
 use crate::sweep::verdict::Verdict;
 
 impl Results {
     /// Summarises the missed coverage, the caveats and the verdict.
     pub fn summary(&self) -> String {
-        let notes = notes(&self.caveats) + &notes(other_systems(self).as_slice());
-        let warnings = warnings(self);
-        let lines = clients::counts(self).into_iter().chain(clients::judged_runs(self));
-        let lines = lines.chain(super::stand_ins::summary(self));
-        let clients = lines.map(|line| one_line(&line) + "\n").collect();
-        let questions = questions::all(self).iter().map(questions::Asked::text).collect();
-        let parts =
-            [missed(self), clients, notes, warnings, questions, problems(self), rules(self)];
-        let reach = self.reach().map(|reach| reach.summary() + "\n").unwrap_or_default();
-        printable(&(parts.concat() + &reach + &verdict(self)))
+        summary(self, Detail::Brief)
     }
 
-    /// The [summary](Self::summary), after the numbers of runs with each fault and situation.
+    /// The [summary](Self::summary) with its statistics, after the numbers of runs with each fault and situation.
     #[doc(hidden)]
     pub fn verbose_summary(&self) -> String {
-        let routes: String =
-            super::stand_ins::all_routes(self).iter().map(|line| one_line(line) + "\n").collect();
-        printable(&(faults(self) + &situations(self) + &routes)) + &self.summary()
+        printable(&(faults(self) + &situations(self))) + &summary(self, Detail::Full)
     }
 
     /// The saved plan of the first failure.
@@ -41,6 +33,27 @@ impl Results {
         let saved = self.corpus.iter().find(|replay| replay.has_failed).map(|replay| &*replay.file);
         self.classes.iter().find_map(|class| class.file.as_deref()).or(saved)
     }
+}
+
+fn summary(results: &Results, detail: Detail) -> String {
+    let mut lines = clients::counts(results, detail);
+    if detail == Detail::Full {
+        lines.extend(clients::judged_runs(results));
+        lines.extend(results.reach().map(Reach::summary));
+    }
+    lines.extend(super::stand_ins::summary(results, detail));
+    let parts = [
+        missed(results),
+        lines.iter().map(|line| one_line(line) + "\n").collect(),
+        notes(&results.caveats),
+        notes(other_systems(results).as_slice()),
+        warnings(results),
+        questions::all(results).iter().map(questions::Asked::text).collect(),
+        problems(results),
+        rules(results),
+        verdict(results, detail),
+    ];
+    printable(&parts.concat())
 }
 
 /// The number of runs that reached each situation.
@@ -146,7 +159,14 @@ fn rules(results: &Results) -> String {
                 could fail\n"
             .into();
     }
-    list("rules checked without a failure", &results.held_rules())
+    // A failure ends its run before the other rules, which is no gap.
+    let passed = results.counts.runs_with_faults.saturating_sub(results.failures.len() as u64);
+    let names = results.held_rules().into_iter().map(|rule| match results.judged_runs(rule) {
+        Some(judged) if judged < passed => format!("{rule} (in {judged} of {passed} runs)"),
+        _ => rule.into(),
+    });
+    let names = one_line(&names.collect::<Vec<_>>().join(", "));
+    if names.is_empty() { names } else { format!("rules checked without a failure: {names}\n") }
 }
 
 /// A line for each known failure that occurred.
@@ -188,18 +208,37 @@ fn bound(results: &Results) -> String {
     }
 }
 
-fn verdict(results: &Results) -> String {
-    let Results { definition, counts, wall, planned_runs, .. } = results;
-    let (runs, events) = (counts.runs, counts.events);
-    let heading = format!("{} {}", results.verdict().word(), one_line(&definition.system));
+/// The runs per second.
+pub(super) fn rate(results: &Results) -> String {
     let rate = results.runs_per_second();
-    let decimals = if rate < 10.0 { 2 } else { 0 };
-    let effort = format!(
-        "{}, {} in {:.1} s, {rate:.decimals$} runs per second",
-        counted(runs, "run"),
-        counted(events, "event"),
-        wall.as_secs_f64()
-    );
+    let decimals = match rate {
+        ..0.1 => 3,
+        ..10.0 => 2,
+        _ => 0,
+    };
+    format!("{rate:.decimals$}")
+}
+
+/// Without core faults, the statistics are the only measure of a sweep's coverage.
+fn has_statistics(results: &Results, detail: Detail) -> bool {
+    detail == Detail::Full || core_faults::core_faults(results).is_none()
+}
+
+fn effort(results: &Results, detail: Detail) -> String {
+    let runs = counted(results.counts.runs, "run");
+    let wall_s = results.wall.as_secs_f64();
+    if !has_statistics(results, detail) {
+        return format!("{runs} in {wall_s:.1} s");
+    }
+    let events = counted(results.counts.events, "event");
+    format!("{runs}, {events} in {wall_s:.1} s, {} runs per second", rate(results))
+}
+
+fn verdict(results: &Results, detail: Detail) -> String {
+    let Results { definition, counts, planned_runs, .. } = results;
+    let runs = counts.runs;
+    let heading = format!("{} {}", results.verdict().word(), one_line(&definition.system));
+    let effort = effort(results, detail);
     if let Some(reason) = results.missing_evidence() {
         return format!("{effort}; no failure\n{heading}: {}", one_line(&reason));
     }
@@ -209,7 +248,7 @@ fn verdict(results: &Results) -> String {
         );
     }
     if results.found_nothing() {
-        return format!("{effort}; {}", without_failure(results, &heading));
+        return format!("{effort}; {}", without_failure(results, &heading, detail));
     }
     let mut text = effort + "\n";
     if let Some(tried) = core_faults::tried(results).filter(|_| results.part().is_none()) {
@@ -232,32 +271,58 @@ fn verdict(results: &Results) -> String {
     if results.has_failed_replay() {
         let _ = writeln!(text, "{heading}: a saved plan still fails");
     }
-    for first in results.bugs() {
-        let same = results.failures_like(&first.finding, first.run);
-        let _ = writeln!(
-            text,
-            "{heading}: {} in {same} of {runs} runs, first in {}{}",
-            one_line(&first.finding),
-            first.origin,
-            one_line(&FailureSite::suffix(results.failure_site(first.run)))
-        );
+    for symptoms in results.by_cause() {
+        let _ = writeln!(text, "{heading}: {}", one_line(&failure_line(results, &symptoms)));
     }
     text.trim_end().into()
 }
 
+fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) -> String {
+    let site = |run| FailureSite::suffix(results.failure_site(run));
+    let harm = match results.harm(worst.run) {
+        Some(Harm::Money) => " (money)",
+        Some(Harm::WrongData) => " (wrong data)",
+        Some(Harm::LostWork) => " (lost work)",
+        Some(Harm::UnrecordedNotification) => " (unrecorded notification)",
+        Some(Harm::RepeatedNotification) => " (repeated notification)",
+        None => "",
+    };
+    let line = format!(
+        "{} in {} of {} runs, first in {}{}{harm}",
+        worst.finding,
+        results.failures_like(&worst.finding, worst.run),
+        results.counts.runs,
+        worst.origin,
+        site(worst.run)
+    );
+    if others.is_empty() {
+        return line;
+    }
+    let others: Vec<_> =
+        others.iter().map(|other| other.finding.clone() + &site(other.run)).collect();
+    format!("{line}; the same cause breaks {}", others.join(" and "))
+}
+
 /// The claim of a whole sweep that has found nothing, and then its limits.
-fn without_failure(results: &Results, heading: &str) -> String {
+fn without_failure(results: &Results, heading: &str, detail: Detail) -> String {
     let is_partial = results.verdict() == Verdict::Partial;
     let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
     let others = core_faults::other_runs(results);
     let claim = match core_faults::core_faults(results) {
+        Some(tried) if is_partial && detail == Detail::Brief => {
+            format!(": no {failure} in {tried}")
+        }
         Some(tried) if is_partial => format!(": no {failure} in {tried}\nalso tried {others}"),
         Some(tried) => format!(": {tried}, {others}"),
         None if is_partial => format!(": no {failure}"),
         None => String::new(),
     };
     let mut lines = vec![
-        format!("no {failure}. {}", bound(results)),
+        if has_statistics(results, detail) {
+            format!("no {failure}. {}", bound(results))
+        } else {
+            format!("no {failure}")
+        },
         format!("{heading}{claim}, assuming {}", one_line(&results.definition.assumptions)),
     ];
     lines.extend(core_faults::remaining(results));

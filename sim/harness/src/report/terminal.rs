@@ -121,6 +121,18 @@ impl Results {
         failure_report(&class.expected, class.origin, &remark, &details, again, page)
     }
 
+    /// One line in place of the report, if a class is only a further symptom of another failure.
+    #[doc(hidden)]
+    pub fn symptom_report(&self, class: &ClassRecord) -> Option<String> {
+        self.is_further_symptom(class.run).then(|| {
+            let site = FailureSite::suffix(self.failure_site(class.run));
+            let rule = &class.class.finding;
+            one_line(&format!(
+                "{rule}{site} has the same cause as a failure above. Its replay has its own report."
+            ))
+        })
+    }
+
     /// Reports the first nondeterministic run, if any.
     pub fn divergence_report(&self) -> Option<String> {
         self.divergences.first().map(|(_, first)| {

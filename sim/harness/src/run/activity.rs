@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::diagnosis::Diagnosis;
 use super::failure_site::FailureSite;
 use super::horizon::Reach;
+use super::impact::Impact;
 use crate::random::Seed;
 use crate::rule::{Closest, Rules};
 use crate::stand_in::facts::Facts;
@@ -56,6 +57,12 @@ pub(crate) struct Activity {
     /// The sites of a sweep's failures, by the index of the run.
     #[serde(default, rename = "offenders")]
     pub(crate) failure_sites: BTreeMap<u64, FailureSite>,
+    /// The impact of a single run's failure, if an automatic rule has found it.
+    #[serde(skip)]
+    pub(crate) impact: Option<Impact>,
+    /// The impacts of a sweep's failures, by the index of the run.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) impacts: BTreeMap<u64, Impact>,
     /// Whether no client's result can fail a run with a fault.
     #[serde(default)]
     pub(crate) relies_on_rules: bool,
@@ -128,6 +135,7 @@ impl Activity {
         self.follow_ups += other.follow_ups;
         self.core_results.extend(other.core_results);
         self.failure_sites.extend(other.failure_sites);
+        self.impacts.extend(other.impacts);
         for (index, runs) in other.known_runs {
             *self.known_runs.entry(index).or_default() += runs;
         }

@@ -88,6 +88,10 @@ impl FailureSite {
         Self { label, server: None, names: Vec::new(), is_missing: false, released: None }
     }
 
+    pub(crate) fn is_request(&self) -> bool {
+        self.server.is_some()
+    }
+
     fn without_details(mut self) -> Self {
         if let Some(shortest) = std::mem::take(&mut self.names).into_iter().next() {
             self.label = shortest;

@@ -25,6 +25,7 @@ mod failure_site;
 mod finding;
 mod history;
 mod horizon;
+pub(crate) mod impact;
 pub(crate) mod located;
 mod missing_work;
 mod own_panic;

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::Run;
 use super::failure_site::FailureSite;
 use super::finding::Finding;
+use super::impact::Impact;
 use super::missing_work::MissingWork;
 use crate::plan::Plan;
 use crate::rule::{
@@ -27,6 +28,8 @@ pub(super) struct Triage {
     missing_work: MissingWork,
     /// The indices of the known failures that have occurred, with the sites at which they did.
     pub(super) matched: RefCell<BTreeMap<usize, BTreeSet<FailureSite>>>,
+    /// The latest impact that the check loop has found for each rule and site.
+    pub(super) impacts: RefCell<BTreeMap<(String, Option<FailureSite>), Impact>>,
 }
 
 impl Triage {
@@ -46,7 +49,13 @@ impl Triage {
         }
         let known = system.known_failures();
         let missing_work = MissingWork::new(system, plan, world, reference_wait);
-        let triage = Rc::new(Self { known, capture, missing_work, matched: RefCell::default() });
+        let triage = Rc::new(Self {
+            known,
+            capture,
+            missing_work,
+            matched: RefCell::default(),
+            impacts: RefCell::default(),
+        });
         if !triage.known.is_empty() {
             let triage = Rc::clone(&triage);
             world.accept_assertions(move |name| triage.accepts(name, None));
@@ -89,14 +98,12 @@ impl Triage {
         self.capture.iter().flat_map(Capture::unlabelled_calls).collect()
     }
 
-    /// See [`Capture::unmasked_calls`].
-    pub(super) fn unmasked_calls(&self) -> Vec<Call> {
-        self.capture.iter().flat_map(Capture::unmasked_calls).collect()
-    }
-
     /// Like [`calls`](Self::calls), with the operations that the whole run shows. Their labels may differ in another run.
     pub(super) fn labelled_calls(&self) -> Vec<Call> {
-        self.capture.iter().flat_map(|capture| capture.calls(&capture.labels())).collect()
+        self.capture
+            .iter()
+            .flat_map(|capture| capture.keeping_secrets(capture.calls(&capture.labels())))
+            .collect()
     }
 
     pub(super) fn anchors(&self) -> Anchors {

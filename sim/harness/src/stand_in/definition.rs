@@ -38,6 +38,7 @@ pub struct StandIn {
     pub(crate) name: String,
     aliases: Vec<String>,
     port: Option<NonZeroU16>,
+    is_public: bool,
     server: Server,
     replies: Vec<ModelReply>,
     pub(crate) definition: Arc<Definition>,
@@ -57,6 +58,7 @@ impl StandIn {
             name: name.into(),
             aliases: Vec::new(),
             port: None,
+            is_public: false,
             server: Server::Api,
             replies: Vec::new(),
             definition: Arc::default(),
@@ -101,6 +103,14 @@ impl StandIn {
     /// their runs. A system file turns it on for each new plan.
     pub fn current_api(mut self, is_current: bool) -> Self {
         Arc::make_mut(&mut self.definition).is_current = is_current;
+        self
+    }
+
+    /// Gives the stand-in a simulated address that counts as public, for code that refuses to call private ones.
+    ///
+    /// It changes a run's packets, so it is off by default. A system file turns it on for each new plan.
+    pub fn public_address(mut self, is_public: bool) -> Self {
+        self.is_public = is_public;
         self
     }
 
@@ -251,6 +261,9 @@ impl StandIn {
     pub fn add_to(&self, world: &mut World) {
         let surroundings = Surroundings::watch(world, &self.name, &self.definition);
         let own = self.clone();
+        if self.is_public {
+            world.make_next_host_public();
+        }
         world.built_in_host(&self.name, move || own.clone().serve(Rc::clone(&surroundings)));
         for alias in &self.aliases {
             world.alias(alias, [&self.name]);

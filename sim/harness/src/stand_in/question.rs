@@ -143,8 +143,9 @@ impl Question {
             Doubt::Rows | Doubt::Race if interface.is_file() => {
                 let line = ignore_line(operation, interface);
                 return format!(
-                    "# Add this line to [hosts.{}], or its entry to that list\n{line}",
-                    toml_key(host)
+                    "# Add this line to [hosts.{}], or its entry to that list. {}\n{line}",
+                    toml_key(host),
+                    ignore_warning(operation)
                 );
             }
             Doubt::Rows | Doubt::Race => return ignore_line(operation, interface),
@@ -227,6 +228,11 @@ pub(crate) fn ignore_line(entry: &str, interface: Interface) -> String {
     } else {
         format!(".ignore({entry:?})")
     }
+}
+
+/// The price of an [`ignore_line`].
+pub(crate) fn ignore_warning(entry: &str) -> String {
+    format!("With `ignore`, no rule checks `{}` any more.", holdover_events::text::one_line(entry))
 }
 
 /// A host's name as a part of a table's header.

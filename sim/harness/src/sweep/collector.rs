@@ -300,6 +300,7 @@ impl Collector {
         activity.core_results.extend(core_fault.map(|index| (index, finding.is_some())));
         activity.follow_ups = feedback.is_follow_up.into();
         activity.failure_sites.extend(activity.failure_site.take().map(|site| (run, site)));
+        activity.impacts.extend(activity.impact.take().map(|impact| (run, impact)));
         counts.situations.add_activity(activity);
         counts.situations.remarks.add(summary.remarks);
         self.digests.update(digest);

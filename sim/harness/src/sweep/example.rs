@@ -38,7 +38,7 @@ pub struct Example {
 }
 
 impl Outcome {
-    /// Returns one example of each class of failures, in order of discovery.
+    /// Returns one example of each class of failures, the most harmful first, and otherwise in order of discovery.
     ///
     /// With an `effort`, the first failures of each finding are shrunk, each within that budget.
     /// The remaining faults define the class, and every failure whose plan includes them counts
@@ -51,7 +51,12 @@ impl Outcome {
         let mut examples: Vec<Example> = Vec::new();
         let mut shown = Vec::new();
         let mut failures: Vec<_> = self.failures.iter().collect();
-        failures.sort_by_key(|failure| self.sweep.system.is_reported_last(failure.finding.class()));
+        failures.sort_by_key(|failure| {
+            (
+                self.sweep.system.is_reported_last(failure.finding.class()),
+                self.tally.rank(failure.run),
+            )
+        });
         for failure in failures {
             let (finding, site) = (failure.finding.class(), self.tally.failure_site(failure.run));
             let is_at_site = |example: &&mut Example| self.tally.failure_site(example.run) == site;

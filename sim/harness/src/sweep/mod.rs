@@ -16,6 +16,7 @@
 //! Sweep::new(walk).runs(20).assert_holds();
 //! ```
 
+pub(crate) mod causes;
 mod caveats;
 mod collector;
 mod completion;

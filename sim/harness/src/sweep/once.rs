@@ -15,6 +15,7 @@ use crate::random::Seed;
 use crate::run::watchdog::{self, HANG_AFTER};
 use crate::search::{BlindSpot, census, in_process, quiet};
 use crate::system::AnySystem;
+use crate::system::chores::Chore;
 use crate::wire::WrittenFault;
 use crate::world::{Sight, SightKind, UnknownName, Watches, World};
 
@@ -129,6 +130,7 @@ impl Once {
             Results { definition, counts, ending: Ending::Complete, ..Results::unstarted("") };
         let plan = anchored(plan, &run, &injections.capture);
         let (run, divergence) = if is_saved || run.finding.is_some() {
+            let _chore = run.finding.is_some().then(|| system.chores().begin(Chore::Confirmation));
             repeat(recorder.finish(run), system, &plan, |_, _| (), HANG_AFTER)?
         } else {
             (run, None)
@@ -141,6 +143,12 @@ impl Once {
             skipped_rules,
             unknown_names: names.try_iter().collect(),
         })
+    }
+
+    /// Describes the further run on which a run of this system is waiting, if any.
+    #[doc(hidden)]
+    pub fn chore(system: &AnySystem) -> Option<&'static str> {
+        system.chores().describe()
     }
 
     /// Whether the run passed, every fault took effect and every required rule was checked.

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use holdover_history::check::Harm;
 use serde::{Deserialize, Serialize};
 
 use super::remarks::Remarks;
+use crate::run::impact::Impact;
 use crate::run::{Activity, FailureSite};
 use crate::search::Origin;
 use crate::situation::Situation;
@@ -74,6 +76,15 @@ impl Tally {
     /// The site of the failure of the run with this index.
     pub(crate) fn failure_site(&self, run: u64) -> Option<&FailureSite> {
         self.activity()?.failure_sites.get(&run)
+    }
+
+    pub(crate) fn impact(&self, run: u64) -> Option<&Impact> {
+        self.activity()?.impacts.get(&run)
+    }
+
+    /// The place of a run's failure in a report. A rule that the user has written is assumed to guard data.
+    pub(crate) fn rank(&self, run: u64) -> Harm {
+        self.impact(run).map_or(Harm::WrongData, |impact| impact.harm)
     }
 
     /// The number of independent samples among `random_runs`: those with one boot seed count once.

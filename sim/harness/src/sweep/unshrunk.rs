@@ -11,12 +11,12 @@ use holdover_events::text::one_line;
 use super::records::ClassRecord;
 use super::{Example, Outcome, Status, save};
 use crate::plan::PlanError;
+use crate::rule::account::Account;
 use crate::run::FailureSite;
 use crate::system::AnySystem;
 
-/// The most lines of an explanation that are printed before the report.
-const PREVIEW_LINES: usize = 6;
-const PREVIEW_LINE_CHARS: usize = 240;
+/// The length of the consequence that is printed before the report.
+const PREVIEW_CHARS_MAX: usize = 240;
 
 /// The first failing plan of each finding and site, until a shrunk one replaces it.
 #[non_exhaustive]
@@ -37,7 +37,7 @@ impl UnshrunkPlans {
     }
 
     /// Saves the failures that are new, and returns a line for each. With programs, whose report can take minutes,
-    /// the beginning of the explanation follows.
+    /// the consequence follows.
     pub fn save_new(&mut self, system: &AnySystem, status: &Status<'_>) -> Vec<String> {
         let failures = status.first_failures();
         let mut lines = Vec::new();
@@ -56,10 +56,8 @@ impl UnshrunkPlans {
             )));
             if status.has_programs() {
                 let explanation = failure.finding.explanation();
-                let preview = explanation.lines().take(PREVIEW_LINES);
-                lines.extend(
-                    preview.map(|line| one_line(&format!("  {line:.PREVIEW_LINE_CHARS$}"))),
-                );
+                let consequence = Account::of(&explanation).consequence.trim_end_matches(':');
+                lines.push(one_line(&format!("  {consequence:.PREVIEW_CHARS_MAX$}")));
             }
             let record = ClassRecord::unshrunk(system, failure, &saved, file.ok());
             self.remaining.push((record, site.clone()));

@@ -373,6 +373,16 @@ impl Results {
             .filter(|rule| self.counts.subscriptions.get(&rule.subscription()) == Some(&false))
     }
 
+    /// The reason why one of the [inapplicable rules](Self::inapplicable_rules) had nothing to compare.
+    pub(crate) fn inapplicable_reason(&self, rule: DefaultRule) -> &'static str {
+        let has_effect =
+            self.stand_in_facts().any(|(.., fact)| *fact == Fact::Received(Role::Effect));
+        if rule == DefaultRule::EffectOnce && has_effect {
+            return "the stand-ins received effects, but fault-free runs have no fixed number to compare with";
+        }
+        rule.unchecked_reason()
+    }
+
     /// The events that other rules never received.
     pub(crate) fn unheard_events(&self) -> Vec<String> {
         let mut events = self.counts.unheard();
@@ -417,7 +427,7 @@ impl Results {
         } else if self.judged_runs(rule) == Some(0) {
             Some("no run with a fault had a reference with the same requests".into())
         } else if let Some(default) = self.inapplicable_rules().find(|one| one.name() == rule) {
-            Some(default.unchecked_reason().into())
+            Some(self.inapplicable_reason(default).into())
         } else if has_event == Some(false) {
             Some("it never received its event".into())
         } else if self.counts.runs == 0 {

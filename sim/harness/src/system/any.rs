@@ -120,8 +120,12 @@ impl<S: System> Erased for S {
         let work = misfit::read(work)?;
         System::admit(self, &work)?;
         System::build(self, world, &work);
+        let switches = System::switches(self, &work);
         for mut stand_in in System::stand_ins(self) {
-            if System::switches(self, &work).uses_current_apis {
+            if switches.omits_public_addresses {
+                stand_in = stand_in.public_address(false);
+            }
+            if switches.uses_current_apis {
                 stand_in = stand_in.current_api(true);
             }
             stand_in.add_to(world);

@@ -15,4 +15,6 @@ pub struct Switches {
     pub omits_read_back: bool,
     /// Whether every stand-in follows its provider's current API, whatever its own setting.
     pub uses_current_apis: bool,
+    /// Whether every stand-in has a private address, whatever its own setting.
+    pub omits_public_addresses: bool,
 }

@@ -44,6 +44,7 @@ pub(crate) struct Capture {
     arrivals: Arc<Mutex<Vec<(usize, ArrivedPacket)>>>,
     secrets: Arc<Mutex<Secrets>>,
     unlabelled: Arc<Mutex<Decoded>>,
+    unmasked: Arc<Mutex<Decoded>>,
 }
 
 fn is_captured(packet: &SentPacket) -> bool {
@@ -101,17 +102,36 @@ impl Capture {
 
     /// The calls of the run, with labels that no other traffic affects.
     pub(crate) fn unlabelled_calls(&self) -> Vec<Call> {
-        self.selected_unlabelled_calls(|_| true)
+        self.keeping_secrets(self.selected_unlabelled_calls(|_| true))
     }
 
-    /// The calls with their secrets in clear, which are only for sending. Empty if the system has no secret.
-    pub(crate) fn unmasked_calls(&self) -> Vec<Call> {
+    /// Lets HTTP/1 requests be [sent again](Call::with_secrets) as they were.
+    pub(crate) fn keeping_secrets(&self, mut calls: Vec<Call>) -> Vec<Call> {
         if self.secrets().is_empty() {
-            return Vec::new();
+            return calls;
+        }
+        let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for call in
+            calls.iter_mut().filter(|call| call.protocol == Some(&holdover_wire::http1::PROTOCOL))
+        {
+            requests.entry(call.connection).or_default().push(call);
         }
         let packets = self.packets.lock().expect("the lock is never poisoned").clone();
         let arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
-        call::of(&packets, &arrivals, &Labels::default(), |_| true, None)
+        let is_wanted =
+            |packet: &SentPacket| packet.connection.is_some_and(|id| requests.contains_key(&id));
+        let mut decoded = self.unmasked.lock().unwrap_or_else(PoisonError::into_inner);
+        for clear in
+            call::of(&packets, &arrivals, &Labels::default(), is_wanted, Some(&mut decoded))
+        {
+            let mut own = requests.get_mut(&clear.connection).into_iter().flatten();
+            if let Some(call) =
+                own.find(|call| call.sent_ns == clear.sent_ns && call.unmasked.is_none())
+            {
+                call.unmasked = Some(clear.data);
+            }
+        }
+        calls
     }
 
     /// The calls from or to one host, with labels that no other traffic affects. Only those are decoded.

@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use super::rule::RuleId;
+use crate::cause::redelivery_behind;
 use crate::comparison::Difference;
 use crate::history::History;
+use crate::operation::Operation;
 use crate::outside::OutsideWrite;
 use crate::rows::TableDifference;
 use crate::rules::finishes::Stop;
 use crate::rules::races::RaceViolation;
 use crate::rules::retries::FirstAttempt;
-use crate::rules::rows::RowViolation;
+use crate::rules::rows::{RowBreach, RowViolation};
 use crate::rules::state::StateViolation;
 use crate::rules::{Breach, Doubt};
 
@@ -49,6 +51,40 @@ impl Anomaly {
             retry: None,
             cleanup: None,
         }
+    }
+
+    /// The indices of the run's operations that have made the wrong writes, as far as they are known.
+    pub fn writes_in(&self, run: &History) -> Vec<usize> {
+        /// Finding the cause of a write takes a pass over the run.
+        const WRITES_MAX: usize = 200;
+        // These may show in a repetition of the run, which has other operations.
+        if self.cleanup.is_some() || self.retry.is_some() {
+            return Vec::new();
+        }
+        match &self.evidence {
+            Evidence::Writes { pair, .. } => {
+                let is_named =
+                    |write: &&OutsideWrite| pair.iter().any(|one| one.record == write.record);
+                run.writes.iter().filter(is_named).filter_map(|write| write.call).collect()
+            }
+            Evidence::Rows { violation, stopped: None, .. } => {
+                let table = &violation.table;
+                let own =
+                    run.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
+                own.rev().filter_map(|write| write.call).take(WRITES_MAX).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The incoming request whose second delivery has made a write twice.
+    pub fn redelivery_in<'a>(&self, run: &'a History) -> Option<&'a Operation> {
+        let is_repetition = match &self.evidence {
+            Evidence::Writes { breach, .. } => matches!(breach, Breach::Repeated { .. }),
+            Evidence::Rows { violation, .. } => matches!(violation.breach, RowBreach::Repeated),
+            _ => false,
+        };
+        if is_repetition { redelivery_behind(run, &self.writes_in(run)) } else { None }
     }
 
     /// Whether nothing but a guess excuses it.

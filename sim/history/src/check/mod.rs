@@ -14,6 +14,7 @@ mod cleanup;
 mod drawn_amounts;
 mod driver;
 mod effects;
+mod harm;
 mod inspection;
 mod look;
 mod lost_work;
@@ -33,6 +34,7 @@ mod tests;
 
 pub use anomaly::{Anomaly, Compared, Evidence, Excuse, Retried, Stake, Stopped};
 pub use driver::{Driver, Excused};
+pub use harm::Harm;
 pub use look::{Check, Complaint, Look, Moment, Output, Place, ReadRows, Run, Settings, Status};
 pub use outcome::{Halt, NotJudged, Remark};
 pub use race::{JobOrder, Race};

@@ -21,7 +21,7 @@ use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
-use crate::operation::{HostKind, Operation, SiteName};
+use crate::operation::{HostKind, Operation, SiteName, Store};
 use crate::outside::{OutsideWrite, list_item};
 use crate::text::{Words, common, group, request_line};
 
@@ -275,6 +275,10 @@ pub enum Remedy {
     ReturnError,
     /// Nothing durable says that the next step is due.
     Outbox,
+    /// The step writes to the same database as the one before it.
+    OneTransaction,
+    /// The step belongs to no request's handler and to no known queue, as in the relay of an outbox.
+    DurableJob,
     /// A webhook was acknowledged, although its handler had found nothing to do.
     RefusedWebhook,
     /// The job is still claimed.
@@ -377,6 +381,7 @@ impl Progress<'_> {
     fn stop(&self, goal: usize, trail: &Trail) -> Stop {
         let earlier = &trail.steps[..trail.steps.len() - 1];
         let last_place = earlier.iter().rposition(|step| self.has_happened(*step));
+        let last_step = last_place.map(|place| trail.steps[place]);
         let missing_step = trail.steps[last_place.map_or(0, |place| place + 1)];
         let mut pairs = self.alignment.acknowledged();
         let acknowledged =
@@ -409,19 +414,33 @@ impl Progress<'_> {
             {
                 (missing_step, Remedy::ReturnError)
             }
+            None if last_step.is_some_and(|last| self.share_database(last, missing_step)) => {
+                (missing_step, Remedy::OneTransaction)
+            }
+            None if self.steps[missing_step].parent.is_none() => (missing_step, Remedy::DurableJob),
             None => (missing_step, Remedy::Outbox),
         };
         Stop {
             goal,
             request: trail.request,
             acknowledged,
-            last_step: last_place.map(|place| trail.steps[place]),
+            last_step,
             missing_step,
             attempt,
             site,
             remedy,
             overtakers: self.overtakers(goal, trail.request),
         }
+    }
+
+    /// Whether one handler sends both steps to one SQL server.
+    fn share_database(&self, first: usize, second: usize) -> bool {
+        let [first, second] = [&self.steps[first], &self.steps[second]];
+        second.delivery.store == Some(Store::Sql)
+            && first.peer_name() == second.peer_name()
+            && first.parent.is_some()
+            && first.parent == second.parent
+            && !first.delivery.is_uncommitted
     }
 
     /// Whether the run has as many results at a step's site as the reference. Which of several jobs has stopped

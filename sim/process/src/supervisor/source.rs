@@ -18,7 +18,8 @@ impl Supervisor {
         if lines.is_empty() {
             lines.extend(stacks.iter().flat_map(|stacks| stacks.library_lines(view)).flatten());
         }
-        lines.into_iter().fold(Vec::new(), |mut distinct, line| {
+        lines.into_iter().fold(Vec::new(), |mut distinct, mut line| {
+            line.caller = None;
             if !distinct.contains(&line) {
                 distinct.push(line);
             }

@@ -268,7 +268,15 @@ fn link(call: &mut Call<'_>, old: Name, new: Name, follows: bool) -> Outcome {
 }
 
 fn set_permissions(call: &mut Call<'_>, name: Name, mode: u64) -> Outcome {
-    let Some(path) = locate(call, name, true)? else { return Ok(Step::Pass) };
+    let Some(path) = locate(call, name, true)? else {
+        // Up to version 21, gunicorn's heartbeat is the change time of a deleted file.
+        if call.number == libc::SYS_fchmod {
+            let status = call.descriptor(name.0)?.status;
+            let wall_ns = call.machine.clock.wall_ns();
+            call.machine.disk.stamps.record_change((status.st_dev, status.st_ino), wall_ns);
+        }
+        return Ok(Step::Pass);
+    };
     let step = change(call, &[&path], false, |call| {
         engine::set_permissions(call.kernel, encoded(&path), mode as u32)
     })?;

@@ -101,6 +101,14 @@ fn locate(call: &Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result
     Ok(resolve(call, directory, &call.path(path)?, follows))
 }
 
+/// Only the program itself could resolve `/proc/self`, so the name decides.
+fn is_task_directory(call: &Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<bool> {
+    if is_of_descriptor(call, directory, path, flags)? {
+        return Ok(call.directory(directory).is_some_and(|path| path.ends_with("task")));
+    }
+    Ok(call.path(path)?.ends_with("task"))
+}
+
 fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Result<FileStat> {
     let mut status = if is_of_descriptor(call, directory, path, flags)? {
         let file = call.borrow(directory)?;
@@ -138,7 +146,13 @@ fn status(call: &mut Call<'_>, directory: u64, path: u64, flags: u64) -> nix::Re
     } else {
         DISK_DEVICE
     };
+    let link_count = status.st_nlink;
     call.machine.disk.stamps.normalize(&mut status, call.kernel.start_unix_ns());
+    // Chromium counts its threads by the links of `/proc/self/task`.
+    if device == PROCFS_DEVICE && link_count > 2 && is_task_directory(call, directory, path, flags)?
+    {
+        status.st_nlink = link_count;
+    }
     status.st_dev = device;
     Ok(status)
 }

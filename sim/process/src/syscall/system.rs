@@ -11,22 +11,29 @@ use crate::tracee::Buffers;
 /// `libc` lacks it on aarch64.
 const SYS_FCHMODAT2: i64 = syscalls::Sysno::fchmodat2 as i64;
 
-/// Newer calls, for which runtimes have a fallback.
+/// Newer and optional calls, for which runtimes have a fallback.
 #[rustfmt::skip]
 pub(super) const ABSENT: &[i64] = &[
     libc::SYS_clone3, libc::SYS_copy_file_range, SYS_FCHMODAT2, libc::SYS_futex_waitv, libc::SYS_get_mempolicy,
     libc::SYS_io_setup, libc::SYS_io_uring_setup, libc::SYS_landlock_create_ruleset, libc::SYS_mbind, libc::SYS_mseal,
     libc::SYS_openat2, libc::SYS_perf_event_open, libc::SYS_pkey_alloc, libc::SYS_rseq, libc::SYS_sched_getattr,
-    libc::SYS_set_mempolicy, libc::SYS_userfaultfd,
+    libc::SYS_set_mempolicy, libc::SYS_userfaultfd, libc::SYS_fanotify_init, libc::SYS_kcmp, libc::SYS_memfd_secret,
+    libc::SYS_migrate_pages, libc::SYS_move_pages, libc::SYS_process_madvise, libc::SYS_process_mrelease,
+    libc::SYS_sched_setattr, libc::SYS_seccomp, libc::SYS_io_uring_enter, libc::SYS_io_uring_register,
 ];
 
-/// Calls that an unprivileged container refuses too.
+/// Calls that a restricted container refuses too.
 #[rustfmt::skip]
 pub(super) const FORBIDDEN: &[i64] = &[
     libc::SYS_add_key, libc::SYS_chroot, libc::SYS_clock_settime, libc::SYS_keyctl, libc::SYS_mount,
     libc::SYS_request_key, libc::SYS_sethostname, libc::SYS_setns, libc::SYS_settimeofday, libc::SYS_umount2,
-    libc::SYS_unshare,
+    libc::SYS_unshare, libc::SYS_acct, libc::SYS_bpf, libc::SYS_fsopen, libc::SYS_open_by_handle_at, libc::SYS_open_tree,
+    libc::SYS_pivot_root, libc::SYS_process_vm_readv, libc::SYS_process_vm_writev, libc::SYS_ptrace, libc::SYS_quotactl,
+    libc::SYS_setdomainname, libc::SYS_syslog,
 ];
+
+/// The calls since Linux 6.5, on which programs cannot rely yet. Every architecture gives them the same numbers.
+const RECENT: std::ops::Range<i64> = 451..512;
 
 /// Calls that affect only performance.
 #[rustfmt::skip]
@@ -72,8 +79,10 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
             Err(Errno::EINVAL)
         }
         libc::SYS_prctl => Ok(Step::Pass),
-        libc::SYS_setxattr..=libc::SYS_fremovexattr => Err(Errno::EOPNOTSUPP),
-        number if ABSENT.contains(&number) => Err(Errno::ENOSYS),
+        libc::SYS_setxattr..=libc::SYS_fremovexattr | libc::SYS_name_to_handle_at => {
+            Err(Errno::EOPNOTSUPP)
+        }
+        number if RECENT.contains(&number) || ABSENT.contains(&number) => Err(Errno::ENOSYS),
         number if FORBIDDEN.contains(&number) => Err(Errno::EPERM),
         number if IGNORED.contains(&number) => SUCCESS,
         _ => return None,

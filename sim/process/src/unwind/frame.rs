@@ -2,6 +2,11 @@
 
 use std::path::PathBuf;
 
+/// The callers of a line that are shown, and the frames among which they are sought. A decorator adds a few frames,
+/// whereas the script that has started a framework is much further out. The preloaded scripts have the same distance.
+const CALLERS_MAX: usize = 2;
+const CALLER_DISTANCE_MAX: usize = 5;
+
 /// The author of a frame's code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Origin {
@@ -37,5 +42,13 @@ impl Stack {
     pub(super) fn innermost_in_task(&self, origin: Origin) -> Option<&Frame> {
         let mut task = self.0.iter().take_while(|frame| frame.origin != Origin::EventLoop);
         task.find(|frame| frame.origin == origin)
+    }
+
+    /// The innermost frame of the user's in the current task, and then its nearest callers.
+    pub(super) fn user_frames(&self) -> Vec<&Frame> {
+        let task = self.0.iter().take_while(|frame| frame.origin != Origin::EventLoop);
+        let near =
+            task.skip_while(|frame| frame.origin != Origin::User).take(1 + CALLER_DISTANCE_MAX);
+        near.filter(|frame| frame.origin == Origin::User).take(1 + CALLERS_MAX).collect()
     }
 }

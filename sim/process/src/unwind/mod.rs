@@ -104,8 +104,8 @@ impl Unwinder {
 impl Stacks {
     /// The line of the user's code that each thread is executing.
     pub(crate) fn thread_lines(&self, view: &View) -> Vec<Option<SourceLine>> {
-        let frames = self.threads.iter().map(|stack| stack.innermost_in_task(Origin::User));
-        frames.map(|frame| Some(self.line(view, frame?))).collect()
+        let frames = self.threads.iter().map(Stack::user_frames);
+        frames.map(|frames| line_with_callers(view, &self.directory, &frames)).collect()
     }
 
     /// The distinct lines of the user's code at which tasks are suspended. If there are none, the
@@ -136,6 +136,17 @@ impl Stacks {
     fn line(&self, view: &View, frame: &Frame) -> SourceLine {
         source_line(view, &self.directory, frame)
     }
+}
+
+/// Describes the first of some frames, each of which the next has called.
+fn line_with_callers(view: &View, directory: &Path, frames: &[&Frame]) -> Option<SourceLine> {
+    let (frame, callers) = frames.split_first()?;
+    let mut line = source_line(view, directory, frame);
+    if let Some(mut caller) = line_with_callers(view, directory, callers) {
+        caller.text = None;
+        line.caller = Some(Box::new(caller));
+    }
+    Some(line)
 }
 
 /// Describes a frame of a process with this working directory.

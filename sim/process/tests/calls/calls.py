@@ -558,6 +558,21 @@ def ctime_after_chmod():
 
 
 @case
+def ctime_after_fchmod_of_deleted_file():
+    descriptor = os.open("f", os.O_CREAT | os.O_WRONLY)
+    os.unlink("f")
+    before = os.fstat(descriptor).st_ctime_ns
+    time.sleep(0.05)
+    os.fchmod(descriptor, 0o600)
+    return os.fstat(descriptor).st_ctime_ns > before
+
+
+@case
+def task_links_count_threads():
+    return os.stat("/proc/self/task/").st_nlink - len(os.listdir("/proc/self/task"))
+
+
+@case
 def ctime_after_rename():
     put("f")
     a = os.stat("f").st_ctime_ns

@@ -73,6 +73,11 @@ impl Words {
 impl Wording<'_> {
     pub(crate) fn failure(&self, anomaly: &Anomaly, run: &History) -> Broken {
         let Words { mut problem, mut remedies, .. } = self.words(anomaly);
+        if let Some(request) = anomaly.redelivery_in(run)
+            && matches!(anomaly.evidence, Evidence::Writes { .. })
+        {
+            remedies.insert(0, writes::redelivery_remedy(request));
+        }
         if let Some(evidence) = expiry::evidence(anomaly, run) {
             problem += &evidence;
             remedies.insert(0, expiry::REMEDY.into());

@@ -12,7 +12,7 @@ use super::{Words, row_table};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::account::numbered;
-use crate::stand_in::question::ignore_line;
+use crate::stand_in::question::{ignore_line, ignore_warning};
 
 /// The held contender and its rival.
 const NAMES: [&str; 2] = ["A", "B"];
@@ -235,11 +235,11 @@ impl RaceWording<'_> {
     fn advice(&self) -> String {
         let entry = self.entry();
         let exemption = match self.stake {
-            Stake::Table { name, .. } => format!(
-                "add `{}` to {}.{}",
+            Stake::Table { .. } => format!(
+                "add `{}` to {}. {}",
                 ignore_line(&entry, self.interface),
                 settings_place(self.host, self.interface),
-                if entry == *name { " Nothing in that table is checked then." } else { "" }
+                ignore_warning(&entry)
             ),
             Stake::Write(_) | Stake::Response { .. } => "list it as a known failure.".into(),
         };

@@ -12,7 +12,7 @@ use super::{Words, credential};
 use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::rule::account::numbered;
-use crate::stand_in::question::{FailedState, ignore_line, toml_key};
+use crate::stand_in::question::{FailedState, ignore_line, ignore_warning, toml_key};
 
 pub(super) const ORDER_REMEDY: &str = "A provider promises no order, and its event may overtake the response to \
     your own call. Write only if the stored state is older, or lock the row and fetch the current state from the provider.";
@@ -89,8 +89,10 @@ impl RowWording<'_> {
             }
             RowBreach::Unrecorded(effect) => {
                 format!(
-                    "`{}` took effect on {}, but {place} does not say so",
-                    effect.write.operation, effect.host
+                    "`{}` took effect on {}, but {place} does not say so{}",
+                    effect.write.operation,
+                    effect.host,
+                    differing_columns(table)
                 )
             }
             RowBreach::Unfounded(effect) => {
@@ -134,13 +136,17 @@ impl RowWording<'_> {
             }
             RowBreach::Unfounded(_) => "Record an effect only once the API has confirmed it.",
         };
-        let ignore = ignore_line(&ignore_entry(&self.violation.table), self.interface);
+        let entry = ignore_entry(&self.violation.table);
+        let ignore = ignore_line(&entry, self.interface);
         let lines = match self.waiting_line() {
             Some(waiting) => format!("`{waiting}` or `{ignore}`"),
             None => format!("`{ignore}`"),
         };
         let place = settings_place(self.host, self.interface);
-        let advice = format!("{remedy}\nIf these rows are intended, add {lines} to {place}.");
+        let advice = format!(
+            "{remedy}\nIf these rows are intended, add {lines} to {place}. {}",
+            ignore_warning(&entry)
+        );
         advice.trim_start().into()
     }
 
@@ -185,6 +191,15 @@ impl RowWording<'_> {
         let (_, column, value) = cells.into_iter().min_by_key(|(rank, ..)| *rank)?;
         Some(FailedState { column: format!("{}.{column}", table.name), value: value.into() })
     }
+}
+
+/// Such as ``" in `charge_id`"``, if the row exists. Its other columns may well say that it is paid.
+fn differing_columns(table: &TableDifference) -> String {
+    let Some(row) = table.rows.iter().find(|row| row.usual.is_some()) else { return String::new() };
+    if row.own.is_none() || row.columns.is_empty() {
+        return String::new();
+    }
+    one_line(&format!(" in `{}`", row.columns.join("`, `")))
 }
 
 /// The narrowest entry of `ignore` that accepts the rows.

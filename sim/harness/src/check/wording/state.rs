@@ -11,7 +11,7 @@ use super::{Contenders, Words, credential, rows};
 use crate::evidence::{Secrets, announces_credential};
 use crate::interface::Interface;
 use crate::rule::account::numbered;
-use crate::stand_in::question::{FailedState, ignore_line, toml_key};
+use crate::stand_in::question::{FailedState, ignore_line, ignore_warning, toml_key};
 
 const LINES_SHOWN_MAX: usize = 6;
 const NAME_CHARS_MAX: usize = 80;
@@ -142,7 +142,7 @@ impl StateWording<'_> {
             let fate = if self.violation.breach == StateBreach::Repeated { "more" } else { "less" };
             let label = one_line(write.label());
             numbered([format!(
-                "{}'s `{label}` to {peer} was carried out {fate} often than without faults.",
+                "{}'s `{label}` to {peer} was carried out {fate} often than without faults",
                 write.host.role
             )])
         });
@@ -235,7 +235,7 @@ impl StateWording<'_> {
             Source::Key => format!("`Database::redis({:?})`", self.host),
             Source::Read | Source::File => format!("`Database::files({:?})`", self.host),
         };
-        format!("If this is intended, add `{line}` to {place}. That is then not checked at all.")
+        format!("If this is intended, add `{line}` to {place}. {}", ignore_warning(subject))
     }
 }
 

@@ -85,6 +85,13 @@ impl<'a> StopWording<'a> {
                 "Use an outbox: store that this step is due in the same transaction as the step before it, and \
                  let a worker carry out what is due. A retry must not skip it."
             }
+            Remedy::OneTransaction => {
+                "Make this write in the same transaction as the step before it."
+            }
+            Remedy::DurableJob => {
+                "This step runs in the background, so its job must be stored, as in an outbox, until the step is \
+                 confirmed. Mark the job as done only then, and resume the open ones after an error or a restart."
+            }
             Remedy::RefusedWebhook => {
                 "A provider never repeats a webhook that was acknowledged. If its handler cannot do the work yet, \
                  respond with an error, or store the event and handle it later."

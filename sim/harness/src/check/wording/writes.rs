@@ -1,7 +1,8 @@
 //! The explanations of violations by two writes, each with the remedy that fits.
 
-use holdover_history::OutsideWrite;
+use holdover_events::text::one_line;
 use holdover_history::rules::{Breach, Violation};
+use holdover_history::{Operation, OutsideWrite};
 use holdover_standin::{Basis, Change, Role};
 
 use super::Words;
@@ -197,6 +198,20 @@ impl WriteWording<'_> {
             "use `Route::effect(false)`"
         }
     }
+}
+
+/// The remedy if each delivery of one incoming request has made the effect.
+pub(super) fn redelivery_remedy(request: &Operation) -> String {
+    let identity = if request.webhook.is_some() {
+        "its event's id"
+    } else {
+        "an idempotency key from its sender"
+    };
+    format!(
+        "The incoming `{}` was handled twice. Recognise its second delivery: store {identity} under a unique \
+         constraint before the work, and derive the keys of outgoing calls from that.",
+        one_line(request.label())
+    )
 }
 
 fn problem(Violation { breach, pair, .. }: &Violation<'_>) -> String {

@@ -7,6 +7,7 @@ use super::finding::Finding;
 use super::{sites, timeline};
 use crate::count::counted;
 use crate::fault::FaultName;
+use crate::report::detail::Detail;
 use crate::report::markup::escaped;
 use crate::report::summary::known;
 use crate::report::{clients, core_faults};
@@ -114,10 +115,10 @@ fn statistics(page: &mut String, results: &Results) {
     let (runs, events, injected) = (counts.runs, counts.events, counts.runs_with_faults);
     let _ = writeln!(
         page,
-        "<p>{} in {:.1} s ({:.0} per second): {injected} with faults, {} failed. {} checked.</p>",
+        "<p>{} in {:.1} s ({} per second): {injected} with faults, {} failed. {} checked.</p>",
         counted(runs, "run"),
         wall.as_secs_f64(),
-        results.runs_per_second(),
+        crate::report::summary::rate(results),
         failures.len(),
         counted(events, "event"),
     );
@@ -136,9 +137,10 @@ fn statistics(page: &mut String, results: &Results) {
             let _ = writeln!(page, "<p>{}.</p>", escaped(&line));
         }
     }
-    let stand_ins = crate::report::stand_ins::summary(results);
+    let stand_ins = crate::report::stand_ins::summary(results, Detail::Full);
     let unread = crate::report::databases::unread_stores(results);
-    let counts = clients::counts(results).into_iter().chain(clients::judged_runs(results));
+    let counts =
+        clients::counts(results, Detail::Full).into_iter().chain(clients::judged_runs(results));
     for line in counts.chain(stand_ins).chain(unread).chain(known(results)) {
         let _ = writeln!(page, "<p>{}</p>", escaped(&line));
     }

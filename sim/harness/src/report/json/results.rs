@@ -63,6 +63,7 @@ struct LocatedFailure<'a> {
     /// Counts from 1, and includes the probes.
     first_failing_run: u64,
     site: Option<&'a str>,
+    harm: Option<holdover_history::check::Harm>,
 }
 
 #[derive(Serialize)]
@@ -128,6 +129,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
     let failures = sweep.failures.drain(..).map(|failure| LocatedFailure {
         first_failing_run: results.probes + failure.run + 1,
         site: results.failure_site(failure.run).map(|site| &*site.label),
+        harm: results.harm(failure.run),
         failure,
     });
     let failures = failures.collect();

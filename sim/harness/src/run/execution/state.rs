@@ -53,7 +53,6 @@ impl Execution<'_> {
                 && self.settings.read_back.contains_key(&*call.client)
         };
         let calls = self.triage.calls();
-        let unmasked = self.triage.unmasked_calls();
         let own = calls.iter().filter(|call| is_own_call(call)).zip(&history.operations);
         let exchanges = own.enumerate().filter_map(|(index, (call, operation))| {
             let server = operation.peer.as_ref().filter(|peer| peer.kind == HostKind::Server)?;
@@ -63,9 +62,6 @@ impl Execution<'_> {
             if !is_wanted(call) || is_copy && has_original() {
                 return None;
             }
-            let is_same = |other: &&Call| {
-                (other.connection, other.sent_ns) == (call.connection, call.sent_ns)
-            };
             let received =
                 call.received.as_ref().and_then(|response| Message::of_response(&response.data));
             Some(Exchange {
@@ -74,7 +70,7 @@ impl Execution<'_> {
                 role: Arc::clone(&server.role),
                 address: format!("{}:{}", server.name, call.connection.1.port()),
                 label: Arc::clone(&call.request),
-                request: Message::of_request(&unmasked.iter().find(is_same).unwrap_or(call).data)?,
+                request: Message::of_request(&call.with_secrets(&call.data))?,
                 response: call
                     .response
                     .as_ref()

@@ -49,6 +49,10 @@ impl Trial<'_> {
             Some(diagnosis) => Some(diagnosis.site.clone()),
             None => triage.failure_site(run, system, &plan.work),
         };
+        if let Some(class) = class {
+            let key = (class.into(), activity.failure_site.clone());
+            activity.impact = triage.impacts.borrow().get(&key).cloned();
+        }
         if !run.faults_fired.is_empty() {
             for (rule, is_judged) in self.driver.judged_rules() {
                 activity.judged_runs.insert(rule.name().into(), is_judged.into());

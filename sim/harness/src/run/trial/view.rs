@@ -24,6 +24,7 @@ use crate::rule::{Broken, ResultCommand};
 use crate::run::diagnosis::Diagnosis;
 use crate::run::execution::Execution;
 use crate::run::history::is_own_call;
+use crate::run::impact::Impact;
 use crate::run::races::Race;
 use crate::run::reference_plan::{ReferencePlan, WAIT};
 use crate::run::references::denial::{self, request_triggers};
@@ -85,10 +86,13 @@ impl<'a, 'b> View<'a, 'b> {
     }
 
     pub(super) fn failure(&self, anomaly: Anomaly) -> Failure {
-        let Execution { system, settings, world, .. } = &**self.execution.borrow();
+        let Execution { system, settings, world, triage, .. } = &**self.execution.borrow();
         let contenders = self.race.map(|race| &race.contenders);
+        let history = check::Run::history(self);
         let broken = Wording { settings, world, interface: system.interface(), contenders }
-            .failure(&anomaly, &check::Run::history(self));
+            .failure(&anomaly, &history);
+        let impact = Impact::of(&anomaly, &history, contenders);
+        triage.impacts.borrow_mut().insert((broken.rule.clone(), self.site(&anomaly)), impact);
         Failure {
             broken,
             diagnosis: self.diagnosis(&anomaly).map(Box::new),

@@ -146,7 +146,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
     })?;
     whole.failures.sort_by_key(|failure| failure.run);
     whole.divergences.sort_by_key(|(run, _)| *run);
-    whole.classes.sort_by_key(|class| class.run);
+    whole.classes.sort_by_key(|class| (whole.counts.situations.rank(class.run), class.run));
     Some(Results { shard: None, run_digests: None, digest, caveats, ..whole })
 }
 

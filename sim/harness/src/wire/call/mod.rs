@@ -36,6 +36,8 @@ pub(crate) struct Call {
     pub(crate) title: Option<String>,
     /// The request as it was sent. It contains values, so it is searched and compared, but never shown.
     pub(crate) data: Bytes,
+    /// The same without the asterisks that replace secrets, if the system has any.
+    pub(super) unmasked: Option<Bytes>,
     /// The numbers of the request's packets. `None` for a copy that a proxy has sent.
     pub(crate) packets: Option<RangeInclusive<u64>>,
     pub(crate) sent_ns: u64,
@@ -69,6 +71,20 @@ pub(crate) struct Response {
 }
 
 impl Call {
+    /// Restores the secrets in its data, or in a variant that has them in the same order. The result is only for sending.
+    pub(crate) fn with_secrets(&self, variant: &Bytes) -> Bytes {
+        let Some(unmasked) = &self.unmasked else { return variant.clone() };
+        if *variant == self.data {
+            return unmasked.clone();
+        }
+        let mut originals = self.data.iter().zip(unmasked).filter(|(masked, _)| **masked == b'*');
+        let restore = |byte: &u8| match byte {
+            b'*' => originals.next().map_or(*byte, |(_, original)| *original),
+            _ => *byte,
+        };
+        variant.iter().map(restore).collect()
+    }
+
     /// Whether holdover has sent it again, for a client that saw it fail.
     pub(crate) fn is_retry(&self) -> bool {
         self.packets.is_none()
@@ -217,6 +233,7 @@ impl Traffic<'_> {
                     response = as_the_stores_own(response, received.as_ref());
                 }
                 calls.push(Call {
+                    unmasked: None,
                     client: Arc::clone(&first.from),
                     server: Arc::clone(&first.to),
                     connection,

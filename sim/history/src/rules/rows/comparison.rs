@@ -345,7 +345,10 @@ impl<'a> Comparison<'a, '_> {
         let guilt =
             |write: &&RowWrite| (sets_a_column(write), write.access.change != Change::Delete);
         let write = repeated.iter().copied().max_by_key(guilt);
-        let write = write.or_else(|| kinds::writes_to(most, table).max_by_key(guilt));
+        // What precedes the first request only fills the table.
+        let start_ns = most.requests.first().map_or(0, |request| request.sending.sent_ns);
+        let of_workload = kinds::writes_to(most, table).filter(|write| write.at_ns >= start_ns);
+        let write = write.or_else(|| of_workload.max_by_key(guilt));
         let repeated = if is_unfinished { Vec::new() } else { repeated };
         let file_write_count = |history: &History| {
             let writes = history.row_writes.iter().filter(|write| write.call.is_none());

@@ -5,7 +5,7 @@
 //! writes until the next announcement. A script changes the run, so only a separate run has it.
 //!
 //! An announcement has a source path, a line, a function and the path of the file that runs, each ended by a NUL.
-//! Anything else means that the line is unknown.
+//! The same fields follow for its callers. Anything else means that the line is unknown.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
@@ -16,8 +16,8 @@ use std::path::Path;
 use holdover_engine::world::guest::SourceLine;
 use nix::unistd::Pid;
 
-use super::frame::{Frame, Origin};
-use super::{authorship, files, source_line};
+use super::frame::{Frame, Origin, Stack};
+use super::{authorship, files, line_with_callers};
 use crate::sandbox::View;
 
 /// The offset that marks a `pwrite` as an announcement. The scripts have the same number.
@@ -80,15 +80,20 @@ impl Announcements {
     /// The line that causes the current write of a process to a socket.
     pub(crate) fn line(&self, view: &View, process: Pid, socket: u64) -> Option<SourceLine> {
         let fields: Vec<_> = str::from_utf8(self.0.get(&socket)?).ok()?.split('\0').collect();
-        let [path, line, function, running, ""] = fields[..] else { return None };
-        let built = files::open(view, Path::new(running)).and_then(|file| file.metadata().ok());
-        let frame = Frame {
-            origin: Origin::User,
-            path: path.into(),
-            line: Some(line.parse().ok()?),
-            function: function.replace(char::is_control, " "),
-            built_s: built.map(|status| status.mtime()),
-        };
-        Some(source_line(view, &fs::read_link(format!("/proc/{process}/cwd")).ok()?, &frame))
+        let (groups, [""]) = fields.as_chunks() else { return None };
+        let frames: Vec<_> = groups.iter().map_while(|group| frame(view, *group)).collect();
+        let directory = fs::read_link(format!("/proc/{process}/cwd")).ok()?;
+        line_with_callers(view, &directory, &Stack(frames).user_frames())
     }
+}
+
+fn frame(view: &View, [path, line, function, running]: [&str; 4]) -> Option<Frame> {
+    let built = files::open(view, Path::new(running)).and_then(|file| file.metadata().ok());
+    Some(Frame {
+        origin: Origin::User,
+        path: path.into(),
+        line: Some(line.parse().ok()?),
+        function: function.replace(char::is_control, " "),
+        built_s: built.map(|status| status.mtime()),
+    })
 }

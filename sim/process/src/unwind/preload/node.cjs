@@ -14,6 +14,7 @@ const { fileURLToPath } = require("node:url");
 
 const ANNOUNCEMENT_OFFSET = 0x686f6c646f76;
 const FRAMES_MAX = 60;
+const CALLER_DISTANCE_MAX = 5;
 const LIBRARY_PATH = /\/node_modules\/|\/\.yarn\/|\/\.pnp\.|^\/usr\/(share|lib)\//;
 
 // These continue the work of the code that created them. A socket's events serve whoever uses it now.
@@ -107,13 +108,26 @@ function isInHeader(site) {
   return headers.some((header) => site.getEnclosingColumnNumber() + header.length === site.getColumnNumber());
 }
 
+const isResumption = (site) => site.getFileName() === __filename && site.getFunctionName() === resume.name;
+
+// The origin of one call site, followed by those of its nearest callers.
+function withCallers(sites, index) {
+  const all = [];
+  for (const site of sites.slice(index, index + 1 + CALLER_DISTANCE_MAX)) {
+    const origin = originOf(site);
+    if (origin === UNKNOWN || isResumption(site)) break;
+    if (origin !== LIBRARY) all.push(origin);
+  }
+  return all.join("\0");
+}
+
 // The innermost line of the application on the stack, or else the line that the running code continues.
 function currentOrigin() {
-  for (const site of callSites()) {
+  const sites = callSites();
+  for (const [index, site] of sites.entries()) {
     if (site.isAsync()) break;
-    if (site.getFileName() === __filename && site.getFunctionName() === resume.name) return resumed;
-    const origin = originOf(site);
-    if (origin !== LIBRARY && !isInHeader(site)) return origin;
+    if (isResumption(site)) return resumed;
+    if (originOf(site) !== LIBRARY && !isInHeader(site)) return withCallers(sites, index);
   }
   return origins.get(executionAsyncResource()) ?? UNKNOWN;
 }

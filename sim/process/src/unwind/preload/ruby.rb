@@ -18,6 +18,7 @@ module HoldoverSourceLines
   }.freeze
 
   # A class may redefine `name`.
+  CALLER_DISTANCE_MAX = 5
   NAME = Module.instance_method(:name)
 
   class << self
@@ -47,10 +48,10 @@ module HoldoverSourceLines
     private
 
     def origin
-      frame = caller_locations.find { |location| application?(location.absolute_path) }
-      return "" if frame.nil?
-
-      [frame.absolute_path, frame.lineno, frame.base_label, frame.absolute_path].map { |part| part.to_s.b }.join("\0")
+      near = caller_locations.drop_while { |frame| !application?(frame.absolute_path) }.first(1 + CALLER_DISTANCE_MAX)
+      own = near.select { |frame| application?(frame.absolute_path) }.uniq { |frame| [frame.absolute_path, frame.lineno] }
+      parts = own.flat_map { |frame| [frame.absolute_path, frame.lineno, frame.base_label, frame.absolute_path] }
+      parts.map { |part| part.to_s.b }.join("\0")
     end
 
     def application?(path)

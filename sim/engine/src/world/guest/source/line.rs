@@ -21,12 +21,15 @@ pub struct SourceLine {
     pub function: String,
     /// The trimmed text of the line, if the file is readable.
     pub text: Option<String>,
+    /// The line of the user's code that has called this function, without its text. A project's requests often
+    /// share one wrapper, which says little by itself.
+    pub caller: Option<Box<Self>>,
 }
 
 impl SourceLine {
     /// Creates a location without its text.
     pub fn new(file: String, line: Option<u32>, function: String) -> Self {
-        Self { file, line, function, text: None }
+        Self { file, line, function, text: None, caller: None }
     }
 }
 

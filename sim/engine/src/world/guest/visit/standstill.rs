@@ -99,6 +99,7 @@ impl Core {
         let old = mem::replace(&mut self.network, fresh);
         let mut packets: Vec<_> = old.held().map(|(_, packet)| packet.clone()).collect();
         (self.network.aliases, self.network.proxies) = (old.aliases, old.proxies);
+        self.network.public_hosts = old.public_hosts;
         for host in &mut self.hosts {
             self.network.add_host();
             let held = host.outbox.drain(..).chain(host.inbox.drain(..));

@@ -1,0 +1,65 @@
+//! Groups a sweep's failures by their causes, and orders them by harm.
+//!
+//! A *symptom* is a rule with a site. It joins a more harmful one if that has the cause of each of its runs. For example,
+//! a charge without a key is repeated in some runs and unrecorded in others. One rule at two requests is always two
+//! failures, because each call needs its own safeguard.
+
+use holdover_history::check::Harm;
+
+use super::records::FailureRecord;
+use super::results::Results;
+use crate::run::FailureSite;
+use crate::run::impact::Cause;
+
+/// The first failure of each symptom of one cause.
+pub(crate) struct Symptoms<'a> {
+    pub(crate) worst: &'a FailureRecord,
+    pub(crate) others: Vec<&'a FailureRecord>,
+}
+
+impl Results {
+    /// The most harmful comes first.
+    pub(crate) fn by_cause(&self) -> Vec<Symptoms<'_>> {
+        let mut symptoms: Vec<_> = self.bugs().collect();
+        symptoms.sort_by_key(|first| self.counts.situations.rank(first.run));
+        let mut groups = Vec::<Symptoms<'_>>::new();
+        for symptom in symptoms {
+            match groups.iter_mut().find(|group| self.explains(group.worst, symptom)) {
+                Some(group) => group.others.push(symptom),
+                None => groups.push(Symptoms { worst: symptom, others: Vec::new() }),
+            }
+        }
+        groups
+    }
+
+    /// Whether the failure of this run is only a further symptom of another.
+    pub(crate) fn is_further_symptom(&self, run: u64) -> bool {
+        let mut others = self.by_cause().into_iter().flat_map(|group| group.others);
+        others.any(|first| self.runs_like(first).any(|other| other == run))
+    }
+
+    pub(crate) fn harm(&self, run: u64) -> Option<Harm> {
+        Some(self.counts.situations.impact(run)?.harm)
+    }
+
+    fn explains(&self, worst: &FailureRecord, other: &FailureRecord) -> bool {
+        let is_at_request =
+            |one: &FailureRecord| self.failure_site(one.run).is_some_and(FailureSite::is_request);
+        if worst.finding == other.finding && is_at_request(worst) && is_at_request(other) {
+            return false;
+        }
+        let mut known: Vec<_> = self.runs_like(worst).filter_map(|run| self.cause(run)).collect();
+        known.dedup();
+        self.runs_like(other).all(|run| self.cause(run).is_some_and(|cause| known.contains(&cause)))
+    }
+
+    fn cause(&self, run: u64) -> Option<&Cause> {
+        self.counts.situations.impact(run)?.cause.as_ref()
+    }
+
+    fn runs_like(&self, first: &FailureRecord) -> impl Iterator<Item = u64> {
+        let same = self.failures.iter().filter(|failure| failure.finding == first.finding);
+        same.map(|failure| failure.run)
+            .filter(|run| self.failure_site(*run) == self.failure_site(first.run))
+    }
+}
