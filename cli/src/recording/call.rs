@@ -65,10 +65,17 @@ impl<'a, 'b> CallWriter<'a, 'b> {
         let path = self.path(exchange.url.path());
         let mut call = match &*exchange.method {
             "GET" if is_redirected => Expression::call("browser.follow", [path]),
+            "GET" if exchange.awaited.is_some() => Expression::call("browser.poll", [path]),
             "GET" => Expression::call("browser.get", [path]),
             "POST" => Expression::call("browser.post", [path]),
             method => Expression::call("browser.send", [Expression::text(method), path]),
         };
+        if let Some((name, state)) = exchange.awaited.as_ref().filter(|_| !is_redirected) {
+            call.pass(
+                "until",
+                Expression::call("", [Expression::text(name), Expression::text(state)]),
+            );
+        }
         let owner = shape::noun_of_path(exchange.url.path());
         let owner = owner.as_deref();
         let query: Vec<_> = exchange.url.query_pairs().into_owned().collect();
@@ -170,7 +177,7 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                 &decode(stem),
             );
             parts.extend([
-                traced.unwrap_or(Expression::text(stem)),
+                traced.unwrap_or_else(|| self.without_labelled_secrets(stem)),
                 Expression::text(&piece[stem.len()..]),
             ]);
             start += piece.len();
@@ -212,6 +219,9 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                 self.tracer.trace(slot, &number.to_string()).unwrap_or(Expression::code(number))
             }
             Value::String(text) => {
+                // A server action has its arguments in a list, without names.
+                let is_password = name.is_empty() && shape::is_login(self.exchange.url.path());
+                let name = if is_password { "password" } else { name };
                 self.text(Slot { location: Location::JsonText, name, owner }, text)
             }
             Value::Array(items) => {
@@ -219,12 +229,17 @@ impl<'a, 'b> CallWriter<'a, 'b> {
             }
             Value::Object(fields) => {
                 let noun = shape::noun(name);
+                let label = ["name", "key"].iter().find_map(|key| fields.get(*key)?.as_str());
                 let pairs = fields.iter().map(|(key, field)| {
                     // Only the whole name shows that `card.number` and `password.new` are credentials.
                     let is_part = ["number", "new", "old", "current", "first", "second", "value"]
                         .contains(&key.as_str());
                     let full = if is_part && Secrets::is_credential(name) {
                         format!("{name}.{key}")
+                    } else if noun.as_deref() == Some("credential") {
+                        format!("{key} secret")
+                    } else if let Some(label) = label.filter(|_| key == "value") {
+                        label.into()
                     } else {
                         key.clone()
                     };
@@ -290,15 +305,24 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                         Expression::text(end),
                     ]);
                 }
-                None => parts.push(Expression::text(piece)),
+                None => parts.push(self.without_labelled_secrets(piece)),
             }
         }
         Expression::joined(parts)
     }
 
+    /// A piece of a URL may have one after `;` or `#`.
+    fn without_labelled_secrets(&mut self, piece: &str) -> Expression {
+        if piece.contains([';', '#']) {
+            self.with_secrets("url", piece)
+        } else {
+            Expression::text(piece)
+        }
+    }
+
     /// Replaces the credentials within a longer text, such as a connection string or a GraphQL query.
     fn with_secrets(&mut self, name: &str, text: &str) -> Expression {
-        let mut labelled = shape::labelled_credentials(text);
+        let mut labelled = shape::credentials_within(text);
         labelled.extend(Secrets::password_in(text).filter(|password| !password.is_empty()));
         for password in &labelled {
             self.tracer.declare_secret("password", password);

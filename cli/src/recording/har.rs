@@ -1,6 +1,7 @@
 //! Reads an HTTP Archive, as Chrome, Firefox and Playwright write it. An error never quotes its text.
 
 use jiff::Timestamp;
+use regex::{Captures, Regex};
 use serde_json::Value;
 use url::Url;
 
@@ -29,6 +30,8 @@ pub(super) struct Exchange {
     pub(super) response_text: Option<String>,
     /// The time for which the browser had been repeating this read.
     pub(super) polled_s: i64,
+    /// The field that changed meanwhile, with its last state.
+    pub(super) awaited: Option<(String, String)>,
 }
 
 impl Exchange {
@@ -78,7 +81,7 @@ impl Headers {
 }
 
 pub(super) fn parse(text: &str) -> Result<Recording, String> {
-    let file: Value = serde_json::from_str(text)
+    let file: Value = serde_json::from_str(&without_lone_surrogates(text))
         .map_err(|error| format!("the recording is damaged, so export it again: {error}"))?;
     let entries = file["log"]["entries"]
         .as_array()
@@ -98,16 +101,36 @@ pub(super) fn parse(text: &str) -> Result<Recording, String> {
     Ok(Recording { exchanges, is_sanitised })
 }
 
+/// JavaScript's strings may have half a character, as at the end of a body that was cut. Rust's may not.
+fn without_lone_surrogates(json: &str) -> std::borrow::Cow<'_, str> {
+    let escape = Regex::new(
+        r"(?i-u)\\\\|\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}|(\\ud[89a-f][0-9a-f]{2})",
+    )
+    .expect("the pattern is a valid constant");
+    escape.replace_all(json, |found: &Captures<'_>| {
+        if found.get(1).is_some() { r"\ufffd".to_owned() } else { found[0].to_owned() }
+    })
+}
+
 /// Returns `None` for a URL such as `data:`, which reaches no server.
 fn exchange(entry: &Value) -> Result<Option<Exchange>, &'static str> {
     let request = &entry["request"];
     let response = &entry["response"];
+    if request["url"] == "" {
+        return Ok(None);
+    }
     let url = request["url"].as_str().and_then(|url| Url::parse(url).ok());
     let mut url = url.ok_or("request.url: expected an absolute URL")?;
     if !matches!(url.scheme(), "http" | "https" | "ws" | "wss") {
         return Ok(None);
     }
     url.set_fragment(None);
+    // jQuery defeats caches with the time.
+    if let Some(query) = url.query() {
+        let kept =
+            query.split('&').filter(|pair| !pair.starts_with("_=")).collect::<Vec<_>>().join("&");
+        url.set_query(Some(&*kept).filter(|kept| !kept.is_empty()));
+    }
     let is_method =
         |word: &&str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphabetic());
     let method = request["method"]
@@ -149,5 +172,6 @@ fn exchange(entry: &Value) -> Result<Option<Exchange>, &'static str> {
         response_headers,
         response_text,
         polled_s: 0,
+        awaited: None,
     }))
 }

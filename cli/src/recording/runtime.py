@@ -28,6 +28,7 @@ def session(browser: Browser) -> None:
 # The rest is the same in each script.
 
 TIMEOUT_S = 30
+POLLS_MAX = 120
 SAMPLE_PNG = bytes.fromhex(
     "89504e470d0a1a0a0000000d49484452000000010000000108000000003a7e9b55"
     "0000000a49444154789c636000000002000148afa4710000000049454e44ae426082"
@@ -52,6 +53,15 @@ class Browser:
 
     def post(self, path: str, **options: Any) -> Reply:
         return self.send("POST", path, **options)
+
+    def poll(self, path: str, until: tuple[str, str], **options: Any) -> Reply:
+        name, state = until
+        for _ in range(POLLS_MAX):
+            time.sleep(1)
+            reply = self.get(path, **options)
+            if state in reply.leaves(name):
+                return reply
+        sys.exit(f"{name} of {path} never became {state}")
 
     def follow(self, path: str, **options: Any) -> Reply:
         if unquote(self.location) != unquote(path):

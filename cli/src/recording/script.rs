@@ -133,9 +133,7 @@ fn calls(
 }
 
 fn is_login(exchange: &Exchange) -> bool {
-    let path = field_name::split(exchange.url.path()).concat();
-    let words = ["login", "signin", "signup", "register", "auth", "session", "token", "users"];
-    exchange.is_write() && words.iter().any(|word| path.contains(word))
+    exchange.is_write() && shape::is_login(exchange.url.path())
 }
 
 /// The token in the response to a login. An invitation may have a `token` too.
@@ -162,7 +160,7 @@ fn add_session(
     let mut notes = BTreeMap::<_, Vec<_>>::new();
     let mut authorization = &None;
     for ((exchange, call), step) in exchanges.iter().zip(calls).zip(&tracer.steps) {
-        if exchange.polled_s > 0 {
+        if exchange.polled_s > 0 && exchange.awaited.is_none() {
             lines.push(format!("    time.sleep({})", exchange.polled_s.min(PAUSE_S_MAX)));
         }
         if call.authorization != *authorization {
@@ -236,5 +234,6 @@ fn report(
     if !secrets.is_empty() {
         lines.push(format!("Export these credentials before each run: {}", secrets.join(", ")));
     }
+    lines.push("Credentials are recognised by their names and shapes, so read the script before you commit it.".into());
     lines.iter().map(|line| visible(line)).collect::<Vec<_>>().join("\n")
 }

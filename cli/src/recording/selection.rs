@@ -1,10 +1,13 @@
 //! Chooses the application's origin, and leaves out assets, streams and repeated reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
+use regex::Regex;
 use url::{Host, Url};
 
 use super::har::Exchange;
+use super::shape;
 
 /// Each run of a sweep repeats all of them.
 const REQUESTS_MAX: usize = 500;
@@ -68,6 +71,7 @@ pub(super) fn select(mut all: Vec<Exchange>, wanted: Option<&Url>) -> Result<Sel
                 .zip(last.start)
                 .map_or(0, |(new, old)| new.as_second() - old.as_second());
             exchange.polled_s = last.polled_s + gap_s;
+            exchange.awaited = changed_state(&last, &exchange).or(last.awaited);
             exchange.response_text = exchange.response_text.or(last.response_text);
             leave_out("repeated reads");
         }
@@ -82,6 +86,23 @@ pub(super) fn select(mut all: Vec<Exchange>, wanted: Option<&Url>) -> Result<Sel
     }
 }
 
+/// A field of a JSON response that has a new word, such as `paid` or `true`.
+fn changed_state(earlier: &Exchange, later: &Exchange) -> Option<(String, String)> {
+    static STATE: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#""([A-Za-z_]+)":\s*(?:"([A-Za-z_-]{1,20})"|(true|false))"#)
+            .expect("the pattern is a valid constant")
+    });
+    let states = |text| STATE.captures_iter(text).map(|found| found.extract::<2>().1);
+    let known: BTreeSet<_> = states(earlier.response_text.as_deref()?).collect();
+    let is_new = |state: &[&str; 2]| {
+        !known.contains(state)
+            && known.iter().any(|[name, _]| *name == state[0])
+            && !shape::is_credential(state[0], state[1])
+    };
+    let [name, state] = states(later.response_text.as_deref()?).find(is_new)?;
+    Some((name.into(), state.into()))
+}
+
 fn reason_to_skip(exchange: &Exchange) -> Option<&'static str> {
     let is_asset = ASSET_PURPOSES.contains(&&*exchange.purpose)
         || ASSET_TYPES.iter().any(|part| exchange.response_type.contains(part))
@@ -89,7 +110,8 @@ fn reason_to_skip(exchange: &Exchange) -> Option<&'static str> {
             && exchange.headers.get("x-requested-with").is_none()
         || !exchange.response_type.contains("json")
             && ASSET_ENDINGS.iter().any(|ending| exchange.url.path().ends_with(ending));
-    if exchange.url.scheme().starts_with("ws") || exchange.status == Some(101) {
+    let is_socket_io = exchange.url.query_pairs().any(|(name, _)| name == "EIO");
+    if is_socket_io || exchange.url.scheme().starts_with("ws") || exchange.status == Some(101) {
         Some("WebSockets")
     } else if exchange.is_write() {
         None
@@ -106,8 +128,13 @@ fn reason_to_skip(exchange: &Exchange) -> Option<&'static str> {
 
 /// The origin with the most writes, within the site of the first page. A tracker may get more writes, but is elsewhere.
 fn likely_origin(all: &[Exchange]) -> Option<String> {
-    let first =
-        all.iter().min_by_key(|exchange| (site(&exchange.url).is_some(), !exchange.is_page()))?;
+    let first = all.iter().min_by_key(|exchange| {
+        (
+            !exchange.is_page() && !exchange.is_write(),
+            site(&exchange.url).is_some(),
+            !exchange.is_page(),
+        )
+    })?;
     let mut counts = BTreeMap::<_, (usize, usize)>::new();
     for exchange in all.iter().filter(|exchange| site(&exchange.url) == site(&first.url)) {
         let (writes, requests) = counts.entry(origin_of(&exchange.url)).or_default();

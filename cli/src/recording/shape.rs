@@ -15,7 +15,7 @@ pub(super) static UUID: LazyLock<Regex> = LazyLock::new(|| {
 
 /// As in `password: "x"` and `password=x`.
 static LABELLED: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"([A-Za-z_]+)(?:"?: ?"([^"]+)"|=([^\s&;"']+))"#)
+    Regex::new(r#"([A-Za-z_]+)(?:"?: ?"([^"]+)"|'?: ?'([^']+)'|=([^\s&;"']+))"#)
         .expect("the pattern is a valid constant")
 });
 
@@ -84,13 +84,18 @@ pub(super) fn is_credential(name: &str, value: &str) -> bool {
         .last()
         .map_or("", |word| word.trim_end_matches(|letter: char| letter.is_ascii_digit()));
     !["", "on", "true", "false"].contains(&value)
-        && (["pass", "pw", "pwd", "authorization"].contains(&last)
+        && (["pass", "pw", "pwd", "authorization", "jsessionid"].contains(&last)
+            || last.starts_with("passw")
+            || value.contains("PRIVATE KEY-----")
             || field_name::is_credential(name, value))
 }
 
-pub(super) fn labelled_credentials(text: &str) -> Vec<&str> {
+/// The parts of a text that a label or their shape marks as credentials.
+pub(super) fn credentials_within(text: &str) -> Vec<&str> {
     let pairs = LABELLED.captures_iter(text).map(|found| found.extract().1);
-    pairs.filter(|[name, value]| is_credential(name, value)).map(|[_, value]| value).collect()
+    let labelled = pairs.filter(|[name, value]| is_credential(name, value)).map(|[_, value]| value);
+    let words = text.split_whitespace().filter(|word| *word != text && may_be_credential("", word));
+    labelled.chain(words).collect()
 }
 
 /// Whether a value without a known source is safer left out of the script, whatever its name.
@@ -98,8 +103,25 @@ pub(super) fn may_be_credential(name: &str, value: &str) -> bool {
     value.len() >= TOKEN_CHARS_MIN
         && is_generated(value)
         && !UUID.is_match(value)
-        && !is_id(name)
+        && (!is_id(name) || noun(name).as_deref() == Some("session"))
+        // This names a function in a build of Next.js.
+        && !name.eq_ignore_ascii_case("next-action")
         && !name.to_ascii_lowercase().contains("idempoten")
+}
+
+/// Whether a value has enough digits in a row to be a reference, such as `ORD-48213`. A date is none.
+pub(super) fn is_reference(value: &str) -> bool {
+    let is_word = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    is_word
+        && value.parse::<jiff::civil::Date>().is_err()
+        && value.split(|letter: char| !letter.is_ascii_digit()).any(|digits| digits.len() >= 4)
+}
+
+/// Whether a route is named like one that takes a password.
+pub(super) fn is_login(path: &str) -> bool {
+    let path = field_name::split(path).concat();
+    let words = ["login", "signin", "signup", "register", "auth", "session", "token", "users"];
+    words.iter().any(|word| path.contains(word))
 }
 
 /// The thing that a name is about: `order` for `orders`, `orderId` and `item[order_ids][]`.

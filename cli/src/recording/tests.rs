@@ -98,6 +98,25 @@ fn no_credential_is_copied() {
             r#"{"confirm": "hidden", "password": "hidden", "card": {"number": "4242424242424242"}}"#,
             "",
         ),
+        entry("GET /form", "", "<input type=password name=kennwort>"),
+        entry("POST /form", "kennwort=hidden9", ""),
+        entry("POST /login", r#"["hidden10"]"#, ""),
+        entry(
+            "POST /a",
+            r#"{"name": "password", "value": "hidden11", "credentials": {"p": "hidden12"}}"#,
+            "",
+        ),
+        entry(
+            "POST /b;jsessionid=hidden13",
+            r#"{"q": "a(password: 'hidden14')", "url": "/c#access_token=hidden15"}"#,
+            "",
+        ),
+        entry(
+            "POST /c",
+            r#"{"a": "-----BEGIN PRIVATE KEY-----hidden16", "b": "use hidden7aB3dE5fG7hJ9kL1"}"#,
+            "",
+        ),
+        entry("GET /d?session_id=hidden8aB3dE5fG7hJ9kL1", "", ""),
         entry("POST /graphql", r#"{"query": "mutation { login(password: \"hidden too\") }"}"#, ""),
         entry(
             "POST /hooks",
@@ -193,4 +212,27 @@ fn an_error_names_its_place() {
         let error = convert("", &entries).err().unwrap();
         assert!(error.contains(expected), "{error}");
     }
+}
+
+#[test]
+fn a_reference_is_traced_and_a_poll_waits_for_its_state() {
+    let entries = [
+        entry("POST /login", "user=admin&password=admin", ""),
+        entry("POST /bills", r#"{"cents": 1200}"#, r#"{"reference": "ORD-48213", "cents": 1200}"#),
+        entry("GET /bills/ORD-48213?_=1", "", r#"{"state": "new"}"#),
+        entry("GET /bills/ORD-48213?_=2", "", r#"{"state": "paid"}"#),
+        entry("POST /refunds", r#"{"cents": 1200}"#, ""),
+    ];
+    let parts = [
+        r#"{"user": "admin", "password": password}"#,
+        r#"browser.poll(f"/bills/{reference}", until=("state", "paid"))"#,
+        r#""/refunds", data={"cents": 1200}"#,
+    ];
+    assert_writes("", &entries, &parts);
+}
+
+#[test]
+fn half_a_character_is_no_damage() {
+    let text = json!({ "log": { "entries": [entry("POST /", "a=HALF", "")] } }).to_string();
+    assert!(convert_text(&text.replace("HALF", r"\ud83d\ude00\\ud83d\ud83d"), None).is_ok());
 }

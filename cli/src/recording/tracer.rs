@@ -12,7 +12,7 @@ use url::form_urlencoded;
 use super::har::Exchange;
 use super::offers::{self, Offer, Source};
 use super::python::{Expression, Names};
-use super::{pattern, shape};
+use super::{html, pattern, shape};
 
 /// Each value may be searched in each earlier response. This bounds the product.
 const SEARCH_BYTES_MAX: u64 = 1 << 30;
@@ -88,6 +88,8 @@ pub(super) struct Tracer<'a> {
     pub(super) secrets: BTreeMap<String, String>,
     /// The variables of [`in_lost_responses`](Self::in_lost_responses), by label and recorded value.
     looked_up: BTreeMap<(String, String), Expression>,
+    /// The names of the inputs of type `password` on earlier pages, in any language.
+    password_fields: BTreeSet<String>,
     pub(super) reads_mail: bool,
     names: Names,
     searched_bytes: u64,
@@ -108,6 +110,7 @@ impl<'a> Tracer<'a> {
             known: BTreeMap::new(),
             secrets,
             looked_up: BTreeMap::new(),
+            password_fields: BTreeSet::new(),
             reads_mail: false,
             names,
             searched_bytes: 0,
@@ -122,6 +125,10 @@ impl<'a> Tracer<'a> {
         let exchange = &self.exchanges[self.current];
         for offer in offers::of(exchange) {
             self.offers.entry(offer.value.clone()).or_default().push((self.current, offer));
+        }
+        if let Some(page) = exchange.response_text.as_ref().filter(|_| exchange.is_page()) {
+            let inputs = html::elements(page).filter(|element| element.input_type() == "password");
+            self.password_fields.extend(inputs.filter_map(|input| input.get("name")));
         }
         // Firefox joins repeated headers with line breaks.
         for line in exchange.response_headers.all("set-cookie").flat_map(str::lines) {
@@ -154,20 +161,30 @@ impl<'a> Tracer<'a> {
             return None;
         }
         let is_path = slot.location == Location::Path;
-        let is_credential = !is_path && shape::is_credential(slot.name, value);
+        let is_credential = !is_path
+            && (shape::is_credential(slot.name, value) || self.password_fields.contains(slot.name));
         let is_unique =
             shape::is_generated(value) || shape::is_csrf(slot.name) && !is_path && value.len() >= 8;
+        // With admin/admin, the user and the role have the same value by chance.
+        let is_other_word = value.chars().all(char::is_lowercase)
+            && !["confirm", "repeat", "again", "verif", "retype"]
+                .iter()
+                .any(|word| slot.name.to_lowercase().contains(word));
         if self.secrets.contains_key(value)
-            && (is_credential || is_unique || !is_path && !shape::is_number(value))
+            && (is_credential
+                || is_unique
+                || !is_path && !shape::is_number(value) && !is_other_word)
         {
             return Some(self.secret(slot, value));
         }
+        let is_id = shape::is_id(slot.name) && !is_path || is_path && shape::is_number(value);
         match self.known.get(value) {
+            // An id may equal an amount that the user has entered.
+            Some(Expression::Text(_)) if is_id && !is_unique && shape::is_number(value) => {}
             Some(Expression::Text(_)) => return is_credential.then(|| self.secret(slot, value)),
             Some(variable) => return Some(typed(variable.clone(), slot, false)),
             None => {}
         }
-        let is_id = shape::is_id(slot.name) && !is_path || is_path && shape::is_number(value);
         let found = self.in_offers(slot, value, is_unique).or_else(|| {
             let text = if is_unique {
                 self.in_cookies(value)
@@ -201,11 +218,17 @@ impl<'a> Tracer<'a> {
         if is_credential || shape::may_be_credential(slot.name, value) {
             return Some(self.secret(slot, value));
         }
-        if is_unique || is_id && value.contains(|letter: char| letter.is_ascii_digit()) {
+        let is_returned = shape::is_reference(value) && self.has_offer(value);
+        if is_unique
+            || is_returned
+            || is_id && value.contains(|letter: char| letter.is_ascii_digit())
+        {
             self.note(format!("Not traced: {} is sent as recorded.", slot.words()));
         }
         if is_unique
-            || !shape::is_number(value) && !is_path && self.exchanges[self.current].is_write()
+            || (!shape::is_number(value) || shape::is_reference(value) && !is_returned && !is_id)
+                && !is_path
+                && self.exchanges[self.current].is_write()
         {
             self.known.insert(value.into(), Expression::text(value));
         }
@@ -266,6 +289,9 @@ impl<'a> Tracer<'a> {
             is_unique
                 || shape::is_id(&offer.name)
                     && noun.as_ref().is_some_and(|noun| offer.nouns.contains(noun))
+                || shape::is_reference(value)
+                    && offer.source != Source::Header
+                    && (offer.name == slot.name || !shape::is_number(value))
                 || offer.name == slot.name && shape::is_credential(slot.name, value)
         };
         let latest = offers

@@ -194,3 +194,25 @@ fn a_bad_project_is_refused_and_nothing_is_written() {
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), files.len());
     }
 }
+
+#[test]
+fn each_worker_and_each_server_keeps_its_own_settings() {
+    let compose = "
+services:
+  web: {build: ., command: python web.py, ports: ['8000:8000'], environment: {ROLE: web}}
+  worker: {build: ., command: python old.py, environment: {BROKER_URL: 'redis://localhost/0'}, deploy: {replicas: 2}}
+  relay: {build: ., command: python relay.py}
+  cache: {image: redis, ports: ['6380:6379']}
+  queue: {image: redis, ports: ['6379:6379']}";
+    let procfile = "web: rm web.pid; python web.py\nworker: python jobs.py";
+    let expected = json!({
+        "/hosts/web/command/2": "rm web.pid; exec python web.py",
+        "/hosts/worker/command": ["python", "jobs.py"],
+        "/hosts/worker/env/ROLE": null,
+        "/hosts/worker/env/BROKER_URL": "redis://queue:6379/0",
+        "/hosts/worker/forward/6379": "queue",
+        "/hosts/worker/replicas": 2,
+        "/hosts/relay/command": ["python", "relay.py"],
+    });
+    assert_converts(&[("compose.yaml", compose), ("Procfile", procfile)], &expected);
+}

@@ -44,7 +44,7 @@ fn each_cause_has_one_line_and_money_comes_first() {
 #[test]
 fn a_clean_sweep_is_short_unless_it_is_verbose() {
     require_python!();
-    let folder = shop("env.FIXED = '1'\n[faults]\nnever-crash = ['shop']");
+    let folder = shop("env.FIXED = '1'");
     let report = text(&holdover(folder.path(), &["sweep", "--seeds=2"]).stdout);
     assert!(report.lines().count() <= 6, "{report}");
     for part in ["rule no-stale-overwrite: not checked", "NOT TRIED"] {

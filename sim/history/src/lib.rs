@@ -19,6 +19,7 @@ mod duplicate;
 mod history;
 mod operation;
 mod outside;
+mod purpose;
 #[doc(hidden)]
 pub mod race;
 mod request;

@@ -252,7 +252,7 @@ fn closing_brace(text: &str) -> Option<usize> {
 fn is_credential(name: &str) -> bool {
     let word = name.rsplit(['_', '-', '.']).next().unwrap_or_default().to_ascii_uppercase();
     let has_suffix = ["DSN", "PASS", "PW", "SALT"].iter().any(|suffix| word.ends_with(suffix));
-    name != "PWD" && (has_suffix || Secrets::is_credential(name))
+    name != "PWD" && (has_suffix || name.ends_with("WEBHOOK_URL") || Secrets::is_credential(name))
 }
 
 /// Recognises a URL with a password, a private key, and settings such as `user=a password=b`.

@@ -96,6 +96,8 @@ pub(super) struct Service {
     pub(super) health_check: Option<Vec<String>>,
     /// The first TCP port, as a suggestion for `ready`.
     pub(super) port: Option<u16>,
+    /// The first port on the developer's machine.
+    pub(super) published_port: Option<u16>,
     pub(super) user: Option<String>,
     pub(super) cwd: Option<String>,
     pub(super) replicas: usize,
@@ -305,6 +307,8 @@ impl Service {
                 );
             }
             self.port = self.port.or_else(|| ports.iter().find_map(tcp_port));
+            self.published_port =
+                self.published_port.or_else(|| ports.iter().find_map(published_port));
         }
         Ok(())
     }
@@ -373,4 +377,8 @@ impl Service {
 fn tcp_port(item: &Value) -> Option<u16> {
     let text = item.get("target").unwrap_or(item).as_str().filter(|_| item["protocol"] != "udp")?;
     text.rsplit(':').next()?.trim_end_matches("/tcp").parse().ok().filter(|port| *port != 0)
+}
+
+fn published_port(item: &Value) -> Option<u16> {
+    item["published"].as_str().or_else(|| item.as_str()?.rsplit(':').nth(1))?.parse().ok()
 }

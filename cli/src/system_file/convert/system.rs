@@ -53,6 +53,15 @@ impl System {
         self.services.iter().filter_map(|service| Some((service.name.as_str(), service.preset()?)))
     }
 
+    /// Each port of the developer's machine that leads to a preset, with that preset's name.
+    pub(super) fn published_presets(&self) -> Vec<(u16, String)> {
+        let presets =
+            self.services.iter().filter(|service| matches!(service.runner, Runner::Preset(_)));
+        presets
+            .filter_map(|service| Some((service.published_port?, service.name.clone())))
+            .collect()
+    }
+
     /// Adds a preset whose need is guessed from `sign`.
     pub(super) fn add_preset(&mut self, name: &str, preset: Preset, sign: &str) -> &mut Service {
         let mut service = Service::named(&self.reserve_name(name));

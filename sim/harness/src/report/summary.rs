@@ -279,7 +279,7 @@ fn verdict(results: &Results, detail: Detail) -> String {
 
 fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) -> String {
     let site = |run| FailureSite::suffix(results.failure_site(run));
-    let harm = match results.harm(worst.run) {
+    let harm = match results.worst_harm(worst) {
         Some(Harm::Money) => " (money)",
         Some(Harm::WrongData) => " (wrong data)",
         Some(Harm::LostWork) => " (lost work)",
@@ -317,13 +317,20 @@ fn without_failure(results: &Results, heading: &str, detail: Detail) -> String {
         None if is_partial => format!(": no {failure}"),
         None => String::new(),
     };
+    // A system file states its own, and a note names those that hide an important fault.
+    let assumptions = if has_statistics(results, detail) || !results.definition.interface.is_file()
+    {
+        format!(", assuming {}", one_line(&results.definition.assumptions))
+    } else {
+        String::new()
+    };
     let mut lines = vec![
         if has_statistics(results, detail) {
             format!("no {failure}. {}", bound(results))
         } else {
             format!("no {failure}")
         },
-        format!("{heading}{claim}, assuming {}", one_line(&results.definition.assumptions)),
+        format!("{heading}{claim}{assumptions}"),
     ];
     lines.extend(core_faults::remaining(results));
     lines.extend(unchecked_work(results));

@@ -21,7 +21,9 @@ impl Results {
     /// The most harmful comes first.
     pub(crate) fn by_cause(&self) -> Vec<Symptoms<'_>> {
         let mut symptoms: Vec<_> = self.bugs().collect();
-        symptoms.sort_by_key(|first| self.counts.situations.rank(first.run));
+        symptoms.sort_by_cached_key(|first| {
+            self.runs_like(first).map(|run| (self.counts.situations.rank(run), run)).min()
+        });
         let mut groups = Vec::<Symptoms<'_>>::new();
         for symptom in symptoms {
             match groups.iter_mut().find(|group| self.explains(group.worst, symptom)) {
@@ -40,6 +42,11 @@ impl Results {
 
     pub(crate) fn harm(&self, run: u64) -> Option<Harm> {
         Some(self.counts.situations.impact(run)?.harm)
+    }
+
+    /// The worst harm of a symptom in any of its runs.
+    pub(crate) fn worst_harm(&self, first: &FailureRecord) -> Option<Harm> {
+        self.runs_like(first).filter_map(|run| self.harm(run)).min()
     }
 
     fn explains(&self, worst: &FailureRecord, other: &FailureRecord) -> bool {

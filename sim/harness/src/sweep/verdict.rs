@@ -378,7 +378,7 @@ impl Results {
         let has_effect =
             self.stand_in_facts().any(|(.., fact)| *fact == Fact::Received(Role::Effect));
         if rule == DefaultRule::EffectOnce && has_effect {
-            return "the stand-ins received effects, but fault-free runs have no fixed number to compare with";
+            return "the stand-ins received effects, but no run could be compared with a fixed number of them";
         }
         rule.unchecked_reason()
     }

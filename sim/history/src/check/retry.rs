@@ -25,6 +25,8 @@ use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::Operation;
+use crate::outside;
+use crate::purpose::Purpose;
 use crate::rows::{TableDifference, TableId};
 use crate::rules::cleanup::{self, Cleanup};
 use crate::rules::retries::{self, Answer, FirstAttempt};
@@ -198,7 +200,8 @@ impl Comparison<'_> {
         let twice = &again(once, sources)?;
         let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
         if !is_keyed && is_right(twice) {
-            return settled;
+            let is_settled = !hides_second_payment([once, twice], baseline);
+            return Ok(Outcome { is_settled, ..Outcome::default() });
         }
         let least = &matched(Bound::Least)?;
         let late = &again(least, sources)?;
@@ -432,6 +435,15 @@ pub(super) fn account(
         first: FirstAttempt::of(run, least),
         rows: Vec::new(),
     }
+}
+
+/// Whether a second request pays again and changes no row. The record of the first payment is then still lacking.
+fn hides_second_payment([once, twice]: [&History; 2], baseline: &Baseline) -> bool {
+    let payments = |run: &History| {
+        let lasting = outside::effects(&run.writes).filter(|effect| !effect.is_cancelled);
+        lasting.filter(|effect| Purpose::of(effect) == Purpose::Payment).count()
+    };
+    payments(twice) > payments(once) && retries::differing_tables(twice, once, baseline).is_empty()
 }
 
 /// Each selection of some but not all of the requests.

@@ -238,12 +238,11 @@ pub(super) struct StateBeforeCleanup;
 
 impl Check for StateBeforeCleanup {
     fn judge(&mut self, look: &Look<'_>, references: &dyn References) -> Result<Outcome, Halt> {
-        let is_due =
-            look.status.has_faults && !look.moment.follows_skip() && look.run.may_have_state();
+        if !look.status.has_faults || look.moment.follows_skip() || !look.run.may_have_state() {
+            return Ok(Outcome::default());
+        }
         let run = &look.run.history();
-        let Some(cleanup) =
-            cleanup::last_deletions(run).filter(|_| is_due && run.retries.is_empty())
-        else {
+        let Some(cleanup) = cleanup::last_deletions(run).filter(|_| run.retries.is_empty()) else {
             return Ok(Outcome::default());
         };
         let baseline = &references.baseline();

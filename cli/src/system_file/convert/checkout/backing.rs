@@ -15,6 +15,8 @@ use super::application::{Application, Process};
 
 const PASSWORD: &str = "dummy";
 
+const PRISMA_DIRECT_URL: &str = "DIRECT_URL";
+
 struct Backing {
     kind: Kind,
     host: &'static str,
@@ -158,7 +160,9 @@ pub(super) fn add_presets(
         .map(|backing| (backing, backing.sign_in_variables(process, interpolator)))
         .collect();
     signs.extend(BACKINGS.iter().map(|backing| (backing, backing.sign_in_code(application))));
-    if process.role == Role::Migration && !application.has_manifest() {
+    let has_sqlite_url =
+        process.service.environment.values.values().any(|value| value.starts_with("sqlite:"));
+    if process.role == Role::Migration && !application.has_manifest() && !has_sqlite_url {
         signs.push((&BACKINGS[0], Some("the Procfile's migration".into())));
     }
     let mut variables = process.service.environment.values.iter();
@@ -191,6 +195,7 @@ pub(super) fn connect(
     interpolator: &Interpolator,
 ) {
     let hosts: Vec<_> = system.services.iter().map(|service| service.name.clone()).collect();
+    let published = system.published_presets();
     for service in &mut system.services {
         let Runner::Preset(preset) = &mut service.runner else { continue };
         let Some(backing) = BACKINGS.iter().find(|backing| backing.kind == preset.kind) else {
@@ -200,8 +205,15 @@ pub(super) fn connect(
         preset.settings.remove("requirepass");
         preset.settings.remove("port");
         let names = process.variable_names(application);
-        let mut link =
-            Link { backing, host: &service.name, hosts: &hosts, preset, process, interpolator };
+        let mut link = Link {
+            backing,
+            host: &service.name,
+            hosts: &hosts,
+            published: &published,
+            preset,
+            process,
+            interpolator,
+        };
         let has_group = link.rewrite_groups(&names);
         let has_url = link.rewrite_urls(&names);
         if backing.kind != Kind::Smtp {
@@ -215,6 +227,7 @@ struct Link<'a> {
     backing: &'a Backing,
     host: &'a str,
     hosts: &'a [String],
+    published: &'a [(u16, String)],
     preset: &'a mut Preset,
     process: &'a mut Process,
     interpolator: &'a Interpolator,
@@ -225,7 +238,14 @@ impl Link<'_> {
         self.process.variable(name).map(|value| self.interpolator.reveal(value))
     }
 
-    fn is_other_host(&self, name: &str) -> bool {
+    fn is_other_host(&self, name: &str, port: Option<u16>) -> bool {
+        if matches!(name, "localhost" | "127.0.0.1") {
+            let port = port.or(self.preset.ports().first().copied());
+            return self
+                .published
+                .iter()
+                .any(|(own, host)| Some(*own) == port && host != self.host);
+        }
         name != self.host && self.hosts.iter().any(|host| host == name)
     }
 
@@ -246,9 +266,10 @@ impl Link<'_> {
         let mut has_group = false;
         for (host_name, (group, _)) in fields.iter().filter(|(_, (_, field))| *field == Field::Host)
         {
+            let port = self.value(&format!("{group}_PORT")).and_then(|port| port.parse().ok());
             if self
                 .value(host_name)
-                .is_some_and(|host| host.contains("://") || self.is_other_host(&host))
+                .is_some_and(|host| host.contains("://") || self.is_other_host(&host, port))
             {
                 continue;
             }
@@ -303,7 +324,7 @@ impl Link<'_> {
             let Some(url) = self.value(name).and_then(|value| self.backing.url(&value)) else {
                 continue;
             };
-            if !self.is_other_host(url.host_str().unwrap_or_default()) {
+            if !self.is_other_host(url.host_str().unwrap_or_default(), url.port()) {
                 let new = self.new_url(&url);
                 self.process.set(name, &new);
                 has_url = true;
@@ -336,17 +357,29 @@ impl Link<'_> {
         let query =
             if options.is_empty() { String::new() } else { format!("?{}", options.join("&")) };
         let scheme = old.scheme().replace("rediss", "redis");
-        let port = self.port(old.port());
+        let port = self.port(old.port().or((scheme == "smtps").then_some(465)));
         format!("{scheme}://{login}{}:{port}{path}{query}", self.host)
     }
 
     /// Fills in the URLs that have no value, or that of a SQLite file.
     fn add_urls(&mut self, names: &[String], is_connected: bool, application: &Application) {
         let is_sql = self.preset.is_sql();
+        // Prisma's migrations bypass a pooler with this one.
+        if let Some(url) = self.value("DATABASE_URL")
+            && is_sql
+            && is_connected
+            && names.iter().any(|name| name == PRISMA_DIRECT_URL)
+            && self.value(PRISMA_DIRECT_URL).is_none()
+        {
+            self.process.set(PRISMA_DIRECT_URL, &url);
+        }
         if is_sql && is_connected {
             return;
         }
-        let is_url = |name: &&str| matches!(self.backing.field(name), Some((_, Field::Url)));
+        let is_url = |name: &&str| {
+            matches!(self.backing.field(name), Some((_, Field::Url)))
+                || is_sql && *name == PRISMA_DIRECT_URL
+        };
         let mut names: Vec<_> = names.iter().map(String::as_str).filter(is_url).collect();
         if names.is_empty() && !is_connected {
             names.push(if is_sql { "DATABASE_URL" } else { "REDIS_URL" });

@@ -2,6 +2,7 @@
 //!
 //! Only a sequence of simple commands is taken apart. Any other line goes to `sh -c` as it is.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use regex::Regex;
@@ -21,6 +22,12 @@ static PORT_OPTION: LazyLock<Regex> = LazyLock::new(|| {
 
 static LOOPBACK_OPTION: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"( (?:--bind|--host|-b|runserver)[ =])(?:127\.0\.0\.1|localhost)"));
+
+/// Servers that listen on loopback unless they are given an address.
+static LOOPBACK_SERVER: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"\buvicorn [\w.]+:\w+|\bflask(?: --app \S+)? run\b"));
+static BARE_RUNSERVER: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"runserver(?: (\d+|\$PORT))? --"));
 
 /// A quoted string or an escape, which is skipped, or the end of a step.
 static SEPARATOR: LazyLock<Regex> =
@@ -67,7 +74,29 @@ pub(super) fn join(words: &[String]) -> String {
     words.iter().map(quote).collect::<Vec<_>>().join(" ")
 }
 
-/// Splits `a && b; c`.
+/// For each separator, whether the next step also runs after a failure.
+fn separators(line: &str) -> BTreeSet<bool> {
+    let all = SEPARATOR.captures_iter(line.trim()).filter_map(|found| found.get(1));
+    // A line break after `&&` only continues the line.
+    let effective = all.filter(|found| !line.trim()[..found.start()].trim_end().ends_with("&&"));
+    effective.map(|found| found.as_str() != "&&").collect()
+}
+
+/// Joins steps as those of `line` are joined.
+pub(super) fn join_like(line: &str, steps: &[String]) -> String {
+    steps.join(if separators(line).contains(&true) { "; " } else { " && " })
+}
+
+/// The line that runs `second` if `first` has succeeded.
+pub(super) fn chain(first: &str, second: &str) -> String {
+    if steps(first).iter().all(|step| is_simple(step)) {
+        return format!("{first} && {second}");
+    }
+    // Its comment or its `cd` must not reach the next command.
+    format!("(\n{first}\n) && {second}")
+}
+
+/// Splits `a && b` and `a; b`, but no line with both.
 pub(super) fn steps(line: &str) -> Vec<String> {
     let mut steps = Vec::new();
     let mut start = 0;
@@ -77,7 +106,11 @@ pub(super) fn steps(line: &str) -> Vec<String> {
     }
     steps.push(line[start..].trim().into());
     steps.retain(|step| !step.is_empty());
-    if steps.iter().any(|step| is_compound(step)) { vec![line.into()] } else { steps }
+    if separators(line).len() > 1 || steps.iter().any(|step| is_compound(step)) {
+        vec![line.into()]
+    } else {
+        steps
+    }
 }
 
 pub(super) fn is_migration(step: &str) -> bool {
@@ -141,7 +174,7 @@ fn without_launchers(line: &str, manifest: &Manifest, depth: usize) -> String {
         let path = format!("node_modules/.bin/{}", words[program]);
         [&words[..program], &[path.as_str()], &words[program + 1..]].concat().join(" ")
     };
-    steps(line).iter().map(convert).collect::<Vec<_>>().join(" && ")
+    join_like(line, &steps(line).iter().map(convert).collect::<Vec<_>>())
 }
 
 fn is_compound(step: &str) -> bool {
@@ -157,7 +190,15 @@ fn is_simple(step: &str) -> bool {
 
 /// Makes a server that would listen on loopback reachable from other hosts.
 pub(super) fn on_all_addresses(line: &str) -> String {
-    LOOPBACK_OPTION.replace_all(line, "${1}0.0.0.0").into()
+    let line = LOOPBACK_OPTION.replace_all(line, "${1}0.0.0.0");
+    if line.contains("0.0.0.0") || line.contains("--host") {
+        return line.into();
+    }
+    let line = LOOPBACK_SERVER.replace(&line, "$0 --host 0.0.0.0");
+    let with_address = |found: &regex::Captures<'_>| {
+        format!("runserver 0.0.0.0:{} --", found.get(1).map_or("8000", |port| port.as_str()))
+    };
+    BARE_RUNSERVER.replace(&line, with_address).into()
 }
 
 pub(super) fn port(line: &str) -> Option<u16> {
@@ -181,7 +222,7 @@ pub(super) fn words(line: &str) -> Vec<String> {
             return words;
         }
     }
-    vec!["sh".into(), "-c".into(), steps.join(" && ")]
+    vec!["sh".into(), "-c".into(), join_like(line, &steps)]
 }
 
 #[cfg(test)]
@@ -197,12 +238,26 @@ mod tests {
             ),
             ("python -c 'a; b && c'", &["python", "-c", "a; b && c"]),
             ("A=1 node a.js", &["env", "A=1", "node", "a.js"]),
-            ("a; b $PORTAL", &["sh", "-c", "a && exec b $PORTAL"]),
+            ("a; b $PORTAL", &["sh", "-c", "a; exec b $PORTAL"]),
+            ("a &&\n b", &["sh", "-c", "a && exec b"]),
+            ("a && b; c", &["sh", "-c", "a && b; c"]),
             ("cd api && b", &["sh", "-c", "cd api && b"]),
             ("a & b", &["sh", "-c", "a & b"]),
             ("a; while b; do c; done", &["sh", "-c", "a; while b; do c; done"]),
         ] {
             assert_eq!(words(&with_port(line, 80)), expected);
+        }
+    }
+
+    #[test]
+    fn a_server_without_an_address_gets_one() {
+        for (line, expected) in [
+            ("uvicorn a.b:app --port 80", "uvicorn a.b:app --host 0.0.0.0 --port 80"),
+            ("flask run", "flask run --host 0.0.0.0"),
+            ("manage.py runserver 81 --noreload", "manage.py runserver 0.0.0.0:81 --noreload"),
+            ("gunicorn -k uvicorn.workers.A a:app", "gunicorn -k uvicorn.workers.A a:app"),
+        ] {
+            assert_eq!(on_all_addresses(line), expected);
         }
     }
 

@@ -122,7 +122,8 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
     processes
 }
 
-/// A Procfile replaces the commands of its directory's services, and keeps the server's variables and name.
+/// A Procfile replaces the commands of its directory's services, which keep their variables. A worker is recognised by its
+/// name or its command.
 fn apply_procfile(
     application: &Application,
     processes: &mut Vec<Process>,
@@ -138,9 +139,16 @@ fn apply_procfile(
         "release" | "postdeploy" | "migrate" => Role::Migration,
         _ => Role::Worker,
     };
+    let is_same = |old: &Process, name: &str, line: &str| {
+        let direct = |line| command_line::direct(line, &application.manifest);
+        old.role == role_of(name)
+            && (old.role != Role::Worker
+                || old.service.name == name
+                || direct(&old.line) == direct(line))
+    };
     let is_replaced = |process: &mut Process| {
         process.directory == application.directory
-            && entries.iter().any(|(name, _)| role_of(name) == process.role)
+            && entries.iter().any(|(name, line)| is_same(process, name, line))
     };
     let replaced: Vec<_> = processes.extract_if(.., is_replaced).collect();
     for (name, line) in entries {
@@ -149,8 +157,13 @@ fn apply_procfile(
             continue;
         }
         let role = role_of(&name);
+        let old = replaced.iter().find(|old| is_same(old, &name, &line));
         let name = free_name(&name, processes, system);
         let mut process = sibling(&name, role, line, application, &replaced);
+        if let Some(old) = old {
+            process.service.environment = old.service.environment.clone();
+            process.service.replicas = old.service.replicas;
+        }
         if let Some(server) = replaced.iter().find(|old| old.role == Role::Web && role == Role::Web)
         {
             process.service.port = server.service.port;
@@ -199,7 +212,15 @@ fn complete(
     for (role, name) in [(Role::Web, "web"), (Role::Worker, "worker"), (Role::Migration, "migrate")]
     {
         let has_role = |process: &Process| is_own(process) && process.role == role;
-        if processes.iter().any(|process| has_role(process) && !process.line.is_empty()) {
+        // A scheduler is a worker too, but takes no job.
+        let lacks_consumer = role == Role::Worker
+            && processes.iter().any(|process| has_role(process) && process.line.is_empty())
+            && processes
+                .iter()
+                .all(|process| !has_role(process) || !process.line.contains("worker"));
+        if !lacks_consumer
+            && processes.iter().any(|process| has_role(process) && !process.line.is_empty())
+        {
             continue;
         }
         let conventions = match role {
@@ -268,11 +289,9 @@ fn take_migration(process: &mut Process) -> Option<Convention> {
     if migrations.is_empty() {
         return None;
     }
-    process.line = steps.join(" && ");
-    Some(Convention {
-        line: migrations.join(" && "),
-        sign: format!("that of {}", process.service.name),
-    })
+    let line = command_line::join_like(&process.line, &migrations);
+    process.line = command_line::join_like(&process.line, &steps);
+    Some(Convention { line, sign: format!("that of {}", process.service.name) })
 }
 
 /// Gives each process its port, its command and its place in the start order.
@@ -319,6 +338,11 @@ pub(super) fn finish(
                 forwards.entry(*port).or_insert(name.into());
             }
         }
+        for (port, name) in system.published_presets() {
+            if let Some(target) = forwards.get_mut(&port) {
+                *target = name;
+            }
+        }
         if role != Role::Migration && !awaited_by_migration.contains(&service.name) {
             service.dependencies.extend(migrations.iter().map(|name| Dependency::ready(name)));
         }
@@ -349,7 +373,7 @@ fn migrate_on_server(processes: &mut Vec<Process>, system: &mut System) {
             system.leave_out(&migration.service.name, "no database server keeps its result");
             continue;
         };
-        server.line = format!("{} && {}", migration.line, server.line);
+        server.line = command_line::chain(&migration.line, &server.line);
         server.service.guess("its database is a file, so it migrates at each start".into());
     }
     if !migrations.is_empty() && processes.len() > 1 {

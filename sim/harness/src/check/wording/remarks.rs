@@ -50,7 +50,9 @@ fn clause(reason: NotJudged) -> &'static str {
         NotJudged::UnknownSender => "a missing write has no decoded request",
         NotJudged::OutOfTime => "it reached a limit before its work had had its time",
         NotJudged::NoFaultFreeRun => "the fault-free run failed",
-        NotJudged::NoContender => "its fault is at no write of a request or a job",
+        NotJudged::NoContender => {
+            "its fault is at no write of a request or a job that can meet the rival with that number"
+        }
         NotJudged::NoRival => "the workload has no other request or job with that number",
         NotJudged::NotConcurrent => "no client could send those requests at once",
         NotJudged::FailedOrder => "one of its serial orders failed",

@@ -39,10 +39,10 @@ impl Execution<'_> {
         };
         settings.has_state()
             && !self.was_quiet()
-            && (Records::may_exist(&self.world, &settings.record_stores)
+            // A server that has fetched something may have lost its only file.
+            && (!settings.stand_ins.is_empty()
                 || settings.read_back.values().any(|further| !further.is_empty())
-                // A server that has fetched something may have lost its only file.
-                || !settings.stand_ins.is_empty()
+                || Records::may_exist(&self.world, &settings.record_stores)
                 || has_sent(history()))
     }
 

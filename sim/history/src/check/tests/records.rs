@@ -166,3 +166,23 @@ fn a_health_check_earns_no_pass() {
         assert_eq!(driver.checked_rules().count(), count, "{read}");
     }
 }
+
+#[test]
+fn a_job_is_stuck_only_in_a_list_through_which_references_pass() {
+    let ending_in = |list: Option<&str>| {
+        let mut run = history(&[], |script| {
+            script.request(DEPOSIT, Link::Works, |_| "pending");
+            script.command("worker", "LMOVE jobs working", 1);
+            if list.is_none() {
+                script.command("worker", "LREM working", 1);
+            }
+        });
+        let job = Content::Members(vec!["mug".into()]);
+        let keys = list.iter().map(|name| Record::of_key(&"db".into(), name, &job));
+        run.state = Some(State::new(keys.chain([record("a=1")]).collect(), 0, &[]));
+        Arc::new(run)
+    };
+    for (list, expected) in [("working", "fails: work-finishes"), ("parked", "asks: same-data")] {
+        assert_eq!(judged(&Literal::new(&ending_in(None), &[&ending_in(Some(list))])), expected);
+    }
+}

@@ -204,7 +204,7 @@ fn a_row_that_is_written_first_still_needs_its_effect() {
 fn the_retry_settles_the_question_about_a_row_that_lags() {
     let [open, paid] = ORDERS;
     let shop = checkout(&[CHARGE, PAY]);
-    let both_stages = |retry| {
+    let both_stages = |shop: Application<'_>, retry| {
         let mut driver = driver();
         let mut run = shop.run((&[CHARGE], open), (retry, paid), "200");
         let after = run.histories.pop().unwrap();
@@ -213,8 +213,10 @@ fn the_retry_settles_the_question_about_a_row_that_lags() {
         run.waits.take();
         verdict(&mut driver, Stage::Retry, &run)
     };
-    assert_eq!(both_stages(&[PAY]), "");
-    assert_eq!(both_stages(&[CHARGE, PAY]), "fails: effect-once");
+    assert_eq!(both_stages(shop, &[PAY]), "");
+    assert_eq!(both_stages(shop, &[CHARGE, PAY]), "fails: effect-once");
+    let unguarded = Application { duplicate: (&[CHARGE, PAY], "200"), ..shop };
+    assert_eq!(both_stages(unguarded, &[CHARGE, PAY]), "asks: effect-recorded");
 }
 
 #[test]

@@ -19,6 +19,7 @@ use crate::compensation::is_money;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::outside::{OutsideWrite, effects};
+use crate::purpose::Purpose;
 use crate::rows::kinds::with_statement;
 use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
 use crate::rules::violation::{Doubt, is_declared_effect};
@@ -73,7 +74,12 @@ pub(super) fn violations(
 ) -> Option<RowViolation> {
     let Comparison { run, bounds, baseline, .. } = *comparison;
     let kinds = &baseline.write_kinds;
-    records(bounds.most, baseline).into_iter().find_map(|(effect, record)| {
+    let mut pairs = records(bounds.most, baseline);
+    // If one row records a mail and a charge, the charge is the one to name.
+    for of_record in pairs.chunk_by_mut(|(_, one), (_, next)| std::ptr::eq(*one, *next)) {
+        of_record.sort_by_key(|(effect, _)| Purpose::of(effect));
+    }
+    pairs.into_iter().find_map(|(effect, record)| {
         // An effect that is missing is not a recorded one, so both counts are compared as shortfalls.
         let missing_effects = landed(bounds.most, effect).checked_sub(landed(run, effect))?;
         let missing_records = kinds

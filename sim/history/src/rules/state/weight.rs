@@ -46,6 +46,10 @@ fn name_of<'a>(id: &'a CollectionId, field: &'a FieldDifference) -> &'a str {
     if matches!(&*field.path, "value" | "[]" | "lines[]") { &id.pattern } else { &field.path }
 }
 
+fn keys_of(fields: &[FieldDifference]) -> BTreeSet<&[u8]> {
+    fields.iter().flat_map(FieldDifference::values).map(|value| value.record.as_bytes()).collect()
+}
+
 fn is_id(name: &str) -> bool {
     field_name::split(name)
         .last()
@@ -185,11 +189,7 @@ impl Scale<'_> {
 
     /// Whether a client writes one of these keys, by itself or through the handler of its request.
     fn is_written_by_request(&self, fields: &[FieldDifference]) -> bool {
-        let keys: BTreeSet<_> = fields
-            .iter()
-            .flat_map(FieldDifference::values)
-            .map(|value| value.record.as_bytes())
-            .collect();
+        let keys = keys_of(fields);
         [self.run, self.reference].into_iter().any(|history| {
             let requests = history.requests.iter().map(|request| &history.operations[request.call]);
             let calls =
@@ -199,6 +199,16 @@ impl Scale<'_> {
                 .flat_map(Operation::sent_lines)
                 .any(|line| keys.contains(line))
         })
+    }
+
+    /// Whether the reference writes one of these keys. A script also names the keys that it needs only after a failure.
+    fn is_passed_through(&self, fields: &[FieldDifference]) -> bool {
+        let keys = keys_of(fields);
+        let commands = self.reference.operations.iter().filter(|call| {
+            let is_script = call.request.as_ref().is_none_or(|request| request.target.is_empty());
+            call.writes && !call.is_idle && !is_script
+        });
+        commands.flat_map(Operation::sent_lines).any(|line| keys.contains(line))
     }
 
     /// Whether a field has what a client had sent before the value that it should have.
@@ -272,14 +282,15 @@ impl Scale<'_> {
             suggests_log(&id.pattern) || fields.iter().all(|field| suggests_log(&list(field)));
         let is_known = self.states[1].collections.contains_key(id);
         let is_rest = self.run.has_failed_attempt() && !(is_copy && is_keyed);
-        // A job is still in the queue into which its request has put it.
+        // A job is still in the queue into which its request has put it, or in a list through which it passes without faults.
         if id.source == Source::Key
             && has_item
             && !is_known
             && !is_rest
             && !is_race
             && self.writes.lacking.is_some()
-            && self.is_written_by_request(fields)
+            && (self.is_written_by_request(fields)
+                || is_of_client && self.is_passed_through(fields))
         {
             return (StateBreach::Unfinished, Weight::Failure);
         }

@@ -17,8 +17,9 @@ module HoldoverSourceLines
     "PG::Connection" => [/\A(async_|sync_|send_)?(exec|query|prepare)(_params|_prepared)?\z/, :socket_io]
   }.freeze
 
-  # A class may redefine `name`.
   CALLER_DISTANCE_MAX = 5
+
+  # A class may redefine `name`.
   NAME = Module.instance_method(:name)
 
   class << self
