@@ -84,7 +84,7 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
     })?;
     let started_at = Instant::now();
     let mut printed_at = started_at;
-    let mut phase = "finding the sites of the faults";
+    let mut phase = "preparing the data, and finding the sites of any faults";
     let mut watch = None;
     loop {
         if stop.load(Ordering::Relaxed) {

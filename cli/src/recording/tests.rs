@@ -76,6 +76,7 @@ fn values_come_from_fields_links_scripts_and_headers() {
     let mut created = with_header(entry("POST /lists", "", ""), "response", "Location", "/lists/3");
     created["response"]["status"] = 303.into();
     let entries = [
+        entry("GET /search", "", "<input type=hidden name=lists value=3>"),
         created,
         entry("GET /lists/3", "", &page),
         entry("POST /lists/3/notes/5", &format!("_token=a%26b12345&n={TOKEN}&t=a&t=b"), ""),

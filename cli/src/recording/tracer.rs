@@ -275,7 +275,11 @@ impl<'a> Tracer<'a> {
         let has_digit = value.contains(|letter: char| letter.is_ascii_digit());
         // The page's own field and a version are read last, and an id where it first appears.
         let is_sent_back = |offer: &Offer| match offer.source {
-            Source::HiddenField => offer.name == slot.name && (is_unique || has_digit),
+            Source::HiddenField => {
+                offer.name == slot.name
+                    && slot.location != Location::Path
+                    && (is_unique || has_digit)
+            }
             Source::Choice => {
                 offer.name == slot.name
                     && slot.location == Location::Form

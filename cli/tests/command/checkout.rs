@@ -216,3 +216,14 @@ services:
     });
     assert_converts(&[("compose.yaml", compose), ("Procfile", procfile)], &expected);
 }
+
+#[test]
+fn rails_gets_its_only_environment_and_uv_is_removed() {
+    let rails = [
+        ("Gemfile", "gem 'rails'\ngem 'pg'"),
+        ("config/database.yml", "production:\n  adapter: postgresql"),
+    ];
+    assert_converts(&rails, &json!({ "/hosts/web/env/RAILS_ENV": "production" }));
+    let procfile = [("Procfile", "web: uv run --active --frozen python web.py")];
+    assert_converts(&procfile, &json!({ "/hosts/web/command": ["python", "web.py"] }));
+}

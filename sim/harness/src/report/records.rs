@@ -30,7 +30,9 @@ pub(super) fn reason(omission: Omission) -> String {
         Omission::ChangesState => "such a read makes its server write",
         Omission::Unrepeatable => "such a read is a stream, or does not use HTTP/1",
         Omission::Unanswered => "the read got no answer when it was sent again",
-        Omission::Unauthorized => "the read's credentials had expired",
+        Omission::Unauthorized => {
+            "the read was refused or redirected when it was sent again, as after a logout"
+        }
     };
     text.into()
 }

@@ -162,7 +162,7 @@ fn rules(results: &Results) -> String {
     // A failure ends its run before the other rules, which is no gap.
     let passed = results.counts.runs_with_faults.saturating_sub(results.failures.len() as u64);
     let names = results.held_rules().into_iter().map(|rule| match results.judged_runs(rule) {
-        Some(judged) if judged < passed => format!("{rule} (in {judged} of {passed} runs)"),
+        Some(judged) if judged < passed => format!("{rule} (in {judged} of {passed} passing runs)"),
         _ => rule.into(),
     });
     let names = one_line(&names.collect::<Vec<_>>().join(", "));

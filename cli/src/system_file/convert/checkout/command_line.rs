@@ -46,6 +46,11 @@ static MIGRATION: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
+/// The options of `uv run` that only choose what is installed, and where.
+static UV_SWITCHES: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r"(uv run )(?:--(?:active|frozen|locked|offline|no-dev|no-sync|no-cache) )+")
+});
+
 static WATCHER: LazyLock<Regex> = LazyLock::new(|| {
     pattern(
         r"\b(?:nodemon|ts-node-dev|watch|watchmedo|watchfiles|(?:next|nuxt) dev|sleep infinity|tail -f)\b",
@@ -144,8 +149,9 @@ pub(super) fn direct(line: &str, manifest: &Manifest) -> String {
 
 fn without_launchers(line: &str, manifest: &Manifest, depth: usize) -> String {
     let convert = |step: &String| {
+        let step = UV_SWITCHES.replace(step, "$1");
         let launchers = ["exec ", "uv run ", "poetry run ", "pipenv run ", "cross-env "];
-        let step = launchers.iter().fold(step.as_str(), |step, launcher| {
+        let step = launchers.iter().fold(&*step, |step, launcher| {
             step.strip_prefix(launcher).filter(|rest| !rest.starts_with('-')).unwrap_or(step)
         });
         let words: Vec<_> = step.split(' ').collect();

@@ -60,10 +60,10 @@ pub(super) fn web(application: &Application) -> Option<Convention> {
         return Some(because("Flask", gunicorn(object).unwrap_or(own)));
     }
     if manifest.has("rails") {
-        // The pid file of a killed server could block its restart.
+        // After a reboot, a pid file on disk could name another process, and block the start.
         return Some(because(
             "Rails",
-            "bundle exec rails server -b 0.0.0.0 -p $PORT --pid /dev/null",
+            "bundle exec rails server -b 0.0.0.0 -p $PORT --pid /dev/shm/rails.pid",
         ));
     }
     if application.has_file("config.ru") {
@@ -126,6 +126,7 @@ pub(super) fn migration(application: &Application) -> Option<Convention> {
         return Some(because("Django", line));
     }
     if application.manifest.has("flask-migrate")
+        && application.has_file("migrations")
         && let Some(object) = flask_object(application)
     {
         return Some(because("Flask-Migrate", format!("flask --app '{object}' db upgrade")));

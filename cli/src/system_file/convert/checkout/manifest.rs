@@ -45,8 +45,9 @@ impl Manifest {
             [("pyproject.toml", "pip install -e ."), ("Pipfile", "pipenv install")]
         {
             if has(name) && manifest.read_toml(&directory.join(name))? {
-                python_installer =
-                    Some(if has("poetry.lock") { "poetry install" } else { installer }.into());
+                let locks = [("poetry.lock", "poetry install"), ("uv.lock", "uv sync")];
+                let of_lock = locks.into_iter().find(|(lock, _)| has(lock));
+                python_installer = Some(of_lock.map_or(installer, |(_, own)| own).into());
             }
         }
         if let Some(name) = REQUIREMENTS.into_iter().find(|name| has(name)) {

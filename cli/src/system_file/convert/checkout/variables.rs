@@ -6,6 +6,7 @@ use super::super::dotenv;
 use super::super::interpolation::{Interpolator, Scope};
 use super::super::location::shown;
 use super::application::{Application, Process};
+use super::manifest::read_text;
 
 /// Long enough for the frameworks that demand 32 or 50 characters.
 const SIGNING_KEY: &str = "holdover-dummy-key-0123456789-abcdefghijklmnopqrstuvwxyz";
@@ -44,6 +45,15 @@ pub(super) fn add_dotenv(
 pub(super) fn add_required(process: &mut Process, application: &Application) {
     if application.code().needs_python_path {
         process.set("PYTHONPATH", "src");
+    }
+    let databases =
+        read_text(&application.directory.join("config/database.yml")).unwrap_or_default();
+    let has_section = |name| databases.lines().any(|line| line.starts_with(name));
+    if has_section("production:")
+        && !has_section("development:")
+        && process.variable("RAILS_ENV").is_none()
+    {
+        process.set("RAILS_ENV", "production");
     }
     for name in process.variable_names(application) {
         let value = process.variable(&name);

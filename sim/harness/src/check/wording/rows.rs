@@ -97,7 +97,7 @@ impl RowWording<'_> {
             }
             RowBreach::Unfounded(effect) => {
                 format!(
-                    "{place} says that `{}` took effect on {}, but it did not",
+                    "{place} shows the work as done, but its `{}` never took effect on {}",
                     effect.write.operation, effect.host
                 )
             }
