@@ -73,7 +73,8 @@ fn the_first_plan_loses_the_write_after_the_effect() {
     let failure =
         output(shop("after", "'lose-request'", false).path(), "sweep --seeds 1 --no-shrink", 1);
     assert!(failure.contains("lose a request worker -> queue at `POST /mark`"), "{failure}");
-    let pass = output(shop("after", "'lose-request'", true).path(), "sweep --depth effects", 0);
+    let pass =
+        output(shop("after", "'lose-request'", true).path(), "sweep --depth effects --verbose", 0);
     let verdict = "PARTIAL shop: no failure in 3 of 3 core faults at effects, 0 of 3 in the workload \
                    and 0 of 3 others also tried";
     assert!(pass.contains("at most 20s") && pass.contains("`faults.longest`"), "{pass}");

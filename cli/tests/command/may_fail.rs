@@ -134,7 +134,7 @@ fn a_stand_in_without_a_request_is_a_blind_spot() {
 fn the_result_of_half_a_workload_is_compared() {
     let rest = "may-fail = true\n[[rules]]\nname = 'same'\n\
                 same-result = ['/usr/bin/python3', '-S', 'web.py', 'dump']";
-    let report = output(shop("exit", rest, true).path(), "sweep --seeds 2", 0);
+    let report = output(shop("exit", rest, true).path(), "sweep --seeds 2 --verbose", 0);
     assert!(report.contains("a client failed or hung in 2 of 2 runs"), "{report}");
     assert!(report.contains("each rule could judge: same 2"), "{report}");
 }

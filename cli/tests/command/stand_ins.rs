@@ -83,7 +83,7 @@ fn a_known_site_hides_no_other_in_shards() {
         let result = holdover(folder.path(), &command.split(' ').collect::<Vec<_>>());
         fs::write(folder.path().join(format!("{shard}.json")), result.stdout).unwrap();
     }
-    let report = output(folder.path(), "merge 1.json 2.json", 1);
+    let report = output(folder.path(), "merge 1.json 2.json --verbose", 1);
     let counted = "as effects: `POST /charges`, `POST /mail`; as no effect: `POST /search`";
     assert_has(&report, &["site: `POST /charges`", "It is harmless", counted]);
 }

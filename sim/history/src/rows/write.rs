@@ -48,6 +48,13 @@ impl RowWrite {
     pub fn goes_to(&self, role: &str, path: &str) -> bool {
         *self.store == *role && names_table(&self.table, path)
     }
+
+    /// Whether its text inserts into the table with this path, as any part of a `WITH` query can.
+    pub(crate) fn inserts_into(&self, path: &str) -> bool {
+        let text = self.shape.to_lowercase();
+        let mut targets = text.split(" into ").skip(1);
+        targets.any(|rest| names_table(rest.split([' ', '(']).next().unwrap_or(rest), path))
+    }
 }
 
 /// The statements that have changed rows. `is_committed` takes the index of an operation.

@@ -13,6 +13,7 @@ use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::request::ClientRequest;
 use crate::text::group;
+use crate::webhook::order::{event_names, overtaken_event};
 
 /// The field that every write but a deletion sets. No parameter has this name.
 const EXISTENCE: &str = "\0";
@@ -152,8 +153,19 @@ impl Overwrite<'_> {
         usual.always_orders(object, field, [last, replaced])
             && self.order_by_values(history).unwrap_or_else(|| {
                 !last.fields.keys().any(is_newer_in)
-                    && (self.was_confirmed(history) || self.follows_requests(history, usual))
+                    && (self.was_confirmed(history)
+                        || self.follows_requests(history, usual)
+                        || self.follows_late_event(history))
             })
+    }
+
+    /// Whether an event that a newer one has overtaken precedes the last write. A field with an event's id or type may
+    /// rightly describe the latest delivery.
+    fn follows_late_event(&self, history: &History) -> bool {
+        let Some(event) = overtaken_event(history) else { return false };
+        let value = self.last.entry.write.parameters.get(self.field);
+        event.at_ns <= self.last.entry.sending.sent_ns
+            && value.is_none_or(|value| !event_names(history).contains(value.as_str()))
     }
 
     /// Decides by the clients' requests that carry the two values, if there are such.

@@ -56,7 +56,7 @@ pub(crate) fn of(run: &History, reference: &History) -> Order {
     let may_share = |one: &Objects, other: &Objects| {
         one.is_empty() || other.is_empty() || !one.is_disjoint(other)
     };
-    if has_swap(true, may_share) || has_overtaken_event(run) {
+    if has_swap(true, may_share) || overtaken_event(run).is_some() {
         Order::Changed
     } else if has_swap(true, |_, _| true) {
         Order::Independent
@@ -112,21 +112,23 @@ fn objects(run: &History, call: &Operation) -> Objects {
     during.flat_map(numbers).collect()
 }
 
-/// Whether a stand-in's event was handled before an earlier one about the same object.
-fn has_overtaken_event(run: &History) -> bool {
+/// The delivery of a stand-in's event that was handled after a later one about the same object.
+pub(crate) fn overtaken_event(run: &History) -> Option<&Operation> {
     let handled = run.events.iter().filter_map(|event| {
         let attempts = run.operations.iter().filter(|call| {
             is_served(call) && call.sent.first().is_some_and(|data| event.attempts.contains(data))
         });
         attempts.min_by_key(|call| call.end_ns())
     });
-    let mut latest_ns = BTreeMap::new();
+    let mut latest = BTreeMap::new();
     for call in handled {
-        if latest_ns.insert(objects(run, call), call.end_ns()) > Some(call.end_ns()) {
-            return true;
+        if let Some(earlier) = latest.insert(objects(run, call), call)
+            && earlier.end_ns() > call.end_ns()
+        {
+            return Some(earlier);
         }
     }
-    false
+    None
 }
 
 /// The ids and types of a run's webhooks.

@@ -179,7 +179,7 @@ impl WriteWording<'_> {
         if is_deliberate {
             format!(
                 "{} sent the older value after it had seen the newer one succeed. If that is a deliberate \
-                 rollback, {}. Otherwise an old job ran again, and must check that it is still current before it \
+                 rollback, {}. Otherwise an old job or event ran late, and must check that it is still current before it \
                  writes, with `If-Match` from before that check.",
                 older.sending.client,
                 self.exemption()

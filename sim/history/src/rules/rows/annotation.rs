@@ -45,9 +45,9 @@ pub(super) fn is_annotation(
             other.access.change.is_direct()
                 && all.iter().all(|table| !other.goes_to(&table.role, &table.path))
         };
-        // Only a trigger lets a write change another table than its own.
         if !write.goes_to(&table.role, &table.path) {
-            return is_right(write);
+            // Only a trigger lets a write add to a table that it does not name.
+            return is_right(write) && !write.inserts_into(&table.path);
         }
         let task = Task::of(reference, write);
         let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;

@@ -2,6 +2,7 @@
 
 mod duplicates;
 mod effects;
+mod events;
 mod marked;
 mod races;
 mod requests;
