@@ -76,7 +76,8 @@ fn a_stale_write_shows_the_read_the_rival_and_the_line_of_code() {
     report.has_in_order(&[
         "FAILED fenced: ",
         "1. a sent `INCR` (1) and `GET` (a value).",
-        "2. a was frozen for 20 s, before `APPEND`; it was at lock.py:13 in call, `redis.flush()`.",
+        "2. a was frozen for 20 s, before `APPEND`; it was at lock.py:13 in call, `redis.flush()`,",
+        "called from lock.py:30, from lock.py:51.",
         "b sent `SET` (OK), `INCR` (a number) and `APPEND` (a number).",
         "redis answered a's `APPEND` with a number (sent 20 s earlier).",
         "timeline",

@@ -99,7 +99,7 @@ fn a_later_request_may_cancel_work_that_is_still_due() {
     let note = "never took effect, because the later `POST /cancellations` came first";
     assert_run(shop("later", "cancel", "").path(), rejected, 0, &[note]);
     let killed = "kill shop, restart after 1s before POST /charges";
-    assert_run(shop("later", "cancel", "").path(), killed, 1, &["Use an outbox"]);
+    assert_run(shop("later", "cancel", "").path(), killed, 1, &["its job must be stored"]);
 }
 
 #[test]

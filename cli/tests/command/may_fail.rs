@@ -72,14 +72,15 @@ fn a_sweep_with_nothing_to_check_stops_at_once_and_says_what_to_add() {
     let folder = shop("exit", "may-fail = true", true);
     for length in ["-j 1", "--seeds 120 -j 2", "--depth effects --duration 10m"] {
         let report = output(folder.path(), &format!("sweep {length}"), 1);
-        for part in ["Add a [[rules]] table", "ending early", " 1 run, ", "FAILS shop: not checked"]
+        for part in
+            ["Add a [[rules]] table", "ending early", " 1 run in ", "FAILS shop: not checked"]
         {
             assert!(report.contains(part), "no {part:?} in {report}");
         }
     }
     for length in ["--seeds 0..2", "--seeds 2 --check-determinism", "--seeds 2 --require rare"] {
         let report = output(folder.path(), &format!("sweep {length}"), 1);
-        assert!(report.contains(" 2 runs, "), "{report}");
+        assert!(report.contains(" 2 runs in "), "{report}");
     }
 }
 
@@ -98,7 +99,7 @@ fn a_rule_that_only_a_fault_exercises_keeps_the_sweep_going() {
     let rule = "[[rules]]\nname = 'calm'\nnever.event = 'alarm'\nallow-absent = true";
     let folder = with_error_path("print('event=alarm', flush=True)", rule);
     let report = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
-    assert!(report.contains("FAILS shop: calm") && report.contains(" 3 runs, "), "{report}");
+    assert!(report.contains("FAILS shop: calm") && report.contains(" 3 runs in "), "{report}");
     assert!(!report.contains("nothing can be checked"), "{report}");
 }
 
@@ -109,7 +110,7 @@ fn a_stand_in_that_only_a_fault_reaches_keeps_the_sweep_going() {
     let folder = with_error_path(page, "[hosts.pager]\nservice = 'http'");
     let report = output(folder.path(), "sweep --seeds 2", 0);
     assert!(report.contains("no stand-in received an effect, and there is no other"), "{report}");
-    assert!(report.contains(" 2 runs, ") && !report.contains("never got a request"), "{report}");
+    assert!(report.contains(" 2 runs in ") && !report.contains("never got a request"), "{report}");
 }
 
 #[test]

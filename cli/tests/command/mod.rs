@@ -95,12 +95,16 @@ const ONE_TAKEOVER: [&str; 4] = ["--operations", "1", "--takeovers", "1"];
 fn holdover(folder: &Path, arguments: &[&str]) -> Output {
     // A version manager's `python3` is a shell script, which slows down every boot.
     let path = format!("/usr/bin:{}", std::env::var("PATH").unwrap_or_default());
-    Command::new(env!("CARGO_BIN_EXE_holdover"))
+    let output = Command::new(env!("CARGO_BIN_EXE_holdover"))
         .env("PATH", path)
         .args(arguments)
         .current_dir(folder)
         .output()
-        .unwrap()
+        .unwrap();
+    // The progress of `holdover run` depends on the machine's load.
+    let lines = output.stderr.split_inclusive(|byte| *byte == b'\n');
+    let stderr = lines.filter(|line| !line.ends_with(b" s in all)\n")).flatten().copied().collect();
+    Output { stderr, ..output }
 }
 
 fn text(bytes: &[u8]) -> String {

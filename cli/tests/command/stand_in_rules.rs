@@ -316,7 +316,7 @@ fn work_finishes_is_opt_in() {
         let losses = Environment::default().only([FaultKind::LoseRequest]);
         shop.stand_in(api.work_finishes(is_checked)).environment(losses)
     };
-    assert!(breaks(shop(1, true), "work-finishes").contains("Use an outbox"));
+    assert!(breaks(shop(1, true), "work-finishes").contains("its job must be stored"));
     holds(shop(u32::MAX, true));
     holds(shop(1, false));
 }

@@ -1,8 +1,8 @@
 //! Groups a sweep's failures by their causes, and orders them by harm.
 //!
-//! A *symptom* is a rule with a site. It joins a more harmful one if that has the cause of each of its runs. For example,
-//! a charge without a key is repeated in some runs and unrecorded in others. One rule at two requests is always two
-//! failures, because each call needs its own safeguard.
+//! A *symptom* is a rule with a site. It joins a more harmful one if that has the causes of its worst runs, and no run
+//! has a cause that would go unreported. For example, a charge without a key is repeated in some runs and unrecorded in
+//! others. One rule at two requests is always two failures, because each call needs its own safeguard.
 
 use holdover_history::check::Harm;
 
@@ -55,9 +55,26 @@ impl Results {
         if worst.finding == other.finding && is_at_request(worst) && is_at_request(other) {
             return false;
         }
-        let mut known: Vec<_> = self.runs_like(worst).filter_map(|run| self.cause(run)).collect();
+        let further = self.bugs().filter(|one| one.run != other.run);
+        self.share_causes(self.worst_runs(other), self.worst_runs(worst))
+            && self
+                .share_causes(self.runs_like(other), further.flat_map(|one| self.worst_runs(one)))
+    }
+
+    /// Whether each of the runs has the cause of one of the others.
+    fn share_causes(
+        &self,
+        mut runs: impl Iterator<Item = u64>,
+        others: impl Iterator<Item = u64>,
+    ) -> bool {
+        let mut known: Vec<_> = others.filter_map(|run| self.cause(run)).collect();
         known.dedup();
-        self.runs_like(other).all(|run| self.cause(run).is_some_and(|cause| known.contains(&cause)))
+        runs.all(|run| self.cause(run).is_some_and(|cause| known.contains(&cause)))
+    }
+
+    fn worst_runs(&self, first: &FailureRecord) -> impl Iterator<Item = u64> {
+        let harm = self.worst_harm(first);
+        self.runs_like(first).filter(move |run| self.harm(*run) == harm)
     }
 
     fn cause(&self, run: u64) -> Option<&Cause> {

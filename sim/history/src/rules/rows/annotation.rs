@@ -40,14 +40,15 @@ pub(super) fn is_annotation(
         return !has_amount() || is_history_of_other_table(table, reference);
     }
     let only_adds = table.rows.iter().all(|row| row.usual.is_none());
+    let is_named = kinds::writes_to(reference, table).any(|write| write.inserts_into(&table.path));
     let is_by_product = |write: &RowWrite| {
         let is_right = |other: &RowWrite| {
             other.access.change.is_direct()
                 && all.iter().all(|table| !other.goes_to(&table.role, &table.path))
         };
         if !write.goes_to(&table.role, &table.path) {
-            // Only a trigger lets a write add to a table that it does not name.
-            return is_right(write) && !write.inserts_into(&table.path);
+            // Only a trigger adds to a table that no statement names.
+            return !is_named && is_right(write);
         }
         let task = Task::of(reference, write);
         let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;

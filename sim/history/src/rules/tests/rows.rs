@@ -179,8 +179,9 @@ fn a_second_line_in_a_log_is_a_question_only_beside_other_work() {
 fn a_second_row_is_a_question_from_a_trigger_and_a_failure_from_the_statement_itself() {
     let twice = |write: &str| {
         let job = "jobs: id state, 1 done";
-        let own: Side<'_> = (&[job, "charges: item, mug, mug"], &[write, write]);
-        judge((&[job, "charges: item, mug"], &[write]), own)
+        let submit = "INSERT jobs | mug";
+        let own: Side<'_> = (&[job, "charges: item, mug, mug"], &[submit, write, write]);
+        judge((&[job, "charges: item, mug"], &[submit, write]), own)
     };
     assert_eq!(twice("UPDATE jobs SET state | done"), ["repeated?"]);
     assert_eq!(twice("UPDATE jobs SET state INSERT INTO charges | done"), ["repeated"]);
