@@ -64,7 +64,7 @@ fn the_consequence_comes_first_and_each_step_once() {
         assert_eq!(
             between(&report, "what happened", "how to fix it"),
             "1. app's `POST /charges` took effect on pay; the code is at app.py:4 in call, \
-             `connection.request(method, path, json.dumps(body...`. \
+             `connection.request(method, path, json.dumps(body...`, called from app.py:9, from app.py:12. \
              2. the response from pay to app was lost, and the connection was reset, after `POST /charges`. \
              3. app's second `POST /charges` took effect on pay."
         );
