@@ -175,8 +175,9 @@ fn a_forbidden_boolean_needs_no_warning_if_its_opposite_occurs() {
 #[test]
 fn messages_name_the_keys_of_the_file() {
     let folder = system("[faults]\nlongest = '10m'", "paid");
-    let report = output(folder.path(), "sweep --seeds 3 --verbose", 0);
-    assert!(report.contains("at most 600 s"), "{report}");
+    let verbose = output(folder.path(), "sweep --seeds 3 --verbose", 0);
+    assert!(verbose.contains("at most 600 s") && !verbose.contains("::"), "{verbose}");
+    let report = output(folder.path(), "sweep --seeds 3", 0);
     assert!(!report.contains("random faults lasted"), "no host can take over: {report}");
     assert!(
         !report.contains("::") && !report.contains("static") && !report.contains('%'),
