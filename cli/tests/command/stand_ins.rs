@@ -96,7 +96,7 @@ fn without_an_effect_only_another_rule_or_a_declaration_can_pass() {
     let route = "[[hosts.pay.routes]]\nrequest = 'POST /charges'\neffect = false\nevent = 'charged'\nstream = [{ data = '${body.order}' }]\n";
     let script = format!("assert {CHARGE} == b'data: 7\\n\\n'");
     let report = output(shop(&script, route).path(), "sweep --seeds 3", 0);
-    assert_has(&report, &["rule effect-once: not checked"]);
+    assert_has(&report, &["anything to compare: effect-once"]);
     let rule = "[[rules]]\nname = 'mine'\nunique = { event = 'charged', by = 'order' }";
     let folder = shop(&script, &[route, rule].concat());
     assert_has(&output(folder.path(), "run", 0), &["rule mine: holds"]);
