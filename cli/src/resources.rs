@@ -9,7 +9,7 @@ use crate::jobs::Jobs;
 pub(crate) struct Resources {
     #[command(flatten)]
     pub(crate) jobs: Jobs,
-    /// Boot every program instead of restoring it from a boot image, and replay none from an earlier run. No plan or digest changes.
+    /// Boot every program instead of restoring it from a boot image. No plan or digest changes.
     #[arg(long)]
     no_boot_images: bool,
 }

@@ -67,7 +67,7 @@ pub struct Arguments {
     /// every one that the `situations` command lists.
     #[arg(long, value_name = "NAME|all", help_heading = "Further checks")]
     require: Vec<String>,
-    /// Run every seed twice, once without boot images and lazy hosts, and report the first event that differs.
+    /// Run every seed twice, once without boot images, and report the first event that differs.
     #[arg(long, help_heading = "Further checks")]
     check_determinism: bool,
     /// Wall-clock time after which a run that never yields counts as hung. A hung run cannot be
@@ -139,9 +139,7 @@ impl Arguments {
     /// Creates the cache of boots for this command.
     #[doc(hidden)]
     pub fn boots(&self) -> Boots {
-        let boots = self.resources.boots();
-        // That check does not repeat the references.
-        if self.check_determinism { boots } else { boots.spanning_sweeps() }
+        self.resources.boots()
     }
 
     /// The number of parallel runs.

@@ -33,8 +33,6 @@ fn the_reports_of_a_failure_share_their_runs() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_holdover"));
         command.args("sweep holdover.toml -j1 -v".split(' ')).args(reports);
         let report = text(&command.current_dir(project.path()).output().unwrap().stderr);
-        // The sweep's run and one with anchors only replay the three turns of the fault-free run.
-        assert!(report.contains("lazy hosts: till: 6 of 9 turns skipped"), "{report}");
         let line = report.lines().find_map(|line| line.strip_prefix("boot images: till: "));
         line.expect(&report).to_owned()
     };

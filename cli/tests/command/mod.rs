@@ -33,7 +33,6 @@ mod in_process;
 mod interrupts;
 mod known_failures;
 mod launchers;
-mod lazy_hosts;
 mod lost_work;
 mod mail;
 mod may_fail;

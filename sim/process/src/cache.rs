@@ -1,17 +1,14 @@
-//! The sandboxes, images and lives that the runs of one sweep share.
+//! The sandboxes and boot images that the runs of one sweep share.
 
 use std::collections::VecDeque;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::Duration;
 
 use holdover_engine::world::World;
 use holdover_engine::world::guest::Kernel;
 
 use crate::fingerprint::Hash;
 use crate::image::store::{ImageStore, Starts};
-use crate::lives::{Laziness, Lives, Replays, RunTicket};
 use crate::sandbox::Sandbox;
 use crate::sources::Sources;
 use crate::supervisor::{Images, Supervisor};
@@ -41,36 +38,7 @@ pub struct BootCache {
     idle: Arc<Mutex<IdleTracers>>,
     idle_max: usize,
     uses_images: bool,
-    lives: Arc<Lives>,
-    /// Exists in a world whose hosts may be lazy.
-    ticket: Option<Arc<RunTicket>>,
     pub(crate) sources: Sources,
-}
-
-/// The permission for the hosts of one run to be lazy.
-#[doc(hidden)]
-#[derive(Clone)]
-pub struct LazyRun {
-    cache: BootCache,
-    ticket: Arc<RunTicket>,
-}
-
-impl LazyRun {
-    /// Takes the place of [`BootCache::attach`]. No source line may be read in that world.
-    pub fn attach(&self, world: &mut World) {
-        let ticket = Some(Arc::clone(&self.ticket));
-        world.set_guest_cache(Arc::new(BootCache { ticket, ..self.cache.clone() }));
-    }
-
-    /// Whether a program has differed from its recording. The run is then void, and must be made without this.
-    pub fn has_lapsed(&self) -> bool {
-        self.ticket.has_lapsed.load(Ordering::Relaxed)
-    }
-
-    /// The real time that the skipped turns once took. It is complete after the world has been dropped.
-    pub fn saved_time(&self) -> Duration {
-        self.ticket.saved_time()
-    }
 }
 
 impl Default for BootCache {
@@ -91,8 +59,6 @@ impl BootCache {
             idle: Arc::default(),
             idle_max: IDLE_PER_CORE_MAX * thread::available_parallelism().map_or(1, usize::from),
             uses_images: true,
-            lives: Arc::default(),
-            ticket: None,
             sources: Sources::default(),
         }
     }
@@ -100,32 +66,6 @@ impl BootCache {
     /// Lets the programs of `world` reuse sandboxes, and boot images if `uses_images` is set.
     pub fn attach(&self, world: &mut World, uses_images: bool) {
         world.set_guest_cache(Arc::new(Self { uses_images, ..self.clone() }));
-    }
-
-    /// Prepares a run with lazy hosts.
-    pub fn begin_lazy_run(&self, laziness: Laziness, uses_images: bool) -> LazyRun {
-        let cache = Self { uses_images, ..self.clone() };
-        LazyRun { cache, ticket: Arc::new(RunTicket::new(laziness)) }
-    }
-
-    /// Adds the recordings of an earlier sweep, if the system is unchanged. `digest` is that of the first run, which must
-    /// have run its programs, at a point that the system determines. Only the first call has an effect.
-    pub fn load_recordings(&self, digest: &[u8; 32]) {
-        self.lives.open_archive(digest, &self.sources);
-    }
-
-    /// Keeps recordings for the next sweep. No signal from outside may have reached the programs.
-    pub fn save_recordings(&self) {
-        self.lives.save_archive(&self.sources);
-    }
-
-    /// Counts the replayed turns, by host name.
-    pub fn replays(&self) -> Vec<Replays> {
-        self.lives.replays()
-    }
-
-    pub(crate) fn lazy_run(&self) -> Option<(Arc<Lives>, Arc<RunTicket>)> {
-        Some((Arc::clone(&self.lives), self.ticket.clone()?))
     }
 
     /// Counts the starts in worlds that used images, by host name.

@@ -296,30 +296,20 @@ impl ProgramHost {
         let tracer =
             self.tracer.take().or_else(idle).map_or_else(Tracer::spawn, Ok).map_err(advise)?;
         let images = cache.as_ref().and_then(BootCache::images);
-        // A probe's process, an export and a visit all need the real sandbox.
-        let may_be_lazy = self.program.export.is_none()
-            && self.visitor.is_none()
-            && !matches!(self.program.readiness, Readiness::Command(_));
-        let lazy_run = cache.as_ref().and_then(BootCache::lazy_run).filter(|_| may_be_lazy);
         self.cache = cache.map(|cache| (cache, boot.identity));
         let started = self.tracer.insert(tracer).run(|Station { supervisor, spare }| {
             self.meter.start(&self.program, supervisor.as_ref());
-            if let Some(supervisor) = supervisor {
-                return start(supervisor, images);
-            }
-            let ledger = std::mem::take(&mut self.ledger);
-            let mut booted =
-                Supervisor::boot(kernel, &boot, spare.take(), ledger, self.program.limits)?;
-            if let Some((lives, ticket)) = &lazy_run {
-                let layout = &boot.layout;
-                // Services run in the root directory, which is no project.
-                let is_project = layout.container.is_none() && layout.directory.parent().is_some();
-                let directory = is_project.then_some(&layout.directory);
-                let paths = layout.mounts.iter().map(|(source, _)| source).chain(directory);
-                let paths = paths.cloned().collect();
-                booted.begin_life(kernel, lives, ticket, self.program.stop_signal, paths);
-            }
-            start(supervisor.insert(booted), images)
+            let supervisor = match supervisor {
+                Some(supervisor) => supervisor,
+                None => supervisor.insert(Supervisor::boot(
+                    kernel,
+                    &boot,
+                    spare.take(),
+                    std::mem::take(&mut self.ledger),
+                    self.program.limits,
+                )?),
+            };
+            start(supervisor, images)
         });
         started.map_err(advise)
     }
@@ -327,8 +317,10 @@ impl ProgramHost {
     fn supervise(&mut self, kernel: &Kernel) -> Option<Report> {
         self.tracer.as_mut().filter(|_| !self.has_failed)?.run(|station| {
             let supervisor = station.supervisor.as_mut()?;
-            let signal = kernel.take_sigterm().then_some(self.program.stop_signal);
-            self.was_told_to_stop |= signal.is_some();
+            if kernel.take_sigterm() {
+                supervisor.signal_main(kernel, self.program.stop_signal);
+                self.was_told_to_stop = true;
+            }
             if kernel.has_halted() {
                 supervisor.lift_limits();
                 self.probe = None;
@@ -338,7 +330,7 @@ impl ProgramHost {
                 self.ready_by_ns.is_none(),
                 supervisor,
             );
-            let wake_at_ns = supervisor.run(kernel, signal);
+            let wake_at_ns = supervisor.run(kernel);
             self.meter.wake_at_ns = wake_at_ns;
             let passed_probe = self
                 .probe
@@ -348,7 +340,6 @@ impl ProgramHost {
             if !kernel.has_planned_faults() {
                 kernel.show(&StopsAtOnce(supervisor.stops_at_once(self.program.stop_signal)));
             }
-            let has_used_assertion_stream = supervisor.has_used_assertion_stream();
             let machine = &mut supervisor.machine;
             if self.probe.is_some() {
                 // The check's tasks are not the program's.
@@ -357,7 +348,7 @@ impl ProgramHost {
             } else if threads > 1 {
                 kernel.show(&SeveralTasks::Threads);
             }
-            if let Some(is_used) = has_used_assertion_stream
+            if let Some(is_used) = machine.output.unfinished.has_used_assertion_stream
                 && !kernel.is_client()
             {
                 kernel.show(&Remark::AssertionStream { is_used });

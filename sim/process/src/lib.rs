@@ -35,7 +35,6 @@ mod invocation;
 mod isolated;
 mod launch;
 mod launcher;
-mod lives;
 mod machine;
 mod plan_files;
 mod prepared;
@@ -54,7 +53,7 @@ mod tracee;
 mod tracer;
 mod unwind;
 
-pub use cache::{BootCache, LazyRun};
+pub use cache::BootCache;
 pub use cost::{HostCost, Phase};
 pub use cpu_time::CpuTime;
 pub use data::{FirstBootObserver, OutputReceiver};
@@ -68,7 +67,6 @@ pub use image::store::Starts;
 #[doc(hidden)]
 pub use invocation::Invocation;
 pub use launcher::{Launcher, LauncherWatch};
-pub use lives::{Laziness, Replays};
 #[doc(hidden)]
 pub use plan_files::reserve_for_plans;
 pub use prepared::Preparation;

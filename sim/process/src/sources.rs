@@ -48,15 +48,6 @@ impl Sources {
         }
     }
 
-    /// Adds a file that is no source, such as a database. It only counts among the [`paths`](Self::paths).
-    pub(crate) fn add_data(&self, path: &Path) {
-        self.states().entry(path.into()).or_insert(State::Ignored);
-    }
-
-    pub(crate) fn paths(&self) -> Vec<PathBuf> {
-        self.states().keys().map(PathBuf::from).collect()
-    }
-
     /// The files that differ now, or that did at an earlier call.
     pub fn changed(&self) -> Vec<PathBuf> {
         // Other runs must not wait for the file system.

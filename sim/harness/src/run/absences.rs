@@ -47,7 +47,7 @@ pub(super) fn check_absences(execution: &Execution<'_>) -> Result<(), Finding> {
 /// Runs a plan again, for its traffic.
 fn calls_in(system: &AnySystem, plan: &Plan, pulse: &Pulse) -> Option<Calls> {
     let system = system.without_verdict().looking_ahead(LookAhead::Never);
-    side_run(&system, plan, pulse, |prepare| {
+    side_run(pulse, |prepare| {
         let calls = Rc::<RefCell<Calls>>::default();
         let run = run_with(&system, plan, |world| {
             prepare(world);
@@ -75,7 +75,7 @@ fn kinds_without_faults(
             faults: Vec::new(),
         };
         let system = &system.without_verdict();
-        let run = side_run(system, &plan, pulse, |prepare| run_with(system, &plan, prepare));
+        let run = side_run(pulse, |prepare| run_with(system, &plan, prepare));
         let records = run.map(|run| run.records).unwrap_or_default();
         records.iter().filter_map(|record| record.event.known()).map(Event::kind).collect()
     })

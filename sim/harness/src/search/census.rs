@@ -17,7 +17,6 @@ use crate::policy::Policy;
 use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
-use crate::system::lazy_hosts::{Laziness, LazyHosts};
 use crate::time::Instant;
 use crate::wire::{Capture, Exchange, Label, Labels};
 use crate::world::guest::{
@@ -272,9 +271,7 @@ pub(super) fn limited(
     hang_after: Duration,
     steps_max: u64,
 ) -> Result<(Run, Census), PlanError> {
-    system.with_lazy_hosts(plan, Laziness::Shared, |lazy| {
-        prepared(system, plan, hang_after, &lazy, move |world| world.limit_steps(steps_max))
-    })
+    prepared(system, plan, hang_after, move |world| world.limit_steps(steps_max))
 }
 
 /// Like [`within`], in a world modified by `prepare`.
@@ -282,20 +279,17 @@ pub(super) fn prepared(
     system: &AnySystem,
     plan: &Plan,
     hang_after: Duration,
-    lazy: &LazyHosts,
     prepare: impl FnOnce(&mut World) + Send + 'static,
 ) -> Result<(Run, Census), PlanError> {
     let began = Instant::now();
     let system = &system.looking_ahead(LookAhead::Never);
-    let own_lazy = lazy.clone();
     let (run, census) = watchdog::observe(system, plan, hang_after, move |world| {
-        own_lazy.attach(world);
         prepare(world);
         let recorder = Recorder::attach(world);
         move |_: &mut World, _: &Run| recorder.finish()
     })?;
     let has_background_jobs = system.has_background_jobs(&plan.work);
-    let wall = began.elapsed() + lazy.saved_time();
+    let wall = began.elapsed();
     let census = Census { has_background_jobs, wall, ..census.unwrap_or_default() };
     let census = census.after(&run);
     Ok((run, census))

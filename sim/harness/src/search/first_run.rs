@@ -35,9 +35,7 @@ impl FirstRun {
         watch: impl FnOnce(&mut World) + Send + 'static,
     ) -> Result<Self, PlanError> {
         let plan = Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(system.simplest()) };
-        let (run, census) =
-            census::prepared(system, &plan, hang_after, &system.record_hosts(&plan), watch)?;
-        system.load_recordings(&run.digest);
+        let (run, census) = census::prepared(system, &plan, hang_after, watch)?;
         Ok(Self { plan, run, census })
     }
 }

@@ -20,7 +20,6 @@ use crate::rule::{Absence, is_subscription_of};
 use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
 use crate::system::AnySystem;
-use crate::system::lazy_hosts::Laziness;
 use crate::wire::Site;
 use crate::world::own_panic::HOLDOVER_BUG;
 
@@ -112,12 +111,9 @@ impl Examiner<'_> {
         let mut horizon = run::Reach::default();
         for batch in plans.chunks(jobs) {
             let runs = parallel::map(jobs, batch, |nearby| {
-                system.with_lazy_hosts(&nearby.plan, Laziness::Transient, |lazy| {
-                    let copy = nearby.plan.clone();
-                    watchdog::run_with_activity(system, &nearby.plan, hang_after, move |world| {
-                        lazy.attach(world);
-                        hosts(world, &copy);
-                    })
+                let copy = nearby.plan.clone();
+                watchdog::run_with_activity(system, &nearby.plan, hang_after, move |world| {
+                    hosts(world, &copy);
                 })
             });
             // A move may be outside the fault model.

@@ -8,7 +8,6 @@ use crate::run::{Activity, Finding, Run, watchdog};
 use crate::search::Origin;
 use crate::shrink::{self, Effort, Shrunk, shrink};
 use crate::system::horizon::LookAhead;
-use crate::system::lazy_hosts::Laziness;
 
 /// The most failures shrunk per finding. A broken design can fail in a third of all runs; the rest
 /// remain in the sweep's list of failures.
@@ -169,13 +168,10 @@ impl Sweep {
 
     fn run_watched(&self, plan: &Plan, steps_max: u64) -> Result<(Run, Activity), PlanError> {
         let hosts = self.hosts;
-        self.system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
-            let of_hosts = plan.clone();
-            watchdog::run_with_activity(&self.system, plan, self.hang_after, move |world| {
-                lazy.attach(world);
-                world.limit_steps(steps_max);
-                hosts(world, &of_hosts);
-            })
+        let of_hosts = plan.clone();
+        watchdog::run_with_activity(&self.system, plan, self.hang_after, move |world| {
+            world.limit_steps(steps_max);
+            hosts(world, &of_hosts);
         })
     }
 }

@@ -125,7 +125,6 @@ impl<'a> Execution<'a> {
         let part = shard.unwrap_or(Shard::WHOLE);
         let (search, hung) =
             Search::within(system, guide, *profile, *mix, seeds.start, part, *hang_after);
-        sweep.save_recordings();
         let collector = Collector::new(sweep, shard);
         Self {
             sweep,
@@ -244,7 +243,6 @@ impl<'a> Execution<'a> {
     /// [`run`](Self::run): unlike an interrupt, a time limit is a normal end.
     pub fn finish(self, is_out_of_time: bool) -> (Outcome, Results) {
         let wall = self.status().elapsed;
-        self.sweep.save_recordings();
         conclude(self.sweep, self.shard, self.collector, &self.search, wall, is_out_of_time)
     }
 }

@@ -416,12 +416,6 @@ impl Sweep {
         self.is_stopped() && self.has_programs()
     }
 
-    fn save_recordings(&self) {
-        if !self.may_be_disturbed() {
-            self.system.save_recordings();
-        }
-    }
-
     /// Replays the corpus against the current system.
     ///
     /// # Errors

@@ -17,7 +17,6 @@ use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::search::{Origin, Search, Survey};
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
-use crate::system::lazy_hosts::Laziness;
 use crate::wire::Capture;
 use crate::world::machine;
 
@@ -166,20 +165,17 @@ impl Shared {
         let sweep = &self.sweep;
         let remarks = RemarkWatch::default();
         let run = |system: &AnySystem, capture: Option<&Capture>| {
-            system.with_lazy_hosts(&plan, Laziness::Transient, |lazy| {
-                let mut recording = None;
-                let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
-                    lazy.attach(world);
-                    busy.begin(number, world.pulse());
-                    recording = self.search.observe(number, origin, world);
-                    remarks.attach(world);
-                    remarks.attach_to_stand_ins(&system.stand_ins(), world);
-                    if let Some(capture) = capture {
-                        capture.attach(world);
-                    }
-                });
-                (run, reached, activity, recording)
-            })
+            let mut recording = None;
+            let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
+                busy.begin(number, world.pulse());
+                recording = self.search.observe(number, origin, world);
+                remarks.attach(world);
+                remarks.attach_to_stand_ins(&system.stand_ins(), world);
+                if let Some(capture) = capture {
+                    capture.attach(world);
+                }
+            });
+            (run, reached, activity, recording)
         };
         let watched = |system: &AnySystem, capture: Option<&Capture>| {
             machine::on_its_own(|| run(system, capture))
@@ -203,7 +199,7 @@ impl Shared {
         }
         let examined = self.guarded(|| {
             let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
-            // A failure must recur without images and lazy hosts. That run also finds the sites for its report.
+            // A failure must recur without images. That run also finds the sites for its report.
             let capture = needs_confirmation.then(Capture::default);
             let _chore =
                 capture.is_some().then(|| sweep.system.chores().begin(Chore::Confirmation));

@@ -13,7 +13,6 @@ use crate::random::Seed;
 use crate::rule::{KnownFailure, is_subscription_of};
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
-use crate::system::lazy_hosts::Laziness;
 use crate::wire::{Capture, Site};
 use crate::world::World;
 
@@ -80,7 +79,7 @@ impl Shown {
     fn of_confirmed(sweep: &Sweep, plan: &Plan) -> Option<Self> {
         let Sweep { system, hosts, hang_after, .. } = sweep;
         let anchored = system.confirmed(plan)?;
-        let run = run_lazily(system, &anchored, *hosts, *hang_after).ok()?.run;
+        let run = run_traced(system, &anchored, *hosts, *hang_after, |_| ()).ok()?.run;
         let run = Run { trace: Vec::new(), ..run };
         Some(Self { saved: save_run(system, &anchored, &run), run, divergence: None })
     }
@@ -340,18 +339,6 @@ fn run_traced(
     Ok(recorder.finish(run))
 }
 
-/// Makes a run to compare with a real one. Lazy hosts serve as well, because they repeat another real run.
-fn run_lazily(
-    system: &AnySystem,
-    plan: &Plan,
-    hosts: Install,
-    hang_after: Duration,
-) -> Result<Recording, PlanError> {
-    system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
-        run_traced(system, plan, hosts, hang_after, move |world| lazy.attach(world))
-    })
-}
-
 /// Runs a plan again, and compares that run with the `first`.
 pub(super) fn repeat(
     first: Recording,
@@ -363,7 +350,7 @@ pub(super) fn repeat(
     if matches!(first.run.finding, Some(Finding::Hang { .. })) {
         return Ok((first.run, None));
     }
-    let second = run_lazily(system, plan, hosts, hang_after)?;
+    let second = run_traced(system, plan, hosts, hang_after, |_| ())?;
     let divergence = (!divergence::are_same(&first.run, &second.run))
         .then(|| Divergence { seed: plan.seed, first: Difference::of_runs(&first, &second) });
     Ok((Run { trace: Vec::new(), ..first.run }, divergence))

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use super::chores::Chores;
 use super::memo::Memo;
-use crate::count::counted;
 use crate::plan::Plan;
 use crate::random::{Seed, between};
 use crate::world::World;
@@ -18,13 +17,13 @@ use crate::world::World;
     target_env = "gnu",
     any(target_arch = "x86_64", target_arch = "aarch64")
 ))]
-pub(crate) use holdover_process::{BootCache, Laziness, LazyRun};
+pub(crate) use holdover_process::BootCache;
 #[cfg(not(all(
     target_os = "linux",
     target_env = "gnu",
     any(target_arch = "x86_64", target_arch = "aarch64")
 )))]
-pub(crate) use unsupported::{BootCache, Laziness, LazyRun};
+pub(crate) use unsupported::BootCache;
 
 /// The number of consecutive seeds that share a boot seed. Each block boots every program again.
 const BLOCK_SEEDS: u64 = 256;
@@ -81,14 +80,11 @@ impl Default for RunSettings {
 /// The sandboxes and boot images of one sweep. Clones share them.
 #[doc(hidden)]
 #[derive(Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct Boots {
     pub(super) cache: BootCache,
     pub(super) uses_images: bool,
     /// Whether no other run has this one's boot seed, so that its images would only displace useful ones.
     pub(super) is_unshared: bool,
-    /// Whether fault-free runs are taken from earlier sweeps, and kept for later ones.
-    pub(super) spans_sweeps: bool,
     /// Whether runs repeat their seeds, so that images pay off without a boot seed.
     pub(super) repeats_seeds: bool,
     /// Each plan whose failure has recurred without this cache, and the same plan anchored to sites.
@@ -102,16 +98,9 @@ impl Boots {
             cache: BootCache::default(),
             uses_images,
             is_unshared: false,
-            spans_sweeps: false,
             repeats_seeds: false,
             confirmed: Arc::default(),
         }
-    }
-
-    /// Shares fault-free runs with earlier and later sweeps of the same system.
-    #[must_use]
-    pub fn spanning_sweeps(self) -> Self {
-        Self { spans_sweeps: true, ..self }
     }
 
     /// Makes the programs of a world outside the sweep start as they do in its first run.
@@ -133,20 +122,15 @@ impl Boots {
         self.uses_images && !self.is_unshared
     }
 
-    pub(super) fn begin_lazy_run(&self, laziness: Laziness) -> Option<LazyRun> {
-        self.uses_images.then(|| self.cache.begin_lazy_run(laziness, self.makes_images()))
-    }
-
     pub(super) fn confirmed(&self) -> MutexGuard<'_, Vec<[Plan; 2]>> {
         self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn has_restored(&self) -> bool {
         self.cache.starts().iter().any(|starts| starts.restored > 0)
-            || self.cache.replays().iter().any(|replays| replays.skipped_turns > 0)
     }
 
-    /// Lines for each host, with the number of its starts that were restored and of its turns that were skipped.
+    /// Lines for each host, with the number of its starts that were restored.
     pub(super) fn describe(&self) -> Vec<String> {
         let lines = self.cache.starts().into_iter().map(|starts| {
             let (host, restored) = (starts.host, starts.restored);
@@ -155,32 +139,9 @@ impl Boots {
             let obstacle = obstacle.unwrap_or_default();
             format!("boot images: {host}: {restored} of {all} starts restored{obstacle}")
         });
-        let lazy_lines = self.cache.replays().into_iter().map(|replays| {
-            let mut line = format!(
-                "lazy hosts: {}: {} of {} turns skipped, {} restored",
-                replays.host,
-                replays.skipped_turns,
-                replays.turns,
-                counted(replays.restored_checkpoints, "checkpoint")
-            );
-            if replays.is_unrepeatable {
-                line += "; turned off, because it did not repeat a run";
-            } else if replays.has_faulty_checkpoints {
-                line += "; no more checkpoints, because one did not continue its run";
-            }
-            line.extend(
-                replays.obstacle.map(|why| format!("; a checkpoint was refused because {why}")),
-            );
-            line
-        });
         let image_mib = self.cache.image_bytes() >> 20;
-        let memory =
-            (image_mib > 0).then(|| format!("images and checkpoints take {image_mib} MiB"));
-        lines
-            .chain(lazy_lines)
-            .chain(memory)
-            .map(|line| holdover_events::text::one_line(&line))
-            .collect()
+        let memory = (image_mib > 0).then(|| format!("images take {image_mib} MiB"));
+        lines.chain(memory).map(|line| holdover_events::text::one_line(&line)).collect()
     }
 }
 
@@ -194,39 +155,6 @@ impl Boots {
 mod unsupported {
     #[derive(Clone, Default)]
     pub(crate) struct BootCache(());
-
-    #[derive(Clone)]
-    pub(crate) struct LazyRun(());
-
-    #[derive(Clone, Copy)]
-    pub(crate) enum Laziness {
-        Recorded,
-        Shared,
-        Transient,
-    }
-
-    #[allow(dead_code, reason = "it is never constructed")]
-    pub(crate) struct Replays {
-        pub(crate) host: String,
-        pub(crate) turns: u64,
-        pub(crate) skipped_turns: u64,
-        pub(crate) restored_checkpoints: u64,
-        pub(crate) obstacle: Option<String>,
-        pub(crate) has_faulty_checkpoints: bool,
-        pub(crate) is_unrepeatable: bool,
-    }
-
-    impl LazyRun {
-        pub(crate) fn attach(&self, _: &mut super::World) {}
-
-        pub(crate) fn has_lapsed(&self) -> bool {
-            false
-        }
-
-        pub(crate) fn saved_time(&self) -> super::Duration {
-            super::Duration::ZERO
-        }
-    }
 
     #[allow(dead_code, reason = "it is never constructed")]
     pub(super) struct Starts {
@@ -243,20 +171,8 @@ mod unsupported {
             Vec::new()
         }
 
-        pub(super) fn replays(&self) -> Vec<Replays> {
-            Vec::new()
-        }
-
         pub(super) fn image_bytes(&self) -> u64 {
             0
         }
-
-        pub(super) fn begin_lazy_run(&self, _: Laziness, _: bool) -> LazyRun {
-            LazyRun(())
-        }
-
-        pub(crate) fn load_recordings(&self, _: &[u8; 32]) {}
-
-        pub(crate) fn save_recordings(&self) {}
     }
 }

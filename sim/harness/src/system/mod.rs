@@ -41,7 +41,6 @@ mod closure;
 mod environment;
 pub(crate) mod horizon;
 mod isolation;
-pub(crate) mod lazy_hosts;
 mod memo;
 mod probe;
 mod proxy_model;

@@ -147,7 +147,7 @@ impl AnySystem {
         self.settings.preparation_jobs
     }
 
-    /// Whether any run so far has used an image or a recording.
+    /// Whether any run so far has used an image.
     pub(crate) fn has_restored(&self) -> bool {
         self.settings.boots.as_ref().is_some_and(Boots::has_restored)
     }

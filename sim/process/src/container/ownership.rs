@@ -9,16 +9,12 @@ use std::path::{Path, PathBuf};
 pub(crate) type Owner = (u32, u32);
 
 /// Owners by paths without links.
-#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct OwnerTable(BTreeMap<PathBuf, Owner>);
 
 impl OwnerTable {
     /// The name of a table's file in an entry of the cache.
     pub(crate) const FILE: &str = "owners";
-
-    pub(crate) fn len(&self) -> usize {
-        self.0.len()
-    }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()

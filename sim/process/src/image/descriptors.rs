@@ -12,7 +12,6 @@ use nix::fcntl::{FcntlArg, SpliceFFlags, fcntl, tee};
 use nix::poll::PollFlags;
 use nix::sys::socket::{UnixAddr, getsockname, getsockopt, sockopt};
 use nix::sys::stat::fstat;
-use nix::sys::time::TimeVal;
 use nix::unistd;
 
 use super::batch::Batch;
@@ -139,11 +138,6 @@ impl Builder<'_> {
         if open.is_locked {
             return refuse(format!("it holds a lock on `{name}`"));
         }
-        // SAFETY: the request takes no pointer.
-        let owner = unsafe { libc::fcntl(open.file.as_raw_fd(), libc::F_GETOWN) };
-        if self.origins.log.is_at_work && owner > 0 {
-            return refuse(format!("it has set the owner of `{name}`"));
-        }
         self.creator = 0;
         let slot = if flags & (libc::O_ASYNC | libc::O_PATH) != 0 {
             None
@@ -228,10 +222,6 @@ impl Builder<'_> {
         let side = (end.flags() & libc::O_ACCMODE) as usize;
         if let (0, [Some(reader), _]) = (side, self.channels[&inode]) {
             let content = peek(&end.file)?;
-            if self.origins.log.is_at_work && !content.is_empty() {
-                // Their place in the pipe's pages decides how much more it takes.
-                return refuse("it has unread data in a pipe");
-            }
             let arguments = [reader + 1, 0, content.len() as u64];
             self.batch().push_with(libc::SYS_write, &arguments, 1, &content);
         }
@@ -243,27 +233,11 @@ impl Builder<'_> {
         [0, 1].map(|number| self.park(number))
     }
 
-    fn set_timeout(&mut self, slot: u64, option: i32, timeout: TimeVal) {
-        let value = [timeout.tv_sec(), timeout.tv_usec()];
-        if value != [0, 0] {
-            let bytes = value.map(i64::to_ne_bytes).concat();
-            let arguments = [slot, libc::SOL_SOCKET as u64, option as u64, 0, bytes.len() as u64];
-            self.batch().push_with(libc::SYS_setsockopt, &arguments, 3, &bytes);
-        }
-    }
-
     /// Returns `None` unless the socket is a stand-in, or a listener or one of a pair without input.
     fn socket(&mut self, end: &OpenFile) -> Result<Option<u64>, Obstacle> {
         let (Origins { log, stand_ins, processes, .. }, inode) = (self.origins, end.status.st_ino);
         if let Some(index) = stand_ins.iter().position(|own| *own == inode) {
-            let slot = self.image.stand_ins[index][0];
-            self.set_timeout(
-                slot,
-                libc::SO_RCVTIMEO,
-                getsockopt(&end.file, sockopt::ReceiveTimeout)?,
-            );
-            self.set_timeout(slot, libc::SO_SNDTIMEO, getsockopt(&end.file, sockopt::SendTimeout)?);
-            return Ok(Some(slot));
+            return Ok(Some(self.image.stand_ins[index][0]));
         }
         // A peer can ask which process has made the socket.
         let creator = processes.get(&getsockopt(&end.file, sockopt::PeerCredentials)?.pid());
@@ -271,7 +245,7 @@ impl Builder<'_> {
         let Some(creator) = creator.filter(|_| is_quiet) else { return Ok(None) };
         self.creator = *creator;
         let address = getsockname::<UnixAddr>(end.file.as_raw_fd())?;
-        if let Some((backlog, path)) = log.sockets.backlogs.get(&end.inode()).zip(address.path()) {
+        if let Some((backlog, path)) = log.backlogs.get(&inode).zip(address.path()) {
             let kind = getsockopt(&end.file, sockopt::SockType)? as u64;
             let name = [&(libc::AF_UNIX as u16).to_ne_bytes(), bytes(path)].concat();
             self.batch().push(libc::SYS_socket, &[libc::AF_UNIX as u64, kind]);
@@ -279,8 +253,7 @@ impl Builder<'_> {
             self.batch().push(libc::SYS_listen, &[0, *backlog]);
             return Ok(self.files.creates(path).then(|| self.park(0)));
         }
-        let pair = log.sockets.pairs.iter().find(|pair| pair.contains(&end.inode()));
-        let pair = pair.map(|pair| pair.map(|(_, number)| number));
+        let pair = log.socket_pairs.iter().find(|pair| pair.contains(&inode));
         let Some(pair) = pair.filter(|_| address.is_unnamed()) else { return Ok(None) };
         if !self.channels.contains_key(&pair[0]) {
             let slots = self.socket_pair().map(Some);

@@ -177,20 +177,6 @@ impl FilesImage {
         changes.any(|change| matches!(change, Change::Unlinked(one) if one.inode == inode_of(real)))
     }
 
-    /// Tells the log of a tree which paths its restore is about to change.
-    pub(crate) fn log_paths(&self, view: &View, log: &mut StartupLog) {
-        for path in self.changes.keys() {
-            log.touch(view, &[path]);
-        }
-    }
-
-    /// Opens the staged files that are about to lose their names.
-    pub(crate) fn open_unlinked<'a>(&'a self, view: &'a View) -> impl Iterator<Item = File> + 'a {
-        let unlinked =
-            self.changes.iter().filter(|(_, change)| matches!(change, Change::Unlinked(_)));
-        unlinked.filter_map(|(path, _)| view.entry(path).and_then(File::open).ok())
-    }
-
     /// Runs `restore` while the new files exist. After an error, the sandbox is as it was.
     pub(crate) fn stage<T>(
         &self,

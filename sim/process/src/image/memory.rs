@@ -1,13 +1,11 @@
 //! A process's address space: its mappings, and the pages that differ from their files.
 //!
 //! A forked process inherits its parent's memory again, so its image has only the pages that differ.
-//! Likewise, a later image of a process shares the pages that have not changed since the one before.
 
 use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
-use std::sync::Arc;
 
 use super::batch::Batch;
 use super::files::{DELETED, FilesImage};
@@ -35,18 +33,10 @@ pub(super) struct MemoryImage {
     kept: Vec<Range<u64>>,
     /// Creates the other mappings, writable if they have saved pages.
     map: Batch,
-    /// The saved pages, in ascending order.
-    extents: Vec<Extent>,
-    /// The storage for them. The last is this image's own, and earlier images have made the others.
-    pages: Vec<Arc<Pages>>,
+    /// The addresses of the saved pages, which follow each other in `pages`.
+    extents: Vec<Range<u64>>,
+    pages: Pages,
     protect: Batch,
-}
-
-struct Extent {
-    addresses: Range<u64>,
-    /// An index into [`MemoryImage::pages`], and the offset there.
-    storage: usize,
-    offset: usize,
 }
 
 fn is_stack(mapping: &Mapping) -> bool {
@@ -120,7 +110,6 @@ impl MemoryImage {
         tracee: &Tracee,
         parent: Option<&Tracee>,
         (files, mapped): (&mut FilesImage, &[File]),
-        base: Option<&Self>,
         bytes_max: u64,
     ) -> Result<Self, Obstacle> {
         let (fixed, own): (Vec<_>, Vec<_>) =
@@ -163,31 +152,13 @@ impl MemoryImage {
         if size_bytes > bytes_max {
             return refuse(format!("its {} MiB exceed the limit for images", size_bytes >> 20));
         }
-        let (extents, own_pages) = save_pages(tracee, &in_use, base, size_bytes)?;
-        let mut pages = base.map(|base| base.pages.clone()).unwrap_or_default();
-        pages.push(Arc::new(own_pages));
+        let (extents, pages) = save_pages(tracee, &in_use, size_bytes)?;
         let fixed = fixed.into_iter().map(|mapping| mapping.addresses).collect();
         Ok(Self { fixed, kept, map, extents, pages, protect })
     }
 
-    /// The size of the pages that no earlier image has.
     pub(super) fn size_bytes(&self) -> u64 {
-        self.pages.last().map_or(0, |own| own.bytes().len() as u64)
-    }
-
-    fn contents(&self, extent: &Extent) -> &[u8] {
-        let length = (extent.addresses.end - extent.addresses.start) as usize;
-        &self.pages[extent.storage].bytes()[extent.offset..][..length]
-    }
-
-    /// The storage and the offset of the page at `address`, if it has these contents.
-    fn find(&self, address: u64, page: &[u8]) -> Option<(usize, usize)> {
-        let index = self.extents.partition_point(|extent| extent.addresses.end <= address);
-        let extent = self.extents.get(index)?;
-        let skipped = address.checked_sub(extent.addresses.start)? as usize;
-        self.contents(extent)[skipped..]
-            .starts_with(page)
-            .then_some((extent.storage, extent.offset + skipped))
+        self.pages.bytes().len() as u64
     }
 
     /// Replaces the memory of a process that has just been forked or has executed the same program.
@@ -206,72 +177,48 @@ impl MemoryImage {
         }
         unmap.run(tracee)?;
         self.map.run(tracee)?;
-        let extents =
-            self.extents.iter().map(|extent| (extent.addresses.start, self.contents(extent)));
-        tracee.memory().write_extents(&extents.collect::<Vec<_>>())?;
+        tracee.memory().write_extents(&self.extents, self.pages.bytes())?;
         self.protect.run(tracee).map(drop)
     }
 }
 
-/// Copies runs of pages, apart from those that still have their initial contents, or those in `base`.
+/// Copies runs of pages, apart from those that still have their initial contents.
 fn save_pages(
     tracee: &Tracee,
     runs: &[(Range<u64>, Initial<'_>)],
-    base: Option<&MemoryImage>,
     size_bytes: u64,
-) -> Result<(Vec<Extent>, Pages), Obstacle> {
-    /// Small enough for the processor's cache, and a multiple of every page size.
-    const CHUNK_BYTES: usize = 128 << 10;
+) -> Result<(Vec<Range<u64>>, Pages), Obstacle> {
     let page_bytes = arch::page_bytes() as usize;
     let zeros = vec![0; page_bytes];
     // Unlike `process_vm_readv`, this file also reads pages without permissions.
     let memory = File::open(format!("/proc/{}/mem", tracee.id))?;
-    let mut pages = Pages::zeroed(size_bytes as usize)?;
-    let bytes = pages.bytes_mut();
-    let mut saved_bytes = 0;
-    let mut extents = Vec::<Extent>::new();
-    let own_storage = base.map_or(0, |base| base.pages.len());
-    let mut buffer = vec![0; CHUNK_BYTES];
-    let mut inherited = buffer.clone();
-    let chunks = runs.iter().flat_map(|(run, initial)| {
-        let chunk = move |start| (start, CHUNK_BYTES.min((run.end - start) as usize), initial);
-        run.clone().step_by(CHUNK_BYTES).map(chunk)
-    });
-    for (start, length, initial) in chunks {
-        let chunk = &mut buffer[..length];
-        if tracee.memory().read_into(start, chunk).is_err() {
-            memory.read_exact_at(chunk, start)?;
+    let (mut pages, mut original) = (Pages::zeroed(size_bytes as usize)?, zeros.clone());
+    let (bytes, mut saved_bytes, mut extents) = (pages.bytes_mut(), 0, Vec::<Range<u64>>::new());
+    for (run, initial) in runs {
+        let copy = saved_bytes..saved_bytes + (run.end - run.start) as usize;
+        if tracee.memory().read_into(run.start, &mut bytes[copy.clone()]).is_err() {
+            memory.read_exact_at(&mut bytes[copy.clone()], run.start)?;
         }
-        if let Initial::Inherited(parent) = initial {
-            parent.memory().read_into(start, &mut inherited[..length])?;
-        }
-        for (index, page) in chunk.chunks(page_bytes).enumerate() {
-            let offset = index * page_bytes;
+        for (address, offset) in run.clone().step_by(page_bytes).zip(copy.step_by(page_bytes)) {
+            let page = &bytes[offset..offset + page_bytes];
             let is_initial = match initial {
                 Initial::File => false,
                 Initial::Zeros => page == zeros,
-                Initial::Inherited(_) => inherited[offset..].starts_with(page),
+                Initial::Inherited(parent) => {
+                    parent.memory().read_into(address, &mut original)?;
+                    page == original
+                }
             };
             if is_initial {
                 continue;
             }
-            let address = start + offset as u64;
-            let shared = base.and_then(|base| base.find(address, page));
-            let (storage, stored_at) = shared.unwrap_or((own_storage, saved_bytes));
-            if shared.is_none() {
-                bytes[saved_bytes..][..page_bytes].copy_from_slice(page);
-                saved_bytes += page_bytes;
+            if offset != saved_bytes {
+                bytes.copy_within(offset..offset + page_bytes, saved_bytes);
             }
-            let addresses = address..address + page_bytes as u64;
+            saved_bytes += page_bytes;
             match extents.last_mut() {
-                Some(last)
-                    if last.addresses.end == address
-                        && last.storage == storage
-                        && last.offset + (address - last.addresses.start) as usize == stored_at =>
-                {
-                    last.addresses.end = addresses.end;
-                }
-                _ => extents.push(Extent { addresses, storage, offset: stored_at }),
+                Some(extent) if extent.end == address => extent.end += page_bytes as u64,
+                _ => extents.push(address..address + page_bytes as u64),
             }
         }
     }

@@ -21,7 +21,6 @@ use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 
-use nix::poll::PollFlags;
 use nix::unistd::getpgid;
 
 use crate::machine::Machine;
@@ -58,8 +57,6 @@ pub(crate) struct TreeImage {
     descriptors: DescriptorsImage,
     pub(crate) files: FilesImage,
     pub(crate) stand_ins: SavedStandIns,
-    /// The process and number of each epoll instance that must have no pending event after a restore.
-    drained: Vec<(Serial, u64)>,
 }
 
 struct ProcessImage {
@@ -73,7 +70,7 @@ struct ProcessImage {
 }
 
 /// The history of a process, which cannot be read from it.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(crate) struct Lineage {
     /// The thread that has forked it, unless it is the root.
     pub(crate) parent: Option<Serial>,
@@ -142,24 +139,16 @@ impl Subject {
         self.table.check_event_order()
     }
 
-    /// Checks that the epoll instances of an idle host can be restored exactly, without renewing their interests.
-    pub(crate) fn check_idle(&self, tasks: &Tasks) -> Result<(), Obstacle> {
-        let watched = tasks.threads.values().flat_map(|thread| &thread.wait.descriptors);
-        let awaited = watched.filter(|(_, events)| events.contains(PollFlags::POLLIN));
-        self.table.check_no_pending_events(awaited.map(|(file, _)| file))
-    }
-
-    /// Takes an image, and leaves the processes as they were. It shares the unchanged pages of `base`.
+    /// Takes an image, and leaves the processes as they were.
     pub(crate) fn capture(
         &self,
         machine: &mut Machine,
         ancestry: &Ancestry,
-        base: Option<&TreeImage>,
         bytes_max: u64,
     ) -> Result<TreeImage, Obstacle> {
         let (Machine { tasks, disk, stand_ins, startup_log, .. }, root) = (machine, self.root);
         let log = startup_log.as_ref().expect("the start-up is recorded");
-        let Some(stand_ins) = stand_ins.save(ancestry.last_stand_in, log.is_at_work) else {
+        let Some(stand_ins) = stand_ins.save(ancestry.last_stand_in) else {
             return refuse("a client has connected to it");
         };
         let mut files = FilesImage::capture(disk, log)?;
@@ -173,9 +162,7 @@ impl Subject {
         };
         let descriptors = DescriptorsImage::capture(&self.table, &origins, &mut files)?;
         let (processes, threads) = Default::default();
-        let drained =
-            if log.is_at_work { self.table.edge_triggered_instances()? } else { Vec::new() };
-        let mut image = TreeImage { processes, threads, descriptors, files, stand_ins, drained };
+        let mut image = TreeImage { processes, threads, descriptors, files, stand_ins };
         if tasks.threads.range(root..).any(|(_, one)| Status::of(one.tracee.id).pending() != 0) {
             return refuse("it has a pending signal");
         }
@@ -191,7 +178,6 @@ impl Subject {
                 root + serial,
                 (ancestry, log),
                 &mut image.files,
-                base.and_then(|base| base.processes.get(&serial)),
                 bytes_left,
             )?;
             image.processes.insert(serial, process);
@@ -205,7 +191,6 @@ impl Subject {
         serial: Serial,
         (ancestry, log): (&Ancestry, &StartupLog),
         files: &mut FilesImage,
-        base: Option<&ProcessImage>,
         bytes_max: u64,
     ) -> Result<ProcessImage, Obstacle> {
         let Some(lineage @ Lineage { exec: Some(exec), .. }) = ancestry.processes.get(&serial)
@@ -231,13 +216,7 @@ impl Subject {
             parent: lineage.parent.map(|parent| parent - self.root),
             exec: original.is_none().then(|| Arc::clone(exec)),
             attributes,
-            memory: MemoryImage::capture(
-                tracee,
-                original,
-                (files, &log.mapped),
-                base.map(|base| &base.memory),
-                bytes_max,
-            )?,
+            memory: MemoryImage::capture(tracee, original, (files, &log.mapped), bytes_max)?,
             has_import_filter: lineage.inherits_import_filter || process.traps_opens,
         })
     }
@@ -294,9 +273,6 @@ impl TreeImage {
         }
         for (serial, (_, thread)) in &self.threads {
             thread.restore(tracee(tasks, root + serial))?;
-        }
-        for (serial, number) in &self.drained {
-            table::drain(&tasks.processes[&(root + serial)].borrow(*number)?)?;
         }
         Ok(stand_ins)
     }

@@ -1,8 +1,7 @@
 //! The images of a sweep, within a memory limit.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
-use std::iter::successors;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::obstacle::Obstacle;
@@ -44,8 +43,6 @@ struct Entry<T> {
     size_bytes: u64,
     /// Entries that have never been used go first, and then the least recently used.
     priority: (bool, u64),
-    /// The image whose pages this one shares, and without which it cannot stay.
-    base: Option<Hash>,
 }
 
 pub(crate) enum Lookup<T> {
@@ -77,11 +74,11 @@ impl<T> ImageStore<T> {
     pub(crate) fn find(&self, key: &Hash) -> Lookup<T> {
         let contents = &mut *self.lock();
         contents.lookups += 1;
-        contents.note_use(key);
-        let Some(entry) = contents.entries.get(key) else {
+        let Some(entry) = contents.entries.get_mut(key) else {
             contents.put(*key, Lookup::Missing { was_sought: true }, 0, self.bytes_max);
             return Lookup::Missing { was_sought: false };
         };
+        entry.priority = (true, contents.lookups);
         match &entry.lookup {
             Lookup::Found(image) => Lookup::Found(Arc::clone(image)),
             Lookup::Missing { .. } => Lookup::Missing { was_sought: true },
@@ -89,53 +86,8 @@ impl<T> ImageStore<T> {
         }
     }
 
-    /// Like [`find`](Self::find), but a miss leaves no trace.
-    pub(crate) fn get(&self, key: &Hash) -> Option<Arc<T>> {
-        let mut contents = self.lock();
-        let Lookup::Found(image) = &contents.entries.get(key)?.lookup else { return None };
-        let image = Arc::clone(image);
-        contents.lookups += 1;
-        contents.note_use(key);
-        Some(image)
-    }
-
-    pub(crate) fn insert(&self, key: Hash, size_bytes: u64, image: T) -> Arc<T> {
-        let image = Arc::new(image);
-        self.lock().put(key, Lookup::Found(Arc::clone(&image)), size_bytes, self.bytes_max);
-        image
-    }
-
-    /// Adds an image that shares pages with `base`, if that is still stored and there is room for both.
-    pub(crate) fn insert_after(
-        &self,
-        (base, base_image): (Hash, &Arc<T>),
-        key: Hash,
-        size_bytes: u64,
-        image: T,
-    ) -> Option<Arc<T>> {
-        let image = Arc::new(image);
-        let mut contents = self.lock();
-        // It may displace other checkpoints, but neither its own bases nor a boot image, which saves more.
-        let bases: BTreeSet<_> =
-            successors(Some(base), |key| contents.entries.get(key)?.base).collect();
-        let stays = |key: &Hash, entry: &Entry<T>| entry.base.is_none() || bases.contains(key);
-        let staying = contents.entries.iter().filter(|(key, entry)| stays(key, entry));
-        let staying_bytes: u64 = staying.map(|(_, entry)| entry.size_bytes).sum();
-        let has_base = matches!(&contents.entries.get(&base)?.lookup, Lookup::Found(own) if Arc::ptr_eq(own, base_image));
-        if !has_base || staying_bytes + size_bytes > self.bytes_max {
-            return None;
-        }
-        contents.remove(&key);
-        while contents.size_bytes() + size_bytes > self.bytes_max {
-            let others = contents.entries.iter().filter(|(key, entry)| !stays(key, entry));
-            let (&least, _) = others.min_by_key(|(_, entry)| entry.priority)?;
-            contents.remove(&least);
-        }
-        contents.note_use(&base);
-        let lookup = Lookup::Found(Arc::clone(&image));
-        let priority = (false, contents.lookups);
-        contents.entries.insert(key, Entry { lookup, size_bytes, priority, base: Some(base) });
-        Some(image)
+    pub(crate) fn insert(&self, key: Hash, size_bytes: u64, image: T) {
+        self.lock().put(key, Lookup::Found(Arc::new(image)), size_bytes, self.bytes_max);
     }
 
     /// Gives up on imaging a start-up.
@@ -171,42 +123,16 @@ impl<T> Contents<T> {
         self.entries.values().map(|entry| entry.size_bytes).sum()
     }
 
-    /// Notes the use of an entry and of its bases.
-    fn note_use(&mut self, key: &Hash) {
-        let mut next = Some(*key);
-        while let Some(entry) = next.and_then(|key| self.entries.get_mut(&key)) {
-            entry.priority = (true, self.lookups);
-            next = entry.base;
-        }
-    }
-
-    /// Removes an entry and all that depend on it.
-    fn remove(&mut self, key: &Hash) {
-        let mut doomed = vec![*key];
-        while let Some(key) = doomed.pop() {
-            self.entries.remove(&key);
-            let dependents = self.entries.iter().filter(|(_, entry)| entry.base == Some(key));
-            doomed.extend(dependents.map(|(key, _)| *key));
-        }
-    }
-
     fn put(&mut self, key: Hash, lookup: Lookup<T>, size_bytes: u64, bytes_max: u64) {
-        self.remove(&key);
-        let unused = self
-            .entries
-            .iter()
-            .filter(|(_, entry)| self.lookups - entry.priority.1 >= UNUSED_LOOKUPS_MAX);
-        for key in unused.map(|(key, _)| *key).collect::<Vec<_>>() {
-            self.remove(&key);
-        }
+        self.entries.retain(|own, entry| {
+            *own != key && self.lookups - entry.priority.1 < UNUSED_LOOKUPS_MAX
+        });
         while self.size_bytes() + size_bytes > bytes_max {
             let images = self.entries.iter().filter(|(_, entry)| entry.size_bytes > 0);
-            let least = images.min_by_key(|(_, entry)| (entry.base.is_none(), entry.priority));
-            let Some((&least, _)) = least else { break };
-            self.remove(&least);
+            let Some((&least, _)) = images.min_by_key(|(_, entry)| entry.priority) else { break };
+            self.entries.remove(&least);
         }
-        let priority = (false, self.lookups);
-        self.entries.insert(key, Entry { lookup, size_bytes, priority, base: None });
+        self.entries.insert(key, Entry { lookup, size_bytes, priority: (false, self.lookups) });
     }
 }
 

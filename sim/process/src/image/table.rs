@@ -1,10 +1,8 @@
 //! Copies of the descriptors of a process tree, and the interests of its epoll instances.
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::fd::OwnedFd;
 
-use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::PollFlags;
 use nix::sys::stat::{FileStat, fstat};
@@ -39,20 +37,6 @@ pub(super) struct OpenFile {
     /// The contents of `/proc/ID/fdinfo/NUMBER`.
     info: String,
     pub(super) is_locked: bool,
-}
-
-fn is_edge_triggered(interest: &Interest) -> bool {
-    interest.events & libc::EPOLLET as u32 != 0
-}
-
-/// Discards the events that an epoll instance reports only because its edge-triggered interests are new.
-pub(super) fn drain(instance: &OwnedFd) -> nix::Result<()> {
-    let mut events = vec![libc::epoll_event { events: 0, u64: 0 }; interests(instance).len()];
-    // SAFETY: the pointer and the length describe the vector.
-    let count = unsafe {
-        libc::epoll_wait(instance.as_raw_fd(), events.as_mut_ptr(), events.len() as i32, 0)
-    };
-    Errno::result(count).map(drop)
 }
 
 impl OpenFile {
@@ -173,40 +157,6 @@ impl Table {
             (own[0].0.process, batch)
         });
         Ok(batches.collect())
-    }
-
-    /// Refuses an epoll instance whose hidden list of pending events could matter.
-    ///
-    /// The scheduler has just polled the `awaited` files in vain, which empties that list. For any other
-    /// instance, it cannot matter if there is only one level-triggered interest.
-    pub(super) fn check_no_pending_events<'a>(
-        &self,
-        awaited: impl Iterator<Item = &'a OwnedFd>,
-    ) -> Result<(), Obstacle> {
-        let awaited: BTreeSet<_> = awaited.filter_map(|file| self.index_of(file)).collect();
-        let mut others = BTreeSet::new();
-        for (instance, interest, _) in self.interests()? {
-            // A one-shot interest loses this event when it fires, and no call adds one without it.
-            if interest.events & libc::EPOLLHUP as u32 == 0 {
-                return refuse("a one-shot interest of epoll has fired");
-            }
-            if !awaited.contains(&instance.index)
-                && (is_edge_triggered(&interest) || !others.insert(instance.index))
-            {
-                return refuse("it may have pending epoll events");
-            }
-        }
-        Ok(())
-    }
-
-    /// The process and number of each epoll instance with an edge-triggered interest.
-    pub(super) fn edge_triggered_instances(&self) -> Result<Vec<(Serial, u64)>, Obstacle> {
-        let mut interests = self.interests()?;
-        interests.retain(|(_, interest, _)| is_edge_triggered(interest));
-        let mut instances: Vec<_> =
-            interests.iter().map(|(instance, ..)| (instance.process, instance.number)).collect();
-        instances.dedup();
-        Ok(instances)
     }
 
     /// Refuses several pending epoll events, whose order cannot be read without changing it.

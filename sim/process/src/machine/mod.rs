@@ -13,7 +13,6 @@ pub(crate) mod stand_in;
 pub(crate) mod startup_log;
 pub(crate) mod task;
 pub(crate) mod timer;
-pub(crate) mod unmodelled;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -39,8 +38,6 @@ pub(crate) struct Machine {
     pub(crate) random: ChaCha8Rng,
     /// The values of `rdrand`. Saved plans depend on `random` not advancing for them.
     pub(crate) processor_random: ChaCha8Rng,
-    /// The key of the hash that orders changed directories, unless the ledger has one.
-    pub(crate) directory_key: u64,
     pub(crate) owners: Owners,
     /// Exists if the host runs an image.
     pub(crate) container: Option<Container>,
@@ -57,7 +54,7 @@ pub(crate) struct Machine {
     pub(crate) opened_ports: Vec<u16>,
     /// The timeouts that the current call has set.
     pub(crate) timeouts_ns: Vec<u64>,
-    /// Exists while an image may be taken.
+    /// Exists while a start-up is recorded for an image.
     pub(crate) startup_log: Option<startup_log::StartupLog>,
     /// Whether the program is starting up under a boot seed.
     pub(crate) allows_probe_socket: bool,
@@ -92,7 +89,7 @@ impl Machine {
             self.timers.0.remove(&timer::TimerId::Descriptor { stand_in });
             self.probe_socket.take_if(|socket| socket.stand_in == stand_in);
         }
-        engine::flush(kernel);
+        journal::consult(kernel, Kernel::flush);
         self.stand_ins.refresh(kernel);
     }
 }

@@ -14,13 +14,13 @@ use std::fs;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 
 use holdover_engine::world::guest::Kernel;
-use holdover_engine::world::syscall::Event;
+use holdover_engine::world::syscall::{self, Control, Event};
 use nix::poll::PollFlags;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::socket::{MsgFlags, Shutdown, recv, send, setsockopt, shutdown, sockopt};
 use nix::sys::stat::fstat;
 
-use super::engine;
+use super::engine::ask_recorded;
 
 pub(crate) const PEER_CLOSED: PollFlags = PollFlags::from_bits_retain(libc::POLLRDHUP);
 const QUIETLY: MsgFlags = MsgFlags::MSG_DONTWAIT.union(MsgFlags::MSG_NOSIGNAL);
@@ -44,7 +44,6 @@ pub(crate) struct StandIns {
     changes: Option<i32>,
 }
 
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 struct StandIn<E = OwnedFd> {
     /// The simulated descriptor, or `None` for a timer.
     socket: Option<i32>,
@@ -53,8 +52,6 @@ struct StandIn<E = OwnedFd> {
     /// The bytes that make the program's end readable. Each new one is an edge for epoll.
     tokens: usize,
     is_plugged: bool,
-    /// Whether the program's end has seen the end of its input.
-    is_ended: bool,
     is_hung_up: bool,
     /// The latest readiness of the socket.
     events: PollFlags,
@@ -62,14 +59,10 @@ struct StandIn<E = OwnedFd> {
     was_connected: bool,
 }
 
-impl<E> StandIn<E> {
-    fn ended_directions(&self) -> Shutdown {
-        if self.is_hung_up { Shutdown::Both } else { Shutdown::Write }
-    }
-}
-
 pub(crate) fn readiness(kernel: &Kernel, socket: i32) -> PollFlags {
-    PollFlags::from_bits_retain(engine::events_of(kernel, socket).unwrap_or(0) as i16)
+    PollFlags::from_bits_retain(
+        ask_recorded(kernel, move || syscall::events_of(socket)).unwrap_or(0) as i16,
+    )
 }
 
 /// A descriptor that an epoll instance watches.
@@ -130,7 +123,6 @@ impl StandIns {
                 own_end,
                 tokens: 0,
                 is_plugged: false,
-                is_ended: false,
                 is_hung_up: false,
                 events: PollFlags::empty(),
                 was_connected: false,
@@ -142,10 +134,13 @@ impl StandIns {
 
     /// Makes a stand-in mirror a simulated socket.
     pub(crate) fn attach(&mut self, kernel: &Kernel, id: u64, socket: i32) -> nix::Result<()> {
-        let changes = self.changes.map_or_else(|| engine::poll_instance(kernel), Ok)?;
+        let changes =
+            self.changes.map_or_else(|| ask_recorded(kernel, syscall::poll_instance), Ok)?;
         self.changes = Some(changes);
         let events = (libc::EPOLLIN | libc::EPOLLOUT | libc::EPOLLRDHUP | libc::EPOLLET) as u32;
-        engine::watch(kernel, changes, socket, Event { events, data: id })?;
+        ask_recorded(kernel, move || {
+            syscall::control_poll(changes, socket, Control::Add(Event { events, data: id }))
+        })?;
         self.all.entry(id).and_modify(|stand_in| stand_in.socket = Some(socket));
         Ok(())
     }
@@ -206,9 +201,11 @@ impl StandIns {
             let _ = recv(own_end, &mut { PLUG }, QUIETLY);
         }
         if events.contains(PEER_CLOSED) && stand_in.was_connected {
-            stand_in.is_ended = true;
             stand_in.is_hung_up |= events.contains(PollFlags::POLLHUP);
-            let _ = shutdown(own_end, stand_in.ended_directions());
+            let _ = shutdown(
+                own_end,
+                if stand_in.is_hung_up { Shutdown::Both } else { Shutdown::Write },
+            );
         }
     }
 
@@ -230,7 +227,12 @@ impl StandIns {
     /// Mirrors what has happened to the simulated sockets.
     pub(crate) fn refresh(&mut self, kernel: &Kernel) {
         let Some(changes) = self.changes else { return };
-        for Event { events, data } in engine::take_events(kernel, changes).unwrap_or_default() {
+        let ready = ask_recorded(kernel, move || {
+            let mut ready = Vec::new();
+            let taken = syscall::take_events(changes, usize::MAX, |event| ready.push(event))?;
+            Some(taken.map(|_| ready))
+        });
+        for Event { events, data } in ready.unwrap_or_default() {
             let events = PollFlags::from_bits_retain(events as i16);
             self.record(data, events);
             self.raise(data, events);
@@ -255,7 +257,8 @@ impl StandIns {
         }
         for stand_in in closed.iter().filter_map(|id| self.all.remove(id)) {
             self.by_inode.remove(&stand_in.inode);
-            let _ = stand_in.socket.map(|socket| engine::close(kernel, socket));
+            let _ =
+                stand_in.socket.map(|socket| ask_recorded(kernel, move || syscall::close(socket)));
         }
         closed
     }

@@ -9,15 +9,17 @@ use nix::sys::stat::fstat;
 
 use super::disk::Disk;
 use super::disk::lookups::Lookups;
-use super::disk::numbering::{InodePaths, Translation};
-use super::disk::stamp::Inode;
+use super::disk::numbering::InodePaths;
 use crate::sandbox::{View, path_of, reopen};
 
 const MAPPED_FILES_MAX: usize = 256;
 
 pub(crate) struct StartupLog {
     pub(crate) inodes: InodePaths,
-    pub(crate) sockets: Sockets,
+    /// The inodes of both ends of each Unix socket pair.
+    pub(crate) socket_pairs: Vec<[u64; 2]>,
+    /// The backlog of each listening Unix socket, by inode.
+    pub(crate) backlogs: BTreeMap<u64, u64>,
     /// The paths that the start-up may have changed, with what was there before.
     pub(crate) touched: BTreeMap<PathBuf, Option<Metadata>>,
     /// The files of shared mappings, which may lose their names and descriptors.
@@ -26,39 +28,13 @@ pub(crate) struct StartupLog {
     pub(crate) lookups: Option<Lookups>,
     /// Something that the start-up has done, and that no image can repeat.
     pub(crate) obstacle: Option<&'static str>,
-    /// Whether the start-up is over.
-    pub(crate) is_at_work: bool,
-}
-
-/// The facts about Unix sockets.
-#[derive(Clone, Default)]
-pub(crate) struct Sockets {
-    /// Both ends of each pair.
-    pub(crate) pairs: Vec<[Inode; 2]>,
-    /// The backlog of each listener.
-    pub(crate) backlogs: BTreeMap<Inode, u64>,
-}
-
-impl Sockets {
-    /// The same facts after a restore. A closed end keeps its old inode, which Linux does not give out again soon.
-    pub(crate) fn translate(&self, inodes: &Translation) -> Self {
-        let translate = |old: Inode| inodes.get(&old).copied().unwrap_or(old);
-        Self {
-            pairs: self.pairs.iter().map(|pair| pair.map(translate)).collect(),
-            backlogs: self
-                .backlogs
-                .iter()
-                .map(|(old, backlog)| (translate(*old), *backlog))
-                .collect(),
-        }
-    }
 }
 
 impl StartupLog {
     pub(crate) fn new(disk: &Disk, lookups: Option<Lookups>) -> Self {
-        let (sockets, touched, mapped) = Default::default();
+        let (socket_pairs, backlogs, touched, mapped) = Default::default();
         let inodes = InodePaths::new(&disk.stamps);
-        Self { inodes, sockets, touched, mapped, lookups, obstacle: None, is_at_work: false }
+        Self { inodes, socket_pairs, backlogs, touched, mapped, lookups, obstacle: None }
     }
 
     /// Notes that a call is about to change one path, or to rename or link the first of two.

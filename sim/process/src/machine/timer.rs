@@ -12,7 +12,7 @@ pub(crate) enum TimerId {
     Descriptor { stand_in: u64 },
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(crate) struct Timer {
     pub(crate) clock: i32,
     pub(crate) deadline: Option<Deadline>,
@@ -29,7 +29,7 @@ pub(crate) struct Notification {
     pub(crate) visible_thread: Option<i32>,
 }
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(crate) struct Timers(pub(crate) BTreeMap<TimerId, Timer>);
 
 impl Timers {

@@ -80,13 +80,6 @@ impl Reads {
         }
     }
 
-    /// Records a file that is open for writing too.
-    pub(crate) fn add_data(&self, path: &Path) {
-        if let (Purpose::Sweep(sources), Some(real)) = (&self.purpose, self.real(path)) {
-            sources.add_data(&real);
-        }
-    }
-
     fn real(&self, path: &Path) -> Option<PathBuf> {
         if self.volumes.iter().any(|volume| path.starts_with(volume)) {
             return None;

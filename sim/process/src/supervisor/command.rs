@@ -75,7 +75,7 @@ impl Supervisor {
     /// Like [`run`](Self::run). A failure ends only the process that caused it, so a shell survives.
     pub(crate) fn run_command(&mut self, kernel: &Kernel, interface: Interface) -> Option<u64> {
         self.machine.is_paused &= kernel.is_paused();
-        let wake_at_ns = self.run(kernel, None);
+        let wake_at_ns = self.run(kernel);
         self.machine.output.lines.clear();
         let command = self.command.as_mut()?;
         command.is_busy = wake_at_ns == Some(self.machine.clock.now_ns());

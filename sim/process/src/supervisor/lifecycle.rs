@@ -4,47 +4,39 @@ use std::process::ExitStatus;
 
 use holdover_engine::world::guest::Kernel;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use rand_chacha::ChaCha8Rng;
-use rand_core::{Rng as _, SeedableRng as _};
+use rand_core::Rng as _;
 
-use super::Supervisor;
 use super::startup::{Stage, StageEnd};
+use super::{Images, Supervisor};
 use crate::arch::calls::CLONE_CHILD_ID;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{FutexKey, Serial, State, Thread};
 use crate::machine::timer::Timers;
-use crate::machine::{Machine, clock, engine};
+use crate::machine::{Machine, clock};
 use crate::rdrand;
 use crate::sandbox::Sandbox;
 use crate::syscall::interface;
 use crate::tracee::{self, Stop, uninterrupted};
 
 impl Supervisor {
-    pub(super) fn start_main(&mut self, kernel: &Kernel) -> nix::Result<()> {
-        if self.life.is_some() && self.main != 0 {
-            // A lazy host had no process when it was stopped.
-            self.stop();
-        }
+    /// Starts the main process, after a boot or after [`stop`](Self::stop).
+    pub(crate) fn start(&mut self, kernel: &Kernel, images: Option<Images>) -> nix::Result<()> {
         if self.is_replaying() {
             // The next process continues the random streams and the counters of this one.
             self.disturb_startup(kernel);
             self.kill_all();
         }
         (self.machine.stand_ins, self.machine.timers) = (StandIns::new()?, Timers::default());
-        (self.startup, self.machine.probe_socket) = (None, None);
-        self.end_descent();
-        self.machine.clock.follow(self.clocks);
+        (self.startup, self.machine.startup_log, self.machine.probe_socket) = (None, None, None);
+        self.machine.clock.follow(kernel.clocks());
         self.machine.opened_ports.clear();
         self.server_ids.clear();
-        (self.is_upgraded, self.traps_lookups) = (engine::is_upgraded(kernel), false);
-        let draw = |seed| ChaCha8Rng::from_seed(seed).next_u64();
-        self.run_seeds = ["machine", "schedule"].map(|label| engine::seed(kernel, label));
-        self.machine.directory_key = draw(engine::seed(kernel, "directories"));
-        let streams =
-            engine::boot_seed(kernel, "machine").zip(engine::boot_seed(kernel, "schedule"));
+        self.images = images.filter(|_| !self.is_closure);
+        (self.is_upgraded, self.traps_lookups) = (kernel.is_upgraded(), false);
+        let streams = kernel.boot_random("machine").zip(kernel.boot_random("schedule"));
         let is_seeded = streams.is_some();
         if let Some((random, schedule)) = streams {
-            self.use_streams([random, schedule]);
+            self.use_streams(random, schedule);
             self.machine.clock.busy_ns = 0;
             if self.machine.disk.is_pristine() {
                 self.machine.disk.stamps.forget();
@@ -52,11 +44,11 @@ impl Supervisor {
             }
         }
         if is_seeded || self.main == 0 {
-            let seed = engine::boot_seed(kernel, "process ids");
-            let seed = seed.unwrap_or_else(|| engine::seed(kernel, "process ids"));
-            self.spawn_main_as(1001 + (draw(seed) % 8000) as i32, self.is_upgraded)?;
+            let ids = kernel.boot_random("process ids");
+            let draw = ids.unwrap_or_else(|| kernel.random("process ids")).next_u64();
+            self.spawn_main_as(1001 + (draw % 8000) as i32, kernel.is_upgraded())?;
         } else {
-            self.spawn_main(self.is_upgraded)?;
+            self.spawn_main(kernel.is_upgraded())?;
         }
         let is_long = kernel.has_long_startups() && !self.is_closure;
         let stage = if !is_seeded {
@@ -129,7 +121,7 @@ impl Supervisor {
 
     /// Powers the host off. Returns its sandbox if that is as good as a new one.
     pub(crate) fn retire(mut self) -> Option<Sandbox> {
-        if self.main != 0 && !self.sets_process_ids || self.is_running {
+        if !self.sets_process_ids || self.is_running {
             return None;
         }
         self.kill_all();

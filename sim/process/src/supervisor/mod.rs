@@ -2,7 +2,6 @@
 
 mod command;
 mod last_events;
-mod life;
 mod lifecycle;
 mod rescue;
 mod source;
@@ -21,25 +20,23 @@ use holdover_engine::fault::ExecutionUnit;
 use holdover_engine::world::guest::{Clocks, Kernel};
 use nix::poll::PollFlags;
 use rand_chacha::ChaCha8Rng;
-use rand_core::{Rng as _, SeedableRng as _};
+use rand_core::Rng as _;
 
 use crate::machine::clock::{Clock, SECOND_NS};
 use crate::machine::disk::{Disk, Ledger};
-use crate::machine::journal::{self, Layer};
 use crate::machine::output::Output;
 use crate::machine::procfs::Procfs;
 use crate::machine::stand_in::StandIns;
 use crate::machine::task::{Serial, State, Tasks, Thread};
 use crate::machine::timer::Timers;
-use crate::machine::{Machine, engine};
+use crate::machine::{Machine, journal};
 use crate::program::Limits;
 use crate::sandbox::{Boot, Payload, Sandbox};
 use crate::syscall::poll_now;
 use command::Command;
 pub(crate) use command::exit_code;
-use life::Life;
 pub(crate) use startup::Images;
-use startup::{Beginning, Descent, Startup};
+use startup::{Beginning, Startup};
 use watchdog::Watchdog;
 
 /// How far a busy host may get ahead of the world before the other hosts run.
@@ -66,10 +63,6 @@ pub(crate) struct Supervisor {
     server_ids: BTreeSet<i32>,
     /// Whether the main process runs the next version.
     is_upgraded: bool,
-    /// The world's clocks at the beginning of the current step.
-    clocks: Clocks,
-    /// The seeds of the machine's and the scheduler's streams after a start-up.
-    run_seeds: Seeds,
     schedule: ChaCha8Rng,
     turn_calls_mean: u64,
     /// The thread that ran last, and its process.
@@ -85,14 +78,6 @@ pub(crate) struct Supervisor {
     traps_lookups: bool,
     /// Exists while the main process or a stdio server starts up.
     startup: Option<Startup>,
-    /// Exists while an image may be taken.
-    descent: Option<Descent>,
-    /// Exists while the host is lazy or recorded.
-    life: Option<Life>,
-    /// Whether the program is catching up, and may get images on the way.
-    wants_checkpoints: bool,
-    /// Whether the last turn has ended because all threads wait.
-    is_idle: bool,
     /// Whether the kernel lets the sandbox choose process ids.
     sets_process_ids: bool,
     /// Stays set after a panic, which leaves the threads in an unknown state.
@@ -102,8 +87,6 @@ pub(crate) struct Supervisor {
     watchdog: Watchdog,
     sandbox: Sandbox,
 }
-
-type Seeds = [[u8; 32]; 2];
 
 fn draw_turn_calls_mean(schedule: &mut ChaCha8Rng) -> u64 {
     TURN_CALLS[schedule.next_u64() as usize % TURN_CALLS.len()]
@@ -126,8 +109,7 @@ impl Supervisor {
         limits: Limits,
     ) -> io::Result<Self> {
         // An earlier run on this thread may have panicked in mid-turn.
-        Layer::Startup.stop();
-        Layer::Life.stop();
+        journal::stop();
         let sandbox = Sandbox::boot(boot, spare)?;
         let view = sandbox.view()?;
         let mut random = kernel.boot_random("boot id").unwrap_or_else(|| kernel.random("machine"));
@@ -142,7 +124,6 @@ impl Supervisor {
             disk: Disk::recover(kernel, view, ledger)?,
             processor_random: beside(&random),
             random,
-            directory_key: kernel.random("directories").next_u64(),
             owners: boot.layout.owners.clone(),
             container: boot.layout.container.clone(),
             unlisted: boot.unlisted.clone(),
@@ -168,8 +149,6 @@ impl Supervisor {
             probe: None,
             probe_exit: None,
             is_closure: matches!(boot.payload, Payload::Closure(_)),
-            clocks: kernel.clocks(),
-            run_seeds: Seeds::default(),
             turn_calls_mean: draw_turn_calls_mean(&mut schedule),
             schedule,
             last: (0, 0),
@@ -183,10 +162,6 @@ impl Supervisor {
             images: None,
             traps_lookups: false,
             startup: None,
-            descent: None,
-            life: None,
-            wants_checkpoints: false,
-            is_idle: false,
             sets_process_ids: false,
             is_running: false,
             command: None,
@@ -195,27 +170,30 @@ impl Supervisor {
         })
     }
 
-    fn use_streams(&mut self, seeds: Seeds) {
-        let [random, mut schedule] = seeds.map(ChaCha8Rng::from_seed);
+    fn use_streams(&mut self, random: ChaCha8Rng, mut schedule: ChaCha8Rng) {
         self.turn_calls_mean = draw_turn_calls_mean(&mut schedule);
         self.machine.processor_random = beside(&random);
         (self.machine.random, self.schedule) = (random, schedule);
     }
 
-    fn signal_main(&mut self, kernel: &Kernel, signal: i32) {
+    pub(crate) fn is_starting(&self) -> bool {
+        self.startup.is_some()
+    }
+
+    pub(crate) fn signal_main(&mut self, kernel: &Kernel, signal: i32) {
         self.disturb_startup(kernel);
         self.machine.tasks.signal(self.main, signal);
     }
 
-    /// Takes the turn of [`run`](Self::run) with a real process, or with the replay of its start-up.
-    fn run_turn(&mut self, kernel: &Kernel) -> Option<u64> {
-        self.is_idle = false;
+    /// Runs until all threads wait or the host has something to report. Returns the monotonic time
+    /// at which to continue, unless only a packet can wake the host.
+    pub(crate) fn run(&mut self, kernel: &Kernel) -> Option<u64> {
         self.is_running = true;
         let beginning = self.begin_turn(kernel);
         let wake_at_ns = match beginning {
-            Beginning::Live => self.run_threads(kernel, self.clocks, None),
+            Beginning::Live => self.run_threads(kernel, kernel.clocks(), None),
             Beginning::Over(wake_at_ns) => wake_at_ns,
-            Beginning::InTurnOf(thread) => self.run_threads(kernel, self.clocks, Some(thread)),
+            Beginning::InTurnOf(thread) => self.run_threads(kernel, kernel.clocks(), Some(thread)),
         };
         if !matches!(beginning, Beginning::Over(_)) {
             self.end_turn(kernel, wake_at_ns);
@@ -257,10 +235,7 @@ impl Supervisor {
             if self.serves_stdio && self.start_servers(kernel) {
                 continue;
             }
-            let Some(chosen) = self.choose(kernel) else {
-                self.is_idle = true;
-                return self.next_deadline_ns();
-            };
+            let Some(chosen) = self.choose(kernel) else { return self.next_deadline_ns() };
             if self.take_turn(kernel, chosen).is_break() {
                 break;
             }
@@ -284,7 +259,7 @@ impl Supervisor {
         failure.is_some()
             || !output.lines.is_empty()
             || clock.lead_ns() > LEAD_NS_MAX
-            || !journal::can_run(kernel)
+            || !kernel.can_run() && !journal::is_catching_up()
     }
 
     fn active_freezes(kernel: &Kernel) -> Vec<(u64, ExecutionUnit, Option<u32>)> {
@@ -353,7 +328,7 @@ impl Supervisor {
                 runnable.push(thread.serial);
             }
         }
-        if runnable.len() > 1 && engine::wakes_from_skip(kernel) {
+        if runnable.len() > 1 && journal::consult(kernel, Kernel::wakes_from_skip) {
             // Workers renew their heartbeats before a parent, such as gunicorn's, can find them stale.
             let process = |thread: &Serial| self.machine.tasks.threads[thread].process;
             let youngest = runnable.iter().map(process).max();

@@ -9,7 +9,7 @@ const HANDLED_TURNS_MAX: u32 = 32;
 
 impl Supervisor {
     /// Whether `signal` would end the whole program now, without running any of its code.
-    pub(super) fn lacks_handler(&mut self, signal: i32) -> bool {
+    pub(crate) fn stops_at_once(&mut self, signal: i32) -> bool {
         let processes = &self.machine.tasks.processes;
         // During a start-up that an image replays, the process does not have its handlers yet.
         let is_plain = self.startup.is_none() && !self.is_closure && processes.len() == 1;

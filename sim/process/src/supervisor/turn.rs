@@ -2,7 +2,8 @@
 
 use std::ops::ControlFlow;
 
-use holdover_engine::world::guest::Kernel;
+use holdover_engine::world::guest::{Kernel, ThreadTurn};
+use holdover_engine::world::syscall::file::take_delay;
 use nix::errno::Errno;
 use rand_core::Rng as _;
 
@@ -13,7 +14,7 @@ use crate::arch::{CounterRead, counter};
 use crate::failure::Failure;
 use crate::machine::clock::STEP_NS;
 use crate::machine::task::{PollCounters, Serial, State, Thread, Wait};
-use crate::machine::{Machine, engine, unmodelled};
+use crate::machine::{Machine, journal};
 use crate::rdrand;
 use crate::syscall::{self, Call, Effect, Step};
 use crate::tracee::{Status, Stop, signal_bit};
@@ -54,7 +55,7 @@ impl Supervisor {
             self.machine.tasks.threads.remove(&serial).expect("the scheduler chose it");
         self.last = (serial, thread.process);
         kernel.beat();
-        engine::show_turn(kernel, serial);
+        journal::consult(kernel, move |kernel| kernel.show(&ThreadTurn(serial)));
         let next = self.drive(kernel, &mut thread);
         if let Ok(Next::StageEnd(stage_end)) = next {
             self.machine.tasks.threads.insert(serial, thread);
@@ -205,8 +206,8 @@ impl Supervisor {
         thread.wait.descriptors.clear();
         let mut call = Call::new(&mut self.machine, thread, kernel);
         let (number, arguments) = (call.number, call.arguments);
-        if unmodelled::feature(number, arguments).is_some() {
-            engine::show_unmodelled(kernel, number, arguments);
+        if let Some(used) = syscall::unmodelled::feature(number, arguments) {
+            kernel.show(&used);
         }
         let outcome = if self.command.is_some() && self.calls.is_multiple_of(VISIT_CALLS_MAX) {
             call.machine.clock.spend(STEP_NS);
@@ -260,7 +261,8 @@ impl Supervisor {
         if effect == Effect::Shared {
             (*fruitless_calls, *local_calls, *listings) = (0, 0, 0);
             (*clock_readings, *timestamps) = (0, 0);
-            delay_ns += engine::take_delay(kernel).as_nanos() as u64;
+            delay_ns +=
+                journal::consult(kernel, |kernel| kernel.call(take_delay)).as_nanos() as u64;
         } else if matches!(effect, Effect::Local | Effect::Listing) && {
             let count = if effect == Effect::Local { local_calls } else { listings };
             *count += 1;

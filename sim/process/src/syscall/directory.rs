@@ -15,6 +15,7 @@ use nix::errno::Errno;
 use nix::fcntl::AtFlags;
 use nix::sys::stat::{fstat, fstatat};
 use nix::unistd::{Whence, lseek};
+use rand_core::Rng as _;
 
 use super::call::{Call, Outcome, Step};
 use crate::machine::disk::stamp;
@@ -61,7 +62,8 @@ fn list(call: &mut Call<'_>) -> Outcome {
         _ if CHANGED.contains(&start)
             || start == 0 && stamp::is_set(&status) && !call.machine.lists_by_boot_seed =>
         {
-            (*disk.ledger.order.get_or_insert(call.machine.directory_key), CHANGED)
+            let draw = || call.kernel.random("directories").next_u64();
+            (*disk.ledger.order.get_or_insert_with(draw), CHANGED)
         }
         Some(seed) if UNCHANGED.contains(&start) || start == 0 => (seed.0, UNCHANGED),
         _ => return Ok(Step::Pass),

@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use holdover_engine::world::guest::Kernel;
+use holdover_engine::world::syscall::file as simulated;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::sys::uio::pwrite;
@@ -11,9 +13,9 @@ use nix::unistd::{self, Whence, lseek};
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, SUCCESS, Step, has};
 use super::channel::open_flags;
 use crate::failure::Failure;
-use crate::machine::clock;
-use crate::machine::disk::{self, stamp, with_file};
-use crate::machine::engine::{self, errno};
+use crate::machine::disk::{self, stamp, with_file, with_file_recorded};
+use crate::machine::engine::{ask, errno};
+use crate::machine::{clock, journal};
 use crate::sandbox::{path_of, reopen};
 use crate::tracee::mappings;
 
@@ -30,7 +32,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
             .machine
             .disk
             .write_back(call.kernel, None)
-            .and_then(|()| engine::sync_all(call.kernel))
+            .and_then(|()| ask(call.kernel, simulated::sync_all))
             .and(SUCCESS),
         // It promises no durability.
         libc::SYS_sync_file_range => SUCCESS,
@@ -92,7 +94,7 @@ pub(super) fn write(
         }
         bytes = &bytes[..disk::write(call.kernel, path, bytes, position)?];
         written = position as usize..position as usize + bytes.len();
-        if engine::is_down(call.kernel) {
+        if journal::consult(call.kernel, Kernel::is_down) {
             // A fault came just before this write.
             return Err(Errno::EIO);
         }
@@ -114,9 +116,9 @@ fn sync(call: &mut Call<'_>, path: &Path, range: &Range<usize>) -> Outcome {
     // A file that the simulated disk does not have was never changed.
     if disk::is_known(call.kernel, path) {
         call.machine.disk.write_back(call.kernel, Some(path))?;
-        if let Err(errno) = with_file(call.kernel, path, libc::O_RDONLY, |file| {
-            engine::sync_range(call.kernel, file, range.clone())
-        }) {
+        if let Err(errno) =
+            with_file(call.kernel, path, libc::O_RDONLY, |file| simulated::sync_range(file, range))
+        {
             call.machine.disk.evict(call.kernel, path);
             return Err(errno);
         }
@@ -142,8 +144,8 @@ fn resize(call: &mut Call<'_>) -> Outcome {
     } else if end > call.machine.limits.disk_bytes {
         return out_of_space(call);
     } else if is_truncation {
-        with_file(call.kernel, &path, libc::O_WRONLY, |file| {
-            engine::set_length(call.kernel, file, end)
+        with_file_recorded(call.kernel, &path, libc::O_WRONLY, move |file| {
+            simulated::set_length(file, end)
         })?;
     } else if has(second, !libc::FALLOC_FL_KEEP_SIZE) {
         return Err(Errno::EOPNOTSUPP);
@@ -151,7 +153,7 @@ fn resize(call: &mut Call<'_>) -> Outcome {
         return SUCCESS;
     } else {
         with_file(call.kernel, &path, libc::O_WRONLY, |file| {
-            engine::allocate(call.kernel, file, offset, length)
+            simulated::allocate(file, offset, length, false)
         })?;
     }
     unistd::ftruncate(&descriptor.file, end as i64)?;

@@ -71,13 +71,8 @@ pub(crate) fn is_extra_stop(tracee: &Tracee) -> bool {
 pub(crate) fn note(call: &mut Call<'_>, has_neighbours: bool) -> Option<()> {
     let [first, second, ..] = call.arguments;
     if call.number == libc::SYS_listen {
-        let real = fstat(call.borrow(first).ok()?).ok()?;
-        call.machine
-            .startup_log
-            .as_mut()?
-            .sockets
-            .backlogs
-            .insert((real.st_dev, real.st_ino), second);
+        let inode = fstat(call.borrow(first).ok()?).ok()?.st_ino;
+        call.machine.startup_log.as_mut()?.backlogs.insert(inode, second);
     }
     call.machine.startup_log.as_ref()?.lookups.as_ref()?;
     match call.number {

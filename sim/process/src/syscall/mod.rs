@@ -32,6 +32,7 @@ mod system;
 mod time;
 mod transfer;
 mod trust_store;
+pub(crate) mod unmodelled;
 mod user;
 
 use crate::arch::legacy;

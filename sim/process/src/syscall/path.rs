@@ -8,6 +8,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use holdover_engine::world::syscall::file::{self as simulated, HERE};
 use nix::errno::Errno;
 
 use super::call::{Call, Outcome, SUCCESS, Step, Unit, has};
@@ -15,8 +16,8 @@ use super::file::out_of_space;
 use super::user::{copy_owners, record_creator};
 use crate::arch::legacy;
 use crate::machine::clock;
-use crate::machine::disk::{encoded, is_durable, stamp, with_file};
-use crate::machine::engine::{self, errno};
+use crate::machine::disk::{ask_about, bytes, is_durable, stamp, with_file_recorded};
+use crate::machine::engine::{ask_recorded, errno};
 use crate::tracee::mappings;
 
 const CURRENT: u64 = libc::AT_FDCWD as u64;
@@ -116,7 +117,7 @@ fn change(
         if durable < paths.len() {
             return Err(Errno::EXDEV);
         }
-        engine::metadata_error(call.kernel, needs_space)?;
+        ask_recorded(call.kernel, move || simulated::metadata_error(needs_space))?;
         paths.iter().try_for_each(|path| call.machine.disk.adopt(call.kernel, path))?;
     }
     let result = match call.execute_unchanged() {
@@ -203,9 +204,11 @@ fn open(call: &mut Call<'_>, name: Name, flags: u64) -> Outcome {
 
 fn truncate(call: &mut Call<'_>, path: &Path, length: u64) -> Outcome {
     let step = change(call, &[path], false, |call| match length {
-        0 => with_file(call.kernel, path, libc::O_WRONLY | libc::O_TRUNC, |_| Ok(())),
-        _ => with_file(call.kernel, path, libc::O_WRONLY, |file| {
-            engine::set_length(call.kernel, file, length)
+        0 => {
+            with_file_recorded(call.kernel, path, libc::O_WRONLY | libc::O_TRUNC, |_| Some(Ok(())))
+        }
+        _ => with_file_recorded(call.kernel, path, libc::O_WRONLY, move |file| {
+            simulated::set_length(file, length)
         }),
     })?;
     touch(call, [path]);
@@ -217,9 +220,10 @@ fn remove(call: &mut Call<'_>, name: Name, is_directory: bool) -> Outcome {
     else {
         return Ok(Step::Pass);
     };
+    let remove = if is_directory { simulated::remove_folder } else { simulated::remove_file };
     let freed = last_use(call, &path);
     change(call, &[&path], false, |call| {
-        engine::remove(call.kernel, encoded(&path), is_directory)
+        ask_about(call.kernel, &path, move |name| remove(HERE, name))
     })?;
     if let Some(inode) = freed {
         call.machine.disk.stamps.release(inode);
@@ -234,7 +238,10 @@ fn rename(call: &mut Call<'_>, old: Name, new: Name) -> Outcome {
     };
     let freed = last_use(call, &new).filter(|_| old != new);
     change(call, &[&old, &new], true, |call| {
-        engine::rename(call.kernel, encoded(&old), encoded(&new))
+        let (old, new) = (old.clone(), new.clone());
+        ask_recorded(call.kernel, move || {
+            simulated::rename((HERE, bytes(&old)), (HERE, bytes(&new)), false)
+        })
     })?;
     if let Some(inode) = freed {
         call.machine.disk.stamps.release(inode);
@@ -252,7 +259,10 @@ fn link(call: &mut Call<'_>, old: Name, new: Name, follows: bool) -> Outcome {
     let Some(new) = locate(call, new, false)? else { return Ok(Step::Pass) };
     if let Some(old) = locate(call, old, follows)?.filter(|old| metadata(call, old).is_some()) {
         change(call, &[&old, &new], true, |call| {
-            engine::link(call.kernel, encoded(&old), encoded(&new))
+            let (old, new) = (old.clone(), new.clone());
+            ask_recorded(call.kernel, move || {
+                simulated::link((HERE, bytes(&old)), (HERE, bytes(&new)), false)
+            })
         })?;
         copy_owners(call, &old, &new);
     } else {
@@ -278,7 +288,9 @@ fn set_permissions(call: &mut Call<'_>, name: Name, mode: u64) -> Outcome {
         return Ok(Step::Pass);
     };
     let step = change(call, &[&path], false, |call| {
-        engine::set_permissions(call.kernel, encoded(&path), mode as u32)
+        ask_about(call.kernel, &path, move |name| {
+            simulated::set_permissions_at(HERE, name, mode as u32)
+        })
     })?;
     record_change(call, &path);
     Ok(step)
@@ -300,7 +312,9 @@ fn set_times(call: &mut Call<'_>, name: Name, follows: bool, times: u64, unit: U
     };
     let accessed_ns = read(times).ok().flatten();
     change(call, &[&path], false, |call| {
-        engine::set_modified(call.kernel, encoded(&path), modified_ns)
+        ask_about(call.kernel, &path, move |name| {
+            simulated::set_times_at(HERE, name, false, None, Some(modified_ns))
+        })
     })?;
     record_change(call, &path);
     let disk = &mut call.machine.disk;

@@ -10,7 +10,7 @@ use holdover_engine::world::syscall::{self as simulated, Address, Family};
 
 use super::address;
 use super::call::{Call, Outcome, SUCCESS, Step};
-use crate::machine::engine;
+use crate::machine::engine::ask_recorded;
 use crate::machine::{Machine, ProbeSocket};
 
 const LOOPBACK: Address = Address::Network(SocketAddr::new(IpAddr::V6(Ipv6Addr::LOCALHOST), 0));
@@ -47,10 +47,11 @@ pub(crate) fn attach(machine: &mut Machine, kernel: &Kernel) -> nix::Result<()> 
     let Some(ProbeSocket { stand_in, is_bound, .. }) = machine.probe_socket.take() else {
         return Ok(());
     };
-    let socket = engine::socket(kernel, simulated::Kind::Stream, Family::V6)?;
+    let socket =
+        ask_recorded(kernel, move || simulated::socket(simulated::Kind::Stream, Family::V6, true))?;
     machine.stand_ins.attach(kernel, stand_in, socket)?;
     if is_bound {
-        engine::bind(kernel, socket, LOOPBACK)?;
+        ask_recorded(kernel, move || simulated::bind(socket, &LOOPBACK))?;
     }
     machine.synchronize(kernel);
     Ok(())

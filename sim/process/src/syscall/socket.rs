@@ -13,7 +13,7 @@ use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 
 use super::call::{Call, Descriptor, Kind, Outcome, SUCCESS, Step};
 use super::{address, channel, interface, path};
-use crate::machine::engine;
+use crate::machine::engine::{ask, ask_recorded};
 use crate::machine::stand_in::readiness;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -70,14 +70,14 @@ fn create(call: &mut Call<'_>) -> Outcome {
         (libc::SOCK_RAW, _) => return Err(Errno::EPERM),
         _ => return Err(Errno::EPROTONOSUPPORT),
     };
-    let socket = engine::socket(call.kernel, kind, family)?;
+    let socket = ask_recorded(call.kernel, move || simulated::socket(kind, family, true))?;
     hand_over(call, socket, kind_and_flags)
 }
 
 fn hand_over(call: &mut Call<'_>, socket: i32, flags: u64) -> Outcome {
     let created = call.create_stand_in(Some(socket), flags);
     if created.is_err() {
-        engine::close(call.kernel, socket)?;
+        ask_recorded(call.kernel, move || simulated::close(socket))?;
     }
     call.machine.synchronize(call.kernel);
     Ok(Step::Return(created?.0))
@@ -127,21 +127,21 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
     match call.number {
         libc::SYS_bind => {
             let local = address::read(memory, name, name_length)?;
-            engine::bind(kernel, socket, local)?;
+            ask_recorded(kernel, move || simulated::bind(socket, &local))?;
             if !is_stream(call, socket) {
                 announce_port(call, socket)?;
             }
         }
         libc::SYS_listen => {
             let backlog = (call.arguments[1] as u32).min(libc::SOMAXCONN as u32) as usize;
-            engine::listen(kernel, socket, backlog)?;
+            ask_recorded(kernel, move || simulated::listen(socket, backlog))?;
             announce_port(call, socket)?;
         }
         libc::SYS_connect if memory.read::<u16>(name)? == libc::AF_UNSPEC as u16 => {
-            engine::disconnect(kernel, socket)?;
+            ask_recorded(kernel, move || simulated::disconnect(socket))?;
         }
         libc::SYS_connect if call.thread.wait.progress > 0 => {
-            engine::finish_connect(kernel, socket)?;
+            ask_recorded(kernel, move || simulated::finish_connect(socket))?;
         }
         // The stand-in could not mirror another connection.
         libc::SYS_connect
@@ -152,10 +152,10 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         libc::SYS_connect => {
             let peer = address::read(memory, name, name_length)?;
             let peer = forwarded(call, &peer).unwrap_or(peer);
-            engine::connect(kernel, socket, peer)?;
+            ask_recorded(kernel, move || simulated::connect(socket, &peer))?;
         }
         libc::SYS_accept | libc::SYS_accept4 => {
-            let (accepted, peer) = engine::accept(kernel, socket)?;
+            let (accepted, peer) = ask_recorded(kernel, move || simulated::accept(socket, true))?;
             address::write(memory, Some(&peer), name, name_length)?;
             return hand_over(
                 call,
@@ -166,22 +166,20 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         libc::SYS_shutdown => {
             let how = call.arguments[1] as u32 as usize;
             let ended = [Ended::Reads, Ended::Writes, Ended::Both].get(how).ok_or(Errno::EINVAL)?;
-            engine::shutdown(kernel, socket, *ended)?;
+            ask(kernel, || simulated::shutdown(socket, *ended))?;
         }
         libc::SYS_getsockname => address::write(
             memory,
-            Some(&engine::local_address(kernel, socket)?),
+            Some(&ask_recorded(kernel, move || simulated::local_address(socket))?),
             name,
             name_length,
         )?,
-        _ => {
-            address::write(
-                memory,
-                Some(&engine::peer_address(kernel, socket)?),
-                name,
-                name_length,
-            )?;
-        }
+        _ => address::write(
+            memory,
+            Some(&ask_recorded(kernel, move || simulated::peer_address(socket))?),
+            name,
+            name_length,
+        )?,
     }
     SUCCESS
 }
@@ -195,7 +193,7 @@ fn forwarded(call: &Call<'_>, peer: &Address) -> Option<Address> {
         .forwards
         .get(&peer.port())
         .filter(|_| ip.is_loopback() || ip.is_unspecified())?;
-    let targets = engine::lookup(call.kernel, host)?;
+    let targets = call.kernel.call(|| simulated::lookup(host))?;
     let target = match targets.into_iter().find(|target| target.is_ipv4() == ip.is_ipv4())? {
         IpAddr::V4(target) if peer.is_ipv6() => target.to_ipv6_mapped().into(),
         target => target,
@@ -204,11 +202,16 @@ fn forwarded(call: &Call<'_>, peer: &Address) -> Option<Address> {
 }
 
 pub(super) fn is_stream(call: &Call<'_>, socket: i32) -> bool {
-    matches!(engine::kind(call.kernel, socket), Ok((simulated::Kind::Stream, _)))
+    matches!(
+        ask_recorded(call.kernel, move || simulated::kind(socket)),
+        Ok((simulated::Kind::Stream, _))
+    )
 }
 
 fn announce_port(call: &mut Call<'_>, socket: i32) -> nix::Result<()> {
-    if let Address::Network(local) = engine::local_address(call.kernel, socket)? {
+    if let Address::Network(local) =
+        ask_recorded(call.kernel, move || simulated::local_address(socket))?
+    {
         call.machine.opened_ports.push(local.port());
     }
     Ok(())

@@ -23,14 +23,11 @@ pub(super) fn note_descriptor(call: &Call<'_>, file: &OwnedFd, status: &FileStat
         && status.st_mode & libc::S_IFMT == libc::S_IFREG
         && status.st_dev != call.machine.procfs.device
         && !stamp::is_set(status)
-        && let Ok(flags) = fcntl(file, FcntlArg::F_GETFL)
+        && fcntl(file, FcntlArg::F_GETFL)
+            .is_ok_and(|flags| flags & libc::O_ACCMODE == libc::O_RDONLY)
         && let Some(path) = call.machine.disk.view.recent_path_of(file, status)
     {
-        match flags & libc::O_ACCMODE {
-            libc::O_RDONLY => reads.add(&path, false),
-            libc::O_RDWR => reads.add_data(&path),
-            _ => {}
-        }
+        reads.add(&path, false);
     }
 }
 

@@ -14,11 +14,11 @@ use super::channel::open_flags;
 use super::import::is_trapped_open;
 use super::probe_socket::is_probe;
 use super::system::{ABSENT, FORBIDDEN, IGNORED};
+use super::unmodelled;
 use crate::arch::legacy;
 use crate::isolated::channel::SYS_ADOPT;
 use crate::machine::clock::SECOND_NS;
 use crate::machine::task::Serial;
-use crate::machine::unmodelled;
 
 #[rustfmt::skip]
 const ALLOWED: &[i64] = &[
@@ -47,17 +47,6 @@ const ALLOWED_IF_LONG: &[i64] = &[
     libc::SYS_mkdirat, legacy::SYS_open, libc::SYS_openat, legacy::SYS_pause, legacy::SYS_rename, libc::SYS_renameat,
     libc::SYS_renameat2, legacy::SYS_rmdir, libc::SYS_rt_sigtimedwait, libc::SYS_setsid, legacy::SYS_unlink,
     libc::SYS_unlinkat, libc::SYS_utimensat,
-];
-
-/// An image of a program at work can also hold the effects of these calls, or else notices them. No run depends on this list.
-#[rustfmt::skip]
-const ALLOWED_AT_WORK: &[i64] = &[
-    legacy::SYS_alarm, libc::SYS_connect, libc::SYS_fallocate, libc::SYS_fcntl, libc::SYS_fdatasync, libc::SYS_flock,
-    libc::SYS_fsync, libc::SYS_getdents64, libc::SYS_getitimer, libc::SYS_kill, libc::SYS_pwrite64, libc::SYS_pwritev,
-    libc::SYS_read, libc::SYS_readv, libc::SYS_recvfrom, libc::SYS_recvmmsg, libc::SYS_recvmsg, libc::SYS_sendfile,
-    libc::SYS_sendmmsg, libc::SYS_sendmsg, libc::SYS_sendto, libc::SYS_setitimer, libc::SYS_socket,
-    libc::SYS_timerfd_create, libc::SYS_timerfd_gettime, libc::SYS_timerfd_settime, libc::SYS_tkill,
-    libc::SYS_truncate, libc::SYS_write, libc::SYS_writev,
 ];
 
 /// The step of the grid on which stdio servers start.
@@ -122,25 +111,6 @@ pub(crate) fn continues_long_startup(call: &Call<'_>, is_main_process: bool) -> 
         | libc::SYS_setuid => call.machine.container.is_some(),
         number => {
             ALLOWED_IF_LONG.contains(&number) || is_self_contained(call, is_main_process, true)
-        }
-    }
-}
-
-/// Whether an image can still be taken after a call that follows the start-up.
-pub(crate) fn allows_checkpoint(call: &Call<'_>, is_main_process: bool) -> bool {
-    match call.number {
-        // The real kernel keeps their effects on a Unix socket.
-        libc::SYS_ioctl | libc::SYS_setsockopt | libc::SYS_shutdown
-            if call
-                .descriptor(call.arguments[0])
-                .is_ok_and(|one| matches!(one.kind, Kind::Socket { .. })) =>
-        {
-            true
-        }
-        number => {
-            ALLOWED_AT_WORK.contains(&number)
-                || is_trapped_open(call)
-                || continues_long_startup(call, is_main_process)
         }
     }
 }
@@ -214,9 +184,9 @@ fn is_self_contained(call: &Call<'_>, is_main_process: bool, is_seeded: bool) ->
 pub(super) fn create_socket_pair(call: &mut Call<'_>) -> Outcome {
     call.execute_unchanged()?;
     let [one, other] = call.memory.read::<[u32; 2]>(call.arguments[3])?.map(u64::from);
-    let pair = [fstat(call.borrow(one)?)?, fstat(call.borrow(other)?)?];
+    let pair = [fstat(call.borrow(one)?)?.st_ino, fstat(call.borrow(other)?)?.st_ino];
     if let Some(log) = &mut call.machine.startup_log {
-        log.sockets.pairs.push(pair.map(|real| (real.st_dev, real.st_ino)));
+        log.socket_pairs.push(pair);
     }
     SUCCESS
 }

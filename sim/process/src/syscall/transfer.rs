@@ -1,17 +1,18 @@
 //! Reads and writes in all their forms, on any kind of descriptor.
 
+use std::io::{IoSlice, IoSliceMut};
+
 use holdover_engine::world::guest::LOOPBACK_NS;
-use holdover_engine::world::syscall::{Address, Arrived};
+use holdover_engine::world::syscall::{self as simulated, Address, Arrived};
 use nix::errno::Errno;
 use nix::poll::PollFlags;
 use nix::sys::uio::pread;
 use nix::unistd::{Whence, lseek};
-use serde_bytes::ByteBuf;
 
 use super::call::{Call, Descriptor, Effect, Kind, Outcome, Step, has};
 use super::{address, assertion_stream, channel, file, socket, sources, system, time, trust_store};
 use crate::failure::Failure;
-use crate::machine::engine;
+use crate::machine::engine::ask;
 use crate::machine::stand_in::{PEER_CLOSED, readiness};
 use crate::quirks::banner;
 use crate::tracee::Buffers;
@@ -252,7 +253,7 @@ fn send_bytes(
     target: Option<&Address>,
     flags: u64,
 ) -> nix::Result<usize> {
-    let result = engine::send(call.kernel, socket, bytes.into(), target.cloned());
+    let result = ask(call.kernel, || simulated::send(socket, &[IoSlice::new(bytes)], target));
     let line = || {
         let Kind::Socket { stand_in, .. } = descriptor.kind else { return None };
         call.machine.writing_line(call.kernel, call.thread, stand_in)
@@ -265,7 +266,8 @@ fn send_bytes(
         call.machine.stand_ins.lower(stand_in, PollFlags::POLLIN, &descriptor.file);
     }
     socket::mirror(call, descriptor);
-    let peer = target.cloned().or_else(|| engine::peer_address(call.kernel, socket).ok());
+    let peer =
+        target.cloned().or_else(|| ask(call.kernel, || simulated::peer_address(socket)).ok());
     if matches!(peer, Some(Address::Network(peer)) if peer.ip().is_loopback()) {
         // On Linux the data has arrived when the call returns.
         call.thread.latency_ns = LOOPBACK_NS;
@@ -288,24 +290,31 @@ fn receive(call: &mut Call<'_>, descriptor: Descriptor, socket: i32, request: &R
     let peeks = has(*flags, libc::MSG_PEEK);
     let outcome = loop {
         let rest = buffers.skip(call.thread.wait.progress);
-        let readable_bytes = engine::readable_bytes(call.kernel, socket).unwrap_or(0).max(1);
-        let result = engine::receive(call.kernel, socket, rest.length().min(readable_bytes), peeks);
+        let mut bytes = vec![
+            0;
+            rest.length().min(
+                ask(call.kernel, || simulated::readable_bytes(socket)).unwrap_or(0).max(1)
+            )
+        ];
+        let result = ask(call.kernel, || {
+            simulated::receive(socket, &mut [IoSliceMut::new(&mut bytes)], peeks)
+        });
         socket::mirror(call, &descriptor);
-        let (arrived, bytes) = match result {
-            Ok(received) => received,
+        let arrived = match result {
+            Ok(arrived) => arrived,
             // A datagram socket that was shut down ends only a read that would wait.
             Err(Errno::EAGAIN)
                 if readiness(call.kernel, socket).contains(PEER_CLOSED)
                     && channel::is_blocking(&descriptor.file, *flags) =>
             {
-                (Arrived { length: 0, sent_length: 0, source: None }, ByteBuf::new())
+                Arrived { length: 0, sent_length: 0, source: None }
             }
             Err(Errno::EAGAIN) => {
                 break channel::await_ready(call, descriptor.file, PollFlags::POLLIN, *flags);
             }
             Err(errno) => break Err(errno),
         };
-        call.memory.scatter(&rest, &bytes)?;
+        call.memory.scatter(&rest, &bytes[..arrived.length])?;
         address::write(call.memory, arrived.source.as_ref(), *peer, *peer_length)?;
         let cut_bytes = arrived.sent_length - arrived.length;
         if let Some(header) = header {

@@ -2,6 +2,7 @@
 
 use std::ffi::{CStr, OsString};
 use std::io::{IoSlice, IoSliceMut};
+use std::ops::Range;
 use std::os::unix::ffi::OsStringExt as _;
 use std::path::PathBuf;
 use std::{mem, slice};
@@ -132,17 +133,15 @@ impl Memory {
         self.fill(&Buffers::single(address, bytes.len() as u64), bytes)
     }
 
-    /// Writes each slice to its address.
-    pub(crate) fn write_extents(self, extents: &[(u64, &[u8])]) -> nix::Result<()> {
+    /// Writes consecutive parts of `bytes` to `extents`.
+    pub(crate) fn write_extents(self, extents: &[Range<u64>], mut bytes: &[u8]) -> nix::Result<()> {
         for some in extents.chunks(libc::UIO_MAXIOV as usize) {
-            let local: Vec<_> = some.iter().map(|(_, bytes)| IoSlice::new(bytes)).collect();
-            let remote = some
-                .iter()
-                .map(|(address, bytes)| RemoteIoVec { base: *address as usize, len: bytes.len() });
-            let remote = Buffers(remote.collect());
-            if process_vm_writev(self.0, &local, &remote.0)? != remote.length() {
-                return Err(Errno::EFAULT);
-            }
+            let buffer = |extent: &Range<u64>| RemoteIoVec {
+                base: extent.start as usize,
+                len: (extent.end - extent.start) as usize,
+            };
+            let buffers = Buffers(some.iter().map(buffer).collect());
+            self.scatter(&buffers, bytes.split_off(..buffers.length()).ok_or(Errno::EINVAL)?)?;
         }
         Ok(())
     }

@@ -15,7 +15,6 @@ use crate::system::references::Observation;
 
 impl<'a> Execution<'a> {
     pub(in crate::run) fn references(&self) -> References<'a> {
-        self.system.load_recordings(&self.world.digest());
         let references = References::new(self.system, self.plan, self.policy, self.world.pulse());
         References { hosts: self.world.hosts(), ..references }
     }

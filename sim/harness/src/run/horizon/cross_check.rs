@@ -47,7 +47,7 @@ fn continue_run<T: Send>(
     pulse: &Pulse,
     then: impl Fn(Skipper<'_, '_>) -> T + Sync,
 ) -> Option<T> {
-    side_run(system, plan, pulse, |prepare| {
+    side_run(pulse, |prepare| {
         let mut trial = Trial::new(system, plan, prepare).ok()?;
         // The caller checks the state again, and an event's violation stops the world again.
         let _ = trial.execute(Purpose::Compare);

@@ -106,7 +106,7 @@ fn overdue(trial: &Trial<'_>, run: &Run) -> Option<Overdue> {
 /// Whether looking ahead would replace `run`.
 fn is_decisive(Execution { system, plan, world, .. }: &Execution<'_>, run: &Run) -> bool {
     let system = &system.looking_ahead(LookAhead::Always);
-    let whole = side_run(system, plan, &world.pulse(), |prepare| run_with(system, plan, prepare));
+    let whole = side_run(&world.pulse(), |prepare| run_with(system, plan, prepare));
     !whole.is_ok_and(|whole| (whole.digest, whole.simulated) == (run.digest, run.simulated))
 }
 

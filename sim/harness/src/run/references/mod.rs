@@ -23,7 +23,6 @@ use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
-use crate::system::lazy_hosts::Laziness;
 use crate::system::references::{Observation, Outputs};
 use crate::wire;
 use crate::world::{HostFacts, Pulse, World};
@@ -168,18 +167,14 @@ pub(super) fn observe(
         let _chore = system.chores().begin(Chore::Reference);
         let system =
             if recipe.shares_boots { system.clone() } else { system.with_unshared_boots() };
-        let make_lazily = |recipe: &ReferencePlan| {
-            system.with_lazy_hosts(&recipe.plan, Laziness::Shared, |lazy| {
-                make(&system, recipe, pulse, |world| lazy.attach(world), |_| ()).0
-            })
-        };
-        let observation = make_lazily(recipe);
+        let observe = |recipe: &ReferencePlan| make(&system, recipe, pulse, |_| (), |_| ()).0;
+        let observation = observe(recipe);
         let teardown_ns = observation.history.as_deref().and_then(teardown_ns);
         let Some(teardown_ns) = teardown_ns.filter(|_| observation.has_databases) else {
             return observation;
         };
         let timetable = Some(Timetable::ending_before(teardown_ns));
-        let cut = make_lazily(&ReferencePlan { timetable, ..recipe.clone() });
+        let cut = observe(&ReferencePlan { timetable, ..recipe.clone() });
         Observation { outputs: observation.outputs, ..cut }
     })
 }

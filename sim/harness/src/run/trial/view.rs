@@ -429,7 +429,7 @@ impl check::References for View<'_, '_> {
         let key = format!("{} {plan:?} {denials:?}", system.calibration_key(plan.work.clone()));
         *system.references.isolations.get(key, pulse, |pulse| {
             let system = &system.looking_ahead(LookAhead::ForRecovery);
-            let finding = side_run(system, plan, pulse, |prepare| {
+            let finding = side_run(pulse, |prepare| {
                 let prepare = |world: &mut World| {
                     prepare(world);
                     deny(world, &denials);

@@ -14,7 +14,6 @@ use super::hold::{self, Reactions};
 use crate::plan::Plan;
 use crate::run::Run;
 use crate::system::AnySystem;
-use crate::system::lazy_hosts::LazyHosts;
 use crate::wire::Capture;
 use crate::world::World;
 use timing::Timing;
@@ -89,16 +88,10 @@ impl Neighbourhood<'_> {
 
     fn census(&self, plan: &Plan, capture: &Capture) -> Option<Census> {
         let (hosts, copy, capture) = (self.hosts, plan.clone(), capture.clone());
-        let observed = census::prepared(
-            self.system,
-            plan,
-            self.hang_after,
-            &LazyHosts::default(),
-            move |world| {
-                hosts(world, &copy);
-                capture.attach(world);
-            },
-        );
+        let observed = census::prepared(self.system, plan, self.hang_after, move |world| {
+            hosts(world, &copy);
+            capture.attach(world);
+        });
         observed.ok().map(|(_, census)| census)
     }
 

@@ -16,7 +16,6 @@ use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::{Run, run_with};
 use crate::system::AnySystem;
-use crate::system::lazy_hosts::Laziness;
 use crate::wire::ROW_READER;
 use crate::world::{Moment, What, World, machine};
 pub(crate) use cause::Clues;
@@ -124,24 +123,21 @@ impl fmt::Debug for Printed {
 }
 
 impl Divergence {
-    /// Reruns a plan until two runs differ. The first one uses neither boot images nor lazy hosts.
+    /// Reruns a plan until two runs differ. The first one uses no boot images.
     pub(super) fn locate(
         system: &AnySystem,
         plan: &Plan,
         prepare: impl Fn(&mut World) + Sync,
     ) -> Self {
         let record = |system: &AnySystem| {
-            system.with_lazy_hosts(plan, Laziness::Transient, |lazy| {
-                let recorder = Recorder::default();
-                let run = || {
-                    run_with(system, plan, |world| {
-                        lazy.attach(world);
-                        recorder.attach(world);
-                        prepare(world);
-                    })
-                };
-                machine::on_its_own(run).ok().map(|run| recorder.finish(run))
-            })
+            let recorder = Recorder::default();
+            let run = || {
+                run_with(system, plan, |world| {
+                    recorder.attach(world);
+                    prepare(world);
+                })
+            };
+            machine::on_its_own(run).ok().map(|run| recorder.finish(run))
         };
         let first = record(&system.uncached()).and_then(|one| {
             let others = (0..TRIES).filter_map(|_| record(system));
@@ -162,7 +158,7 @@ impl Divergence {
 pub(crate) fn advice(system: &AnySystem) -> Option<String> {
     system.has_restored().then(|| {
         let switch = system.boot_images_switch();
-        format!("Only one of the runs could use boot images and lazy hosts; to rule them out, use {switch}")
+        format!("Only one of the runs could use boot images; to rule them out, use {switch}")
     })
 }
 

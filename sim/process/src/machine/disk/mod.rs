@@ -11,23 +11,24 @@ pub(crate) mod stamp;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
+use std::io::{IoSlice, IoSliceMut};
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use holdover_engine::world::guest::Kernel;
-use holdover_engine::world::syscall::file::Type;
+use holdover_engine::world::syscall::file::{self, HERE, Type};
+use holdover_engine::world::syscall::{self, Answer};
 use nix::sys::stat::{FileStat, fstat};
-use serde::{Deserialize, Serialize};
-use serde_bytes::{ByteBuf, Bytes};
 
-use super::engine::{self, errno};
+use super::engine::{ask, ask_recorded, errno};
+use super::journal::{self, Value};
 use crate::container::OwnerTable;
 use crate::sandbox::{VOLATILE, View};
 
 /// The knowledge that outlives a power loss.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Default)]
 pub(crate) struct Ledger {
     adopted: BTreeSet<PathBuf>,
     /// The modes of sockets and FIFOs, which the simulated disk keeps as empty files, by inode.
@@ -39,12 +40,6 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
-    /// About the memory that it takes.
-    pub(crate) fn size_bytes(&self) -> u64 {
-        const ENTRY_BYTES: usize = 96;
-        ((self.adopted.len() + self.special.len() + self.owners.len()) * ENTRY_BYTES) as u64
-    }
-
     /// The entries that a start-up has added, and all owners.
     pub(crate) fn since(&self, earlier: &Self) -> Self {
         let mut special = self.special.clone();
@@ -90,13 +85,18 @@ pub(crate) fn is_durable(path: &Path) -> bool {
     path.is_absolute() && !VOLATILE.iter().any(|volatile| path.starts_with(volatile))
 }
 
-/// A path as the argument of a call into the engine.
-pub(crate) fn encoded(path: &Path) -> &Bytes {
-    Bytes::new(bytes(path))
+/// Makes a recorded call with a path.
+pub(crate) fn ask_about<T: Value>(
+    kernel: &Kernel,
+    path: &Path,
+    call: impl Fn(&[u8]) -> Answer<T> + Send + Sync + 'static,
+) -> nix::Result<T> {
+    let name = bytes(path).to_vec();
+    ask_recorded(kernel, move || call(&name))
 }
 
 pub(crate) fn is_known(kernel: &Kernel, path: &Path) -> bool {
-    engine::find(kernel, encoded(path)).is_ok()
+    ask_about(kernel, path, |name| Some(file::stat_at(HERE, name, false)?.map(drop))).is_ok()
 }
 
 /// Opens a simulated file for one operation.
@@ -104,22 +104,42 @@ pub(crate) fn with_file<T>(
     kernel: &Kernel,
     path: &Path,
     flags: i32,
-    operation: impl FnOnce(i32) -> nix::Result<T>,
+    operation: impl FnOnce(i32) -> Answer<T>,
 ) -> nix::Result<T> {
-    let descriptor = engine::open(kernel, encoded(path), flags, 0o666)?;
-    let result = operation(descriptor);
-    let _ = engine::close(kernel, descriptor);
+    let descriptor = ask(kernel, || file::open(HERE, bytes(path), flags, 0o666))?;
+    let result = ask(kernel, || operation(descriptor));
+    let _ = ask(kernel, || syscall::close(descriptor));
+    result
+}
+
+/// Like [`with_file`], for an operation that a start-up may contain.
+pub(crate) fn with_file_recorded<T: Value>(
+    kernel: &Kernel,
+    path: &Path,
+    flags: i32,
+    operation: impl Fn(i32) -> Answer<T> + Send + Sync + 'static,
+) -> nix::Result<T> {
+    let descriptor = ask_about(kernel, path, move |name| file::open(HERE, name, flags, 0o666))?;
+    let result = ask_recorded(kernel, move || operation(descriptor));
+    let _ = ask_recorded(kernel, move || syscall::close(descriptor));
     result
 }
 
 pub(crate) fn write(kernel: &Kernel, path: &Path, data: &[u8], offset: u64) -> nix::Result<usize> {
-    with_file(kernel, path, libc::O_WRONLY, |file| engine::write(kernel, file, data.into(), offset))
+    journal::amend(|journal| journal.size_bytes += data.len() as u64);
+    let data = data.to_vec();
+    with_file_recorded(kernel, path, libc::O_WRONLY, move |file| {
+        file::write_at(file, &[IoSlice::new(&data)], offset)
+    })
 }
 
 fn read(kernel: &Kernel, path: &Path) -> nix::Result<Vec<u8>> {
-    let length = engine::length(kernel, encoded(path))? as usize;
-    with_file(kernel, path, libc::O_RDONLY, |file| engine::read(kernel, file, length))
-        .map(ByteBuf::into_vec)
+    let mut content =
+        vec![0; ask(kernel, || file::stat_at(HERE, bytes(path), false))?.length as usize];
+    with_file(kernel, path, libc::O_RDONLY, |file| {
+        file::read_at(file, &mut [IoSliceMut::new(&mut content)], 0)
+    })?;
+    Ok(content)
 }
 
 impl Disk {
@@ -190,7 +210,8 @@ impl Disk {
             _ => (Type::File, Vec::new()),
         };
         self.ledger.adopted.insert(path.into());
-        engine::adopt(kernel, encoded(path), what, real.mode() & 0o7777, Bytes::new(&content))
+        journal::amend(|journal| journal.size_bytes += content.len() as u64);
+        ask_about(kernel, path, move |name| file::adopt(name, what, real.mode() & 0o7777, &content))
     }
 
     /// Repeats the creation of whatever is now at `path`.
@@ -199,22 +220,29 @@ impl Disk {
         let real = fs::symlink_metadata(&entry).map_err(errno)?;
         let permissions = real.mode() & 0o7777;
         if real.is_dir() {
-            return engine::make_folder(kernel, encoded(path), permissions);
+            return ask_about(kernel, path, move |name| file::make_folder(HERE, name, permissions));
         }
         if real.is_symlink() {
             let target = fs::read_link(&entry).map_err(errno)?;
-            return engine::make_link(kernel, encoded(&target), encoded(path));
+            return ask_about(kernel, path, move |name| {
+                file::make_link(bytes(&target), HERE, name)
+            });
         }
-        let created =
-            engine::open(kernel, encoded(path), libc::O_CREAT | libc::O_WRONLY, permissions)?;
-        let inode = engine::inode(kernel, created, !real.is_file())?;
-        engine::close(kernel, created)?;
+        let created = ask_about(kernel, path, move |name| {
+            file::open(HERE, name, libc::O_CREAT | libc::O_WRONLY, permissions)
+        })?;
+        // The number depends on earlier files, so a start-up asks for it only if necessary.
+        let is_special = !real.is_file();
+        let inode = ask_recorded(kernel, move || {
+            Some(file::stat(created)?.map(|status| is_special.then(|| status.inode())))
+        })?;
+        ask_recorded(kernel, move || syscall::close(created))?;
         if let Some(inode) = inode {
             self.ledger.special.insert(inode, real.mode());
         } else if real.len() > 0 {
             // A file from `O_TMPFILE`. Its earlier syncs were not seen, so assume that there was one.
             write(kernel, path, &fs::read(&entry).map_err(errno)?, 0)?;
-            with_file(kernel, path, libc::O_RDONLY, |file| engine::sync(kernel, file))?;
+            with_file(kernel, path, libc::O_RDONLY, file::sync)?;
         }
         Ok(())
     }

@@ -82,17 +82,6 @@ impl Numbering {
         self.stable.iter().filter_map(|old| Some((*old, (*devices.get(&old.0)?, old.1)))).collect()
     }
 
-    /// Tells the log of a restored tree what the original had seen.
-    pub(crate) fn log_paths(&self, view: &View, inodes: &Translation, paths: &mut InodePaths) {
-        paths.stable.extend(self.stable.iter().filter_map(|old| inodes.get(old)));
-        for (_, path) in &self.named {
-            paths.named.extend(view.inode(path).map(|new| (new, path.clone())));
-        }
-        for path in self.devices.values() {
-            paths.devices.extend(view.inode(path).map(|(device, _)| (device, path.clone())));
-        }
-    }
-
     /// `inodes` also has the changed files and the open ones, which may have no path.
     pub(crate) fn apply(&self, view: &View, mut inodes: Translation, stamps: &mut Stamps) {
         inodes.extend(self.named.iter().filter_map(|(old, path)| Some((*old, view.inode(path)?))));

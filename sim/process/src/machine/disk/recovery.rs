@@ -40,8 +40,7 @@ fn restore_directory(
     directory: &Path,
     restored: &mut BTreeMap<u64, PathBuf>,
 ) -> io::Result<()> {
-    let list = |directory| ask(kernel, || file::entries(directory));
-    for child in with_file(kernel, directory, libc::O_RDONLY, list)? {
+    for child in with_file(kernel, directory, libc::O_RDONLY, file::entries)? {
         if matches!(&child.name[..], b"." | b"..") {
             continue;
         }

@@ -4,7 +4,7 @@ use std::os::fd::{AsRawFd as _, OwnedFd};
 
 use nix::poll::PollFlags;
 use nix::sys::epoll::{EpollEvent, EpollFlags};
-use nix::sys::socket::{send, setsockopt, shutdown, sockopt};
+use nix::sys::socket::{send, setsockopt, sockopt};
 use nix::sys::stat::fstat;
 
 use super::{PEER_CLOSED, PLUG, QUIETLY, StandIn, StandIns};
@@ -21,20 +21,8 @@ pub(crate) struct Rebuilt(Vec<(u64, StandIn)>);
 
 impl<E> StandIn<E> {
     fn with_end<T>(&self, inode: u64, own_end: T) -> StandIn<T> {
-        let Self {
-            socket, tokens, is_plugged, is_ended, is_hung_up, events, was_connected, ..
-        } = *self;
-        StandIn {
-            socket,
-            inode,
-            own_end,
-            tokens,
-            is_plugged,
-            is_ended,
-            is_hung_up,
-            events,
-            was_connected,
-        }
+        let Self { socket, tokens, is_plugged, is_hung_up, events, was_connected, .. } = *self;
+        StandIn { socket, inode, own_end, tokens, is_plugged, is_hung_up, events, was_connected }
     }
 }
 
@@ -43,11 +31,11 @@ impl StandIns {
         self.created
     }
 
-    /// Saves those after `last_id`, unless one has received something and that is not allowed.
-    pub(crate) fn save(&self, last_id: u64, allows_input: bool) -> Option<SavedStandIns> {
+    /// Saves those after `last_id`, unless one has received something.
+    pub(crate) fn save(&self, last_id: u64) -> Option<SavedStandIns> {
         let all = self.all.range(last_id + 1..).map(|(id, one)| {
             let has_input = one.events.intersects(PollFlags::POLLIN | PEER_CLOSED);
-            (allows_input || !has_input).then(|| (id - last_id, one.with_end(one.inode, ())))
+            (!has_input).then(|| (id - last_id, one.with_end(one.inode, ())))
         });
         let all = all.collect::<Option<_>>()?;
         Some(SavedStandIns { all, created: self.created - last_id, changes: self.changes })
@@ -82,9 +70,6 @@ impl SavedStandIns {
             }
             if saved.is_plugged {
                 send(program_end.as_raw_fd(), &PLUG, QUIETLY)?;
-            }
-            if saved.is_ended {
-                shutdown(own_end.as_raw_fd(), saved.ended_directions())?;
             }
             Ok((*id, saved.with_end(fstat(&program_end)?.st_ino, own_end)))
         });

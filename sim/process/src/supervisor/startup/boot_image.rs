@@ -21,7 +21,7 @@ const MISSES_MAX: u32 = 3;
 pub(crate) type Images = Arc<ImageStore<BootImage>>;
 
 pub(crate) struct BootImage {
-    /// The snapshot ends the last turn. The image of a program at work has none, because its life has them.
+    /// The snapshot ends the last turn.
     pub(super) turns: Vec<Turn>,
     pub(super) snapshot: Snapshot,
     pub(super) stage_end: StageEnd,
@@ -32,7 +32,7 @@ pub(crate) struct BootImage {
     pub(super) misses: AtomicU32,
 }
 
-/// The input and output of one call of `Supervisor::run_turn`.
+/// The input and output of one call of [`Supervisor::run`].
 #[derive(Clone)]
 pub(super) struct Turn {
     pub(super) clocks: Clocks,
@@ -54,13 +54,10 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    pub(super) fn store(&self, image: Result<BootImage, Obstacle>) -> Option<Arc<BootImage>> {
+    pub(super) fn store(&self, image: Result<BootImage, Obstacle>) {
         match image {
-            Ok(image) => Some(self.images.insert(self.key, image.size_bytes(), image)),
-            Err(obstacle) => {
-                self.images.refuse(self.key, &self.host, obstacle);
-                None
-            }
+            Ok(image) => self.images.insert(self.key, image.size_bytes(), image),
+            Err(obstacle) => self.images.refuse(self.key, &self.host, obstacle),
         }
     }
 
@@ -73,19 +70,8 @@ impl Slot {
 }
 
 impl BootImage {
-    pub(super) fn new(
-        turns: Vec<Turn>,
-        snapshot: Snapshot,
-        stage_end: StageEnd,
-        rest: Beginning,
-    ) -> Self {
-        let was_restored = AtomicBool::new(false);
-        let misses = AtomicU32::new(0);
-        Self { turns, snapshot, stage_end, rest, lookups: None, was_restored, misses }
-    }
-
     pub(super) fn size_bytes(&self) -> u64 {
-        let journals: u64 = self.turns.iter().map(|turn| turn.journal.size_bytes()).sum();
+        let journals: u64 = self.turns.iter().map(|turn| turn.journal.size_bytes).sum();
         self.snapshot.size_bytes() + journals + self.lookups.as_ref().map_or(0, Lookups::size_bytes)
     }
 }

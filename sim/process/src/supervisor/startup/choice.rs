@@ -16,6 +16,7 @@ use crate::image::store::Lookup;
 use crate::image::{Obstacle, refuse};
 use crate::machine::disk::lookups::Lookups;
 use crate::machine::disk::stamp::Inode;
+use crate::machine::startup_log::StartupLog;
 use crate::machine::task::Serial;
 
 impl Supervisor {
@@ -76,8 +77,8 @@ impl Supervisor {
                 }
                 Lookup::Missing { was_sought } if was_sought || is_shared || index > 0 => {
                     let lookups = has_history.then(|| Lookups::new(self.machine.clock.wall_ns()));
-                    self.begin_descent(root, streams, lookups);
-                    return Ok(Mode::Recording(Recording::new(self, root, slots).into()));
+                    self.machine.startup_log = Some(StartupLog::new(disk, lookups));
+                    return Ok(Mode::Recording(Recording::new(self, root, slots, streams).into()));
                 }
                 Lookup::Found(_) | Lookup::Missing { .. } => break,
                 Lookup::Refused => {}
@@ -85,16 +86,6 @@ impl Supervisor {
             slots[index] = None;
         }
         result
-    }
-
-    /// The standard streams of a main process that has not run yet.
-    pub(super) fn streams(&self, root: Serial) -> nix::Result<[Inode; 3]> {
-        let mut streams = [(0, 0); 3];
-        for (stream, number) in streams.iter_mut().zip(0..) {
-            let real = fstat(self.machine.tasks.processes[&root].borrow(number)?)?;
-            *stream = (real.st_dev, real.st_ino);
-        }
-        Ok(streams)
     }
 
     /// A hash of all that a start-up depends on, apart from files and the engine's answers. Also
@@ -122,7 +113,7 @@ impl Supervisor {
             (std::mem::discriminant(&stage), self.is_upgraded, machine.limits),
             (&machine.procfs.boot_id, machine.interfaces.is_some(), kernel.boot_seed()),
             (random, self.turn_calls_mean, machine.tasks.last_visible_id, parent),
-            (self.clocks, machine.clock.now_ns(), kernel.start_unix_ns()),
+            (kernel.clocks(), machine.clock.now_ns(), kernel.start_unix_ns()),
             (disk.is_pristine().then_some(disk.initial_tmp), disk.is_changed, &disk.ledger.owners),
             (disk.stamps.summary(&streams), flags),
         );

@@ -8,13 +8,11 @@ use std::mem::take;
 
 use holdover_engine::world::guest::Kernel;
 use nix::errno::Errno;
-use rand_chacha::ChaCha8Rng;
-use rand_core::{Rng as _, SeedableRng as _};
+use rand_core::Rng as _;
 
 use super::{Beginning, Stage, StageEnd, Startup, Supervisor};
 use crate::image::fork_sibling;
-use crate::machine::engine;
-use crate::machine::journal::Layer;
+use crate::machine::journal;
 use crate::machine::task::{Serial, State, Thread};
 use crate::sandbox::SYS_START_SERVER;
 
@@ -66,10 +64,9 @@ impl Supervisor {
 
     fn start_server(&mut self, kernel: &Kernel, relay: Serial) -> nix::Result<()> {
         let now_ns = self.machine.clock.now_ns();
-        let seed = |name| {
-            engine::boot_seed(kernel, &format!("server at {now_ns}: {name}")).ok_or(Errno::EINVAL)
-        };
-        let id = self.draw_id(ChaCha8Rng::from_seed(seed("process ids")?).next_u64());
+        let stream =
+            |name| kernel.boot_random(&format!("server at {now_ns}: {name}")).ok_or(Errno::EINVAL);
+        let id = self.draw_id(stream("process ids")?.next_u64());
 
         let machine = &mut self.machine;
         let streams =
@@ -79,13 +76,13 @@ impl Supervisor {
             (take(&mut machine.output.unfinished), take(&mut machine.opened_ports));
         let (busy_ns, last_id) = (take(&mut machine.clock.busy_ns), machine.tasks.last_visible_id);
 
-        self.use_streams([seed("machine")?, seed("schedule")?]);
+        self.use_streams(stream("machine")?, stream("schedule")?);
         let root = self.fork_server(relay, id)?;
         let visible_id = self.machine.tasks.last_visible_id;
         self.begin_startup(kernel, Stage::Connection { relay }, root, id == Some(visible_id));
         self.begin_turn(kernel);
         self.run_server(kernel);
-        Layer::Startup.stop();
+        journal::stop();
 
         let machine = &mut self.machine;
         (machine.random, machine.processor_random, self.schedule) = streams;

@@ -4,31 +4,24 @@
 //! at the end of a *stage*.
 
 mod boot_image;
-mod checkpoint;
 mod choice;
 mod connection;
-mod descent;
 mod recording;
 mod replay;
 mod snapshot;
 
-use std::sync::Arc;
-
 use holdover_engine::world::guest::Kernel;
 
 use super::Supervisor;
-use crate::fingerprint::Hash;
-use crate::image::{Ancestry, Exec, Obstacle, Subject, refuse};
+use crate::image::{Obstacle, Subject, refuse};
 use crate::machine::clock::SECOND_NS;
-use crate::machine::engine;
+use crate::machine::journal;
 use crate::machine::task::{Serial, State, Thread};
 use crate::syscall::startup::{continues_long_startup, continues_startup, uses_streams};
 use crate::syscall::{Call, probe_socket};
-use boot_image::BootImage;
 pub(crate) use boot_image::Images;
 use recording::Recording;
 use replay::Replay;
-use snapshot::Usage;
 
 /// A program that needs no network for this long, in simulated time, is at work.
 const STARTUP_NS_MAX: u64 = SECOND_NS;
@@ -44,19 +37,6 @@ pub(super) struct Startup {
     /// The ports that it has opened. A readiness check would cut it short, so the host learns of them later.
     ports: Vec<u16>,
     mode: Mode,
-}
-
-/// What an image needs to know about the past of a tree of processes.
-pub(super) struct Descent {
-    root: Serial,
-    ancestry: Ancestry,
-    /// The latest `execve`, which may have failed.
-    attempt: Option<Exec>,
-    /// The usage at the start.
-    usage: Usage,
-    was_pristine: bool,
-    /// The image from which the tree has continued, with its key. It exists only after the start-up.
-    latest_image: Option<(Hash, Arc<BootImage>)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -221,13 +201,10 @@ impl Supervisor {
             self.fail_to_trace(errno);
         }
         if let Some(mut ended) = self.startup.take_if(|_| stage_end == StageEnd::Final) {
-            if !self.has_lasting_descent() {
-                self.end_descent();
-            }
-            self.machine.lists_by_boot_seed = false;
+            (self.machine.startup_log, self.machine.lists_by_boot_seed) = (None, false);
             self.machine.opened_ports.append(&mut ended.ports);
             if matches!(ended.stage, Stage::Short | Stage::Early | Stage::Late) {
-                self.use_streams(self.run_seeds);
+                self.use_streams(kernel.random("machine"), kernel.random("schedule"));
             }
         } else if let Some(startup) = &mut self.startup {
             startup.stage = Stage::Late;
@@ -237,7 +214,7 @@ impl Supervisor {
     /// Tells watchers of the timeouts that a call has set.
     pub(super) fn report_timeouts(&mut self, kernel: &Kernel) {
         while let Some(timeout_ns) = self.machine.timeouts_ns.pop() {
-            engine::note_timeout(kernel, timeout_ns);
+            journal::consult(kernel, move |kernel| kernel.note_timeout(timeout_ns));
         }
     }
 }

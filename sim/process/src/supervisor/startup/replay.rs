@@ -2,18 +2,16 @@
 //!
 //! If a fault or a packet disturbs the replay, the real program catches up instead.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use holdover_engine::world::guest::Kernel;
 
 use super::boot_image::{BootImage, Slot, Turn};
-use super::{Beginning, Mode, Stage, StageEnd, Startup, Supervisor};
+use super::{Beginning, Mode, Stage, Startup, Supervisor};
 use crate::image::Obstacle;
 use crate::machine::disk::Ledger;
-use crate::machine::engine;
-use crate::machine::journal::{self, Condition, Journal, Layer, Then};
+use crate::machine::journal;
 
 #[derive(Clone)]
 pub(super) struct Replay {
@@ -39,33 +37,29 @@ impl Supervisor {
     }
 
     /// The numbers of processes and threads, also of a program whose start-up is being replayed.
-    pub(in crate::supervisor) fn startup_task_counts(&self) -> (usize, usize) {
+    pub(crate) fn task_counts(&self) -> (usize, usize) {
         let tasks = &self.machine.tasks;
         let real = (tasks.processes.len(), tasks.threads.len());
         self.last_replayed_turn().map_or(real, |turn| turn.task_counts)
     }
 
-    /// The ledger, with the files that the replay of a start-up has put on the simulated disk.
-    pub(in crate::supervisor) fn ledger(&self) -> Cow<'_, Ledger> {
-        let mut ledger = Cow::Borrowed(&self.machine.disk.ledger);
-        if let Some(additions) = self.last_replayed_turn().and_then(|turn| turn.ledger.as_ref()) {
-            ledger.to_mut().add(Some(additions));
-        }
+    /// The ledger at a power loss, with the files that a replay has put on the simulated disk.
+    pub(crate) fn take_ledger(&mut self) -> Ledger {
+        let mut ledger = std::mem::take(&mut self.machine.disk.ledger);
+        ledger.add(self.last_replayed_turn().and_then(|turn| turn.ledger.as_ref()));
         ledger
     }
 
     /// Stops recording or replaying, because something other than the clocks affects the start-up.
     pub(in crate::supervisor) fn disturb_startup(&mut self, kernel: &Kernel) {
-        self.end_descent();
+        self.machine.startup_log = None;
         let Some(Startup { mode, .. }) = &mut self.startup else { return };
         if let Mode::Replaying(Replay { slot, image, turns_done }) =
             std::mem::replace(mode, Mode::Unrecorded)
         {
             slot.images.count_boot(&slot.host, None);
             for turn in &image.turns[..turns_done] {
-                Layer::Startup.catch_up(turn.journal.clone(), Condition::Running, Then::End);
-                self.run_threads(kernel, turn.clocks, None);
-                Layer::Startup.stop();
+                turn.journal.catch_up_during(|| _ = self.run_threads(kernel, turn.clocks, None));
                 self.machine.output.lines.clear();
             }
         }
@@ -73,8 +67,7 @@ impl Supervisor {
 
     pub(in crate::supervisor) fn begin_turn(&mut self, kernel: &Kernel) -> Beginning {
         let Some(Startup { mode, .. }) = &mut self.startup else { return Beginning::Live };
-        let clocks = self.clocks;
-        let is_disturbed = journal::condition(kernel) != Condition::Running;
+        let (clocks, is_disturbed) = (kernel.clocks(), journal::is_disturbed(kernel));
         let goes_on = match mode {
             Mode::Unrecorded => true,
             Mode::Recording(recording) => !is_disturbed && recording.begin_turn(clocks),
@@ -98,14 +91,14 @@ impl Supervisor {
         Replay { slot, image, turns_done }: &Replay,
     ) -> Beginning {
         let turn = &image.turns[*turns_done];
-        let mut answers = Journal::default();
-        if !turn.journal.replay(kernel, engine::repeat, &mut answers) {
-            if answers.condition == Condition::Running {
+        let answers = if let Err(answers) = turn.journal.replay(kernel) {
+            if !journal::is_disturbed(kernel) {
                 slot.count_miss(
                     image,
                     Obstacle("its sockets or files differ between starts".into()),
                 );
             }
+            answers
         } else if turns_done + 1 < image.turns.len() {
             if let Some(Startup { mode: Mode::Replaying(replay), .. }) = &mut self.startup {
                 replay.turns_done += 1;
@@ -114,9 +107,11 @@ impl Supervisor {
             return Beginning::Over(turn.wake_at_ns);
         } else if let Some(rest) = self.finish_replay(kernel, slot, image, turn) {
             return rest;
-        }
+        } else {
+            turn.journal.answers()
+        };
         self.disturb_startup(kernel);
-        Layer::Startup.catch_up(answers, Condition::Running, Then::Pass);
+        journal::catch_up(answers);
         Beginning::Live
     }
 
@@ -125,17 +120,11 @@ impl Supervisor {
         &mut self,
         kernel: &Kernel,
         slot: &Slot,
-        image: &Arc<BootImage>,
+        image: &BootImage,
         last: &Turn,
     ) -> Option<Beginning> {
         let Startup { root, stage, .. } = *self.startup.as_ref()?;
         let visible_id = self.machine.tasks.last_visible_id;
-        if image.stage_end == StageEnd::Final
-            && self.outlives_startup(root)
-            && let Ok(streams) = self.streams(root)
-        {
-            self.begin_descent(root, streams, None);
-        }
         if let Err(obstacle) = self.restore(root, &image.snapshot, last.clocks) {
             slot.store(Err(obstacle));
             self.kill_from(root);
@@ -149,7 +138,6 @@ impl Supervisor {
             }
             return None;
         }
-        self.continue_descent(slot.key, Arc::clone(image));
         slot.images.count_restore(&slot.host);
         image.was_restored.store(true, Relaxed);
         self.machine.disk.ledger.add(last.ledger.as_ref());

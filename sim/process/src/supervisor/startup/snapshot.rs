@@ -1,19 +1,15 @@
-//! A program at a checkpoint: the processes, and the supervisor's knowledge of them.
-
-use std::collections::BTreeMap;
+//! A start-up at the end of a stage: the processes, and the supervisor's knowledge of them.
 
 use holdover_engine::world::guest::Clocks;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Descent, Supervisor};
+use super::Supervisor;
 use crate::container::Credentials;
-use crate::image::{Lineage, Obstacle, Subject, TreeImage, refuse};
+use crate::image::{Ancestry, Obstacle, Subject, TreeImage, refuse};
 use crate::machine::disk::numbering::Numbering;
 use crate::machine::engine::errno;
 use crate::machine::output::Unfinished;
-use crate::machine::startup_log::Sockets;
 use crate::machine::task::{Futex, FutexKey, PollCounters, Process, Serial, State, Thread, Wait};
-use crate::machine::timer::Timers;
 use crate::machine::{Machine, ProbeSocket};
 use crate::quirks::speed_check::SpeedCheck;
 use crate::tracee::mappings;
@@ -33,12 +29,6 @@ pub(super) struct Snapshot {
     random: ChaCha8Rng,
     processor_random: ChaCha8Rng,
     schedule: ChaCha8Rng,
-    turn_calls_mean: u64,
-    /// Only a host's first tree has timers, so their serials need no translation.
-    timers: Timers,
-    /// What a later image of the restored tree needs.
-    lineages: BTreeMap<Serial, Lineage>,
-    sockets: Sockets,
     usage: Usage,
     unfinished_lines: Unfinished,
     ports: Vec<u16>,
@@ -143,24 +133,18 @@ impl Supervisor {
     pub(super) fn capture(
         &mut self,
         subject: &Subject,
+        ancestry: &Ancestry,
+        at_start: Usage,
         bytes_max: u64,
     ) -> Result<Snapshot, Obstacle> {
-        let machine = &mut self.machine;
-        let descent = self.descent.as_ref().expect("it is followed");
-        let Descent { root, ref ancestry, usage: at_start, was_pristine, .. } = *descent;
-        if let Some(obstacle) = machine.startup_log.as_ref().and_then(|log| log.obstacle) {
-            return refuse(obstacle);
-        } else if ancestry.processes[&root].exec.is_none() {
-            return refuse("it starts once for each connection");
-        } else if was_pristine && !machine.disk.is_changed && !machine.disk.is_pristine() {
-            return refuse("it opens a file for writing");
-        }
+        let (startup, machine) =
+            (self.startup.as_ref().expect("it is recorded"), &mut self.machine);
+        let root = startup.root;
         let is_stopped = machine.tasks.processes.range(root..).any(|(_, one)| one.is_stopped);
         if is_stopped || !machine.output.lines.is_empty() || machine.tasks.may_have_deaths {
             return refuse("it has just received a signal");
         }
-        let base = descent.latest_image.as_ref().map(|(_, image)| &image.snapshot.tree);
-        let tree = subject.capture(machine, ancestry, base, bytes_max)?;
+        let tree = subject.capture(machine, ancestry, bytes_max)?;
         let Machine { tasks, disk, startup_log, .. } = &*machine;
         let threads =
             tasks.threads.range(root..).map(|(_, one)| ThreadState::capture(one, subject));
@@ -170,14 +154,6 @@ impl Supervisor {
             started_ns: ancestry.processes[serial].started_ns,
         });
         let log = startup_log.as_ref().expect("it is recorded");
-        let lineages = tasks.processes.range(root..).map(|(serial, _)| {
-            let lineage = ancestry.processes[serial].clone();
-            (
-                serial - root,
-                Lineage { parent: lineage.parent.map(|parent| parent - root), ..lineage },
-            )
-        });
-        let hidden_ports = self.startup.iter().flat_map(|startup| &startup.ports);
         Ok(Snapshot {
             tree,
             processes: processes.collect(),
@@ -192,16 +168,12 @@ impl Supervisor {
             random: machine.random.clone(),
             processor_random: machine.processor_random.clone(),
             schedule: self.schedule.clone(),
-            turn_calls_mean: self.turn_calls_mean,
-            timers: if log.is_at_work { machine.timers.clone() } else { Timers::default() },
-            lineages: lineages.collect(),
-            sockets: log.sockets.clone(),
             usage: Usage {
                 calls: self.calls - at_start.calls,
                 output_bytes: machine.output.total_bytes - at_start.output_bytes,
             },
             unfinished_lines: machine.output.unfinished.clone(),
-            ports: hidden_ports.chain(&machine.opened_ports).copied().collect(),
+            ports: [&startup.ports[..], &machine.opened_ports].concat(),
             inodes: Numbering::new(&log.inodes, &disk.view, &disk.stamps),
             is_disk_changed: disk.is_changed,
             probe_socket: machine.probe_socket.map(|socket| ProbeSocket {
@@ -220,11 +192,8 @@ impl Supervisor {
         snapshot: &Snapshot,
         clocks: Clocks,
     ) -> Result<(), Obstacle> {
-        let Machine { tasks, disk, stand_ins, probe_socket, startup_log, .. } = &mut self.machine;
-        let tree = &snapshot.tree;
-        if let Some(log) = startup_log {
-            tree.files.log_paths(&disk.view, log);
-        }
+        let (Machine { tasks, disk, stand_ins, probe_socket, .. }, tree) =
+            (&mut self.machine, &snapshot.tree);
         let mut inodes = snapshot.inodes.translate_stable(&disk.view);
         let rebuilt = tree.files.stage(&disk.view, || {
             let rebuilt = tree.restore(&mut self.sandbox, tasks, root, &mut inodes)?;
@@ -235,9 +204,6 @@ impl Supervisor {
                     return refuse("a thread waits for something that no longer exists");
                 }
             }
-            if let Some(log) = startup_log {
-                log.mapped.extend(tree.files.open_unlinked(&disk.view));
-            }
             Ok(rebuilt)
         })?;
 
@@ -246,10 +212,6 @@ impl Supervisor {
             ..socket
         });
         let committed = tree.files.commit(&disk.view, &mut inodes).map_err(errno);
-        if let Some(log) = startup_log {
-            log.sockets = snapshot.sockets.translate(&inodes);
-            snapshot.inodes.log_paths(&disk.view, &inodes, &mut log.inodes);
-        }
         snapshot.inodes.apply(&disk.view, inodes, &mut disk.stamps);
         disk.view.lookups.take();
         disk.is_changed = snapshot.is_disk_changed;
@@ -283,17 +245,6 @@ impl Supervisor {
         (self.schedule, self.write_back_ns) = (snapshot.schedule.clone(), snapshot.write_back_ns);
         self.last = (root + snapshot.last.0, root + snapshot.last.1);
         self.calls += snapshot.usage.calls;
-        self.turn_calls_mean = snapshot.turn_calls_mean;
-        machine.timers.0.extend(snapshot.timers.0.clone());
-        if let Some(descent) = &mut self.descent {
-            for (serial, lineage) in &snapshot.lineages {
-                let parent = lineage.parent.map(|parent| root + parent);
-                descent
-                    .ancestry
-                    .processes
-                    .insert(root + serial, Lineage { parent, ..lineage.clone() });
-            }
-        }
         // A replay has no active freeze, so a real turn would have forgotten those of earlier processes.
         self.frozen.clear();
     }
