@@ -6,6 +6,7 @@ use std::io::{self, BufRead as _, BufReader, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use sha2::{Digest as _, Sha256};
 
@@ -14,8 +15,8 @@ pub(crate) type Hash = [u8; 32];
 /// Device, inode, size and change time.
 type Revision = (u64, u64, u64, i64, i64);
 
-/// Smaller files are hashed every time, because two quick edits can share a change time.
-const CACHED_BYTES_MIN: u64 = 64 << 10;
+/// Two edits within this time can share a change time.
+const SETTLED_AFTER_S: u64 = 2;
 
 static HASHES: Mutex<BTreeMap<Revision, Hash>> = Mutex::new(BTreeMap::new());
 
@@ -27,11 +28,18 @@ pub(crate) fn of_file(path: &Path) -> io::Result<Hash> {
     if let Some(hash) = cache.get(&revision) {
         return Ok(*hash);
     }
+    let is_settled = !is_young(&file);
     let hash = of_contents(path)?;
-    if file.len() >= CACHED_BYTES_MIN {
+    if is_settled {
         cache.insert(revision, hash);
     }
     Ok(hash)
+}
+
+/// Whether another edit might leave a file's change time as it is.
+pub(crate) fn is_young(file: &fs::Metadata) -> bool {
+    let now_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    file.ctime().abs_diff(now_s as i64) <= SETTLED_AFTER_S
 }
 
 /// Like [`of_file`], but it always reads the file.

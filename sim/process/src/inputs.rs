@@ -7,20 +7,16 @@ use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::fingerprint::{self, Hash};
 use crate::plan_files;
-
-/// Two edits within this time can share a change time, so a younger file is also hashed.
-const SETTLED_AFTER_S: i64 = 2;
 
 /// The extent to which a path is examined.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Depth {
     /// Its existence and type, and the size and times of a file.
     Status,
-    /// Also the contents of a file.
+    /// Also the contents of a file, because it was young.
     Contents,
     /// Also the names in a directory.
     Names,
@@ -37,9 +33,7 @@ impl Inputs {
 
     /// Call this before the program reads the path, so that no edit can fall in between unnoticed.
     pub(crate) fn add(&self, path: &Path, is_listed: bool) {
-        let now_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-        let is_young =
-            |file: fs::Metadata| file.is_file() && file.ctime() + SETTLED_AFTER_S >= now_s as i64;
+        let is_young = |file: fs::Metadata| file.is_file() && fingerprint::is_young(&file);
         let depth = if is_listed {
             Depth::Names
         } else if fs::metadata(path).is_ok_and(is_young) {
@@ -91,7 +85,7 @@ fn state(path: &Path, depth: Depth) -> Hash {
         let times = [real.mtime(), real.mtime_nsec(), real.ctime(), real.ctime_nsec()];
         (real.mode(), real.is_file().then(|| (real.ino(), real.len(), times)))
     });
-    let contents = (depth == Depth::Contents).then(|| fingerprint::of_contents(path).ok());
+    let contents = (depth == Depth::Contents).then(|| fingerprint::of_file(path).ok());
     let names = (depth == Depth::Names).then(|| {
         let entries = fs::read_dir(path).into_iter().flatten().flatten();
         let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();

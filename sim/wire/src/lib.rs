@@ -55,6 +55,6 @@ pub use self::{
     retries::{Attempt, RequestReader, Retries},
     store_error::StoreError,
     transaction::TransactionFacts,
-    transcript::{Answer, Segment, Transcript, Turn},
+    transcript::{Answer, Segment, Transcriber, Transcript, Turn},
     vocabulary::Vocabulary,
 };

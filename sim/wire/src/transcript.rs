@@ -69,6 +69,7 @@ pub struct Answer {
 type MessageId = (Side, StreamId, usize);
 
 /// A request or push.
+#[derive(Clone)]
 struct Message {
     id: MessageId,
     request: Request,
@@ -84,7 +85,7 @@ struct Message {
 }
 
 /// The traffic of one connection, as one observer has seen it.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Transcript {
     /// `None` if no codec recognises the traffic.
     pub protocol: Option<&'static Protocol>,
@@ -101,29 +102,65 @@ pub struct Transcript {
     indices: BTreeMap<MessageId, usize>,
 }
 
+/// Decodes a connection that may still grow, and each of its segments only once.
+#[derive(Default)]
+pub struct Transcriber {
+    connection: Connection,
+    /// It has no turns yet.
+    draft: Transcript,
+}
+
+impl Transcriber {
+    /// The segments so far.
+    pub fn segments(&self) -> &[Segment] {
+        &self.draft.segments
+    }
+
+    /// Decodes the next segment.
+    pub fn push(&mut self, segment: Segment) {
+        let draft = &mut self.draft;
+        let frames = self.connection.feed(segment.from, &segment.data);
+        let ends = &mut draft.ends[segment.from];
+        ends.push((
+            ends.last().map_or(0, |(end, _)| *end) + segment.data.len(),
+            draft.segments.len(),
+        ));
+        draft.segments.push(segment);
+        draft.is_explained.push(false);
+        for paired in frames {
+            draft.add(paired);
+        }
+    }
+
+    /// The transcript so far, with the labels of a vocabulary.
+    pub fn transcript(&self, vocabulary: &Vocabulary) -> Transcript {
+        let mut transcript = self.draft.clone().arranged(&self.connection);
+        transcript.relabel(vocabulary);
+        transcript
+    }
+}
+
 impl Transcript {
     /// Decodes the segments of a connection.
     pub fn of(segments: Vec<Segment>) -> Self {
-        let (mut transcript, mut connection) = (Self::default(), Connection::default());
-        for (index, segment) in segments.into_iter().enumerate() {
-            let frames = connection.feed(segment.from, &segment.data);
-            let ends = &mut transcript.ends[segment.from];
-            ends.push((ends.last().map_or(0, |(end, _)| *end) + segment.data.len(), index));
-            transcript.segments.push(segment);
-            transcript.is_explained.push(false);
-            for paired in frames {
-                transcript.add(paired);
-            }
+        let mut transcriber = Transcriber::default();
+        for segment in segments {
+            transcriber.push(segment);
         }
-        for side in [Side::Client, Side::Server] {
-            if let Some(paired) = connection.unfinished(side) {
-                transcript.add(paired);
-            }
-        }
-        transcript.protocol = connection.protocol();
-        transcript.arrange();
+        let mut transcript = transcriber.draft.arranged(&transcriber.connection);
         transcript.add_outcomes(|request| request);
         transcript
+    }
+
+    fn arranged(mut self, connection: &Connection) -> Self {
+        for side in [Side::Client, Side::Server] {
+            if let Some(paired) = connection.unfinished(side) {
+                self.add(paired);
+            }
+        }
+        self.protocol = connection.protocol();
+        self.arrange();
+        self
     }
 
     /// Each request and push, before they are combined into turns.

@@ -176,10 +176,28 @@ impl Secrets {
         }
     }
 
+    /// The bytes with which a marker or a secret can start, in any encoding. A secret's own backslashes may be missing.
+    fn first_bytes(&self) -> [bool; 256] {
+        let texts = self.patterns.iter().flat_map(|pattern| [&pattern.text, &pattern.marker]);
+        let own = texts.filter_map(|text| text.trim_start_matches('\\').bytes().next());
+        let mut table = [false; 256];
+        for byte in own.chain(*b"\\%+") {
+            table[usize::from(byte)] = true;
+        }
+        table
+    }
+
     /// Returns the position and marker of each secret.
     fn find(&self, bytes: &[u8]) -> Vec<(Range<usize>, &str)> {
         let (mut found, mut start) = (Vec::new(), 0);
-        while start < bytes.len() && !self.is_empty() {
+        if self.is_empty() {
+            return found;
+        }
+        let may_start = self.first_bytes();
+        while let Some(skipped) =
+            bytes[start..].iter().position(|byte| may_start[usize::from(*byte)])
+        {
+            start += skipped;
             let (rest, mut patterns) = (&bytes[start..], self.patterns.iter());
             // Text may be masked twice, and a marker may contain a value.
             if let Some(own) = patterns.clone().find(|own| rest.starts_with(own.marker.as_bytes()))

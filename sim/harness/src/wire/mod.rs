@@ -207,14 +207,13 @@ fn sender(packet: &SentPacket) -> Side {
     if packet.is_from_client { Side::Client } else { Side::Server }
 }
 
+fn segment(packet: &SentPacket) -> Segment {
+    Segment { from: sender(packet), at_ns: packet.at_ns, data: packet.data.clone() }
+}
+
 /// Decodes the numbered packets of one connection.
 fn transcribe(packets: &[(u64, &SentPacket)]) -> Transcript {
-    let segment = |(_, packet): &(u64, &SentPacket)| Segment {
-        from: sender(packet),
-        at_ns: packet.at_ns,
-        data: packet.data.clone(),
-    };
-    Transcript::of(packets.iter().map(segment).collect())
+    Transcript::of(packets.iter().map(|(_, packet)| segment(packet)).collect())
 }
 
 /// The role of one packet.

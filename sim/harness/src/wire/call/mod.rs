@@ -13,9 +13,12 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_wire::{Answer, Fingerprint, Protocol, Request, ResponseClass, Side, Turn, postgres};
+use holdover_wire::{
+    Answer, Fingerprint, Protocol, Request, ResponseClass, Side, Transcriber, Transcript, Turn,
+    postgres,
+};
 
-use super::{Labels, numbered, sender, transcribe};
+use super::{Labels, numbered, segment, sender};
 use crate::world::{ArrivedPacket, SentPacket, StreamEnd};
 
 /// The client's address, the server's address and a serial number.
@@ -129,26 +132,43 @@ struct Traffic<'a> {
 #[derive(Default)]
 pub(super) struct Decoded(BTreeMap<ConnectionId, DecodedConnection>);
 
+#[derive(Default)]
 struct DecodedConnection {
-    /// The payloads that each side had seen. They can change later, when a secret is masked.
-    seen: [Vec<Bytes>; 2],
+    /// What each side had seen.
+    sides: [Transcriber; 2],
     end: Option<(u64, StreamEnd)>,
     calls: Vec<Call>,
 }
 
 impl Decoded {
     fn calls(&mut self, id: ConnectionId, traffic: &Traffic<'_>, labels: &Labels) -> Vec<Call> {
-        let payloads = |side: usize| traffic.seen[side].iter().map(|(_, packet)| &packet.data);
-        if let Some(known) = self.0.get(&id)
-            && known.end == traffic.end
-            && known.seen.iter().enumerate().all(|(side, seen)| payloads(side).eq(seen))
-        {
-            return known.calls.clone();
+        // After a codec's panic, nothing of its connection is kept.
+        let connection = self.0.remove(&id).unwrap_or_default().updated(id, traffic, labels);
+        self.0.entry(id).or_insert(connection).calls.clone()
+    }
+}
+
+impl DecodedConnection {
+    fn updated(mut self, id: ConnectionId, traffic: &Traffic<'_>, labels: &Labels) -> Self {
+        let mut has_changed = self.end != traffic.end;
+        for (side, packets) in self.sides.iter_mut().zip(&traffic.seen) {
+            // An earlier payload changes when a later one completes a secret, which is then masked.
+            let earlier =
+                packets.iter().take(side.segments().len()).map(|(_, packet)| &packet.data);
+            if !side.segments().iter().map(|segment| &segment.data).eq(earlier) {
+                *side = Transcriber::default();
+            }
+            for (_, packet) in &packets[side.segments().len()..] {
+                side.push(segment(packet));
+                has_changed = true;
+            }
         }
-        let seen = std::array::from_fn(|side| payloads(side).cloned().collect());
-        let calls = traffic.calls(id, labels);
-        self.0.insert(id, DecodedConnection { seen, end: traffic.end, calls: calls.clone() });
-        calls
+        if has_changed {
+            let transcripts = self.sides.each_ref().map(|side| side.transcript(&labels.vocabulary));
+            self.calls = traffic.calls(id, &transcripts, labels);
+            self.end = traffic.end;
+        }
+        self
     }
 }
 
@@ -183,7 +203,7 @@ pub(super) fn of(
     }
     let calls = connections.iter().flat_map(|(id, traffic)| match &mut decoded {
         Some(decoded) => decoded.calls(*id, traffic, labels),
-        None => traffic.calls(*id, labels),
+        None => DecodedConnection::default().updated(*id, traffic, labels).calls,
     });
     let mut calls: Vec<_> = calls.collect();
     calls.sort_by_key(|call| (call.sent_ns, call.packets.as_ref().map(|packets| *packets.start())));
@@ -193,12 +213,12 @@ pub(super) fn of(
 }
 
 impl Traffic<'_> {
-    fn calls(&self, connection: ConnectionId, labels: &Labels) -> Vec<Call> {
-        let transcripts = self.seen.each_ref().map(|packets| {
-            let mut transcript = transcribe(packets);
-            transcript.relabel(&labels.vocabulary);
-            transcript
-        });
+    fn calls(
+        &self,
+        connection: ConnectionId,
+        transcripts: &[Transcript; 2],
+        labels: &Labels,
+    ) -> Vec<Call> {
         // Only the server sees a connection that a proxy has opened.
         let is_relayed = self.seen[Side::Client].is_empty();
         let mut calls = Vec::new();
