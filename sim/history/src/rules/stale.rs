@@ -10,10 +10,11 @@ use holdover_standin::{Change, Fate, words};
 use super::violation::{Breach, Violation};
 use crate::baseline::Baseline;
 use crate::history::History;
+use crate::operation::Operation;
 use crate::outside::OutsideWrite;
 use crate::request::ClientRequest;
 use crate::text::group;
-use crate::webhook::order::{event_names, overtaken_event};
+use crate::webhook::order::{event_names, overtaken_events};
 
 /// The field that every write but a deletion sets. No parameter has this name.
 const EXISTENCE: &str = "\0";
@@ -159,12 +160,16 @@ impl Overwrite<'_> {
             })
     }
 
-    /// Whether an event that a newer one has overtaken precedes the last write. A field with an event's id or type may
-    /// rightly describe the latest delivery.
+    /// Whether one role has made the two writes for an event and for the older one that it has overtaken. A field with
+    /// an event's id or type may rightly describe the latest delivery.
     fn follows_late_event(&self, history: &History) -> bool {
-        let Some(event) = overtaken_event(history) else { return false };
+        let [last, replaced] = [self.last, self.replaced].map(|update| &update.entry.sending);
+        let is_cause = |[late, newer]: &[&Operation; 2]| {
+            late.at_ns <= last.sent_ns && newer.at_ns <= replaced.sent_ns
+        };
         let value = self.last.entry.write.parameters.get(self.field);
-        event.at_ns <= self.last.entry.sending.sent_ns
+        last.role == replaced.role
+            && overtaken_events(history).iter().any(is_cause)
             && value.is_none_or(|value| !event_names(history).contains(value.as_str()))
     }
 

@@ -56,7 +56,7 @@ pub(crate) fn of(run: &History, reference: &History) -> Order {
     let may_share = |one: &Objects, other: &Objects| {
         one.is_empty() || other.is_empty() || !one.is_disjoint(other)
     };
-    if has_swap(true, may_share) || overtaken_event(run).is_some() {
+    if has_swap(true, may_share) || !overtaken_events(run).is_empty() {
         Order::Changed
     } else if has_swap(true, |_, _| true) {
         Order::Independent
@@ -112,8 +112,8 @@ fn objects(run: &History, call: &Operation) -> Objects {
     during.flat_map(numbers).collect()
 }
 
-/// The delivery of a stand-in's event that was handled after a later one about the same object.
-pub(crate) fn overtaken_event(run: &History) -> Option<&Operation> {
+/// The deliveries of stand-ins' events that were handled after a later one about the same object, each with that one.
+pub(crate) fn overtaken_events(run: &History) -> Vec<[&Operation; 2]> {
     let handled = run.events.iter().filter_map(|event| {
         let attempts = run.operations.iter().filter(|call| {
             is_served(call) && call.sent.first().is_some_and(|data| event.attempts.contains(data))
@@ -121,14 +121,15 @@ pub(crate) fn overtaken_event(run: &History) -> Option<&Operation> {
         attempts.min_by_key(|call| call.end_ns())
     });
     let mut latest = BTreeMap::new();
+    let mut overtaken = Vec::new();
     for call in handled {
         if let Some(earlier) = latest.insert(objects(run, call), call)
             && earlier.end_ns() > call.end_ns()
         {
-            return Some(earlier);
+            overtaken.push([earlier, call]);
         }
     }
-    None
+    overtaken
 }
 
 /// The ids and types of a run's webhooks.

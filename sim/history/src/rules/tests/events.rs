@@ -18,7 +18,13 @@ fn handles<'a>(deliveries: [(&'a str, &'a str); 2]) -> impl Fn(&mut Script) + 'a
 
 /// The values are those for the first and the second event. The run receives the second event first.
 fn is_stale(usual: [&str; 2], own: [&str; 2]) -> bool {
-    let mut run = history(&[], handles([("approved", own[1]), ("applied", own[0])]));
+    let usual = handles([("applied", usual[0]), ("approved", usual[1])]);
+    has_violation(usual, handles([("approved", own[1]), ("applied", own[0])]))
+}
+
+/// The run's events were created in the reverse order of their deliveries.
+fn has_violation(usual: impl Fn(&mut Script), own: impl Fn(&mut Script)) -> bool {
+    let mut run = history(&[], own);
     let deliveries = run.operations.iter().rev().filter(|call| call.webhook.is_some());
     let events = deliveries.map(|call| SentEvent {
         host: "api".into(),
@@ -28,8 +34,7 @@ fn is_stale(usual: [&str; 2], own: [&str; 2]) -> bool {
         state: EventState::Acknowledged,
     });
     run.events = events.collect();
-    let baseline = baseline(&[], handles([("applied", usual[0]), ("approved", usual[1])]));
-    !stale::violations(&run, &baseline).is_empty()
+    !stale::violations(&run, &baseline(&[], usual)).is_empty()
 }
 
 #[test]
@@ -41,4 +46,20 @@ fn an_overtaken_event_must_not_restore_its_value() {
 #[test]
 fn the_type_of_the_latest_delivery_is_not_stale() {
     assert!(!is_stale(["applied", "approved"], ["applied", "approved"]));
+}
+
+#[test]
+fn a_late_event_does_not_make_independent_writers_stale() {
+    let script = |steps: [(&'static str, &'static str); 2]| {
+        move |script: &mut Script| {
+            for (kind, _) in steps {
+                script.webhook(&format!(r#"{{"type":"{kind}"}}"#), |_| ());
+            }
+            for (_, writer) in steps {
+                script.call(writer, &format!(r#"PUT /shops/mine {{"seen":"by {writer}"}}"#), Works);
+            }
+        }
+    };
+    let [first, second] = [("applied", "web"), ("approved", "worker")];
+    assert!(!has_violation(script([first, second]), script([second, first])));
 }
