@@ -52,6 +52,10 @@ pub struct Arguments {
     /// Preparation and saved plans take additional time, and shrinking programs' failures up to a quarter more.
     #[arg(long, value_name = "TIME", value_parser = duration::parse, help_heading = "What to run")]
     duration: Option<Duration>,
+    /// With --depth or --focus, give every pause a run of its own. By default, several share a run, which
+    /// is split if a server reacts.
+    #[arg(long, help_heading = "What to run")]
+    no_packing: bool,
     /// Stop at the first failure, including that of a saved plan.
     #[arg(long, help_heading = "What to run")]
     fail_fast: bool,
@@ -263,6 +267,7 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     if is_range && arguments.choice.is_given() {
         return Err("--depth and --focus run no random seeds; use --seeds N, not a range".into());
     }
+    let sweep = if arguments.no_packing { sweep.without_packing() } else { sweep };
     let sweep = arguments.choice.apply(sweep)?;
     let mut sweep = match (&arguments.seeds, arguments.duration) {
         (_, Some(Duration::ZERO)) => return Err("--duration: must be more than zero".into()),
@@ -440,7 +445,7 @@ fn run_with_progress(
     regressions: &Regressions,
     draft: &Pending<Draft>,
 ) -> Outcome {
-    let (watch, total) = (Watch::counting(), execution.runs());
+    let watch = Watch::counting();
     let ends_early = sweep.has_programs()
         && arguments.seeds.is_none()
         && arguments.duration.is_none()
@@ -456,6 +461,7 @@ fn run_with_progress(
     let mut drafted_failures = 0;
     let mut record = |status: &Status<'_>, is_last: bool| {
         let Progress { runs, failures } = status.progress;
+        let total = status.planned_runs();
         match arguments.duration {
             Some(budget) => watch.count(
                 "seconds",
@@ -509,6 +515,7 @@ fn run_with_progress(
     let is_out_of_time = matches!(search, Ok(true));
     record(&execution.status(), true);
     watch.finish();
+    let total = execution.runs();
     let (outcome, results) = execution.finish(is_out_of_time);
     let is_cut_short = is_out_of_time && outcome.runs < total;
     if is_cut_short && arguments.ends_at_once() && outcome.found_nothing() && !results.holds() {

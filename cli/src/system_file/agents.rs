@@ -315,6 +315,7 @@ fn reject_program_keys(host: &Host) -> Result<(), Invalid> {
         ("may-fail", host.may_fail),
         ("in-process", host.in_process.is_some()),
         ("retry-failed", host.retry_failed.is_some()),
+        ("each", host.each.is_some()),
         ("read-back", host.read_back.is_some()),
         ("tls", host.tls),
         ("aliases", !host.aliases.is_empty()),

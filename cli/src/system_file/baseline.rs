@@ -59,10 +59,18 @@ impl Seen {
 }
 
 impl Baseline {
-    pub(super) fn run(system: AnySystem, hang_after: Duration) -> Result<Self, PlanError> {
+    /// `announce` receives the steps of a survey of several tests.
+    pub(super) fn run(
+        system: AnySystem,
+        hang_after: Duration,
+        announce: &dyn Fn(&str),
+    ) -> Result<Self, PlanError> {
         let seen = Arc::new(Mutex::new(Some((Seen::default(), LauncherWatch::default()))));
         let watcher = Arc::clone(&seen);
-        let first = FirstRun::of(&system, hang_after, |world| {
+        let progress = |done: usize, all| {
+            announce(&format!("running test {} of {all} without faults", done + 1))
+        };
+        let first = FirstRun::with_progress(&system, hang_after, &progress, |world| {
             if let Some((seen, _)) = &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner) {
                 seen.ignores_client_results = world.ignores_client_results();
             }
@@ -130,8 +138,11 @@ impl Baseline {
 
     /// The subscriptions that received nothing.
     fn unheard(&self) -> impl Iterator<Item = &str> {
-        let unheard = self.first.run.heard.iter().filter(|(_, was_received)| !was_received);
-        unheard.map(|(entry, _)| entry.as_str())
+        let all = self.first.with_other_tests().flat_map(|run| &run.heard);
+        let received: BTreeSet<_> =
+            all.filter(|(_, was_received)| *was_received).map(|(entry, _)| entry).collect();
+        let entries = self.first.run.heard.iter().map(|(entry, _)| entry);
+        entries.filter(move |entry| !received.contains(entry)).map(String::as_str)
     }
 
     /// The `same-result` rules and default rules that had nothing to compare.

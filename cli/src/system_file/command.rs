@@ -23,9 +23,14 @@ pub fn load(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Proble
 }
 
 /// Like [`load`], for `run`, which has no situations to show that the rules of agents were checked.
-pub fn load_for_one_run(path: &Path, given: &[(String, String)]) -> Result<AnySystem, Problem> {
+pub fn load_for_one_run(
+    path: &Path,
+    given: &[(String, String)],
+    test: Option<&str>,
+) -> Result<AnySystem, Problem> {
     let mut system = ProgramSystem::load(path, given, None)?;
     system.agents.iter().flat_map(agents::Agents::warnings).for_each(|line| note(&line));
+    system.choose_test(test)?.iter().for_each(|line| note(line));
     system.is_single_run = true;
     Ok(system.into())
 }
@@ -111,7 +116,8 @@ fn sweep_system(
     preparation.rename(&System::name(&system));
     let arguments = arguments.for_source(&system.source);
     preparation.begin("running the system without faults");
-    let baseline = Baseline::run(erase(system.clone()), hang_after)?;
+    let baseline =
+        Baseline::run(erase(system.clone()), hang_after, &|step| preparation.begin(step))?;
     if let Some(failure) = baseline.failure() {
         system
             .agents
@@ -155,7 +161,8 @@ pub fn sites(path: &Path, arguments: &crate::sites::Arguments) -> Result<Verdict
     watch.tell("finding the system's requests and timeouts".into());
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
-    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER)?;
+    let baseline =
+        Baseline::run(erase(system.clone()), HANG_AFTER, &|step| watch.tell(step.into()))?;
     if let Some(failure) = baseline.failure() {
         watch.finish();
         note(&failure);
@@ -171,7 +178,7 @@ pub fn accept(path: &Path, arguments: crate::accept::Arguments) -> Result<Verdic
     let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
-    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER)?;
+    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER, &|_| ())?;
     if let Some(checklist) = arguments.checklist() {
         // A row may explain the failure, and then shows it.
         baseline.failure().iter().for_each(|failure| note(failure));

@@ -16,6 +16,9 @@ use super::schema::{self, Command, Host, Ready, Restart, Service, StopSignal};
 use super::secrets::Variables;
 use crate::near;
 
+/// Stands for a run's test in a client with `each`.
+pub(super) const TEST: &str = "${test}";
+
 /// The settings that all programs of a file share.
 pub(super) struct Context<'a> {
     pub(super) directory: &'a Path,
@@ -75,6 +78,7 @@ impl Group {
             ("may-fail", host.may_fail),
             ("in-process", host.in_process.is_some()),
             ("retry-failed", host.retry_failed.is_some()),
+            ("each", host.each.is_some()),
             ("read-back", host.read_back.is_some()),
         ];
         if let Some((key, _)) = workload_keys.iter().find(|(_, is_set)| !is_workload && *is_set) {
@@ -83,7 +87,10 @@ impl Group {
             return Err(Invalid::at(key, message));
         }
         let program = context.program(host)?;
-        check_references(&program, name, host)?;
+        match host.each {
+            Some(_) => check_references(&program.clone().replacing(TEST, ""), name, host)?,
+            None => check_references(&program, name, host)?,
+        }
         Ok(Self {
             name: name.into(),
             replicas: context.names.replicas(name).into(),
@@ -107,6 +114,10 @@ impl Group {
 
     pub(super) fn with_arguments(&self, arguments: &[&str]) -> Self {
         Self { program: self.program.clone().args(arguments), ..self.clone() }
+    }
+
+    pub(super) fn with_test(&self, test: &str) -> Self {
+        Self { program: self.program.clone().replacing(TEST, test), ..self.clone() }
     }
 
     pub(super) fn add_to(&self, world: &mut World) {

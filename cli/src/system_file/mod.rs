@@ -8,6 +8,7 @@ mod baseline;
 pub mod command;
 mod convert;
 mod databases;
+mod each;
 mod env_file;
 mod error;
 mod event_rule;
@@ -65,7 +66,7 @@ fn load_sweep(path: &Path) -> Result<Sweep, Problem> {
     let (boots, jobs) = (Boots::new(true), holdover_model::parallel::cores());
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
     let erase = |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), jobs);
-    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER)?;
+    let baseline = Baseline::run(erase(system.clone()), HANG_AFTER, &|_| ())?;
     let failing_race = || {
         let (work, servers) = system.race()?;
         baseline.failing_race(serde_json::json!(work), servers, HANG_AFTER)?;

@@ -147,6 +147,8 @@ pub(super) struct Host {
     pub(super) retry_failed: Option<bool>,
     /// For a client: `false` keeps holdover from sending its reads again after recovery. A list adds reads, such as "GET /orders".
     pub(super) read_back: Option<ReadBack>,
+    /// For a client: independent tests, of which a run executes one in the place of `${test}`.
+    pub(super) each: Option<Each>,
     /// Further DNS names, which resolve to all replicas.
     #[serde(default)]
     pub(super) aliases: Names,
@@ -821,4 +823,20 @@ pub(super) fn json_schema() -> String {
 pub(super) enum ReadBack {
     Switch(bool),
     Further(Vec<String>),
+}
+
+/// The names of tests, or a command that prints one on each line.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "expected a list of tests, or a table such as { command = [\"pytest\", \"--collect-only\", \"-q\"], matching = \"::\" }"
+)]
+pub(super) enum Each {
+    Names(Vec<String>),
+    Printed {
+        command: Command,
+        /// Only the lines that contain this text are tests.
+        matching: Option<String>,
+    },
 }

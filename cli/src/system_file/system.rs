@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::adapter::Discovery;
 use super::agents::{self, Agents, Surroundings};
 use super::databases::{self, Databases};
+use super::each::Tests;
 use super::error::{self, Invalid};
 use super::event_rule::EventRule;
 use super::hosts::{Context, Group, Preset};
@@ -44,6 +45,7 @@ pub(super) struct ProgramSystem {
     start_times: Vec<StartTime>,
     variables: Variables,
     groups: Arc<[Group]>,
+    tests: Option<Tests>,
     stand_ins: Vec<StandIn>,
     databases: Databases,
     pub(super) agents: Option<Agents>,
@@ -114,6 +116,9 @@ pub(super) struct Work {
     /// plan takes the file's first.
     #[serde(skip_serializing_if = "Option::is_none")]
     start_time: Option<StartTime>,
+    /// The test of the client with `each`. Without one, a plan takes the file's first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test: Option<String>,
     /// The tool calls of each MCP agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     calls: Vec<Vec<Call>>,
@@ -157,6 +162,23 @@ impl ProgramSystem {
             .map_err(|error| error.message)?;
         let work = Work { system: Some(text.into()), system_file: None, ..system.work.clone() };
         Ok(Self { work, ..system })
+    }
+
+    /// Applies `--test`. Returns a note if the user has made no choice among several tests.
+    pub(super) fn choose_test(&mut self, test: Option<&str>) -> Result<Option<String>, String> {
+        match (&self.tests, test) {
+            (None, Some(_)) => Err("--test: no client of the system file has `each`".into()),
+            (Some(tests), Some(test)) => {
+                tests.check(test)?;
+                self.work.test = Some(test.into());
+                Ok(None)
+            }
+            (Some(Tests { names, .. }), None) if names.len() > 1 => Ok(Some(format!(
+                "note: this runs the first of {} tests; choose another with --test NAME",
+                names.len()
+            ))),
+            (_, None) => Ok(None),
+        }
     }
 
     /// Unlike the rules' situations, only some of these are required.
@@ -263,6 +285,7 @@ impl ProgramSystem {
                     .map_err(|error| error.within(name).within(section))
             });
         let mut groups = groups.collect::<Result<Vec<_>, _>>()?;
+        let tests = Tests::of(file, &context)?;
         let databases = databases::all(file, &groups, directory)?;
         events::apply(file, &mut groups)?;
         preparation::apply(file, source, &context, &stand_ins, &mut groups)?;
@@ -301,6 +324,7 @@ impl ProgramSystem {
                 current_apis: stand_ins.iter().any(StandIn::has_provider),
                 public_addresses: !stand_ins.is_empty(),
                 start_time: file.start_time.0.first().copied(),
+                test: tests.as_ref().map(|tests| tests.names[0].clone()),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
                 ..Work::default()
@@ -308,6 +332,7 @@ impl ProgramSystem {
             start_times: file.start_time.0.clone(),
             variables,
             groups: groups.into(),
+            tests,
             stand_ins,
             databases,
             agents,
@@ -378,6 +403,11 @@ impl System for ProgramSystem {
         at_times.chain(tours.map(|calls| Work { calls, ..self.work.clone() })).collect()
     }
 
+    fn independent_workloads(&self) -> Vec<Work> {
+        let names = self.tests.iter().flat_map(|tests| tests.names.iter());
+        names.map(|name| Work { test: Some(name.clone()), ..self.work.clone() }).collect()
+    }
+
     fn admit(&self, work: &Work) -> Result<(), String> {
         let Some(agents) = &self.agents else { return Ok(()) };
         if work.calls.iter().take(agents.hosts.len()).all(Vec::is_empty) {
@@ -395,6 +425,10 @@ impl System for ProgramSystem {
         }
         self.variables.add_to(world);
         for group in self.groups.iter() {
+            if let Some(tests) = self.tests.as_ref().filter(|tests| tests.client == group.name) {
+                group.with_test(work.test.as_ref().unwrap_or(&tests.names[0])).add_to(world);
+                continue;
+            }
             match group.preset {
                 // The times of commits tell a run's own rows from the prepared ones.
                 Some(Preset::Postgres) if work.reads_rows => {
@@ -513,6 +547,7 @@ impl System for ProgramSystem {
             "start_time",
             "on_timeout",
             "surveyed",
+            "test",
             "waits_for_jobs",
             "second_agent",
         ]

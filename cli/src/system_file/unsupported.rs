@@ -49,7 +49,11 @@ pub mod command {
         Err(UNSUPPORTED.into())
     }
 
-    pub fn load_for_one_run(_: &Path, _: &[(String, String)]) -> Result<AnySystem, Problem> {
+    pub fn load_for_one_run(
+        _: &Path,
+        _: &[(String, String)],
+        _: Option<&str>,
+    ) -> Result<AnySystem, Problem> {
         Err(UNSUPPORTED.into())
     }
 

@@ -209,6 +209,18 @@ impl Program {
         Self { expands: true, ..self }
     }
 
+    /// Replaces a placeholder in the command and the variables. [`expand`](Self::expand) leaves `text` as it is.
+    #[doc(hidden)]
+    pub fn replacing(mut self, placeholder: &str, text: &str) -> Self {
+        let text = if self.expands { text.replace("${", "$${") } else { text.into() };
+        for word in self.arguments.iter_mut().chain(self.environment.values_mut()) {
+            if let Some(template) = word.to_str() {
+                *word = template.replace(placeholder, &text).into();
+            }
+        }
+        self
+    }
+
     /// Sets the working directory. The default is that of the test.
     pub fn current_dir(self, directory: impl Into<PathBuf>) -> Self {
         Self { directory: directory.into(), ..self }

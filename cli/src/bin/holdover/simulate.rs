@@ -69,6 +69,9 @@ pub(crate) struct Run {
     file: PathBuf,
     #[command(flatten)]
     arguments: run::Arguments,
+    /// The test to run, if a client has `each` [default: the first]
+    #[arg(long, value_name = "NAME", allow_hyphen_values = true)]
+    test: Option<String>,
     /// The value of a variable that the system file only names [default: from the environment].
     /// Repeatable.
     #[arg(long, value_name = "NAME=VALUE", value_parser = crate::mcp::assignment)]
@@ -77,7 +80,9 @@ pub(crate) struct Run {
 
 impl Run {
     pub(crate) fn run(&self) -> Result<Verdict, Problem> {
-        run::run(&self.arguments, system_file::load_for_one_run(existing(&self.file)?, &self.env)?)
+        let system =
+            system_file::load_for_one_run(existing(&self.file)?, &self.env, self.test.as_deref())?;
+        run::run(&self.arguments, system)
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) fn core_faults(results: &Results) -> Option<String> {
     let core = results.definition.core.filter(|core| core.total > 0)?;
     let all = format!("{} at {}", counted(core.total, "core fault"), counted(core.sites, "site"));
     let share = |Coverage { tried, total, .. }| format!("{tried} of {total}");
-    Some(match results.depths()[..] {
+    let tried = match results.depths()[..] {
         _ if results.untried() == 0 && core.equivalent > 0 => {
             format!("all {all} ({} more skipped as equivalent)", core.equivalent)
         }
@@ -32,6 +32,10 @@ pub(super) fn core_faults(results: &Results) -> Option<String> {
             share(others)
         ),
         _ => format!("{} of {all}", results.tried().0),
+    };
+    Some(match results.packed() {
+        0 => tried,
+        count => format!("{tried} ({} packed)", counted(count, "pause")),
     })
 }
 

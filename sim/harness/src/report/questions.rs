@@ -15,6 +15,8 @@ pub(super) struct Asked<'a> {
     host: &'a str,
     request: &'a str,
     faults: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test: Option<&'a str>,
     evidence: &'a str,
     if_yes: String,
     if_no: String,
@@ -28,6 +30,7 @@ pub(super) fn all(results: &Results) -> Vec<Asked<'_>> {
         host,
         request,
         faults: &question.faults,
+        test: question.test.as_deref(),
         evidence: &question.evidence,
         if_yes: question.if_yes(host, request, interface),
         if_no: question.if_no(host, request, interface),
@@ -41,9 +44,10 @@ impl Asked<'_> {
         let indented = |text: &str, margin: &str| -> String {
             text.lines().map(|line| [margin, &one_line(line), "\n"].concat()).collect()
         };
+        let test = self.test.map(|test| format!(" of {test}")).unwrap_or_default();
         [
             one_line(&format!("QUESTION {}", self.question)) + "\n",
-            indented(&format!("In one run, {}.", self.faults.join(", and ")), "  "),
+            indented(&format!("In one run{test}, {}.", self.faults.join(", and ")), "  "),
             indented(&format!("Then {}", self.evidence), "  "),
             "  If yes, this lets it pass:\n".into(),
             indented(&self.if_yes, "    "),

@@ -287,8 +287,9 @@ fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) ->
         Some(Harm::RepeatedNotification) => " (repeated notification)",
         None => "",
     };
+    let test = worst.test.as_ref().map(|test| format!(", in the test {test}")).unwrap_or_default();
     let line = format!(
-        "{} in {} of {} runs, first in {}{}{harm}",
+        "{} in {} of {} runs, first in {}{}{harm}{test}",
         worst.finding,
         results.failures_like(&worst.finding, worst.run),
         results.counts.runs,
@@ -367,6 +368,12 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
             "NOT CHECKED: {rule}, in the runs that lack a receipt `{kind}`. It is broken there unless the step \
              happened without its log line; {remedy}"
         )));
+    }
+    if let Some(tests) = results.failing_tests() {
+        lines.push(format!(
+            "NOT CHECKED: {} that failed without faults",
+            counted(tests.len(), "test")
+        ));
     }
     let unreached = results.unreached_stand_ins();
     if !unreached.is_empty() {

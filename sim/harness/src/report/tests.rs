@@ -50,6 +50,7 @@ fn at_effects(fact: Option<Fact>) -> Results {
 
 fn question() -> Fact {
     Fact::Question(Box::new(Question {
+        test: None,
         state: None,
         doubt: Doubt::Rows,
         rule: "same-data".into(),

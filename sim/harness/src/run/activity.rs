@@ -36,6 +36,9 @@ pub(crate) struct Activity {
     pub(crate) core_faults: u64,
     #[serde(default)]
     pub(crate) follow_ups: u64,
+    /// The number of those core faults that shared their run.
+    #[serde(default)]
+    pub(crate) packed_faults: u64,
     /// Whether the run of each of those core faults failed, by its index.
     #[serde(default)]
     pub(crate) core_results: BTreeMap<u64, bool>,
@@ -132,6 +135,7 @@ impl Activity {
         self.boot_seeds.extend(other.boot_seeds);
         self.runs_with_boot_seed += other.runs_with_boot_seed;
         self.core_faults += other.core_faults;
+        self.packed_faults += other.packed_faults;
         self.follow_ups += other.follow_ups;
         self.core_results.extend(other.core_results);
         self.failure_sites.extend(other.failure_sites);

@@ -53,6 +53,18 @@ pub(crate) enum BlindSpot {
     UnwrittenDestination {
         host: String,
     },
+    /// Each run has only one of this many tests.
+    SeparateTests {
+        count: usize,
+    },
+    /// These tests fail alone, without any fault.
+    FailingTests {
+        tests: Vec<String>,
+    },
+    /// These tests send nothing to another host.
+    LocalTests {
+        tests: Vec<String>,
+    },
     /// No run of the sweep sent this stand-in a request.
     Unreached {
         stand_in: String,
@@ -85,6 +97,9 @@ impl BlindSpot {
             | Self::InProcess { .. }
             | Self::TestData { .. }
             | Self::UnwrittenDestination { .. }
+            | Self::SeparateTests { .. }
+            | Self::FailingTests { .. }
+            | Self::LocalTests { .. }
             | Self::Unreached { .. }
             | Self::NeedsServer { .. } => None,
         }
@@ -101,6 +116,9 @@ impl BlindSpot {
             Self::InProcess { client, .. } => format!("in-process work of {client}"),
             Self::TestData { client, .. } => format!("own writes of {client}"),
             Self::UnwrittenDestination { host } => format!("no write to {host}"),
+            Self::SeparateTests { .. } => "races between tests".into(),
+            Self::FailingTests { .. } => "tests that fail alone".into(),
+            Self::LocalTests { .. } => "tests that reach no server".into(),
             Self::Unreached { stand_in } => format!("no request to {stand_in}"),
             Self::NeedsServer { stand_in, needs: Shortfall::Queue } => {
                 format!("queue at {stand_in}")
@@ -115,6 +133,7 @@ impl BlindSpot {
     }
 
     /// Says what was not tested, and how to change that.
+    #[expect(clippy::too_many_lines, reason = "one message for each kind")]
     pub(crate) fn note(&self, interface: Interface) -> String {
         match self {
             Self::Undecoded(UndecodedLink { from, to, encrypted, missed_faults }) => {
@@ -192,6 +211,17 @@ impl BlindSpot {
                 "the destination {host} accepted no write while the workload ran, so no fault was aimed at \
                  one. Let a client wait for its work, or declare `background_jobs`."
             ),
+            Self::SeparateTests { count } => format!(
+                "each run had one of {count} tests, so races between different tests were not tried."
+            ),
+            Self::FailingTests { tests } => {
+                let remedy =
+                    if interface.is_file() { " `holdover run --test NAME` shows why." } else { "" };
+                format!("these tests fail alone, and were left out: {}.{remedy}", tests.join(", "))
+            }
+            Self::LocalTests { tests } => {
+                format!("these tests reach no server, and were left out: {}.", tests.join(", "))
+            }
             Self::Unreached { stand_in } => format!(
                 "the stand-in {stand_in} never got a request, so the code that calls it was not checked. \
                  Check its aliases, remove any mock of it, and add a test that calls it. If that code \

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use holdover_events::parallel;
 use holdover_history::rows::sqlite;
+use holdover_wire::Change;
 
 use crate::evidence::EventName;
 use crate::fault::Trigger;
@@ -18,7 +19,7 @@ use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::time::Instant;
-use crate::wire::{Capture, Exchange, Label, Labels};
+use crate::wire::{Anchors, Capture, Exchange, Label, Labels, Request, ResponseClass};
 use crate::world::guest::{
     LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, ThreadTurn, Unmodelled, Upgradable,
 };
@@ -243,7 +244,12 @@ pub struct Census {
     pub(super) has_passed: bool,
     /// The moments at which a program was not ready yet.
     booting: BTreeSet<Moment>,
+    /// The scripts that never return anything, and do not recur as polls do.
+    silent_scripts: BTreeSet<Arc<Request>>,
     labels: Labels,
+    capture: Capture,
+    /// The number of times that a server has started.
+    pub(super) starts: u64,
 }
 
 /// Runs a plan and records its moments.
@@ -373,6 +379,7 @@ impl Recorder {
     pub(crate) fn finish(self) -> Census {
         self.close();
         let mut census = std::mem::take(&mut *self.recording()).census;
+        census.capture = self.capture;
         // The inspector is not part of the system.
         let is_inspection = |moment: &Moment| moment.hosts().into_iter().any(is_inspector);
         let first = census.timeline().find(|(moment, _)| is_inspection(moment));
@@ -401,7 +408,33 @@ impl Census {
         };
         self.steps = run.steps;
         self.has_passed = run.finding.is_none();
+        self.silent_scripts = self.find_silent_scripts();
         self
+    }
+
+    fn find_silent_scripts(&self) -> BTreeSet<Arc<Request>> {
+        let idle_from_us = self.busy_until_us.midpoint(self.injectable_until_us);
+        let mut scripts = BTreeMap::new();
+        for (moment, at_us) in self.timeline() {
+            if let Some((exchange, Label { request, .. })) =
+                self.exchange(moment).zip(self.label(moment))
+                && exchange.store.is_some_and(|store| !store.has_statements)
+                && request.writes
+                && request.change() == Change::Unknown
+            {
+                *scripts.entry(request).or_insert(true) &=
+                    exchange.class != Some(ResponseClass::Success) && at_us <= idle_from_us;
+            }
+        }
+        scripts.retain(|_, is_silent| *is_silent);
+        scripts.into_keys().cloned().collect()
+    }
+
+    /// Whether a request found nothing to do, like most polls. An empty response does not show that if there is never
+    /// another, as from a script without a `return`.
+    pub(super) fn is_idle(&self, moment: &Moment) -> bool {
+        self.exchange(moment).is_some_and(|exchange| exchange.class == Some(ResponseClass::Empty))
+            && self.label(moment).is_none_or(|label| !self.silent_scripts.contains(&label.request))
     }
 
     /// Whether faults continue after the clients have finished, because those may only have submitted jobs.
@@ -431,6 +464,10 @@ impl Census {
     /// Whether any request is in a protocol that holdover decodes.
     pub(super) fn has_decoded_request(&self) -> bool {
         self.moments.iter().any(|moment| self.label(moment).is_some())
+    }
+
+    pub(super) fn anchors(&self) -> Anchors {
+        self.capture.anchors()
     }
 
     pub(super) fn is_booting(&self, moment: &Moment) -> bool {
@@ -617,6 +654,7 @@ impl Recording {
                     self.census.local_ports.insert((role_of(host).to_owned(), *port));
                 }
             }
+            Sight::Up { host, .. } if !is_inspector(host) => self.census.starts += 1,
             Sight::Struck { at_ns, .. } => {
                 self.census.first_fault_us.get_or_insert(at_ns / 1_000);
             }

@@ -81,6 +81,8 @@ struct Reaction {
     is_event: bool,
     /// Whether the event has now occurred more often than in the fault-free run.
     is_extra: bool,
+    /// Whether a poll has now found work more often than in that run.
+    is_extra_claim: bool,
 }
 
 /// The events and requests during a hold, apart from periodic ones.
@@ -101,20 +103,32 @@ impl Reactions {
                 .label(moment)
                 .is_some_and(|label| !label.is_response && !label.request.is_setup);
             if (is_event || is_request) && at_us < hold_us.end {
-                by_likeness.entry((is_event, census.likeness(moment))).or_default().push(at_us);
+                by_likeness
+                    .entry((is_event, census.likeness(moment), census.is_idle(moment)))
+                    .or_default()
+                    .push(at_us);
             }
         }
+        let mut usual_counts = BTreeMap::new();
+        for moment in &baseline.moments {
+            *usual_counts
+                .entry((baseline.likeness(moment), baseline.is_idle(moment)))
+                .or_insert(0) += 1;
+        }
         let mut all = Vec::new();
-        for ((is_event, likeness), times_us) in by_likeness {
-            let events = baseline.moments.iter().filter(|one| matches!(one, Moment::Event { .. }));
-            let usual = events.filter(|event| baseline.likeness(event) == likeness).count();
+        for ((is_event, likeness, is_idle), times_us) in by_likeness {
+            let count = |is_idle| usual_counts.get(&(likeness, is_idle)).copied().unwrap_or(0);
+            let usual = count(false);
+            let is_claim = !is_idle && usual > 0 && count(true) > REQUESTS_MAX;
             let during = times_us.into_iter().enumerate().filter(|(_, at_us)| *at_us > start_us);
-            let count_max = if is_event { usual + EXTRA_EVENTS_MAX } else { REQUESTS_MAX };
+            let count_max =
+                if is_event || is_claim { usual + EXTRA_EVENTS_MAX } else { REQUESTS_MAX };
             if during.clone().count() <= count_max {
                 all.extend(during.map(|(earlier, at_us)| Reaction {
                     at_us,
                     is_event,
                     is_extra: is_event && earlier >= usual,
+                    is_extra_claim: is_claim && earlier >= usual,
                 }));
             }
         }
@@ -125,6 +139,11 @@ impl Reactions {
     /// Whether another host repeated work of the held one.
     pub(super) fn has_takeover(&self) -> bool {
         self.all.iter().any(|reaction| reaction.is_extra)
+    }
+
+    /// Whether a job was claimed once more, even by another thread of the held host.
+    pub(super) fn has_second_claim(&self) -> bool {
+        self.all.iter().any(|reaction| reaction.is_extra_claim)
     }
 
     /// The time that the system took to recover without the held host, if it visibly did.
@@ -147,7 +166,12 @@ impl Reactions {
                 (elapsed(burst[0].at_us), elapsed(burst[burst.len() - 1].at_us));
             let next_us =
                 elapsed(bursts.get(index + 1).map_or(self.hold_us.end, |next| next[0].at_us));
-            let tier = if burst.iter().any(|reaction| reaction.is_event) { 0 } else { 2 };
+            let tier = if burst.iter().any(|reaction| reaction.is_event || reaction.is_extra_claim)
+            {
+                0
+            } else {
+                2
+            };
             // A burst after a long silence follows a timeout.
             let silence = Reverse(first_us - previous_us);
             ranked.push((tier, silence, roundest(last_us + BURST_US / 2..next_us)));

@@ -43,10 +43,12 @@ pub mod novelty;
 mod probe;
 mod profile;
 mod proxy_faults;
+mod quiet_run;
 mod schedule;
 mod scheduler;
 mod shard;
 mod sites;
+mod suite;
 mod survey;
 mod swarm;
 pub(crate) mod takeover;
@@ -79,11 +81,11 @@ pub(crate) use core_faults::listing::{ListedSite, faults_in};
 pub(crate) use core_faults::{CoreSize, with_faults};
 #[doc(hidden)]
 pub use first_run::FirstRun;
-pub(crate) use first_run::PROGRAM_WORKLOAD_US;
 pub(crate) use follow_ups::{FollowUp, NewSite};
 pub use matrix::{Candidate, Matrix, Use};
 pub use mix::{Mix, MixError};
 pub use profile::{Profile, Style};
+pub(crate) use quiet_run::PROGRAM_WORKLOAD_US;
 pub use shard::{Shard, ShardError};
 pub use survey::Survey;
 pub use swarm::Swarm;
@@ -267,7 +269,7 @@ pub struct Search {
     /// The sources of the whole sweep's runs, and of this shard's.
     schedule: Schedule,
     own_schedule: Schedule,
-    /// In a sweep of chosen sites, the number of this shard's matrix cells. Only follow-ups come later.
+    /// In a sweep of chosen sites, the number of this shard's matrix cells. Only splits and follow-ups come later.
     scoped_runs: Option<u64>,
     pub(crate) learned: Learned,
 }
@@ -280,6 +282,16 @@ pub(crate) struct Learned {
     kept: VecDeque<Plan>,
     #[serde(rename = "releases")]
     follow_ups: Queue,
+    /// These run in order, after the last cell.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    splits: Vec<Split>,
+}
+
+/// A part of a pack that needs another run.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Split {
+    origin: Origin,
+    core_faults: Vec<u64>,
 }
 
 /// The traffic of a run in progress.
@@ -292,8 +304,10 @@ pub(crate) struct Feedback {
     pub(crate) features: Vec<Feature>,
     pub(crate) follow_ups: Vec<FollowUp>,
     pub(crate) new_sites: Vec<NewSite>,
-    /// The index of the core fault that the run injected.
-    pub(crate) core_fault: Option<u64>,
+    /// The indices of the core faults that the run has tried.
+    pub(crate) core_faults: Vec<u64>,
+    pub(crate) is_pack: bool,
+    pub(crate) splits: Vec<Split>,
     pub(crate) is_follow_up: bool,
 }
 
@@ -372,6 +386,9 @@ impl Search {
     /// The source and plan of a run. Mutated plans depend on earlier calls to
     /// [`learn`](Self::learn).
     pub fn plan(&self, run: u64) -> (Origin, Plan) {
+        if let Some(split) = self.split(run) {
+            return (split.origin, self.matrix.plan_of_group(&split.core_faults));
+        }
         let in_sweep = self.shard.run_in_sweep(self.mix, run);
         let (slot, number) = match self.scoped_runs {
             Some(cells) => (if run < cells { Slot::Matrix } else { Slot::Mutation }, in_sweep),
@@ -392,13 +409,40 @@ impl Search {
         }
     }
 
+    fn split(&self, run: u64) -> Option<&Split> {
+        self.learned.splits.get(usize::try_from(run.checked_sub(self.scoped_runs?)?).ok()?)
+    }
+
+    /// In a sweep of chosen sites, the number of runs that precede the follow-ups.
+    fn core_runs(&self) -> Option<u64> {
+        Some(self.scoped_runs? + self.learned.splits.len() as u64)
+    }
+
+    /// The length of a shard that was to have `runs`. If those include every cell, the splits so far come on top.
+    pub(crate) fn with_splits(&self, runs: u64) -> u64 {
+        if self.scoped_runs.is_some_and(|cells| cells <= runs) {
+            runs.saturating_add(self.learned.splits.len() as u64)
+        } else {
+            runs
+        }
+    }
+
+    /// The indices of the core faults that a run injects.
+    fn core_faults(&self, run: u64, origin: Origin) -> &[u64] {
+        match (self.split(run), origin) {
+            (Some(split), _) => &split.core_faults,
+            (None, Origin::Matrix { cell }) => self.matrix.core_faults(cell),
+            (None, Origin::Seed(_) | Origin::Mutant { .. }) => &[],
+        }
+    }
+
     fn follow_up(&self, run: u64) -> Option<&Plan> {
         self.learned.follow_ups.get(self.mutation_slot(run)?)
     }
 
     /// The number of a run among this shard's mutations, if it is one.
     fn mutation_slot(&self, run: u64) -> Option<u64> {
-        if let Some(cells) = self.scoped_runs {
+        if let Some(cells) = self.core_runs() {
             return run.checked_sub(cells).map(Queue::slot_of);
         }
         let (slot, number) = self.own_schedule.slot(run);
@@ -456,7 +500,7 @@ impl Search {
     pub(crate) fn round_length(&self, first_run: u64) -> u64 {
         let usual =
             self.learning_survey().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND));
-        match self.scoped_runs {
+        match self.core_runs() {
             Some(cells) if first_run < cells => usual.min(cells - first_run),
             Some(_) => usual.min(self.learned.follow_ups.len()),
             None => usual,
@@ -470,8 +514,7 @@ impl Search {
         origin: Origin,
         world: &mut World,
     ) -> Option<Recording> {
-        let is_core_fault =
-            matches!(origin, Origin::Matrix { cell } if self.matrix.core_fault(cell).is_some());
+        let is_core_fault = !self.core_faults(number, origin).is_empty();
         // Decoding would slow down the other runs of Rust hosts.
         let is_used = self.learning_survey()?.policy().centres_on_core_faults
             || is_core_fault
@@ -487,14 +530,11 @@ impl Search {
         run: &Run,
         recording: Option<Recording>,
     ) -> Feedback {
+        let group = self.core_faults(number, origin);
         let mut feedback = Feedback {
             features: if self.is_learning() { features(run) } else { Vec::new() },
-            core_fault: match origin {
-                Origin::Matrix { cell } if !run.faults_fired.is_empty() => {
-                    self.matrix.core_fault(cell)
-                }
-                _ => None,
-            },
+            core_faults: if run.faults_fired.is_empty() { Vec::new() } else { group.to_vec() },
+            is_pack: group.len() > 1,
             is_follow_up: self.follow_up(number).is_some(),
             ..Feedback::default()
         };
@@ -505,6 +545,12 @@ impl Search {
         census.has_background_jobs = survey.baseline.has_background_jobs;
         let census = &census.after(run);
         feedback.features.extend(novelty::of_traffic(census));
+        if feedback.is_pack {
+            feedback.core_faults = survey.core.tried_in_pack(group, run, census);
+            let groups = core_faults::packs::split(group, &feedback.core_faults).into_iter();
+            feedback.splits = groups.map(|core_faults| Split { origin, core_faults }).collect();
+            return feedback;
+        }
         let is_systematic = matches!(origin, Origin::Matrix { .. }) || feedback.is_follow_up;
         if let Some(catalogue) = survey.catalogue.as_ref().filter(|_| is_systematic) {
             let parent =
@@ -519,7 +565,14 @@ impl Search {
     }
 
     /// Queues the derived plans, for the round that starts at `next_run`.
-    pub(crate) fn end_round(&mut self, next_run: u64, new: Vec<FollowUp>, sites: Vec<NewSite>) {
+    pub(crate) fn end_round(
+        &mut self,
+        next_run: u64,
+        new: Vec<FollowUp>,
+        sites: Vec<NewSite>,
+        splits: Vec<Split>,
+    ) {
+        self.learned.splits.extend(splits);
         if !self.is_learning() {
             return;
         }

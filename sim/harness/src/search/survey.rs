@@ -13,11 +13,13 @@ use super::core_faults::listing::{self, ListedSite};
 use super::core_faults::pauses::{ASSUMED_LEASE_US, Pauses};
 use super::core_faults::rehearsal::Rehearser;
 use super::core_faults::{CoreFaults, CoreSize, scenarios};
-use super::first_run::{FirstRun, PROGRAM_WORKLOAD_US};
+use super::first_run::FirstRun;
 use super::mix::Mix;
 use super::probe::Prober;
 use super::profile::Profile;
-use super::schedule::{PROGRAM_ROUND, Schedule};
+use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
+use super::schedule::{FOLLOW_UP_ONE_IN, PROGRAM_ROUND, Schedule};
+use super::suite::Suite;
 use super::targets::{Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{quiet, sites, upgrades};
@@ -26,7 +28,7 @@ use crate::plan::{Plan, PlanError, role_of};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
-use crate::system::{AnySystem, Scope};
+use crate::system::{AnySystem, Depth, Scope};
 use crate::wire::is_named;
 use crate::world::machine;
 
@@ -79,7 +81,14 @@ impl Survey {
         hang_after: Duration,
         first: Option<FirstRun>,
     ) -> Result<Self, PlanError> {
-        let (observed, mut drawn, hung) = Observed::within(&system.cached(), hang_after, first)?;
+        let cached = system.cached();
+        let suite = match &first {
+            Some(first) => first.suite.clone(),
+            None => Suite::survey(&cached, hang_after, &|_, _| ())?.map(Arc::new),
+        };
+        let first = first.map(|FirstRun { plan, run, census, .. }| QuietRun { plan, run, census });
+        let (observed, mut drawn, hung) =
+            Observed::within(&cached, hang_after, first, suite.as_deref())?;
         check_destinations(&observed)?;
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
@@ -103,7 +112,7 @@ impl Survey {
             varied.extend(others.map(|(work, census)| (quiet(work), census)));
         }
         drawn.retain(|(_, census)| {
-            is_healthy && (system.interface().is_file() || !census.has_passed)
+            is_healthy && (system.interface().is_file() || suite.is_some() || !census.has_passed)
         });
         let mut survey = Self {
             observed,
@@ -119,7 +128,7 @@ impl Survey {
             busy_moments: Vec::new(),
             hung,
             run_time: Duration::ZERO,
-            blind_spots: Vec::new(),
+            blind_spots: suite.map(|suite| suite.blind_spots.clone()).unwrap_or_default(),
             may_miss_timeout: true,
         };
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
@@ -135,7 +144,7 @@ impl Survey {
             }
         }
         // A cache that was made for these runs must not outlive them.
-        let cached = std::mem::replace(&mut survey.observed.system, system.clone());
+        survey.observed.system = system.clone();
         if survey.policy().assumes_lease {
             timeout_us = timeout_us.max(Some(ASSUMED_LEASE_US));
             // Without a measured takeover, the length of a lease is only an assumption.
@@ -193,13 +202,17 @@ impl Survey {
         let long_us = self.long_pause_us(recovery_us);
         let measured_us = self.lease_us(recovery_us).unwrap_or(u64::MAX);
         let short_us = (measured_us.min(ASSUMED_LEASE_US).min(long_us) / 4).next_multiple_of(1_000);
-        let waits_us = relevant_us(&self.baseline, &self.baseline.timeouts_us);
+        // Without tests, the first scenario has all that the others have.
+        let typical = if system.has_accepted_tests() { &all[..] } else { &all[..1] };
+        let waits_us =
+            typical.iter().flat_map(|(_, census)| relevant_us(census, &census.timeouts_us));
         let leases_us: Vec<_> = recovery_us.into_iter().chain([ASSUMED_LEASE_US]).collect();
         let catalogue = Catalogue {
             environment: self.observed.environment(),
             targets: self.observed.targets.clone(),
             pauses: Pauses::new(waits_us, &leases_us, short_us, long_us),
             grace_us: self.grace_us(),
+            has_measured_lease: self.lease_us(recovery_us).is_some(),
         };
         let mut core = CoreFaults::new(system, &catalogue, &all, rehearser);
         if !self.policy().centres_on_core_faults {
@@ -209,9 +222,12 @@ impl Survey {
         core.first.extend(system.first_plans().map(|plan| Plan { heal_at_us, ..plan.clone() }));
         // The first run also fills the caches.
         self.run_time = all.iter().map(|(_, census)| census.wall).min().unwrap_or_default();
-        self.blind_spots = blind_spots::of(&self.baseline, &core, &catalogue.environment);
-        self.blind_spots
-            .extend(super::in_process::blind_spots(&self.baseline, &system.stand_ins()));
+        let mut titles = BTreeSet::new();
+        for (_, census) in typical {
+            let mut spots = blind_spots::of(census, &core, &catalogue.environment);
+            spots.extend(super::in_process::blind_spots(census, &system.stand_ins()));
+            self.blind_spots.extend(spots.into_iter().filter(|spot| titles.insert(spot.title())));
+        }
         self.may_miss_timeout = measured_us >= long_us && self.has_rivals();
         let unwritten = core.unwritten_destinations.iter().cloned();
         self.blind_spots.extend(unwritten.map(|host| BlindSpot::UnwrittenDestination { host }));
@@ -275,7 +291,7 @@ impl Survey {
     /// The number of runs that include a sweep's first `count` core faults.
     fn runs_with_faults(&self, mix: Mix, scope: &Scope, count: u64) -> u64 {
         if scope.is_limited() {
-            return self.core.first.len() as u64 + count;
+            return (self.core.first.len() + self.core.groups(scope).len()) as u64;
         }
         let mix = if mix.matrix > 0 { mix } else { self.default_mix() };
         self.schedule(mix).runs_with_cells(self.core.matrix_cells(count))
@@ -286,10 +302,12 @@ impl Survey {
         self.runs_with_faults(mix, &Scope::default(), self.core.count_with_leading())
     }
 
-    /// The default length of a sweep of chosen sites: their core faults, and half as many follow-ups.
+    /// The default length of a sweep of chosen sites: their core faults, and the best follow-ups.
     pub(crate) fn runs_in(&self, scope: &Scope) -> u64 {
         let count = self.count_in(scope);
-        self.core.first.len() as u64 + count + (count / 2).max(PROGRAM_ROUND)
+        let is_brief = scope.depth == Some(Depth::Effects) && self.policy().saves_runs;
+        let follow_ups = count / if is_brief { FOLLOW_UP_ONE_IN } else { 2 };
+        self.runs_with_faults(self.default_mix(), scope, count) + follow_ups.max(PROGRAM_ROUND)
     }
 
     /// A mix that the user has chosen applies from the first run.

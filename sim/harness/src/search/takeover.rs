@@ -4,6 +4,8 @@
 //! hold shows when the successor acts. The same plan then stops the successor there, and releases the old worker
 //! meanwhile.
 
+use std::ops::Range;
+
 use super::hold::{held_us, lasting};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::system::Environment;
@@ -67,6 +69,24 @@ pub(crate) struct Takeover {
 }
 
 impl Takeover {
+    /// The hold that ends just after the successor has begun to compute, if it does so for longer than it could be stopped.
+    pub(crate) fn released_during(
+        &self,
+        work_us: Range<u64>,
+        environment: &Environment,
+    ) -> Option<PlannedFault> {
+        if work_us.end < work_us.start + WINDOW_US {
+            return None;
+        }
+        environment.fit(self.hold_until(work_us.start)?)
+    }
+
+    fn hold_until(&self, at_us: u64) -> Option<PlannedFault> {
+        let for_us = at_us.checked_sub(self.held_at_us)? + RELEASE_AFTER_US;
+        let fault = lasting(&self.hold.fault, for_us.next_multiple_of(1_000))?;
+        Some(PlannedFault { trigger: self.hold.trigger.clone(), fault })
+    }
+
     /// The faults that release the old worker at a moment of the run with the long hold, before its successor
     /// goes on. `None` if the fault model excludes them.
     pub(crate) fn released_at(
@@ -75,9 +95,7 @@ impl Takeover {
         at_us: u64,
         environment: &Environment,
     ) -> Option<Vec<PlannedFault>> {
-        let mut hold = self.hold.clone();
-        let until_us = at_us.checked_sub(self.held_at_us)? + RELEASE_AFTER_US;
-        hold.fault = lasting(&hold.fault, until_us.next_multiple_of(1_000))?;
+        let hold = self.hold_until(at_us)?;
         let fault = lasting(&self.stop, WINDOW_US)?;
         Some(vec![environment.fit(hold)?, environment.fit(PlannedFault { trigger, fault })?])
     }

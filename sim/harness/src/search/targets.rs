@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::Profile;
 use super::census::{self, Census, Moment};
-use super::first_run::{FirstRun, PROGRAM_WORKLOAD_US};
+use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
+use super::suite::Suite;
 use super::ways::Ways;
-use super::{Profile, quiet};
 use crate::evidence::EventName;
 use crate::fault::{Fault, FaultKind};
 use crate::fs::SYNC;
-use crate::plan::{Plan, PlanError};
+use crate::plan::PlanError;
 use crate::random::Seed;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::run::{Run, is_inspector};
@@ -90,14 +91,15 @@ impl Observed {
     ///
     /// Fails if the system has no client or rejects its own workload.
     pub fn new(system: &AnySystem) -> Result<Self, PlanError> {
-        Self::within(system, HANG_AFTER, None).map(|(observed, ..)| observed)
+        Self::within(system, HANG_AFTER, None, None).map(|(observed, ..)| observed)
     }
 
     /// Like [`new`](Self::new), and also returns the runs, simplest first, and any plan that hung.
     pub(super) fn within(
         system: &AnySystem,
         hang_after: Duration,
-        first: Option<FirstRun>,
+        first: Option<QuietRun>,
+        suite: Option<&Suite>,
     ) -> Result<(Self, Vec<WorkloadCensus>, Option<HungPlan>), PlanError> {
         let mut hung = None;
         let mut observed = Self {
@@ -108,10 +110,13 @@ impl Observed {
             waits_us: Vec::new(),
         };
         let (mut looks, mut censuses) = (Vec::new(), Vec::new());
-        let first = first.map_or_else(|| run_quietly(system, system.simplest(), hang_after), Ok)?;
-        let drawn = run_drawn(system, &first, hang_after);
-        for quiet_run in std::iter::once(Ok(first)).chain(drawn) {
-            let FirstRun { plan, run, census } = quiet_run?;
+        let first =
+            first.map_or_else(|| QuietRun::of(system, system.simplest(), hang_after), Ok)?;
+        let drawn = suite.is_none().then(|| run_drawn(system, &first, hang_after));
+        let tests = suite.into_iter().flat_map(|suite| &suite.others).cloned().map(Ok);
+        for quiet_run in std::iter::once(Ok(first)).chain(drawn.into_iter().flatten()).chain(tests)
+        {
+            let QuietRun { plan, run, census } = quiet_run?;
             observed.add(&run, &census);
             censuses.push((plan.work.clone(), census));
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
@@ -220,9 +225,9 @@ impl Observed {
 /// The fault-free runs of the random workloads, made in batches as they are needed.
 fn run_drawn<'a>(
     system: &'a AnySystem,
-    first: &FirstRun,
+    first: &QuietRun,
     hang_after: Duration,
-) -> impl Iterator<Item = Result<FirstRun, PlanError>> + use<'a> {
+) -> impl Iterator<Item = Result<QuietRun, PlanError>> + use<'a> {
     let (saves_runs, heal_at_us) = (first.census.policy().saves_runs, first.plan.heal_at_us);
     let outlasts_clients = first.census.outlasts_clients();
     let mut known = vec![first.plan.work.clone()];
@@ -233,11 +238,9 @@ fn run_drawn<'a>(
     });
     let run = move |work: &Value| {
         if !outlasts_clients || heal_at_us != PROGRAM_WORKLOAD_US {
-            return run_quietly(system, work.clone(), hang_after);
+            return QuietRun::of(system, work.clone(), hang_after);
         }
-        let plan = Plan { heal_at_us, ..quiet(work.clone()) };
-        let (run, census) = census::within(system, &plan, hang_after)?;
-        Ok(FirstRun { plan, run, census })
+        QuietRun::with_jobs(system, work.clone(), hang_after)
     };
     let jobs = system.preparation_jobs();
     let batches = std::iter::from_fn(move || {
@@ -245,21 +248,6 @@ fn run_drawn<'a>(
         (!batch.is_empty()).then(|| census::in_parallel(&batch, run))
     });
     batches.flatten()
-}
-
-/// Runs a workload without faults, and again for longer if it may outlast its clients.
-fn run_quietly(
-    system: &AnySystem,
-    work: Value,
-    hang_after: Duration,
-) -> Result<FirstRun, PlanError> {
-    let mut plan = quiet(work);
-    let (mut run, mut census) = census::within(system, &plan, hang_after)?;
-    if census.outlasts_clients() && census.has_passed && census.simulated_us < PROGRAM_WORKLOAD_US {
-        plan.heal_at_us = PROGRAM_WORKLOAD_US;
-        (run, census) = census::within(system, &plan, hang_after)?;
-    }
-    Ok(FirstRun { plan, run, census })
 }
 
 fn note<T: PartialEq>(known: &mut Vec<T>, one: T) {

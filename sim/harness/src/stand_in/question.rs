@@ -22,6 +22,9 @@ pub(crate) struct Question {
     /// The state that it is about, if it asks whether one records a failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) state: Option<FailedState>,
+    /// The run's test, if the system has several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) test: Option<String>,
 }
 
 /// A column, such as `orders.state`, and one of its values.

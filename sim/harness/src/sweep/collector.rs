@@ -19,7 +19,7 @@ use crate::plan::Plan;
 use crate::rule::Subscription;
 use crate::run::{Activity, EVERYTHING_SETTLES, FailureSite, Finding, Run};
 use crate::search::novelty::Feature;
-use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
+use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard, Split};
 use crate::world::{CLIENT_SUCCEEDS, machine};
 
 /// The result of a run, buffered until it can be counted.
@@ -145,6 +145,8 @@ pub(super) struct Collected {
     follow_ups: Vec<FollowUp>,
     #[serde(default)]
     new_sites: Vec<NewSite>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    splits: Vec<Split>,
 }
 
 impl Collected {
@@ -284,6 +286,7 @@ impl Collector {
             lessons,
             follow_ups,
             new_sites,
+            splits,
         } = &mut self.collected;
         counts.add_subscriptions(summary.heard);
         counts.runs += 1;
@@ -295,9 +298,15 @@ impl Collector {
         let mut activity = summary.activity;
         let is_aborted = finding.as_ref().is_some_and(Finding::aborts_run);
         activity.aborted_runs = is_aborted.into();
-        let core_fault = feedback.core_fault.filter(|_| !is_aborted);
-        activity.core_faults = core_fault.is_some().into();
-        activity.core_results.extend(core_fault.map(|index| (index, finding.is_some())));
+        if !is_aborted {
+            activity.core_faults = feedback.core_faults.len() as u64;
+            activity
+                .core_results
+                .extend(feedback.core_faults.iter().map(|index| (*index, finding.is_some())));
+        }
+        if feedback.is_pack {
+            activity.packed_faults = activity.core_faults;
+        }
         activity.follow_ups = feedback.is_follow_up.into();
         activity.failure_sites.extend(activity.failure_site.take().map(|site| (run, site)));
         activity.impacts.extend(activity.impact.take().map(|impact| (run, impact)));
@@ -315,6 +324,7 @@ impl Collector {
         }
         follow_ups.extend(feedback.follow_ups);
         new_sites.extend(feedback.new_sites);
+        splits.extend(feedback.splits);
         let features = feedback.features;
         match finding {
             Some(finding) => failures.push(Failure { run, origin, plan, finding, digest }),
@@ -329,8 +339,13 @@ impl Collector {
         for (plan, features) in self.collected.lessons.drain(..) {
             search.learn(&plan, &features);
         }
-        let Collected { follow_ups, new_sites, .. } = &mut self.collected;
-        search.end_round(next_run, std::mem::take(follow_ups), std::mem::take(new_sites));
+        let Collected { follow_ups, new_sites, splits, .. } = &mut self.collected;
+        search.end_round(
+            next_run,
+            std::mem::take(follow_ups),
+            std::mem::take(new_sites),
+            std::mem::take(splits),
+        );
     }
 
     /// Moves the failures into an outcome. Runs that are buffered behind a hung one are included.

@@ -20,6 +20,11 @@ impl Results {
         self.counts.situations.activity()?.core_results.get(&index).copied()
     }
 
+    /// The number of tried core faults that shared their run.
+    pub(crate) fn packed(&self) -> u64 {
+        self.counts.situations.activity().map_or(0, |activity| activity.packed_faults)
+    }
+
     /// The coverage of each depth. The shards of earlier releases have none.
     pub(crate) fn depths(&self) -> Vec<(Depth, Coverage)> {
         let coverage = |depth: &Depth| {

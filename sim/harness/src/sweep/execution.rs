@@ -98,6 +98,11 @@ impl Status<'_> {
         self.first_failures().len()
     }
 
+    /// See [`Execution::runs`].
+    pub fn planned_runs(&self) -> u64 {
+        planned_runs(self.sweep, self.shard, self.search)
+    }
+
     /// What the sweep is doing beside its counted runs, if anything.
     pub fn chore(&self) -> Option<&'static str> {
         self.sweep.system.chores().describe()
@@ -139,9 +144,9 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// The number of runs that this execution is to make.
+    /// The number of runs that this execution is to make. It grows when a pack of pauses is split.
     pub fn runs(&self) -> u64 {
-        planned_runs(self.sweep, self.shard)
+        planned_runs(self.sweep, self.shard, &self.search)
     }
 
     /// Ends the sweep this many runs after its last failure at a new site, as if its time had run out. If the
@@ -190,9 +195,9 @@ impl<'a> Execution<'a> {
             self.collector.add(self.collector.progress().runs, hung);
             return false;
         }
-        let total = self.runs();
         let mut is_cut_short = false;
-        while self.round_start < total {
+        while self.round_start < self.runs() {
+            let total = self.runs();
             let (search, round_start) = (&self.search, self.round_start);
             let length =
                 if search.is_learning() { search.round_length(round_start) } else { total };
@@ -247,8 +252,8 @@ impl<'a> Execution<'a> {
     }
 }
 
-fn planned_runs(sweep: &Sweep, shard: Option<Shard>) -> u64 {
-    shard.unwrap_or(Shard::WHOLE).runs(sweep.mix, sweep.run_count())
+fn planned_runs(sweep: &Sweep, shard: Option<Shard>, search: &Search) -> u64 {
+    search.with_splits(shard.unwrap_or(Shard::WHOLE).runs(sweep.mix, sweep.run_count()))
 }
 
 fn conclude(
@@ -259,8 +264,11 @@ fn conclude(
     wall: Duration,
     is_out_of_time: bool,
 ) -> (Outcome, Results) {
-    let planned_runs =
-        if collector.is_exhausted { collector.progress().runs } else { planned_runs(sweep, shard) };
+    let planned_runs = if collector.is_exhausted {
+        collector.progress().runs
+    } else {
+        planned_runs(sweep, shard, search)
+    };
     let (outcome, collected) = collector.finish(sweep, search.matrix().cells(), wall);
     let mut results = Results {
         shard,

@@ -20,6 +20,7 @@ pub(crate) mod causes;
 mod caveats;
 mod collector;
 mod completion;
+mod confirmation;
 mod corpus;
 mod counts;
 pub(crate) mod depths;

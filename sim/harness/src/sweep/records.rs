@@ -22,10 +22,15 @@ pub(crate) struct FailureRecord {
     pub(crate) explanation: String,
     pub(crate) host: Option<String>,
     pub(crate) digest: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) test: Option<String>,
 }
 
 impl FailureRecord {
-    pub(super) fn of(Failure { run, origin, finding, digest, .. }: &Failure) -> Self {
+    pub(super) fn of(
+        system: &AnySystem,
+        Failure { run, origin, finding, digest, plan }: &Failure,
+    ) -> Self {
         Self {
             run: *run,
             origin: *origin,
@@ -33,6 +38,7 @@ impl FailureRecord {
             explanation: finding.explanation(),
             host: finding.host().map(str::to_owned),
             digest: hex::encode(digest),
+            test: system.test_name(&plan.work),
         }
     }
 }

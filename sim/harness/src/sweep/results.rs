@@ -207,7 +207,11 @@ impl Results {
                 situations: outcome.tally.clone(),
                 subscriptions: received.chain(unheard).collect(),
             },
-            failures: outcome.failures.iter().map(FailureRecord::of).collect(),
+            failures: outcome
+                .failures
+                .iter()
+                .map(|failure| FailureRecord::of(&outcome.sweep.system, failure))
+                .collect(),
             divergences: (0..).zip(outcome.divergences.iter().map(DivergenceRecord::of)).collect(),
             digest: outcome.digest,
             ..Self::unstarted("")

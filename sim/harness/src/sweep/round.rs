@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 
 use super::collector::{Collector, Summary};
+use super::confirmation::Confirmation;
 use super::remarks::RemarkWatch;
 use super::shown::anchored;
 use super::{Divergence, Sweep, divergence};
@@ -164,9 +165,9 @@ impl Shared {
     fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Option<Summary> {
         let sweep = &self.sweep;
         let remarks = RemarkWatch::default();
-        let run = |system: &AnySystem, capture: Option<&Capture>| {
+        let run = |system: &AnySystem, plan: &Plan, capture: Option<&Capture>| {
             let mut recording = None;
-            let (run, reached, activity) = sweep.run_plan(system, &plan, |world| {
+            let (run, reached, activity) = sweep.run_plan(system, plan, |world| {
                 busy.begin(number, world.pulse());
                 recording = self.search.observe(number, origin, world);
                 remarks.attach(world);
@@ -177,10 +178,12 @@ impl Shared {
             });
             (run, reached, activity, recording)
         };
-        let watched = |system: &AnySystem, capture: Option<&Capture>| {
-            machine::on_its_own(|| run(system, capture))
+        let watched = |system: &AnySystem, plan: &Plan, capture: Option<&Capture>| {
+            machine::on_its_own(|| run(system, plan, capture))
         };
-        let (run, reached, mut activity, recording) = watched(&sweep.system, None);
+        let capture = sweep.has_programs().then(Capture::default);
+        let (run, reached, mut activity, recording) =
+            watched(&sweep.system, &plan, capture.as_ref());
         let needs_confirmation = run.finding.is_some() && sweep.system.has_restored();
         if run.finding.as_ref().is_some_and(|finding| sweep.ends_at.is_at(finding)) {
             self.next.store(self.end, Ordering::Relaxed);
@@ -199,18 +202,22 @@ impl Shared {
         }
         let examined = self.guarded(|| {
             let feedback = self.search.feedback(number, (origin, &plan), &run, recording);
-            // A failure must recur without images. That run also finds the sites for its report.
-            let capture = needs_confirmation.then(Capture::default);
-            let _chore =
-                capture.is_some().then(|| sweep.system.chores().begin(Chore::Confirmation));
-            let diverges = (sweep.checks_determinism || capture.is_some())
-                && !divergence::are_same(
-                    &run,
-                    &watched(&sweep.system.uncached(), capture.as_ref()).0,
-                );
-            if let Some(capture) = capture.filter(|_| !diverges) {
-                sweep.system.confirm(plan.clone(), anchored(&plan, &run, &capture));
-            }
+            let site = activity.failure_site.as_ref();
+            let is_new = |finding| !Confirmation::exists(&sweep.system, finding, site);
+            let repeat = |plan: &Plan| watched(&sweep.system.uncached(), plan, None).0;
+            let diverges = if needs_confirmation && run.finding.as_ref().is_some_and(is_new) {
+                let _chore = sweep.system.chores().begin(Chore::Confirmation);
+                let anchored = capture.map(|capture| anchored(&plan, &run, &capture));
+                let again = repeat(anchored.as_ref().unwrap_or(&plan));
+                let is_same = divergence::are_same(&run, &again);
+                if is_same && let Some(anchored) = anchored {
+                    Confirmation { plan: plan.clone(), anchored, site: site.cloned(), run: again }
+                        .keep(&sweep.system);
+                }
+                !is_same
+            } else {
+                sweep.checks_determinism && !divergence::are_same(&run, &repeat(&plan))
+            };
             let advice = diverges.then(|| divergence::advice(&sweep.system)).flatten();
             let divergence = diverges.then(|| {
                 Divergence::locate(&sweep.system, &plan, |world| {

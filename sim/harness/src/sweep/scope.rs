@@ -23,6 +23,16 @@ impl Sweep {
         self.with_runs_of_scope()
     }
 
+    /// Gives every core fault a run of its own. With programs, a sweep of a [depth](Self::depth) or
+    /// [focus](Self::focus) otherwise tries several pauses in one run, and separates them only if a server reacts.
+    ///
+    /// After one of those methods, this sets the number of runs again.
+    #[must_use]
+    pub fn without_packing(mut self) -> Self {
+        self.system.scope.is_unpacked = true;
+        if self.system.scope.is_limited() { self.with_runs_of_scope() } else { self }
+    }
+
     fn with_runs_of_scope(self) -> Self {
         let survey = self.guide.survey().filter(|_| self.core_size().is_some());
         let runs = survey.map_or(self.run_count(), |survey| survey.runs_in(&self.system.scope));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::completion::{Completer, fill_workload};
+use super::confirmation::Confirmation;
 use super::divergence::origin::{Recorder, Recording};
 use super::examination::{self, Examination, Examiner, PlanStatus};
 use super::injection::Injections;
@@ -75,12 +76,9 @@ impl Shown {
         shown
     }
 
-    /// Runs a plan that the sweep has already run with and without boot images, now with its anchors.
-    fn of_confirmed(sweep: &Sweep, plan: &Plan) -> Option<Self> {
-        let Sweep { system, hosts, hang_after, .. } = sweep;
-        let anchored = system.confirmed(plan)?;
-        let run = run_traced(system, &anchored, *hosts, *hang_after, |_| ()).ok()?.run;
-        let run = Run { trace: Vec::new(), ..run };
+    /// The run of a plan that the sweep has already made with and without boot images.
+    fn of_confirmed(Sweep { system, .. }: &Sweep, plan: &Plan) -> Option<Self> {
+        let Confirmation { anchored, run, .. } = Confirmation::of_plan(system, plan)?;
         Some(Self { saved: save_run(system, &anchored, &run), run, divergence: None })
     }
 

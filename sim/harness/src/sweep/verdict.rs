@@ -223,6 +223,14 @@ impl Results {
         clients.collect()
     }
 
+    /// The tests that were left out because they fail alone, if any.
+    pub(crate) fn failing_tests(&self) -> Option<&[String]> {
+        self.definition.blind_spots.iter().find_map(|spot| {
+            let BlindSpot::FailingTests { tests } = spot else { return None };
+            Some(&tests[..])
+        })
+    }
+
     /// The blind spots that only the whole sweep shows.
     pub(crate) fn late_blind_spots(&self) -> Vec<BlindSpot> {
         let stand_ins = self.unreached_stand_ins().into_iter();
@@ -330,6 +338,9 @@ impl Results {
             names.push(format!("a missing receipt `{kind}` for {rule}"));
         }
         names.extend(self.late_blind_spots().iter().map(BlindSpot::title));
+        for test in self.failing_tests().unwrap_or_default() {
+            names.push(format!("the failing test {test}"));
+        }
         for client in self.in_process_clients() {
             names.push(format!("in-process work of {client}"));
         }

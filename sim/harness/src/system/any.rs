@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::fmt::Write as _;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use holdover_events::event::EventKind;
@@ -21,7 +21,7 @@ use crate::database::Database;
 use crate::fault::{Microseconds, PlannedFault};
 use crate::interface::Interface;
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
-use crate::random::Seed;
+use crate::random::{Seed, choose};
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
@@ -29,6 +29,9 @@ use crate::stand_in::StandIn;
 use crate::stand_in::rules::{Declaration, of_stand_ins};
 use crate::wire::Labels;
 use crate::world::{LinkProfile, World, WorldConfig};
+
+/// The field of a system file's workload that names its test.
+pub(super) const TEST: &str = "test";
 
 /// A type-erased [`System`] whose workload is a JSON value. Create one with `into()`.
 #[derive(Clone)]
@@ -46,6 +49,8 @@ pub struct AnySystem {
     pub(crate) scope: Scope,
     pub(crate) is_strict: bool,
     pub(super) horizon: Horizon,
+    /// The independent workloads that a survey has accepted. The first takes the place of the simplest.
+    pub(super) accepted_tests: Arc<OnceLock<Vec<Value>>>,
 }
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
@@ -70,6 +75,7 @@ trait Erased: Send + Sync {
     fn draw(&self, seed: Seed) -> Result<Value, String>;
     fn simplest(&self) -> Result<Value, String>;
     fn variants(&self) -> Result<Vec<Value>, String>;
+    fn tests(&self) -> Result<Vec<Value>, String>;
     fn admit(&self, work: &Value) -> Result<(), Misfit>;
     fn build(&self, world: &mut World, work: &Value) -> Result<Rules, Misfit>;
     fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str];
@@ -110,6 +116,10 @@ impl<S: System> Erased for S {
 
     fn variants(&self) -> Result<Vec<Value>, String> {
         System::variants(self).iter().map(as_data).collect()
+    }
+
+    fn tests(&self) -> Result<Vec<Value>, String> {
+        System::independent_workloads(self).iter().map(as_data).collect()
     }
 
     fn admit(&self, work: &Value) -> Result<(), Misfit> {
@@ -245,6 +255,7 @@ impl<S: System> From<S> for AnySystem {
             scope: Scope::default(),
             is_strict: false,
             horizon: Horizon::default(),
+            accepted_tests: Arc::default(),
         }
     }
 }
@@ -267,7 +278,9 @@ impl AnySystem {
     ///
     /// Panics if the workload cannot be generated or serialised.
     pub fn draw(&self, seed: Seed) -> Value {
-        self.erased.draw(seed).unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
+        let tests = self.accepted_tests.get();
+        let test = tests.map(|tests| choose(&mut seed.stream("test"), tests));
+        self.with_test(self.serialised(self.erased.draw(seed)), test)
     }
 
     /// The simplest workload.
@@ -276,7 +289,7 @@ impl AnySystem {
     ///
     /// Panics if the workload cannot be generated or serialised.
     pub fn simplest(&self) -> Value {
-        self.erased.simplest().unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
+        self.with_main_test(self.serialised(self.erased.simplest()))
     }
 
     /// See [`System::variants`].
@@ -286,7 +299,31 @@ impl AnySystem {
     /// Panics if a workload cannot be serialised.
     #[doc(hidden)]
     pub fn variants(&self) -> Vec<Value> {
-        self.erased.variants().unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
+        let variants = self.serialised(self.erased.variants());
+        variants.into_iter().map(|work| self.with_main_test(work)).collect()
+    }
+
+    /// See [`System::independent_workloads`].
+    pub(crate) fn tests(&self) -> Vec<Value> {
+        self.serialised(self.erased.tests())
+    }
+
+    fn serialised<T>(&self, work: Result<T, String>) -> T {
+        work.unwrap_or_else(|problem| panic!("`{}`: {problem}", self.name()))
+    }
+
+    fn with_main_test(&self, work: Value) -> Value {
+        self.with_test(work, self.accepted_tests.get().and_then(|tests| tests.first()))
+    }
+
+    /// A system file's workload keeps its other fields, such as its start time.
+    fn with_test(&self, mut work: Value, test: Option<&Value>) -> Value {
+        match test {
+            Some(test) if self.interface().is_file() => work[TEST] = test[TEST].clone(),
+            Some(test) => work.clone_from(test),
+            None => {}
+        }
+        work
     }
 
     /// See [`System::environment`].
@@ -541,6 +578,9 @@ impl AnySystem {
         let _ = writeln!(description, "; everything heals at {}", Microseconds(*heal_at_us));
         if let Some(time) = work["start_time"].as_str().filter(|_| self.interface().is_file()) {
             let _ = writeln!(description, "start-time: {time}");
+        }
+        if let Some(test) = work[TEST].as_str().filter(|_| self.interface().is_file()) {
+            let _ = writeln!(description, "test: {}", holdover_events::text::one_line(test));
         }
         let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
         description.push_str(&work);

@@ -4,7 +4,7 @@
 //! seed does: it makes start-ups repeat between runs with different seeds.
 
 use std::any::Any;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use super::chores::Chores;
@@ -46,12 +46,15 @@ pub(crate) fn of_random_seed(seed: Seed) -> Option<Seed> {
 
 /// The settings that make sweeps cheaper. They do not change the run of a plan.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub(super) struct RunSettings {
     pub(super) boots: Option<Boots>,
     pub(super) allows_images: bool,
     pub(super) preparation_jobs: usize,
     /// Whether runs end without their final checks, because the caller needs no verdict.
     pub(super) skips_verdict: bool,
+    /// Whether runs omit the checks that always need a reference. None of those fails a fault-free run.
+    pub(super) skips_comparisons: bool,
     pub(super) skips_probes: bool,
     pub(super) first_plans: Arc<[Plan]>,
     /// A rule whose failures are reported after all others.
@@ -68,6 +71,7 @@ impl Default for RunSettings {
             allows_images: true,
             preparation_jobs: 1,
             skips_verdict: false,
+            skips_comparisons: false,
             skips_probes: false,
             first_plans: Arc::default(),
             last_rule: None,
@@ -87,8 +91,8 @@ pub struct Boots {
     pub(super) is_unshared: bool,
     /// Whether runs repeat their seeds, so that images pay off without a boot seed.
     pub(super) repeats_seeds: bool,
-    /// Each plan whose failure has recurred without this cache, and the same plan anchored to sites.
-    confirmed: Arc<Mutex<Vec<[Plan; 2]>>>,
+    /// The failures that have recurred without this cache. Their type belongs to a higher layer.
+    pub(super) confirmations: Arc<OnceLock<Box<dyn Any + Send + Sync>>>,
 }
 
 impl Boots {
@@ -99,7 +103,7 @@ impl Boots {
             uses_images,
             is_unshared: false,
             repeats_seeds: false,
-            confirmed: Arc::default(),
+            confirmations: Arc::default(),
         }
     }
 
@@ -120,10 +124,6 @@ impl Boots {
 
     fn makes_images(&self) -> bool {
         self.uses_images && !self.is_unshared
-    }
-
-    pub(super) fn confirmed(&self) -> MutexGuard<'_, Vec<[Plan; 2]>> {
-        self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn has_restored(&self) -> bool {

@@ -48,6 +48,7 @@ mod read_back;
 pub(crate) mod references;
 mod run_settings;
 mod scope;
+mod suite;
 mod switches;
 pub(crate) mod webhooks;
 
@@ -306,6 +307,15 @@ pub trait System: Send + Sync + 'static {
     /// file, they are the simplest workload at each further start time.
     #[doc(hidden)]
     fn variants(&self) -> Vec<Self::Work> {
+        Vec::new()
+    }
+
+    /// Workloads that do not depend on each other, such as the tests of a suite. This is `each` in a system file.
+    ///
+    /// If there are any, a sweep uses them instead of [`work`](Self::work). It runs each once without faults, and
+    /// tries the faults of a site in the cheapest one that reaches it. A workload whose client fails without faults,
+    /// or that reaches no server, is named and left out.
+    fn independent_workloads(&self) -> Vec<Self::Work> {
         Vec::new()
     }
 

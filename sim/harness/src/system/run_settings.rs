@@ -124,6 +124,17 @@ impl AnySystem {
         system
     }
 
+    /// This system for fault-free runs that need a verdict, but no account of what their rules could compare.
+    pub(crate) fn without_comparisons(&self) -> Self {
+        let mut system = self.clone();
+        system.settings.skips_comparisons = true;
+        system
+    }
+
+    pub(crate) fn skips_comparisons(&self) -> bool {
+        self.settings.skips_comparisons
+    }
+
     pub(crate) fn skips_verdict(&self) -> bool {
         self.settings.skips_verdict
     }
@@ -152,17 +163,14 @@ impl AnySystem {
         self.settings.boots.as_ref().is_some_and(Boots::has_restored)
     }
 
-    /// Notes that a plan's failure has recurred without the cache.
-    pub(crate) fn confirm(&self, plan: Plan, anchored: Plan) {
-        if let Some(boots) = &self.settings.boots {
-            boots.confirmed().push([plan, anchored]);
-        }
-    }
-
-    /// The anchored form of a plan whose failure has been [confirmed](Self::confirm).
-    pub(crate) fn confirmed(&self, plan: &Plan) -> Option<Plan> {
-        let all = self.settings.boots.as_ref()?.confirmed();
-        all.iter().find(|[original, _]| original == plan).map(|[_, anchored]| anchored.clone())
+    /// The record of the failures that have recurred without the cache, if the system has a cache.
+    pub(crate) fn confirmations<T: Default + Send + Sync + 'static>(&self) -> Option<&T> {
+        self.settings
+            .boots
+            .as_ref()?
+            .confirmations
+            .get_or_init(|| Box::<T>::default())
+            .downcast_ref()
     }
 
     /// The analysis of the run that `key` identifies, which `make` provides the first time.
@@ -238,6 +246,7 @@ impl AnySystem {
     pub fn with_calibrations_of(mut self, earlier: &Self) -> Self {
         self.calibrations = earlier.calibrations.clone();
         self.references = earlier.references.clone();
+        self.accepted_tests = Arc::clone(&earlier.accepted_tests);
         self
     }
 

@@ -43,10 +43,16 @@ impl fmt::Display for Depth {
 pub(crate) struct Scope {
     pub(crate) depth: Option<Depth>,
     pub(crate) focus: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_unpacked: bool,
 }
 
 impl Scope {
     pub(crate) fn is_limited(&self) -> bool {
-        *self != Self::default()
+        self.depth.is_some() || self.focus.is_some()
+    }
+
+    pub(crate) fn packs_pauses(&self) -> bool {
+        self.is_limited() && !self.is_unpacked
     }
 }

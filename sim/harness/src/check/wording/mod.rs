@@ -122,7 +122,17 @@ impl Wording<'_> {
                 let rule = anomaly.rule.name().into();
                 let site = site.clone();
                 Fact::Question(
-                    Question { doubt, rule, route, site, faults, evidence: problem, state }.into(),
+                    Question {
+                        doubt,
+                        rule,
+                        route,
+                        site,
+                        faults,
+                        evidence: problem,
+                        state,
+                        test: None,
+                    }
+                    .into(),
                 )
             }
             (Excuse::RecordedFailure { label, host, is_in_file }, _) => {

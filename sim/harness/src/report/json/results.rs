@@ -63,6 +63,8 @@ struct LocatedFailure<'a> {
     /// Counts from 1, and includes the probes.
     first_failing_run: u64,
     site: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test: Option<&'a str>,
     harm: Option<holdover_history::check::Harm>,
 }
 
@@ -71,6 +73,7 @@ struct CoreFaultsReport {
     sites: u64,
     total: u64,
     tried: u64,
+    packed: u64,
     equivalent: u64,
     depths: BTreeMap<Depth, Coverage>,
 }
@@ -126,12 +129,14 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         examination: replay.examination.clone(),
     });
     let mut sweep = sweep(results, findings, replayed, &unheard);
-    let failures = sweep.failures.drain(..).map(|failure| LocatedFailure {
-        first_failing_run: results.probes + failure.run + 1,
-        site: results.failure_site(failure.run).map(|site| &*site.label),
-        harm: results.harm(failure.run),
-        failure,
-    });
+    let failures =
+        sweep.failures.drain(..).zip(&results.failures).map(|(failure, record)| LocatedFailure {
+            test: record.test.as_deref(),
+            first_failing_run: results.probes + failure.run + 1,
+            site: results.failure_site(failure.run).map(|site| &*site.label),
+            harm: results.harm(failure.run),
+            failure,
+        });
     let failures = failures.collect();
     let Ok(Value::Object(mut sweep)) = serde_json::to_value(sweep) else {
         unreachable!("a report is a struct of plain data")
@@ -145,6 +150,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             sites: core.sites,
             total: core.total,
             tried: results.tried().0,
+            packed: results.packed(),
             equivalent: core.equivalent,
             depths: results.depths().into_iter().collect(),
         }),

@@ -45,6 +45,13 @@ pub(crate) struct Candidate {
     source: Source,
 }
 
+impl Candidate {
+    /// Whether a race of another workload already tests all that this one does.
+    pub(crate) fn repeats(&self, other: &Self) -> bool {
+        self.key == other.key && (other.shares_value || !self.shares_value)
+    }
+}
+
 /// Only one of the races that have this in common is tried.
 #[derive(PartialEq, Eq)]
 struct RaceKey {

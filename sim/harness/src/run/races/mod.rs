@@ -26,7 +26,7 @@ use crate::system::AnySystem;
 use crate::wire::{self, Counted, site_role};
 use crate::world::{FiredFault, UnknownHost, World};
 use arrangement::Arrangement;
-pub(crate) use choice::candidates;
+pub(crate) use choice::{Candidate, candidates};
 use stage::{Scene, Stage};
 
 /// A race that is ready to run.

@@ -6,7 +6,7 @@ mod view;
 
 use std::time::Duration;
 
-use holdover_history::check::{Anomaly, Driver, Halt, Moment, Remark, Setup, Stage};
+use holdover_history::check::{Anomaly, DefaultRule, Driver, Halt, Moment, Remark, Setup, Stage};
 
 use super::absences::check_absences;
 use super::diagnosis::Diagnosis;
@@ -65,6 +65,10 @@ impl<'a> Trial<'a> {
         let mut setup = Setup { has_inspections, ..Setup::default() };
         if !system.skips_verdict() {
             setup.stand_in_rules = of_stand_ins(&execution.settings.stand_ins);
+        }
+        if system.skips_comparisons() {
+            setup.stand_in_rules.retain(|rule| *rule == DefaultRule::EffectOnce);
+        } else if !system.skips_verdict() {
             setup.has_stores = execution.settings.databases.is_some();
             setup.has_state = execution.settings.has_state();
             setup.has_retries = !execution.settings.retried_clients.is_empty();

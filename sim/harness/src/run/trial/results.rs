@@ -7,7 +7,7 @@ use crate::check::wording::{Wording, remarks};
 use crate::rule::comparable_output;
 use crate::run::execution::Execution;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
-use crate::stand_in::facts::Facts;
+use crate::stand_in::facts::{Fact, Facts};
 use crate::stand_in::rules::evidence;
 
 impl Trial<'_> {
@@ -92,7 +92,12 @@ impl Trial<'_> {
             // Only a run that passes has shown how its work ends.
             let contenders = self.race.as_ref().map(|race| &race.contenders);
             let wording = Wording { settings, world, interface: system.interface(), contenders };
-            facts.extend(self.driver.excused().filter_map(|excused| wording.fact(excused)));
+            for mut entry in self.driver.excused().filter_map(|excused| wording.fact(excused)) {
+                if let (.., Fact::Question(question)) = &mut entry {
+                    question.test = system.test_name(&self.execution.plan.work);
+                }
+                facts.insert(entry);
+            }
         }
         for (host, subject, fact) in facts {
             watch.add(&host, &subject, fact);

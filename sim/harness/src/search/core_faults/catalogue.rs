@@ -41,6 +41,8 @@ pub(in crate::search) enum CoreFault {
     TakeoverBeforeWrite,
     /// Likewise, once that write has landed.
     TakeoverAfterWrite,
+    /// The host resumes while that replica computes, and has time for its own next steps.
+    TakeoverDuringWork,
     ShortPause,
     ErrorAfter(u16),
     LoseResponse,
@@ -151,7 +153,9 @@ impl CoreFault {
             Self::LongPause => "long pause",
             Self::PauseAfterCheck => "pause after the check",
             Self::StalledWrite => "stalled write",
-            Self::TakeoverBeforeWrite | Self::TakeoverAfterWrite => "takeover",
+            Self::TakeoverBeforeWrite | Self::TakeoverAfterWrite | Self::TakeoverDuringWork => {
+                "takeover"
+            }
             Self::ShortPause => "short pause",
             Self::ErrorAfter(_) => "error after the work",
             Self::LoseResponse => "response lost",
@@ -224,6 +228,8 @@ pub(in crate::search) struct Catalogue {
     pub(in crate::search) pauses: Pauses,
     /// It outlasts the workload, so that a slow shutdown meets the lease's expiry.
     pub(in crate::search) grace_us: u64,
+    /// Whether a probe has seen work resume without its host.
+    pub(in crate::search) has_measured_lease: bool,
 }
 
 /// The cells of one occurrence, while they are collected.

@@ -7,11 +7,14 @@
 //! Sites come from several fault-free runs with different seeds and latencies, called scenarios. A cell
 //! repeats one of them exactly until its fault, so the fault is certain to be injected.
 
+mod behaviour;
 pub(super) mod catalogue;
+mod choice;
 mod depth;
 mod equivalence;
 mod handler;
 pub(super) mod listing;
+pub(super) mod packs;
 pub(super) mod pauses;
 mod providers;
 mod races;
@@ -32,11 +35,15 @@ use super::census::Census;
 use super::hold;
 use crate::fault::PlannedFault;
 use crate::plan::{DAY_US, Plan};
+use crate::run::Run;
 use crate::system::webhooks::WebhookSources;
-use crate::system::{AnySystem, Depth, Environment};
+use crate::system::{AnySystem, Depth, Environment, Scope};
 use crate::wire::{Names, is_named, site_role};
+use behaviour::Behaviour;
 use catalogue::{Catalogue, Cell, CoreFault, Place};
+use choice::{Choice, Options};
 use listing::ListedSite;
+use packs::Packer;
 use rehearsal::Rehearser;
 use site::{Occurrence, SiteKey};
 
@@ -68,8 +75,12 @@ pub(super) struct CoreFaults {
     /// The plans that run first: fault-free ones that failed, and those that the system suspects.
     pub(super) first: Vec<Plan>,
     scenarios: Vec<Plan>,
-    /// Each core fault, in every scenario that suits it, with the index of that scenario.
-    cells: Vec<Vec<(usize, Cell)>>,
+    /// Each core fault, in every scenario that suits it.
+    cells: Vec<Vec<Choice>>,
+    /// What the servers do in each scenario.
+    behaviours: Vec<Behaviour>,
+    /// The most time that the pauses of one pack may take together.
+    pack_us_max: u64,
     /// The most occurrences of each site in one scenario, idle ones apart.
     pub(super) sites: BTreeMap<SiteKey, usize>,
     /// The sites at which the fault model allows a core fault, by depth and then in the order of a run.
@@ -90,7 +101,7 @@ pub(super) struct CoreFaults {
 type Places = BTreeMap<SiteKey, (Depth, usize, usize)>;
 
 /// A core fault's site, and its cell in each scenario.
-type Choices = (SiteKey, Vec<(usize, Cell)>);
+type Choices = (SiteKey, Vec<Choice>);
 
 impl CoreFaults {
     pub(super) fn new(
@@ -101,7 +112,10 @@ impl CoreFaults {
     ) -> Self {
         let destinations = system.destinations();
         let mut core = Self { unwritten_destinations: destinations.clone(), ..Self::default() };
-        let mut options = BTreeMap::<(SiteKey, CoreFault), Vec<_>>::new();
+        let mut options = Options::default();
+        let mut listed_races = Vec::new();
+        // The place of each test by its cost. Other scenarios all have the same one.
+        let mut tests = BTreeMap::new();
         let mut places = Places::new();
         let clients: Vec<_> = scenarios.iter().flat_map(|(_, one)| one.clients.clone()).collect();
         let environment = Environment::default().sparing(&clients);
@@ -120,28 +134,43 @@ impl CoreFaults {
                 core.unwritten_destinations.retain(|name| !is_named(timing::link(write).1, name));
             }
             site::find_cancellable(&mut all, &system.stand_ins());
-            depth::assign(&mut all, census, &system.databases(&plan.work), &|| {
-                system.rules(&plan.work).unwrap_or_default()
-            });
+            depth::assign(
+                &mut all,
+                census,
+                &system.databases(&plan.work),
+                system.has_accepted_tests(),
+                &|| system.rules(&plan.work).unwrap_or_default(),
+            );
             let mut rules = system.rules(&plan.work).unwrap_or_default();
             let compares_results = !rules.result_commands().is_empty();
             let mut timed = timing::cells(&all, census, &catalogue.environment, compares_results);
-            if core.scenarios.is_empty() {
-                timed.extend(races::cells(&all, system, plan, &catalogue.environment));
-            }
+            let scenario = core.scenarios.len();
+            let test = *tests.entry(system.test_name(&plan.work)).or_insert_with(|| {
+                timed.extend(races::cells(
+                    &all,
+                    system,
+                    plan,
+                    &catalogue.environment,
+                    &mut listed_races,
+                ));
+                (census.steps, scenario)
+            });
+            options.begin_scenario(scenario, test);
             timed.extend(providers::cells(&all, &system.stand_ins(), &catalogue.environment));
-            for (key, cell) in timed.into_iter().chain(unfinished::cells(&all, catalogue)) {
-                options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
-            }
-            for (key, cell) in rehearser.cells(plan, &all, catalogue) {
-                options.entry((key, cell.kind)).or_default().push((core.scenarios.len(), cell));
+            timed.extend(unfinished::cells(&all, catalogue));
+            timed.extend(rehearser.cells(plan, &all, catalogue));
+            for (key, cell) in timed {
+                options.add_at_site(&key, &all, cell);
             }
             for other in site::others(&all) {
                 for cell in catalogue.cells_of_other(other) {
-                    let all = options.entry((other.1.key.clone(), cell.kind)).or_default();
-                    all.push((core.scenarios.len(), cell));
+                    options.add(other.1, cell, None);
                 }
             }
+            core.behaviours.push(Behaviour::of(&all, census));
+            core.pack_us_max = packs::duration_us_max(census, catalogue);
+            let raced = listed_races.iter().map(|(key, _)| key).collect();
+            let packer = Packer::new(&all, census, catalogue, raced);
             let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());
@@ -162,14 +191,14 @@ impl CoreFaults {
                 core.equivalent.extend(equivalent.map(|kind| (occurrence.key.clone(), kind)));
                 core.note_excluded(occurrence, unlimited.cells(occurrence, place), catalogue);
                 for cell in cells {
-                    let all = options.entry((occurrence.key.clone(), cell.kind)).or_default();
-                    all.push((core.scenarios.len(), cell));
+                    let pause = packer.pause(occurrence, &cell);
+                    options.add(occurrence, cell, pause);
                 }
             }
             core.scenarios.push(plan.clone());
         }
-        core.equivalent.retain(|fault| !options.contains_key(fault));
-        let mut cells: Vec<_> = options.into_iter().map(|((key, _), all)| (key, all)).collect();
+        core.equivalent.retain(|(key, kind)| !options.has(key, *kind));
+        let mut cells = options.into_best();
         order(&mut cells, &places);
         core.listed = list(&cells, &places, &catalogue.targets.hosts);
         core.cells = cells.into_iter().map(|(_, options)| options).collect();
@@ -196,12 +225,15 @@ impl CoreFaults {
 
     /// The number of core faults in the first depth.
     pub(super) fn count_at_effects(&self) -> u64 {
-        self.cells.partition_point(|options| options[0].1.depth == Depth::Effects) as u64
+        self.cells.partition_point(|options| options[0].cell.depth == Depth::Effects) as u64
     }
 
     /// The number of core faults up to the last of the effects' first plans.
     pub(super) fn count_with_leading(&self) -> u64 {
-        self.cells.iter().rposition(|options| options[0].1.leads).map_or(0, |last| last as u64 + 1)
+        self.cells
+            .iter()
+            .rposition(|options| options[0].cell.leads)
+            .map_or(0, |last| last as u64 + 1)
     }
 
     /// The number of core faults.
@@ -221,14 +253,53 @@ impl CoreFaults {
     pub(super) fn plan(&self, index: u64, first_seed: u64) -> Plan {
         let place = |number: u64| usize::try_from(number).expect("an index fits in usize");
         let options = &self.cells[place(index)];
-        let (scenario, cell) =
+        let Choice { scenario, cell, .. } =
             &options[place(index.wrapping_add(first_seed) % options.len() as u64)];
         with_faults(&self.scenarios[*scenario], &cell.faults, cell.at_us)
     }
 
+    /// The core faults of a sweep, in the groups that share a run. Only a sweep of chosen sites has [`packs`].
+    pub(super) fn groups(&self, scope: &Scope) -> Vec<Vec<u64>> {
+        let pauses = listing::faults_in(&self.listed, scope).into_iter().map(|index| {
+            let Choice { scenario, pause, .. } = self.best(index);
+            let pause = if scope.packs_pauses() { pause.as_ref() } else { None };
+            (index, pause.map(|pause| (*scenario, pause)))
+        });
+        packs::groups(pauses, self.pack_us_max)
+    }
+
+    fn best(&self, index: u64) -> &Choice {
+        &self.cells[usize::try_from(index).expect("an index fits in usize")][0]
+    }
+
+    fn pauses(&self, pack: &[u64]) -> Vec<&packs::Pause> {
+        pack.iter().filter_map(|index| self.best(*index).pause.as_ref()).collect()
+    }
+
+    /// The plan of one of the [`groups`](Self::groups).
+    pub(super) fn plan_of_group(&self, group: &[u64], first_seed: u64) -> Plan {
+        if let [only] = group {
+            return self.plan(*only, first_seed);
+        }
+        let pauses = self.pauses(group);
+        let faults: Vec<_> = pauses.iter().map(|pause| pause.fault.clone()).collect();
+        with_faults(
+            &self.scenarios[self.best(group[0]).scenario],
+            &faults,
+            packs::last_start_us(&pauses),
+        )
+    }
+
+    /// The members of a pack that its run has tried.
+    pub(super) fn tried_in_pack(&self, pack: &[u64], run: &Run, census: &Census) -> Vec<u64> {
+        let usual = &self.behaviours[self.best(pack[0]).scenario];
+        let places = packs::tried(&self.pauses(pack), usual, run, census);
+        places.into_iter().map(|place| pack[place]).collect()
+    }
+
     /// The number of faults in each plan.
     pub(super) fn fault_counts(&self) -> impl Iterator<Item = usize> {
-        let cells = self.cells.iter().map(|options| options[0].1.faults.len());
+        let cells = self.cells.iter().map(|options| options[0].cell.faults.len());
         self.first.iter().map(|plan| plan.faults.len()).chain(cells)
     }
 
@@ -240,48 +311,41 @@ impl CoreFaults {
     /// The single faults of the cells for the scenario `plan`.
     pub(super) fn faults_in(&self, plan: &Plan) -> BTreeSet<&PlannedFault> {
         let options = self.cells.iter().flatten();
-        let cells = options.filter(|(scenario, _)| self.scenarios[*scenario] == *plan);
+        let cells = options.filter(|choice| self.scenarios[choice.scenario] == *plan);
         cells
-            .filter_map(|(_, cell)| cell.faults.first().filter(|_| cell.faults.len() == 1))
+            .filter_map(|Choice { cell, .. }| {
+                cell.faults.first().filter(|_| cell.faults.len() == 1)
+            })
             .collect()
     }
 }
 
-/// Keeps the best scenarios of each cell, and sorts the cells by depth. Within one, their kinds take turns.
+/// Sorts the cells by depth. Within one, their kinds take turns.
 fn order(cells: &mut [Choices], places: &Places) {
     for (key, options) in &mut *cells {
-        options.sort_by_key(|(_, cell)| (cell.depth, !cell.leads, cell.rank));
-        let Cell { depth, leads, rank, .. } = options[0].1;
-        options.retain(|(_, cell)| {
-            (cell.depth, cell.leads) == (depth, leads) && cell.rank <= rank + 1
-        });
-        // Concurrent jobs change places between scenarios, so only those of one are certain to differ.
-        if matches!(options[0].1.kind, CoreFault::HeldJob(_)) {
-            options.truncate(1);
-        }
-        options[0].1.depth = places[key].0;
+        options[0].cell.depth = places[key].0;
     }
     let group = |cell: &Cell| (cell.depth, cell.only_fails_client);
     cells.sort_by_key(|(_, options)| {
-        let cell = &options[0].1;
+        let cell = &options[0].cell;
         // Of two equal sites, the later one is closer to the result of the work.
         (cell.rank, !cell.leads, Reverse(cell.at_us))
     });
     let mut turns = BTreeMap::new();
     for (_, options) in &mut *cells {
-        let cell = &mut options[0].1;
+        let cell = &mut options[0].cell;
         let turn = turns.entry((group(cell), cell.kind.heading())).or_insert(0);
         cell.rank = 2 * cell.rank + *turn;
         *turn += 1;
     }
     cells.sort_by_key(|(_, options)| {
-        let cell = &options[0].1;
+        let cell = &options[0].cell;
         // A short pause has a low rank only where the run has shown the window of a race.
         (group(cell), cell.rank, !cell.leads && cell.kind != CoreFault::ShortPause, cell.kind)
     });
     let count =
-        cells.partition_point(|(_, options)| group(&options[0].1) == (Depth::Effects, false));
-    promote_untried(&mut cells[..count], |(_, options)| options[0].1.kind.heading());
+        cells.partition_point(|(_, options)| group(&options[0].cell) == (Depth::Effects, false));
+    promote_untried(&mut cells[..count], |(_, options)| options[0].cell.kind.heading());
 }
 
 /// Bounds the wait of each kind, because ranks are guesses, and a bug often needs one kind at any of several sites.
@@ -309,7 +373,7 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
             label: key.label(&names),
             faults: Vec::new(),
         });
-        site.faults.push((index, options[0].1.kind.heading().into()));
+        site.faults.push((index, options[0].cell.kind.heading().into()));
     }
     sites.into_values().collect()
 }

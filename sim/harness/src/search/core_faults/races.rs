@@ -1,13 +1,13 @@
 //! The core faults in which another request or a job overtakes a write. `run/races` chooses the pairs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::catalogue::{Cell, CoreFault};
 use super::site::{Occurrence, SiteKey};
 use super::timing::link;
 use crate::fault::ProxyFaultKind;
 use crate::plan::Plan;
-use crate::run::races;
+use crate::run::races::{self, Candidate};
 use crate::search::census::Census;
 use crate::system::{AnySystem, Environment};
 
@@ -20,12 +20,14 @@ const UNRELATED_RANK: usize = 3;
 /// A race on a log, a session or a rate limit is usually harmless.
 const BOOKKEEPING_RANK: usize = 5;
 
-/// The cells of a fault-free plan, whose run has `all` these occurrences.
+/// The cells of a fault-free plan, whose run has `all` these occurrences. `listed` has the races of earlier tests
+/// with their sites, and receives the new ones.
 pub(super) fn cells(
     all: &[Occurrence<'_>],
     system: &AnySystem,
     plan: &Plan,
     environment: &Environment,
+    listed: &mut Vec<(SiteKey, Candidate)>,
 ) -> Vec<(SiteKey, Cell)> {
     let Some(census) = all.first().map(|one| one.census) else { return Vec::new() };
     if !environment.has_proxy_fault(ProxyFaultKind::Race(1))
@@ -34,14 +36,14 @@ pub(super) fn cells(
     {
         return Vec::new();
     }
-    let mut counts = BTreeMap::new();
     let cells =
         races::candidates(system, plan, census.policy()).into_iter().filter_map(|candidate| {
             let site = all.iter().find(|one| one.site.moment.trigger() == candidate.packet)?;
-            let count = counts.entry(&site.key).or_insert(0);
-            *count += 1;
+            if listed.iter().any(|(_, earlier)| candidate.repeats(earlier)) {
+                return None;
+            }
             let cell = Cell {
-                kind: CoreFault::Race(*count - 1),
+                kind: CoreFault::Race(listed.iter().filter(|(key, _)| *key == site.key).count()),
                 rank: if candidate.is_on_bookkeeping {
                     BOOKKEEPING_RANK
                 } else if candidate.shares_value {
@@ -49,12 +51,13 @@ pub(super) fn cells(
                 } else {
                     UNRELATED_RANK
                 },
-                faults: vec![environment.fit(candidate.fault)?],
+                faults: vec![environment.fit(candidate.fault.clone())?],
                 at_us: site.site.at_us,
                 depth: site.relation.depth,
                 leads: false,
                 only_fails_client: false,
             };
+            listed.push((site.key.clone(), candidate));
             Some((site.key.clone(), cell))
         });
     cells.collect()

@@ -80,8 +80,8 @@ impl Rehearser {
         let steps_max = effect.census.steps + EXTRA_STEPS;
         let (_, census) =
             census::limited(&self.system, &paused, self.hang_after, steps_max).ok()?;
-        let alike: Vec<_> =
-            site::occurrences(&census).filter(|one| is_alike(one, effect)).collect();
+        let (alike, unlike): (Vec<_>, Vec<_>) =
+            site::occurrences(&census).partition(|one| is_alike(one, effect));
         let during_us = held_at_us..held_at_us + catalogue.pauses.long_us;
         let is_rival =
             |one: &&Occurrence<'_>| link(one).0 != worker && during_us.contains(&one.site.at_us);
@@ -105,23 +105,39 @@ impl Rehearser {
             (CoreFault::TakeoverBeforeWrite, Some(successor.site.timed())),
             (CoreFault::TakeoverAfterWrite, successor.responses.last().cloned()),
         ];
-        let cells = moments.into_iter().filter_map(|(kind, moment)| {
+        let releases = moments.into_iter().filter_map(|(kind, moment)| {
             let moment = moment?;
+            Some((
+                kind,
+                moment.at_us,
+                takeover.released_at(moment.trigger(), moment.at_us, environment)?,
+            ))
+        });
+        let previous = unlike.iter().rfind(|step| {
+            step.site.scene < successor.site.scene
+                && step.site.moment.host() == link(successor).0
+                && !step.is_idle()
+        });
+        let during_work = previous.and_then(|step| {
+            let hold =
+                takeover.released_during(step.end_us()..successor.site.at_us, environment)?;
+            Some((CoreFault::TakeoverDuringWork, held_at_us, vec![hold]))
+        });
+        let cells = releases.chain(during_work).map(|(kind, at_us, mut faults)| {
             // Only this window shows a destination that learns of a new epoch from its first write.
             let is_first = effect.is_to_destination && kind == CoreFault::TakeoverBeforeWrite;
-            let mut faults = takeover.released_at(moment.trigger(), moment.at_us, environment)?;
             if effect.is_cancellable {
                 outlast_timeout(&mut faults, environment);
             }
-            Some(Cell {
+            Cell {
                 kind,
                 rank: if is_first { 0 } else { RANK },
                 faults,
-                at_us: moment.at_us,
+                at_us,
                 depth: Depth::Effects,
                 leads: true,
                 only_fails_client: false,
-            })
+            }
         });
         Some(cells.collect())
     }

@@ -6,8 +6,8 @@ use crate::plan::{DAY_US, Plan};
 use crate::random::Seed;
 use crate::run::watchdog::HungPlan;
 use crate::search::census::{self, Census};
-use crate::search::first_run::PROGRAM_WORKLOAD_US;
 use crate::search::quiet;
+use crate::search::quiet_run::PROGRAM_WORKLOAD_US;
 use crate::system::AnySystem;
 use crate::world::LinkProfile;
 

@@ -13,7 +13,7 @@ use crate::stand_in::StandIn;
 use crate::system::Depth;
 use crate::system::webhooks::WebhookSources;
 use crate::wire::listed::{self, COMMITS_MAX, EVENT, POSITION_MAX};
-use crate::wire::{Exchange, Names, Request, ResponseClass, TlsRecord, site_role};
+use crate::wire::{Exchange, Names, Request, TlsRecord, site_role};
 use crate::world::SYNC;
 
 /// A request without a response for this long is a blocking call.
@@ -89,6 +89,7 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(in crate::search) key: SiteKey,
     pub(in crate::search) site: RankedMoment<'a>,
     pub(super) exchange: Option<&'a Exchange>,
+    is_idle: bool,
     /// The packets of the response.
     pub(super) responses: Vec<TimedMoment>,
     /// Whether the host's previous request was a write to another role.
@@ -115,6 +116,8 @@ pub(in crate::search) struct Occurrence<'a> {
     pub(super) is_cancellable: bool,
     /// Its provider's style, if it is a webhook.
     pub(super) webhook: Option<WebhookStyle>,
+    /// The client's request that has caused it. Only a system with several tests tells sites apart by that.
+    pub(super) entry: Option<SiteKey>,
 }
 
 impl<'a> Occurrence<'a> {
@@ -148,6 +151,7 @@ impl<'a> Occurrence<'a> {
             key,
             site,
             exchange,
+            is_idle: census.is_idle(moment),
             responses,
             follows_other_store: false,
             holds_session_lock: false,
@@ -162,6 +166,7 @@ impl<'a> Occurrence<'a> {
             is_to_destination: false,
             is_cancellable: false,
             webhook: None,
+            entry: None,
         })
     }
 
@@ -220,7 +225,7 @@ impl<'a> Occurrence<'a> {
 
     /// Whether the request found nothing to do, like most polls.
     pub(in crate::search) fn is_idle(&self) -> bool {
-        self.exchange.is_some_and(|exchange| exchange.class == Some(ResponseClass::Empty))
+        self.is_idle
     }
 
     /// Whether it may change a server's data, now or at a later commit.
@@ -319,18 +324,19 @@ pub(super) fn find_cancellable(all: &mut [Occurrence<'_>], stand_ins: &[StandIn]
     }
 }
 
-/// The most promising occurrence of each site, in order.
+/// The most promising occurrence of each site and entry, in order.
 pub(in crate::search) fn distinct<'a>(
     occurrences: impl Iterator<Item = Occurrence<'a>>,
 ) -> Vec<Occurrence<'a>> {
-    let mut best = BTreeMap::<SiteKey, Occurrence<'a>>::new();
+    let mut best = BTreeMap::<_, Occurrence<'a>>::new();
     for mut occurrence in occurrences {
-        if let Some(known) = best.remove(&occurrence.key) {
+        let key = (occurrence.key.clone(), occurrence.entry.clone());
+        if let Some(known) = best.remove(&key) {
             let may_block = known.may_block || occurrence.may_block;
             occurrence = std::cmp::min_by_key(known, occurrence, Occurrence::promise);
             occurrence.may_block = may_block;
         }
-        best.insert(occurrence.key.clone(), occurrence);
+        best.insert(key, occurrence);
     }
     let mut best: Vec<_> = best.into_values().collect();
     best.sort_by_key(|occurrence| occurrence.site.scene);
@@ -342,7 +348,7 @@ pub(in crate::search) fn distinct<'a>(
 pub(super) fn others<'a, 'b>(all: &'b [Occurrence<'a>]) -> Vec<(Position, &'b Occurrence<'a>)> {
     let mut sites = BTreeMap::<_, Vec<_>>::new();
     for one in all {
-        sites.entry(&one.key).or_default().push(one);
+        sites.entry((&one.key, &one.entry)).or_default().push(one);
     }
     let mut others = Vec::new();
     for mut alike in sites.into_values() {

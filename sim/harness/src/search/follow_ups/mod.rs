@@ -20,7 +20,6 @@ use super::fingerprint::fingerprint;
 use super::hold::{self, Reactions};
 use crate::fault::{Fault, Trigger};
 use crate::plan::Plan;
-use crate::wire::ResponseClass;
 use crate::world::LinkProfile;
 pub(super) use queue::Queue;
 pub(crate) use queue::{FollowUp, NewSite};
@@ -64,7 +63,9 @@ impl Parent<'_> {
         else {
             return Vec::new();
         };
-        let has_takeover = reactions.has_takeover() || self.repeats_held_write(&first.trigger);
+        let has_takeover = reactions.has_takeover()
+            || reactions.has_second_claim()
+            || self.repeats_held_write(&first.trigger);
         let after = |places: u64| self.run + places * SPACING_RUNS;
         let (first_rank, spacing) = match (has_takeover, others().count()) {
             (false, _) => (after(WITHOUT_TAKEOVER), SPACING_RUNS),
@@ -87,8 +88,7 @@ impl Parent<'_> {
         let likeness = self.census.likeness(held);
         let count = |census: &Census| {
             let alike = census.moments.iter().filter(|one| census.likeness(one) == likeness);
-            let classes = alike.filter_map(|one| census.exchange(one)).map(|one| &one.class);
-            classes.filter(|class| **class != Some(ResponseClass::Empty)).count()
+            alike.filter(|one| census.exchange(one).is_some() && !census.is_idle(one)).count()
         };
         self.census.label(held).is_some_and(|label| label.request.writes)
             && count(self.census) > count(self.baseline)

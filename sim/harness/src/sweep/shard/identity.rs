@@ -46,7 +46,10 @@ impl Identity {
             ("version", env!("CARGO_PKG_VERSION").into()),
             ("executable", executable_hash()),
             ("system", sweep.system),
-            ("configuration", hash(&(source, system.simplest(), sweep.rules, sweep.known))),
+            (
+                "configuration",
+                hash(&(source, system.simplest(), system.tests(), sweep.rules, sweep.known)),
+            ),
             ("programs", hash(&programs)),
             ("shard count", execution.shard.map_or(1, Shard::count).to_string()),
             ("seeds", format!("{:?}", sweep.seeds)),

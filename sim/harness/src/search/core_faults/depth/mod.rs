@@ -9,6 +9,7 @@
 
 mod concurrent;
 pub(super) mod destinations;
+mod entries;
 mod operations;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,6 +48,7 @@ pub(super) fn assign(
     all: &mut [Occurrence<'_>],
     census: &Census,
     databases: &[Database],
+    has_tests: bool,
     rules: &dyn Fn() -> Rules,
 ) {
     let operations = operations::of(all, census);
@@ -84,6 +86,9 @@ pub(super) fn assign(
         one.interim_packets = interim_packets.get(&index).copied().unwrap_or(0);
     }
     concurrent::assign(all, &steps);
+    if has_tests {
+        entries::assign(all, &steps);
+    }
 }
 
 /// The kind of a built-in event.

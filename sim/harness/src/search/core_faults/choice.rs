@@ -1,0 +1,98 @@
+//! The choice of the scenarios in which a core fault is tried.
+//!
+//! With several tests, a site has its core faults once for each request that reaches it. For example, `UPDATE orders`
+//! has them under `POST /pay` and under `POST /refund`. Of the tests in which a fault is equally promising, the
+//! cheapest gets it.
+
+use std::collections::BTreeMap;
+
+use super::catalogue::{Cell, CoreFault};
+use super::packs::Pause;
+use super::relation::Part;
+use super::site::{Occurrence, SiteKey};
+use crate::system::Depth;
+
+/// The steps of a test's run, and then its first scenario. Without tests, all scenarios have the same.
+type TestCost = (u64, usize);
+
+/// A core fault in one scenario.
+pub(super) struct Choice {
+    pub(super) scenario: usize,
+    pub(super) cell: Cell,
+    /// Exists if it may share a run.
+    pub(super) pause: Option<Pause>,
+    test: TestCost,
+    remoteness: (Depth, usize, Part, bool),
+    is_idle: bool,
+}
+
+/// The choices so far, by site and kind, and then by [entry](Occurrence::entry).
+#[derive(Default)]
+pub(super) struct Options {
+    choices: BTreeMap<(SiteKey, CoreFault), BTreeMap<Option<SiteKey>, Vec<Choice>>>,
+    scenario: usize,
+    test: TestCost,
+}
+
+impl Options {
+    /// Sets the scenario of the cells that follow.
+    pub(super) fn begin_scenario(&mut self, scenario: usize, test: TestCost) {
+        self.scenario = scenario;
+        self.test = test;
+    }
+
+    pub(super) fn add(&mut self, occurrence: &Occurrence<'_>, cell: Cell, pause: Option<Pause>) {
+        let by_entry = self.choices.entry((occurrence.key.clone(), cell.kind)).or_default();
+        by_entry.entry(occurrence.entry.clone()).or_default().push(Choice {
+            scenario: self.scenario,
+            cell,
+            pause,
+            test: self.test,
+            remoteness: occurrence.relation.remoteness(),
+            is_idle: occurrence.is_idle(),
+        });
+    }
+
+    /// Adds a cell at the nearest occurrence of its site, among `all` those of the scenario.
+    pub(super) fn add_at_site(&mut self, key: &SiteKey, all: &[Occurrence<'_>], cell: Cell) {
+        let alike = all.iter().filter(|occurrence| occurrence.key == *key);
+        let nearest = alike.min_by_key(|occurrence| occurrence.site.at_us.abs_diff(cell.at_us));
+        self.add(nearest.expect("a cell's site occurs in its scenario"), cell, None);
+    }
+
+    pub(super) fn has(&self, key: &SiteKey, kind: CoreFault) -> bool {
+        self.choices.contains_key(&(key.clone(), kind))
+    }
+
+    /// Each core fault's site, with its best scenarios in order.
+    pub(super) fn into_best(self) -> Vec<(SiteKey, Vec<Choice>)> {
+        let mut all = Vec::new();
+        for ((key, _), mut by_entry) in self.choices {
+            // A poll that takes a job also occurs without any request.
+            if by_entry.len() > 1
+                && by_entry.get(&None).is_some_and(|own| own.iter().all(|choice| choice.is_idle))
+            {
+                by_entry.remove(&None);
+            }
+            all.extend(by_entry.into_values().map(|choices| (key.clone(), best(choices))));
+        }
+        all
+    }
+}
+
+fn best(mut choices: Vec<Choice>) -> Vec<Choice> {
+    choices.sort_by_key(|Choice { cell, .. }| (cell.depth, !cell.leads, cell.rank));
+    let Cell { depth, leads, rank, kind, .. } = choices[0].cell;
+    choices.retain(|Choice { cell, .. }| {
+        (cell.depth, cell.leads) == (depth, leads) && cell.rank <= rank + 1
+    });
+    let cheapest =
+        choices.iter().min_by_key(|choice| (choice.remoteness, choice.is_idle, choice.test));
+    let test = cheapest.map(|choice| choice.test);
+    choices.retain(|choice| Some(choice.test) == test);
+    // Concurrent jobs change places between scenarios, so only those of one are certain to differ.
+    if matches!(kind, CoreFault::HeldJob(_)) {
+        choices.truncate(1);
+    }
+    choices
+}

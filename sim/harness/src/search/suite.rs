@@ -1,0 +1,112 @@
+//! The survey of a system's independent tests: one fault-free run of each.
+//!
+//! The *main* test takes the place of the simplest workload, and so gets the probes and the further scenarios. It is
+//! the one that shows most of the system, unless a test breaks a rule without faults. The sweep then reports that.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::blind_spots::BlindSpot;
+use super::census::{self, Census, Moment};
+use super::quiet_run::QuietRun;
+use crate::plan::PlanError;
+use crate::run::{EVERYTHING_SETTLES, Finding};
+use crate::system::AnySystem;
+
+/// What the survey has found.
+pub(super) struct Suite {
+    /// The accepted tests apart from the main one, cheapest first.
+    pub(super) others: Vec<QuietRun>,
+    pub(super) blind_spots: Vec<BlindSpot>,
+}
+
+impl Suite {
+    /// Runs the tests, if the system has any, and limits its workloads to those that are accepted. `progress` receives
+    /// the number of finished tests and that of all.
+    pub(super) fn survey(
+        system: &AnySystem,
+        hang_after: Duration,
+        progress: &dyn Fn(usize, usize),
+    ) -> Result<Option<Self>, PlanError> {
+        let tests = system.tests();
+        if tests.is_empty() {
+            return Ok(None);
+        }
+        let surveyed = system.without_comparisons();
+        let mut accepted = Vec::new();
+        let mut failing = Vec::new();
+        let mut local = Vec::new();
+        for batch in tests.chunks(system.preparation_jobs()) {
+            progress(accepted.len() + failing.len() + local.len(), tests.len());
+            for test in census::in_parallel(batch, |work| {
+                QuietRun::of_test(&surveyed, work.clone(), hang_after)
+            }) {
+                let test = test?;
+                match &test.run.finding {
+                    None if reaches_server(&test.census) => accepted.push(test),
+                    None => local.push(test.plan.work),
+                    Some(finding) if is_of_test(finding, &test.census) => {
+                        failing.push(test.plan.work)
+                    }
+                    Some(_) => {
+                        system.accept_tests(vec![test.plan.work]);
+                        return Ok(Some(Self { others: Vec::new(), blind_spots: Vec::new() }));
+                    }
+                }
+            }
+        }
+        accepted.sort_by_key(|test| test.census.steps);
+        let main =
+            (0..accepted.len()).min_by_key(|index| Reverse(richness(&accepted[*index].census)));
+        // Without a usable test, the sweep says what is wrong with the first.
+        let main = match main {
+            Some(index) => accepted.remove(index).plan.work,
+            None => failing.first().unwrap_or(&tests[0]).clone(),
+        };
+        let others = accepted.iter().map(|test| test.plan.work.clone());
+        system.accept_tests([main].into_iter().chain(others).collect());
+
+        let names =
+            |works: Vec<_>| works.iter().filter_map(|work| system.test_name(work)).collect();
+        let mut blind_spots = Vec::new();
+        if !failing.is_empty() {
+            blind_spots.push(BlindSpot::FailingTests { tests: names(failing) });
+        }
+        if !local.is_empty() {
+            blind_spots.push(BlindSpot::LocalTests { tests: names(local) });
+        }
+        if !accepted.is_empty() {
+            blind_spots.push(BlindSpot::SeparateTests { count: accepted.len() + 1 });
+        }
+        Ok(Some(Self { others: accepted, blind_spots }))
+    }
+}
+
+/// Whether a client has failed or not finished, as a test does that needs another one's data.
+fn is_of_test(finding: &Finding, census: &Census) -> bool {
+    finding.aborts_run()
+        || finding.class() == EVERYTHING_SETTLES
+        || matches!(finding, Finding::Panic { host, .. } if census.clients.contains(host))
+}
+
+fn reaches_server(census: &Census) -> bool {
+    let is_contact = |moment: &Moment| {
+        let hosts = moment.hosts();
+        hosts.len() > 1 && hosts.iter().any(|host| census.clients.contains(*host))
+    };
+    census.moments.iter().any(is_contact)
+}
+
+/// The kinds of event, which include the writes to stand-ins, then the distinct writes, and then all distinct steps.
+fn richness(census: &Census) -> [usize; 3] {
+    let count = |is_counted: &dyn Fn(&Moment) -> bool| {
+        let moments = census.moments.iter().filter(|moment| is_counted(moment));
+        moments.map(|moment| census.likeness(moment)).collect::<BTreeSet<_>>().len()
+    };
+    [
+        count(&|moment| matches!(moment, Moment::Event { .. })),
+        count(&|moment| census.label(moment).is_some_and(|label| label.request.writes)),
+        count(&|_| true),
+    ]
+}
