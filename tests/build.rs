@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-const GUIDE: &str = "../docs/other-uses/rust-tutorial.md";
+const GUIDE: &str = "../docs/rust/tutorial.md";
 
 fn main() {
     println!("cargo::rerun-if-changed={GUIDE}");

@@ -15,7 +15,7 @@ const BEGINNINGS: [&str; 3] = ["cargo run -- ", "cargo run --release -- ", "hold
 
 fn pages() -> Vec<PathBuf> {
     let mut pages = Vec::new();
-    for part in ["start", "application", "other-uses", "reference", "evidence"] {
+    for part in ["start", "rust", "application", "other-uses", "reference", "evidence"] {
         let entries = fs::read_dir(Path::new(ROOT).join("docs").join(part)).unwrap();
         pages.extend(entries.map(|entry| entry.unwrap().path()));
     }

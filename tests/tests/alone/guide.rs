@@ -53,7 +53,7 @@ fn failure_report(test: fn()) -> String {
 #[test]
 fn the_buggy_service_fails_as_the_tutorial_shows() {
     let report = failure_report(buggy::sweep::each_customer_buys_one_seat);
-    let guide = read("docs/other-uses/rust-tutorial.md");
+    let guide = read("docs/rust/tutorial.md");
     let (_, quoted) = guide.split_once("```text\n").expect("the tutorial quotes a report");
     for line in quoted.split("```").next().unwrap().lines() {
         assert!(report.lines().any(|printed| printed == line), "missing {line:?} in:\n{report}");
