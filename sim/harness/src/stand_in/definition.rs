@@ -195,8 +195,8 @@ impl StandIn {
         Self { checks_work: is_checked, ..self }
     }
 
-    /// Turns the rule `same-data` on or off: each object must end with values that it ends with without
-    /// faults. It is off by default.
+    /// Turns the rule `same-data` on or off: each object must end as it does without faults, so a retry must not
+    /// raise a balance twice. It is off by default.
     pub fn same_data(self, is_checked: bool) -> Self {
         Self { checks_data: is_checked, ..self }
     }
