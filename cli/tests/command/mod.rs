@@ -25,6 +25,7 @@ mod depths;
 mod designs;
 mod divergences;
 mod documented;
+mod each;
 mod exec;
 mod handwritten_plans;
 mod horizon;
