@@ -12,12 +12,12 @@ use holdover::plan::{Plan, PlanError};
 use holdover::process::{Assertion, Launcher, LauncherWatch, Remark};
 use holdover::rule::Subscription;
 use holdover::run::watchdog;
-use holdover::search::{FirstRun, Guide, Matrix, Mix, Profile, Targets};
+use holdover::search::{Audience, FirstRun, Guide, Matrix, Mix, Profile, Targets};
 use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
-use holdover::world::Sight;
 use holdover::world::guest::OutputLine;
+use holdover::world::{Sight, World};
 use holdover_mcp_agents::{DONE_ONCE, OWN_ANSWER, SAFE_TO_RETRY};
 use serde_json::Value;
 
@@ -70,21 +70,34 @@ impl Baseline {
         let progress = |done: usize, all| {
             announce(&format!("running test {} of {all} without faults", done + 1))
         };
-        let first = FirstRun::with_progress(&system, hang_after, &progress, |world| {
-            if let Some((seen, _)) = &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner) {
-                seen.ignores_client_results = world.ignores_client_results();
-            }
-            world.watch(move |sight| {
-                if let Some((seen, watch)) =
+        // Each test may reach assertions of its own.
+        let in_tests = Arc::new(Mutex::new(Seen::default()));
+        let all = Arc::clone(&in_tests);
+        let watch = Arc::new(move |world: &mut World| {
+            let all = Arc::clone(&all);
+            world.watch(move |sight| all.lock().unwrap_or_else(PoisonError::into_inner).add(sight));
+        });
+        let first =
+            FirstRun::of(&system, hang_after, &Audience { progress: &progress, watch }, |world| {
+                if let Some((seen, _)) =
                     &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner)
                 {
-                    seen.add(sight);
-                    watch.add(sight);
+                    seen.ignores_client_results = world.ignores_client_results();
                 }
-            });
-        })?;
-        let (seen, watch) =
+                world.watch(move |sight| {
+                    if let Some((seen, watch)) =
+                        &mut *watcher.lock().unwrap_or_else(PoisonError::into_inner)
+                    {
+                        seen.add(sight);
+                        watch.add(sight);
+                    }
+                });
+            })?;
+        let (mut seen, watch) =
             seen.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
+        let mut in_tests = in_tests.lock().unwrap_or_else(PoisonError::into_inner);
+        seen.assertions.append(&mut in_tests.assertions);
+        seen.expects_assertions |= in_tests.expects_assertions;
         Ok(Self { system, first, seen, launchers: watch.launchers() })
     }
 
@@ -98,7 +111,7 @@ impl Baseline {
     }
 
     /// The names of the rules, if nothing else decides a run with a fault: its clients may fail, and its
-    /// programs have no assertions or built-in events.
+    /// programs have no assertions or built-in events. One of several tests cannot show that.
     pub(super) fn only_checks(&self) -> Option<Vec<String>> {
         let FirstRun { plan, run, .. } = &self.first;
         let has_built_in_event = run.records.iter().any(|record| record.event.known().is_some());
@@ -107,6 +120,7 @@ impl Baseline {
             || self.may_assert()
             || has_built_in_event
             || has_known_failure
+            || self.first.with_other_tests().count() > 1
         {
             return None;
         }

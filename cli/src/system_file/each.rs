@@ -53,7 +53,7 @@ impl Tests {
         Ok(found)
     }
 
-    /// Checks the value of `--test`.
+    /// Checks the name of a test.
     pub(super) fn check(&self, test: &str) -> Result<(), String> {
         if self.names.iter().any(|name| name == test) {
             return Ok(());
@@ -61,7 +61,7 @@ impl Tests {
         let near = near::word(test, self.names.iter().map(String::as_str));
         let examples = self.names[..self.names.len().min(EXAMPLES_MAX)].join(", ");
         Err(one_line(&format!(
-            "--test {test}: no such test{near}; expected one of `each`, such as {examples}"
+            "{test}: no such test{near}; expected one of `each`, such as {examples}"
         )))
     }
 }

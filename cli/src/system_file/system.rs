@@ -169,7 +169,7 @@ impl ProgramSystem {
         match (&self.tests, test) {
             (None, Some(_)) => Err("--test: no client of the system file has `each`".into()),
             (Some(tests), Some(test)) => {
-                tests.check(test)?;
+                tests.check(test).map_err(|problem| format!("--test {problem}"))?;
                 self.work.test = Some(test.into());
                 Ok(None)
             }
@@ -409,6 +409,11 @@ impl System for ProgramSystem {
     }
 
     fn admit(&self, work: &Work) -> Result<(), String> {
+        if let Some((tests, test)) = self.tests.as_ref().zip(work.test.as_ref()) {
+            tests.check(test).map_err(|problem| {
+                format!("{problem}. After renaming a test, change `test` under [plan.work]")
+            })?;
+        }
         let Some(agents) = &self.agents else { return Ok(()) };
         if work.calls.iter().take(agents.hosts.len()).all(Vec::is_empty) {
             return Err("the agents make no calls".into());

@@ -52,6 +52,19 @@ fn a_shared_site_is_tried_for_each_request_in_its_cheapest_test() {
     let [replay, _] =
         output(&project, &format!("replay {}", failure["saved"].as_str().unwrap()), 1);
     assert_has(&replay, "test: test::renew");
+
+    let file = project.path().join("holdover.toml");
+    let renamed = std::fs::read_to_string(&file).unwrap().replace("test::renew", "test::extend");
+    std::fs::write(file, renamed).unwrap();
+    assert_has(&output(&project, "replay --all", 2)[1], "After renaming a test");
+}
+
+#[test]
+fn each_path_of_a_route_gets_its_own_faults() {
+    require_python!();
+    let project = shop("lose-response", "KEYLESS = '8'", "['pay?as=7', 'pay?as=8']");
+    let found = report(&project, "sweep --depth effects --fail-fast --no-shrink", 1);
+    assert_eq!(found["failures"][0]["test"], "pay?as=8");
 }
 
 #[test]

@@ -23,6 +23,7 @@ def charge(route):
 class Handler(StreamRequestHandler):
     def handle(self):
         route = self.rfile.readline().split()[1].decode().strip("/")
+        route = route.removeprefix("pay?as=")
         while self.rfile.readline().strip():
             pass
         if route == "order":

@@ -212,7 +212,8 @@ impl BlindSpot {
                  one. Let a client wait for its work, or declare `background_jobs`."
             ),
             Self::SeparateTests { count } => format!(
-                "each run had one of {count} tests, so races between different tests were not tried."
+                "each run had one of {count} tests, so races between different tests were not tried. Requests that \
+                 cause the same work got their faults in only one test."
             ),
             Self::FailingTests { tests } => {
                 let remedy =

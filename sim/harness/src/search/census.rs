@@ -248,8 +248,8 @@ pub struct Census {
     silent_scripts: BTreeSet<Arc<Request>>,
     labels: Labels,
     capture: Capture,
-    /// The number of times that a server has started.
-    pub(super) starts: u64,
+    /// The number of times that a server's process has ended.
+    pub(super) exits: u64,
 }
 
 /// Runs a plan and records its moments.
@@ -466,6 +466,19 @@ impl Census {
         self.moments.iter().any(|moment| self.label(moment).is_some())
     }
 
+    /// The roles of the servers that write to another host or emit an event, once they are ready.
+    pub(super) fn working_roles(&self) -> BTreeSet<&str> {
+        let is_work = |moment: &&Moment| {
+            let writes = self.label(moment).is_some_and(|label| label.request.writes)
+                && self.exchange(moment).is_some()
+                && !self.is_idle(moment);
+            (writes || matches!(moment, Moment::Event { .. }))
+                && !self.is_booting(moment)
+                && !self.clients.contains(moment.host())
+        };
+        self.moments.iter().filter(is_work).map(|moment| role_of(moment.host())).collect()
+    }
+
     pub(super) fn anchors(&self) -> Anchors {
         self.capture.anchors()
     }
@@ -654,7 +667,11 @@ impl Recording {
                     self.census.local_ports.insert((role_of(host).to_owned(), *port));
                 }
             }
-            Sight::Up { host, .. } if !is_inspector(host) => self.census.starts += 1,
+            Sight::Down { host, .. }
+                if !is_inspector(host) && !self.census.clients.contains(host) =>
+            {
+                self.census.exits += 1;
+            }
             Sight::Struck { at_ns, .. } => {
                 self.census.first_fault_us.get_or_insert(at_ns / 1_000);
             }

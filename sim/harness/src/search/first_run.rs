@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::census::{self, Census};
-use super::quiet;
-use super::quiet_run::PROGRAM_WORKLOAD_US;
-use super::suite::Suite;
+use super::census::Census;
+use super::quiet_run::QuietRun;
+use super::suite::{Audience, Suite};
 use crate::plan::{Plan, PlanError};
 use crate::run::Run;
 use crate::system::AnySystem;
@@ -24,34 +23,20 @@ pub struct FirstRun {
 }
 
 impl FirstRun {
-    /// Makes the run. `watch` must not change it.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the system has no client or rejects its simplest workload.
-    pub fn of(
-        system: &AnySystem,
-        hang_after: Duration,
-        watch: impl FnOnce(&mut World) + Send + 'static,
-    ) -> Result<Self, PlanError> {
-        Self::with_progress(system, hang_after, &|_, _| (), watch)
-    }
-
-    /// Like [`of`](Self::of). If the system has several tests, `progress` receives the number of those that have run
-    /// before it, and that of all.
+    /// Makes the run, after those of the system's tests if it has several. `watch` must not change it.
     ///
     /// # Errors
     ///
     /// Fails if the system has no client or rejects a workload of its own.
-    pub fn with_progress(
+    pub fn of(
         system: &AnySystem,
         hang_after: Duration,
-        progress: &dyn Fn(usize, usize),
+        audience: &Audience<'_>,
         watch: impl FnOnce(&mut World) + Send + 'static,
     ) -> Result<Self, PlanError> {
-        let suite = Suite::survey(system, hang_after, progress)?.map(Arc::new);
-        let plan = Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(system.simplest()) };
-        let (run, census) = census::prepared(system, &plan, hang_after, watch)?;
+        let suite = Suite::survey(system, hang_after, audience)?.map(Arc::new);
+        let QuietRun { plan, run, census } =
+            QuietRun::with_jobs(system, system.simplest(), hang_after, watch)?;
         Ok(Self { plan, run, census, suite })
     }
 

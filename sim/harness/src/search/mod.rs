@@ -87,6 +87,8 @@ pub use mix::{Mix, MixError};
 pub use profile::{Profile, Style};
 pub(crate) use quiet_run::PROGRAM_WORKLOAD_US;
 pub use shard::{Shard, ShardError};
+#[doc(hidden)]
+pub use suite::Audience;
 pub use survey::Survey;
 pub use swarm::Swarm;
 #[cfg(test)]

@@ -6,6 +6,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::census::{self, Census, Moment, TimedMoment};
 use super::hold::Reactions;
 use super::quiet;
@@ -34,6 +36,8 @@ pub(super) struct Recovery {
 
 pub(super) struct Prober<'a> {
     pub(super) observed: &'a Observed,
+    /// A workload, and its fault-free run.
+    pub(super) work: &'a Value,
     pub(super) baseline: &'a Census,
     pub(super) hang_after: Duration,
 }
@@ -143,7 +147,7 @@ impl Prober<'_> {
         let system = &self.observed.system.without_verdict();
         let heal_at_us = (moment.at_us + for_us).min(DAY_US);
         let faults = self.hold(moment, for_us).into_iter().collect();
-        let plan = Plan { heal_at_us, faults, ..quiet(system.simplest()) };
+        let plan = Plan { heal_at_us, faults, ..quiet(self.work.clone()) };
         let steps_max = self.baseline.steps + EXTRA_STEPS;
         let Ok((run, census)) = census::limited(system, &plan, self.hang_after, steps_max) else {
             return Ok(Probed::Inconclusive);

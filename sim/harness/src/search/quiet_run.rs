@@ -9,6 +9,7 @@ use super::quiet;
 use crate::plan::{Plan, PlanError};
 use crate::run::Run;
 use crate::system::AnySystem;
+use crate::world::World;
 
 /// The least duration of a fault-free run with a program as a client, which may exit long before its
 /// jobs have been processed.
@@ -34,32 +35,20 @@ impl QuietRun {
             && census.has_passed
             && census.simulated_us < PROGRAM_WORKLOAD_US
         {
-            return Self::with_jobs(system, plan.work, hang_after);
+            return Self::with_jobs(system, plan.work, hang_after, |_| ());
         }
         Ok(Self { plan, run, census })
     }
 
-    /// Runs a workload that is known to outlast its clients.
+    /// Runs a workload that is known to outlast its clients. `watch` must not change the run.
     pub(super) fn with_jobs(
         system: &AnySystem,
         work: Value,
         hang_after: Duration,
+        watch: impl FnOnce(&mut World) + Send + 'static,
     ) -> Result<Self, PlanError> {
         let plan = Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(work) };
-        let (run, census) = census::within(system, &plan, hang_after)?;
+        let (run, census) = census::prepared(system, &plan, hang_after, watch)?;
         Ok(Self { plan, run, census })
-    }
-
-    /// Runs one of several tests. Those of a system file are programs.
-    pub(super) fn of_test(
-        system: &AnySystem,
-        work: Value,
-        hang_after: Duration,
-    ) -> Result<Self, PlanError> {
-        if system.interface().is_file() {
-            Self::with_jobs(system, work, hang_after)
-        } else {
-            Self::of(system, work, hang_after)
-        }
     }
 }

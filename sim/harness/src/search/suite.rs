@@ -1,11 +1,14 @@
 //! The survey of a system's independent tests: one fault-free run of each.
 //!
 //! The *main* test takes the place of the simplest workload, and so gets the probes and the further scenarios. It is
-//! the one that shows most of the system, unless a test breaks a rule without faults. The sweep then reports that.
+//! the one that shows most of the system, unless a test breaks a rule or ends a server without faults. The sweep then reports that.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
+
+use serde_json::Value;
 
 use super::blind_spots::BlindSpot;
 use super::census::{self, Census, Moment};
@@ -13,6 +16,22 @@ use super::quiet_run::QuietRun;
 use crate::plan::PlanError;
 use crate::run::{EVERYTHING_SETTLES, Finding};
 use crate::system::AnySystem;
+use crate::world::World;
+
+/// Follows a survey.
+#[doc(hidden)]
+pub struct Audience<'a> {
+    /// Receives the number of finished tests, and that of all.
+    pub progress: &'a dyn Fn(usize, usize),
+    /// Observes the world of each test of a system file.
+    pub watch: Arc<dyn Fn(&mut World) + Send + Sync>,
+}
+
+impl Audience<'_> {
+    pub(super) fn none() -> Self {
+        Self { progress: &|_, _| (), watch: Arc::new(|_| ()) }
+    }
+}
 
 /// What the survey has found.
 pub(super) struct Suite {
@@ -22,39 +41,44 @@ pub(super) struct Suite {
 }
 
 impl Suite {
-    /// Runs the tests, if the system has any, and limits its workloads to those that are accepted. `progress` receives
-    /// the number of finished tests and that of all.
+    /// Runs the tests, if the system has any, and limits its workloads to those that are accepted.
     pub(super) fn survey(
         system: &AnySystem,
         hang_after: Duration,
-        progress: &dyn Fn(usize, usize),
+        Audience { progress, watch }: &Audience<'_>,
     ) -> Result<Option<Self>, PlanError> {
         let tests = system.tests();
         if tests.is_empty() {
             return Ok(None);
         }
         let surveyed = system.without_comparisons();
+        let run = |work: &Value| {
+            let watch = Arc::clone(watch);
+            if system.interface().is_file() {
+                QuietRun::with_jobs(&surveyed, work.clone(), hang_after, move |world| watch(world))
+            } else {
+                QuietRun::of(&surveyed, work.clone(), hang_after)
+            }
+        };
         let mut accepted = Vec::new();
         let mut failing = Vec::new();
         let mut local = Vec::new();
         for batch in tests.chunks(system.preparation_jobs()) {
             progress(accepted.len() + failing.len() + local.len(), tests.len());
-            for test in census::in_parallel(batch, |work| {
-                QuietRun::of_test(&surveyed, work.clone(), hang_after)
-            }) {
+            for test in census::in_parallel(batch, run) {
                 let test = test?;
                 match &test.run.finding {
                     None if reaches_server(&test.census) => accepted.push(test),
-                    None => local.push(test.plan.work),
-                    Some(finding) if is_of_test(finding, &test.census) => {
-                        failing.push(test.plan.work)
-                    }
-                    Some(_) => {
-                        system.accept_tests(vec![test.plan.work]);
-                        return Ok(Some(Self { others: Vec::new(), blind_spots: Vec::new() }));
-                    }
+                    None => local.push(test),
+                    Some(finding) if is_of_test(finding, &test.census) => failing.push(test),
+                    Some(_) => return Ok(Some(Self::of_failure(system, &test))),
                 }
             }
+        }
+        // A one-off job exits in every run.
+        let usual_exits = accepted.iter().map(|test| test.census.exits).max().unwrap_or(0);
+        if let Some(test) = failing.iter().find(|test| test.census.exits > usual_exits) {
+            return Ok(Some(Self::of_failure(system, test)));
         }
         accepted.sort_by_key(|test| test.census.steps);
         let main =
@@ -62,13 +86,14 @@ impl Suite {
         // Without a usable test, the sweep says what is wrong with the first.
         let main = match main {
             Some(index) => accepted.remove(index).plan.work,
-            None => failing.first().unwrap_or(&tests[0]).clone(),
+            None => failing.first().map_or(&tests[0], |test| &test.plan.work).clone(),
         };
         let others = accepted.iter().map(|test| test.plan.work.clone());
         system.accept_tests([main].into_iter().chain(others).collect());
 
-        let names =
-            |works: Vec<_>| works.iter().filter_map(|work| system.test_name(work)).collect();
+        let names = |tests: Vec<QuietRun>| {
+            tests.iter().filter_map(|test| system.test_name(&test.plan.work)).collect()
+        };
         let mut blind_spots = Vec::new();
         if !failing.is_empty() {
             blind_spots.push(BlindSpot::FailingTests { tests: names(failing) });
@@ -80,6 +105,11 @@ impl Suite {
             blind_spots.push(BlindSpot::SeparateTests { count: accepted.len() + 1 });
         }
         Ok(Some(Self { others: accepted, blind_spots }))
+    }
+
+    fn of_failure(system: &AnySystem, test: &QuietRun) -> Self {
+        system.accept_tests(vec![test.plan.work.clone()]);
+        Self { others: Vec::new(), blind_spots: Vec::new() }
     }
 }
 

@@ -19,7 +19,7 @@ use super::probe::Prober;
 use super::profile::Profile;
 use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
 use super::schedule::{FOLLOW_UP_ONE_IN, PROGRAM_ROUND, Schedule};
-use super::suite::Suite;
+use super::suite::{Audience, Suite};
 use super::targets::{Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{quiet, sites, upgrades};
@@ -84,7 +84,7 @@ impl Survey {
         let cached = system.cached();
         let suite = match &first {
             Some(first) => first.suite.clone(),
-            None => Suite::survey(&cached, hang_after, &|_, _| ())?.map(Arc::new),
+            None => Suite::survey(&cached, hang_after, &Audience::none())?.map(Arc::new),
         };
         let first = first.map(|FirstRun { plan, run, census, .. }| QuietRun { plan, run, census });
         let (observed, mut drawn, hung) =
@@ -327,13 +327,31 @@ impl Survey {
         if self.policy().centres_on_core_faults { Mix::PROGRAMS } else { Mix::default() }
     }
 
-    /// Returns the time that the system takes to replace a host, if a probe reveals it.
+    /// Returns the time that the system takes to replace a host, if a probe reveals it. Of several tests, the first in
+    /// which a role works is probed too.
     fn probe(&mut self, hang_after: Duration) -> Option<u64> {
-        let prober = Prober { observed: &self.observed, baseline: &self.baseline, hang_after };
-        let recovery =
-            prober.recovery(&mut self.probes).map_err(|hung| self.hung = Some(*hung)).ok()??;
-        self.releases = recovery.releases;
-        Some(recovery.took_us)
+        let observed = &self.observed;
+        let simplest = observed.system.simplest();
+        let mut subjects = vec![(&simplest, &self.baseline)];
+        let mut roles = self.baseline.working_roles();
+        let tests = if observed.system.has_accepted_tests() { &self.drawn[..] } else { &[] };
+        for (work, census) in tests {
+            let own = census.working_roles();
+            if !own.is_subset(&roles) {
+                subjects.push((work, census));
+                roles.extend(own);
+            }
+        }
+        let mut longest_us = None;
+        for (work, baseline) in subjects {
+            let prober = Prober { observed, work, baseline, hang_after };
+            let result = prober.recovery(&mut self.probes);
+            if let Some(recovery) = result.map_err(|hung| self.hung = Some(*hung)).ok()? {
+                self.releases.extend(recovery.releases);
+                longest_us = longest_us.max(Some(recovery.took_us));
+            }
+        }
+        longest_us
     }
 
     pub(crate) fn policy(&self) -> Policy {

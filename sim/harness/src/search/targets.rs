@@ -240,7 +240,7 @@ fn run_drawn<'a>(
         if !outlasts_clients || heal_at_us != PROGRAM_WORKLOAD_US {
             return QuietRun::of(system, work.clone(), hang_after);
         }
-        QuietRun::with_jobs(system, work.clone(), hang_after)
+        QuietRun::with_jobs(system, work.clone(), hang_after, |_| ())
     };
     let jobs = system.preparation_jobs();
     let batches = std::iter::from_fn(move || {

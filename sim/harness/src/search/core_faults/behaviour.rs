@@ -1,5 +1,5 @@
 //! What the servers do in a run, without values and times: their requests, the classes of the responses, their events
-//! and their starts.
+//! and their exits.
 //!
 //! A longer run has more polls and heartbeats, so a step that still recurs after the workload is not counted. Nor is a
 //! read, because a test that waits reads more often.
@@ -16,7 +16,7 @@ const PERIODIC_COUNT_MIN: usize = 3;
 
 pub(super) struct Behaviour {
     steps: BTreeMap<(SiteKey, Option<ResponseClass>), Tally>,
-    starts: u64,
+    exits: u64,
     /// The number of the clients' writes.
     requests: usize,
 }
@@ -48,19 +48,19 @@ impl Behaviour {
                     usize::from(step.site.at_us > census.busy_until_us + TRAILING_US);
             }
         }
-        Self { steps, starts: census.starts, requests }
+        Self { steps, exits: census.exits, requests }
     }
 
-    /// Whether a server has done anything new, or has made a change more or less often than in the `usual` run. If a
-    /// client has stopped early, changes may be missing.
-    pub(super) fn differs_from(&self, usual: &Self) -> bool {
-        let is_cut_short = self.requests < usual.requests;
+    /// Whether a server has done anything new, or has made a change more or less often than in the `usual` run.
+    /// Changes may be missing only if a client has sent fewer requests, and `may_give_up`.
+    pub(super) fn differs_from(&self, usual: &Self, may_give_up: bool) -> bool {
+        let is_cut_short = may_give_up && self.requests < usual.requests;
         let has_other_count = |(step, usual): (_, &Tally)| {
             let changes = self.steps.get(step).map_or(0, |own: &Tally| own.changes);
             usual.late_changes < PERIODIC_COUNT_MIN
                 && (changes > usual.changes || changes < usual.changes && !is_cut_short)
         };
-        self.starts > usual.starts
+        self.exits > usual.exits
             || self.requests > usual.requests
             || self.steps.keys().any(|step| !usual.steps.contains_key(step))
             || usual.steps.iter().any(has_other_count)

@@ -43,6 +43,8 @@ pub(in crate::search) enum CoreFault {
     TakeoverAfterWrite,
     /// The host resumes while that replica computes, and has time for its own next steps.
     TakeoverDuringWork,
+    /// The connection that holds a lock is reset.
+    LoseSession,
     ShortPause,
     ErrorAfter(u16),
     LoseResponse,
@@ -156,6 +158,7 @@ impl CoreFault {
             Self::TakeoverBeforeWrite | Self::TakeoverAfterWrite | Self::TakeoverDuringWork => {
                 "takeover"
             }
+            Self::LoseSession => "session lost",
             Self::ShortPause => "short pause",
             Self::ErrorAfter(_) => "error after the work",
             Self::LoseResponse => "response lost",

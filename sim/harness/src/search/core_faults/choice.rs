@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::catalogue::{Cell, CoreFault};
 use super::packs::Pause;
 use super::relation::Part;
-use super::site::{Occurrence, SiteKey};
+use super::site::{Entry, Occurrence, SiteKey};
 use crate::system::Depth;
 
 /// The steps of a test's run, and then its first scenario. Without tests, all scenarios have the same.
@@ -29,7 +29,7 @@ pub(super) struct Choice {
 /// The choices so far, by site and kind, and then by [entry](Occurrence::entry).
 #[derive(Default)]
 pub(super) struct Options {
-    choices: BTreeMap<(SiteKey, CoreFault), BTreeMap<Option<SiteKey>, Vec<Choice>>>,
+    choices: BTreeMap<(SiteKey, CoreFault), BTreeMap<Option<Entry>, Vec<Choice>>>,
     scenario: usize,
     test: TestCost,
 }
@@ -74,6 +74,11 @@ impl Options {
             {
                 by_entry.remove(&None);
             }
+            // Of a request's occurrences, those next to an effect stand for the others.
+            let near = by_entry.keys().flatten().filter(|entry| entry.work.is_some());
+            let remote: Vec<_> =
+                near.map(|entry| Some(Entry { work: None, ..entry.clone() })).collect();
+            by_entry.retain(|entry, _| !remote.contains(entry));
             all.extend(by_entry.into_values().map(|choices| (key.clone(), best(choices))));
         }
         all

@@ -21,6 +21,7 @@ mod races;
 pub(super) mod rehearsal;
 mod relation;
 pub(super) mod scenarios;
+mod session_locks;
 pub(super) mod site;
 mod timing;
 mod unfinished;
@@ -158,6 +159,7 @@ impl CoreFaults {
             options.begin_scenario(scenario, test);
             timed.extend(providers::cells(&all, &system.stand_ins(), &catalogue.environment));
             timed.extend(unfinished::cells(&all, catalogue));
+            timed.extend(session_locks::cells(&all, catalogue));
             timed.extend(rehearser.cells(plan, &all, catalogue));
             for (key, cell) in timed {
                 options.add_at_site(&key, &all, cell);

@@ -32,6 +32,20 @@ pub(super) struct Pause {
     target: Target,
     at_us: u64,
     for_us: u64,
+    /// The longest timeout of a client, if one waits for this step.
+    timeout_us: Option<u64>,
+}
+
+impl Pause {
+    /// Whether the client would give up even if this were the only pause.
+    fn outlasts_client(&self) -> bool {
+        self.timeout_us.is_some_and(|timeout_us| self.for_us > timeout_us)
+    }
+
+    /// Whether a pack of this length leaves the client as much time as the pause alone does.
+    fn fits(&self, pack_us: u64) -> bool {
+        self.outlasts_client() || self.timeout_us.is_none_or(|timeout_us| pack_us < timeout_us)
+    }
 }
 
 /// An occurrence in any run of a workload.
@@ -62,6 +76,7 @@ fn targets<'a>(all: &[Occurrence<'a>]) -> BTreeMap<&'a Moment, Target> {
 pub(super) struct Packer<'a> {
     catalogue: &'a Catalogue,
     anchors: Anchors,
+    client_timeout_us: Option<u64>,
     targets: BTreeMap<&'a Moment, Target>,
     /// The sites that have a race.
     raced: BTreeSet<&'a SiteKey>,
@@ -77,7 +92,12 @@ impl<'a> Packer<'a> {
         // The runs of Rust hosts are too cheap to be worth a guess.
         let anchors =
             if census.policy().saves_runs { census.anchors() } else { Anchors::default() };
-        Self { catalogue, anchors, targets: targets(all), raced }
+        let requests = all.iter().filter(|step| {
+            step.site.is_request && census.clients.contains(step.site.moment.host())
+        });
+        let client_timeout_us =
+            requests.filter_map(|request| census.wait_after_us(&request.site.timed())).max();
+        Self { catalogue, anchors, client_timeout_us, targets: targets(all), raced }
     }
 
     /// `None` if the cell needs a run of its own.
@@ -100,6 +120,7 @@ impl<'a> Packer<'a> {
             target: self.targets[occurrence.site.moment].clone(),
             at_us: cell.at_us,
             for_us,
+            timeout_us: if occurrence.is_in_handler { self.client_timeout_us } else { None },
         })
     }
 
@@ -146,6 +167,7 @@ pub(super) fn groups<'a>(
             if let Some((place, duration_us)) = open.get_mut(&key)
                 && groups[*place].len() < PAUSES_MAX
                 && *duration_us + pause.for_us <= duration_us_max
+                && pause.fits(*duration_us + pause.for_us)
             {
                 groups[*place].push(index);
                 *duration_us += pause.for_us;
@@ -173,7 +195,8 @@ pub(super) fn tried(
     census: &Census,
 ) -> Vec<usize> {
     let all: Vec<_> = site::occurrences(census).collect();
-    if run.finding.is_some() || Behaviour::of(&all, census).differs_from(usual) {
+    let may_give_up = pauses.iter().all(|pause| pause.outlasts_client());
+    if run.finding.is_some() || Behaviour::of(&all, census).differs_from(usual, may_give_up) {
         return Vec::new();
     }
     let anchors = census.anchors();

@@ -73,6 +73,14 @@ impl SiteKey {
     }
 }
 
+/// A kind of request of a client.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Entry {
+    pub(super) request: SiteKey,
+    /// The fingerprint of its work, for a step next to an effect.
+    pub(super) work: Option<u64>,
+}
+
 /// The place of an occurrence in its series.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) enum Position {
@@ -117,7 +125,7 @@ pub(in crate::search) struct Occurrence<'a> {
     /// Its provider's style, if it is a webhook.
     pub(super) webhook: Option<WebhookStyle>,
     /// The client's request that has caused it. Only a system with several tests tells sites apart by that.
-    pub(super) entry: Option<SiteKey>,
+    pub(super) entry: Option<Entry>,
 }
 
 impl<'a> Occurrence<'a> {
@@ -201,6 +209,12 @@ impl<'a> Occurrence<'a> {
         } else {
             self.census.sigterm_handlers.contains(host)
         }
+    }
+
+    pub(super) fn takes_session_lock(&self) -> bool {
+        self.key
+            .request()
+            .is_some_and(|request| SessionLock::of(&request.text) == Some(SessionLock::Take))
     }
 
     /// Whether it is a stand-in's webhook.

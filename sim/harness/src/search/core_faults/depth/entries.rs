@@ -2,30 +2,68 @@
 //!
 //! A handler's steps belong to its request. A job is assumed to belong to the clients' latest write, because a test
 //! usually waits for one job before it causes the next.
+//!
+//! One route may have several paths through the code, as for a member and for a guest. Next to an effect, two requests
+//! are therefore alike only if their work is: its requests, the names of their headers and the classes of their responses.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::HostKind;
 use holdover_history::cause::{Rhythm, Step};
 
-use crate::search::core_faults::site::Occurrence;
+use crate::search::core_faults::site::{Entry, Occurrence};
+use crate::search::fingerprint::fingerprint;
 use crate::system::Depth;
 
-/// Sets [`Occurrence::entry`]. A step's parent precedes it.
+/// Sets [`Occurrence::entry`].
 pub(super) fn assign(all: &mut [Occurrence<'_>], steps: &[Step<'_>]) {
+    let causes = causes(all, steps);
+    let mut works = BTreeMap::<_, BTreeSet<_>>::new();
+    for (index, (step, cause)) in all.iter().zip(&causes).enumerate() {
+        if step.relation.depth == Depth::Effects && *cause != Some(index) {
+            let class = step.exchange.map(|exchange| &exchange.class);
+            works.entry(*cause).or_default().insert(fingerprint(&(
+                &step.key,
+                class,
+                header_names(step),
+            )));
+        }
+    }
+    for (index, cause) in causes.into_iter().enumerate() {
+        let is_near_effect = all[index].relation.depth == Depth::Effects;
+        let work = is_near_effect.then(|| fingerprint(&works.get(&cause)));
+        all[index].entry = cause.map(|cause| Entry { request: all[cause].key.clone(), work });
+    }
+}
+
+/// The index of each step's request. A step's parent precedes it.
+fn causes(all: &[Occurrence<'_>], steps: &[Step<'_>]) -> Vec<Option<usize>> {
+    let mut causes = Vec::new();
     let mut latest_write = None;
-    for (index, step) in steps.iter().enumerate() {
-        let occurrence = &all[index];
-        let entry = if step.host.kind == HostKind::Client {
+    for (index, (step, occurrence)) in steps.iter().zip(all).enumerate() {
+        causes.push(if step.host.kind == HostKind::Client {
             if occurrence.writes() {
-                latest_write = Some(occurrence.key.clone());
+                latest_write = Some(index);
             }
-            Some(occurrence.key.clone())
+            Some(index)
         } else if let Some(parent) = step.parent {
-            all[parent].entry.clone()
+            causes[parent]
         } else if occurrence.relation.depth == Depth::All || step.rhythm == Rhythm::Periodic {
             None
         } else {
-            latest_write.clone()
-        };
-        all[index].entry = entry;
+            latest_write
+        });
     }
+    causes
+}
+
+/// They show an idempotency key or a precondition.
+fn header_names<'a>(step: &Occurrence<'a>) -> BTreeSet<&'a [u8]> {
+    let head = step
+        .exchange
+        .filter(|exchange| exchange.is_http1)
+        .and_then(|exchange| exchange.data.first());
+    let lines = head.into_iter().flat_map(|head| head.split(|byte| *byte == b'\n')).skip(1);
+    let headers = lines.take_while(|line| !line.trim_ascii().is_empty());
+    headers.filter_map(|line| line.split(|byte| *byte == b':').next()).collect()
 }
