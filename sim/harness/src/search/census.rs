@@ -466,8 +466,8 @@ impl Census {
         self.moments.iter().any(|moment| self.label(moment).is_some())
     }
 
-    /// The roles of the servers that write to another host or emit an event, once they are ready.
-    pub(super) fn working_roles(&self) -> BTreeSet<&str> {
+    /// The roles of each server that writes and of its recipient, and those that emit an event, once they are ready.
+    pub(super) fn working_roles(&self) -> BTreeSet<Vec<&str>> {
         let is_work = |moment: &&Moment| {
             let writes = self.label(moment).is_some_and(|label| label.request.writes)
                 && self.exchange(moment).is_some()
@@ -476,7 +476,7 @@ impl Census {
                 && !self.is_booting(moment)
                 && !self.clients.contains(moment.host())
         };
-        self.moments.iter().filter(is_work).map(|moment| role_of(moment.host())).collect()
+        self.moments.iter().filter(is_work).map(|moment| moment.hosts().into_iter().map(role_of).collect()).collect()
     }
 
     pub(super) fn anchors(&self) -> Anchors {

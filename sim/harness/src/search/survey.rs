@@ -328,7 +328,7 @@ impl Survey {
     }
 
     /// Returns the time that the system takes to replace a host, if a probe reveals it. Of several tests, the first in
-    /// which a role works is probed too.
+    /// which one role writes to another is probed too.
     fn probe(&mut self, hang_after: Duration) -> Option<u64> {
         let observed = &self.observed;
         let simplest = observed.system.simplest();
