@@ -37,16 +37,16 @@ class Project:
 
 def system_text(case: Case, with_rules: bool) -> str:
     text = (case.source / case.file).read_text()
+    if not with_rules:
+        removed = ("[[rules]]", "[[events]]", *(f"[hosts.{host}]" for host in case.hosts))
+        tables = [table for table in TABLE.split(text) if not table.startswith(removed)]
+        tables += [f"\n[hosts.{host}]\n{keys}\n" for host, keys in case.hosts.items()]
+        text = "".join(tables)
     for name, value in case.env.items():
         text, count = re.subn(rf'\b{name} = "[^"]*"', f"{name} = {json.dumps(value)}", text)
         if count == 0:
             raise CaseError(f"{case.file} does not set {name}")
-    if with_rules:
-        return text
-    removed = ("[[rules]]", "[[events]]", *(f"[hosts.{host}]" for host in case.hosts))
-    tables = [table for table in TABLE.split(text) if not table.startswith(removed)]
-    tables += [f"\n[hosts.{host}]\n{keys}\n" for host, keys in case.hosts.items()]
-    return "".join(tables)
+    return text
 
 
 def prepare(directory: Path, *command: str) -> None:

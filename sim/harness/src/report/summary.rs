@@ -354,7 +354,7 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
         lines.push(
             "NOT CHECKED: stale, repeated or lost writes, because no rule was declared. The sweep checked only \
              that every client finished without an error, and that no host panicked or hung. Add `.rule(..)` \
-             or `ensure!`"
+             or `ensure!`, or compare a host's rows with `.database(..)`"
                 .into(),
         );
     }

@@ -476,7 +476,11 @@ impl Census {
                 && !self.is_booting(moment)
                 && !self.clients.contains(moment.host())
         };
-        self.moments.iter().filter(is_work).map(|moment| moment.hosts().into_iter().map(role_of).collect()).collect()
+        self.moments
+            .iter()
+            .filter(is_work)
+            .map(|moment| moment.hosts().into_iter().map(role_of).collect())
+            .collect()
     }
 
     pub(super) fn anchors(&self) -> Anchors {

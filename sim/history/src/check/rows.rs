@@ -234,7 +234,14 @@ impl Comparison<'_> {
             let stoppage = stoppage(self.references, |usual| {
                 finishes::stoppage(run, reference, &goals, &baseline, usual)
             });
-            if let Ending::Recorded(record) = stoppage.ending {
+            if let Ending::Recorded(record) = stoppage.ending
+                && !given_up::is_overwritten(
+                    record,
+                    run,
+                    reference,
+                    &baseline.write_kinds.new_names(run),
+                )
+            {
                 excuse = Some(Excuse::RecordedState);
                 // The state may be a number, which looks like any other.
                 let table = &violation.table;

@@ -1,14 +1,15 @@
 //! What the servers do in a run, without values and times: their requests, the classes of the responses, their events
 //! and their exits.
 //!
-//! A longer run has more polls and heartbeats, so a step that still recurs after the workload is not counted. Nor is a
-//! read, because a test that waits reads more often.
+//! A longer run has more polls and housekeeping. So a step is counted only if it serves a request or leads to an
+//! effect, and does not recur after the workload. A read is not counted, because a test that waits reads more often.
 
 use std::collections::BTreeMap;
 
 use super::site::{Occurrence, SiteKey};
 use crate::search::census::Census;
 use crate::search::sites::TRAILING_US;
+use crate::system::Depth;
 use crate::wire::ResponseClass;
 
 /// A step is periodic if it occurs this often after the workload.
@@ -26,6 +27,8 @@ struct Tally {
     /// The occurrences that change something, and those among them that follow the workload.
     changes: usize,
     late_changes: usize,
+    /// Whether it serves a request or leads to an effect. Only a fault-free run shows that.
+    has_purpose: bool,
 }
 
 impl Behaviour {
@@ -42,6 +45,7 @@ impl Behaviour {
                 continue;
             }
             let tally = steps.entry((step.key.clone(), class)).or_default();
+            tally.has_purpose |= step.is_in_handler || step.relation.depth == Depth::Effects;
             if changes && !is_of_client {
                 tally.changes += 1;
                 tally.late_changes +=
@@ -57,7 +61,8 @@ impl Behaviour {
         let is_cut_short = may_give_up && self.requests < usual.requests;
         let has_other_count = |(step, usual): (_, &Tally)| {
             let changes = self.steps.get(step).map_or(0, |own: &Tally| own.changes);
-            usual.late_changes < PERIODIC_COUNT_MIN
+            usual.has_purpose
+                && usual.late_changes < PERIODIC_COUNT_MIN
                 && (changes > usual.changes || changes < usual.changes && !is_cut_short)
         };
         self.exits > usual.exits

@@ -66,6 +66,34 @@ fn a_state_that_no_reference_has_is_a_question_unless_it_is_declared_or_assumed(
 }
 
 #[test]
+fn a_failure_that_is_overwritten_excuses_no_missing_row() {
+    let import = |states: &[&str]| {
+        let has_document = states == ["fine"];
+        let source = format!("sources: number state, 701 {}", states[states.len() - 1]);
+        let documents =
+            format!("documents: number title{}", if has_document { ", 701 intro" } else { "" });
+        Arc::new(run(&[&source, &documents], |script| {
+            script.request("POST /sources 701", Works, |script| {
+                script.sql("web", "INSERT sources | 701 open", 1);
+                ""
+            });
+            if has_document {
+                script.sql("worker", "INSERT documents | 701 intro", 1);
+            }
+            for state in states {
+                script.sql("worker", &format!("UPDATE sources SET state | {state} 701"), 1);
+            }
+        }))
+    };
+    let fails = |states| {
+        let runs = Literal::new(&import(&["fine"]), &[&import(states)]);
+        verdict(&mut driver(), Stage::Work, &runs).contains("fails: work-finishes")
+    };
+    assert!(!fails(&["failed"]));
+    assert!(fails(&["failed", "fine"]));
+}
+
+#[test]
 fn a_failed_row_excuses_only_its_own_job() {
     let failed = &["!/shipments", "failed"][..];
     assert_eq!(judge(&[SHIP, SHIP], &[failed, SHIP]), "");

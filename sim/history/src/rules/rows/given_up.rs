@@ -9,6 +9,9 @@
 
 use std::collections::BTreeSet;
 
+use holdover_standin::words;
+use holdover_wire::Change;
+
 use super::{Bounds, RowBreach, RowViolation, values};
 use crate::history::History;
 use crate::rows::{Column, RowDifference, TableDifference, kinds};
@@ -29,6 +32,30 @@ pub(crate) fn failed_state<'a>(column: &'a Column, value: &str) -> Option<&'a st
 pub fn failure_of(row: &RowDifference) -> Option<(&str, &str)> {
     row.differing_fields()
         .find_map(|(column, value)| Some((column.name.as_str(), failed_state(column, value)?)))
+}
+
+/// Whether the call `record` has noted a failure in a row, and later writes have left no trace of it. The row then
+/// says that all is well.
+///
+/// A deleted row may have been dealt with, and a further request to a stand-in may have told somebody.
+pub(crate) fn is_overwritten(
+    record: usize,
+    run: &History,
+    reference: &History,
+    new_names: &Words,
+) -> bool {
+    let mut writes = run.row_writes.iter().skip_while(|write| write.call != Some(record));
+    let Some(note) = writes.next() else { return false };
+    let later: Vec<_> =
+        writes.filter(|write| write.store == note.store && write.table == note.table).collect();
+    let tables = || run.tables.iter().flatten();
+    let values = tables().flat_map(|table| &table.rows).flatten().flatten();
+    !note.names.is_disjoint(new_names)
+        && tables().any(|table| note.goes_to(&table.role, &table.path) && !table.rows.is_empty())
+        && later.iter().any(|write| note.access.fields.iter().any(|field| write.assigns(field)))
+        && later.iter().all(|write| write.access.change != Change::Delete)
+        && run.writes.len() <= reference.writes.len()
+        && !values.flat_map(|value| words::tokens(value)).any(|word| new_names.contains(word))
 }
 
 /// The rows that record something which the reference does not.

@@ -1,0 +1,1 @@
+CREATE TABLE sellers (name TEXT PRIMARY KEY, status TEXT NOT NULL, changed_at INTEGER NOT NULL, synced INTEGER NOT NULL);

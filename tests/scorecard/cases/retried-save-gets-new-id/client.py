@@ -1,0 +1,5 @@
+from form import save
+from kit import test
+
+assert save("build.example", "deploy")
+assert test("GET", "http://web/machines") == {"machines": ["deploy@build.example"]}

@@ -1,0 +1,1 @@
+CREATE TABLE notices (name TEXT PRIMARY KEY, text TEXT NOT NULL, recipients TEXT NOT NULL, status TEXT NOT NULL);

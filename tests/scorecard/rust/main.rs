@@ -1,0 +1,8 @@
+//! The Rust services of the blind rounds. Each has a bug, a fix and a proof of both.
+
+use holdover_unchanged as _;
+
+mod restart_reuses_operation_id;
+mod retry_overwrites_newer_file;
+mod stale_tick_repeats_slot;
+mod write_outlives_lease;
