@@ -32,3 +32,4 @@ mod times;
 mod triggers;
 mod validation;
 mod verdicts;
+mod workloads;

@@ -68,7 +68,7 @@ impl Baseline {
         let seen = Arc::new(Mutex::new(Some((Seen::default(), LauncherWatch::default()))));
         let watcher = Arc::clone(&seen);
         let progress = |done: usize, all| {
-            announce(&format!("running test {} of {all} without faults", done + 1))
+            announce(&format!("running test {} of {all} without faults", done + 1));
         };
         // Each test may reach assertions of its own.
         let in_tests = Arc::new(Mutex::new(Seen::default()));

@@ -259,13 +259,7 @@ impl ProgramSystem {
         let event_rules =
             rules::over_events(&file.rules, &mut mapping).map_err(|error| error.within("rules"))?;
         let known = known::failures(file).map_err(|error| error.within("known"))?;
-        if file.clients.values().all(|client| client.prepare) {
-            let besides = if file.clients.is_empty() { "" } else { " and without `prepare`" };
-            let message = format!(
-                "there is no workload; add a [clients.NAME] table with a `command`{besides}"
-            );
-            return Err(Invalid::at("clients", message));
-        }
+        require_workload(file)?;
 
         let mut stand_ins = stand_ins::all(file, source, directory)?;
         let has_stand_in_rules = !stand_ins.is_empty() && !agents::are_only_client(file);
@@ -347,6 +341,16 @@ impl ProgramSystem {
             is_single_run: false,
         })
     }
+}
+
+fn require_workload(file: &SystemFile) -> Result<(), Invalid> {
+    if file.clients.values().any(|client| !client.prepare) {
+        return Ok(());
+    }
+    let besides = if file.clients.is_empty() { "" } else { " and without `prepare`" };
+    let message =
+        format!("there is no workload; add a [clients.NAME] table with a `command`{besides}");
+    Err(Invalid::at("clients", message))
 }
 
 /// Has the clients' failed writes sent again, and returns whether any are. Agents retry by themselves.
