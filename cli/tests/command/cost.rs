@@ -36,10 +36,10 @@ fn the_reports_of_a_failure_share_their_runs() {
         let line = report.lines().find_map(|line| line.strip_prefix("boot images: till: "));
         line.expect(&report).to_owned()
     };
-    // The fault-free run, and one for the transcript.
-    assert_eq!(starts(&["--junit", "out.xml"]), "1 of 2 starts restored");
+    // The terminal and JUnit share the run for the transcript.
+    assert_eq!(starts(&["--junit", "out.xml"]), "3 of 4 starts restored");
     // Only the timeline needs another.
-    assert_eq!(starts(&["--junit", "out.xml", "--html", "out.html"]), "2 of 3 starts restored");
+    assert_eq!(starts(&["--junit", "out.xml", "--html", "out.html"]), "4 of 5 starts restored");
 }
 
 #[test]

@@ -85,7 +85,7 @@ fn the_tests_that_are_left_out_are_named_and_a_failing_one_withholds_the_pass() 
     ] {
         assert_has(&summary, part);
     }
-    assert_has(&output(&project, "run --test test::buy", 0).concat(), "test: test::buy");
+    assert_has(&output(&project, "run --test test::buy", 0).concat(), "POST /charges for=buy");
     assert_has(&output(&project, "run --test test::by", 2)[1], "no such test");
 }
 

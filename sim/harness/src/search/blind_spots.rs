@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::census::{Census, Moment};
 use super::core_faults::CoreFaults;
+use super::suite::Suite;
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::interface::{Interface, Setting};
 use crate::plan::role_of;
@@ -87,6 +88,20 @@ pub(crate) struct UndecodedLink {
 }
 
 impl BlindSpot {
+    pub(super) fn of_suite(Suite { others, failing, local }: &Suite) -> Vec<Self> {
+        let mut all = Vec::new();
+        if !failing.is_empty() {
+            all.push(Self::FailingTests { tests: failing.clone() });
+        }
+        if !local.is_empty() {
+            all.push(Self::LocalTests { tests: local.clone() });
+        }
+        if !others.is_empty() {
+            all.push(Self::SeparateTests { count: others.len() + 1 });
+        }
+        all
+    }
+
     pub(crate) fn link(&self) -> Option<&UndecodedLink> {
         match self {
             Self::Undecoded(link) => Some(link),

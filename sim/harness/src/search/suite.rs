@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::blind_spots::BlindSpot;
 use super::census::{self, Census, Moment};
 use super::quiet_run::QuietRun;
 use crate::plan::PlanError;
@@ -37,7 +36,10 @@ impl Audience<'_> {
 pub(super) struct Suite {
     /// The accepted tests apart from the main one, cheapest first.
     pub(super) others: Vec<QuietRun>,
-    pub(super) blind_spots: Vec<BlindSpot>,
+    /// The names of the tests that fail alone.
+    pub(super) failing: Vec<String>,
+    /// The names of those that reach no server.
+    pub(super) local: Vec<String>,
 }
 
 impl Suite {
@@ -94,22 +96,12 @@ impl Suite {
         let names = |tests: Vec<QuietRun>| {
             tests.iter().filter_map(|test| system.test_name(&test.plan.work)).collect()
         };
-        let mut blind_spots = Vec::new();
-        if !failing.is_empty() {
-            blind_spots.push(BlindSpot::FailingTests { tests: names(failing) });
-        }
-        if !local.is_empty() {
-            blind_spots.push(BlindSpot::LocalTests { tests: names(local) });
-        }
-        if !accepted.is_empty() {
-            blind_spots.push(BlindSpot::SeparateTests { count: accepted.len() + 1 });
-        }
-        Ok(Some(Self { others: accepted, blind_spots }))
+        Ok(Some(Self { others: accepted, failing: names(failing), local: names(local) }))
     }
 
     fn of_failure(system: &AnySystem, test: &QuietRun) -> Self {
         system.accept_tests(vec![test.plan.work.clone()]);
-        Self { others: Vec::new(), blind_spots: Vec::new() }
+        Self { others: Vec::new(), failing: Vec::new(), local: Vec::new() }
     }
 }
 

@@ -128,7 +128,7 @@ impl Survey {
             busy_moments: Vec::new(),
             hung,
             run_time: Duration::ZERO,
-            blind_spots: suite.map(|suite| suite.blind_spots.clone()).unwrap_or_default(),
+            blind_spots: suite.as_deref().map(BlindSpot::of_suite).unwrap_or_default(),
             may_miss_timeout: true,
         };
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();

@@ -25,6 +25,13 @@ impl Confirmation {
         }
     }
 
+    /// A cache may outlive its sweep, and the programs may have changed since.
+    pub(super) fn forget_all(system: &AnySystem) {
+        if let Some(mut all) = all(system) {
+            all.clear();
+        }
+    }
+
     pub(super) fn of_plan(system: &AnySystem, plan: &Plan) -> Option<Self> {
         all(system)?.iter().find(|known| known.plan == *plan).cloned()
     }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::collector::{Collected, Collector, Summary};
+use super::confirmation::Confirmation;
 use super::digests::RunDigests;
 use super::results::{Definition, Ending, Results};
 use super::{Failure, Outcome, Progress, Sweep, round, save};
@@ -127,6 +128,7 @@ impl<'a> Execution<'a> {
     pub fn new(sweep: &'a Sweep, shard: Option<Shard>) -> Self {
         let began = Instant::now();
         let Sweep { system, guide, profile, mix, seeds, hang_after, .. } = sweep;
+        Confirmation::forget_all(system);
         let part = shard.unwrap_or(Shard::WHOLE);
         let (search, hung) =
             Search::within(system, guide, *profile, *mix, seeds.start, part, *hang_after);
