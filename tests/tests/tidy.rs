@@ -128,6 +128,8 @@ const BANS: &[Ban] = &[
             ),
             ("sim/engine/src/world/orphans.rs", "reports threads that outlive a run"),
             ("sim/engine/src/evidence.rs", "a field that caches its own event's data"),
+            ("sim/harness/src/system/any.rs", "a field that a survey sets for its own system"),
+            ("sim/harness/src/system/boots.rs", "a field of a cache that no run reads"),
             (
                 "sim/standin/src/openapi/mod.rs",
                 "a field that caches an example of its own description",

@@ -37,7 +37,7 @@ pub fn failure_of(row: &RowDifference) -> Option<(&str, &str)> {
 /// Whether the call `record` has noted a failure in a row, and later writes have left no trace of it. The row then
 /// says that all is well.
 ///
-/// A deleted row may have been dealt with, and a further request to a stand-in may have told somebody.
+/// A deleted row may have been dealt with, and a further request to a stand-in may have alerted an operator.
 pub(crate) fn is_overwritten(
     record: usize,
     run: &History,
