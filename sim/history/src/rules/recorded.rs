@@ -335,9 +335,8 @@ impl Stopped<'_> {
     }
 }
 
-/// The label of the write with which a host has recorded a failed call in its own file. It follows that call, and
-/// has a word that no fault-free run writes, such as `failed`. After a restart, it must go to the job's table, which is
-/// the last one that the host wrote before the call.
+/// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the
+/// same process, and has a word that no fault-free run writes, such as `failed`.
 pub(super) fn recorded_in_file<'a>(
     run: &'a History,
     host: &str,
@@ -347,15 +346,11 @@ pub(super) fn recorded_in_file<'a>(
     let (attempt, _) =
         calls.rfind(|(call, outcome)| *call.host.name == *host && !outcome.is_confirmed)?;
     let new_names = baseline.write_kinds.new_names(run);
-    let mut own_writes = run.row_writes.iter().filter(|write| *write.writer.name == *host);
-    let job_table =
-        own_writes.rfind(|write| write.at_ns <= attempt.at_ns).map(|write| &write.table);
     let record = run.row_writes.iter().find(|write| {
         write.call.is_none()
             && *write.writer.name == *host
             && write.at_ns >= attempt.at_ns
-            && (job_table == Some(&write.table)
-                || !run.has_stopped(host, [attempt.at_ns, write.at_ns]))
+            && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
             && !is_log(run, &write.store, &write.table)
             && !write.names.is_disjoint(&new_names)
     });
