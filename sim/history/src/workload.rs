@@ -126,12 +126,15 @@ impl Workload {
         let names = returned_names(call);
         let is_new =
             |ever: &Words| names.iter().any(|name| !ever.contains(name) && !sent.contains(name));
+        // A response that lacks only what another request has sent shows their order, and reports no failure.
+        let is_of_other_request =
+            |name: &String| sent.contains(name) && !request.tokens.contains(name);
         let status = response_status(&call.returned);
         // A form puts its error in the session, and may redirect to the usual page.
         let may_flash = matches!(status, Some(302 | 303)) && run.has_failed_call_during(call);
         status != Some(202)
             && (may_flash
-                || !usual.always.is_subset(&names)
+                || !usual.always.difference(&names).all(is_of_other_request)
                 || usual.ever.as_ref().is_some_and(is_new))
             && !self.requests(run).into_iter().any(is_earlier_attempt)
     }

@@ -147,6 +147,10 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::WaitingRow => {
             format!("note: after some faults, a row of {tables} on {host} waited for a person")
         }
+        Fact::RowAfterOtherResponse { request } => format!(
+            "note: after some faults, {tables} on {host} differed. The unusual response to `{request}` counts as the \
+             report of a failure"
+        ),
         Fact::OvertakenRow { request } => format!(
             "note: after some faults, the work on {tables} never finished, because the later `{request}` came first"
         ),

@@ -167,6 +167,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::UnjudgedCleanup
         | Fact::WaitingRow
         | Fact::OvertakenRow { .. }
+        | Fact::RowAfterOtherResponse { .. }
         | Fact::SecondRequest
         | Fact::VaryingColumn
         | Fact::SerialServer

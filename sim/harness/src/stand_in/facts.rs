@@ -129,6 +129,10 @@ pub(crate) enum Fact {
     OvertakenRow {
         request: String,
     },
+    /// It differed after this request had succeeded with an unusual response.
+    RowAfterOtherResponse {
+        request: String,
+    },
     /// A setting names this table or column, which does not exist.
     UnknownColumn,
     /// The rows of a database server could not be read.

@@ -19,7 +19,7 @@ pub(crate) struct Question {
     /// The faults of the run, in the past tense.
     pub(crate) faults: Vec<String>,
     pub(crate) evidence: String,
-    /// The state that it is about, if it asks whether one records a failure.
+    /// The state that it is about, if it asks whether one records a failure or waits for a person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) state: Option<FailedState>,
     /// The run's test, if the system has several.
@@ -95,6 +95,9 @@ impl Question {
                     "Does this row of `{operation}` on {host} mean that the work has failed for good?"
                 ),
             },
+            Doubt::Waiting => format!(
+                "Does this row of `{operation}` on {host} wait for a person, who finds out that the effect has landed?"
+            ),
             Doubt::Uncompensated => format!(
                 "May the effect stay after `{operation}` on {host} has given up the rest of its work?"
             ),
@@ -117,7 +120,12 @@ impl Question {
     /// The lines that let the run pass.
     pub(crate) fn if_yes(&self, host: &str, operation: &str, interface: Interface) -> String {
         if let Some(state) = &self.state {
-            let line = state.line(["failed-states", "failed_states"], interface);
+            let setting = if self.doubt == Doubt::Waiting {
+                ["needs-operator", "needs_operator"]
+            } else {
+                ["failed-states", "failed_states"]
+            };
+            let line = state.line(setting, interface);
             if !interface.is_file() {
                 return line;
             }
@@ -136,6 +144,7 @@ impl Question {
             | Doubt::Unrecorded
             | Doubt::Lagging
             | Doubt::FailedState
+            | Doubt::Waiting
             | Doubt::Uncompensated
             | Doubt::LateWork
             | Doubt::Conflict
@@ -168,6 +177,7 @@ impl Question {
             | Doubt::RaceResult
             | Doubt::FailedState
             | Doubt::Conflict
+            | Doubt::Waiting
             | Doubt::Uncompensated => {
                 if interface.is_file() {
                     format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)

@@ -13,7 +13,7 @@ use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rules::Doubt;
 use crate::rules::finishes::{self, Ending};
-use crate::rules::rows::waiting;
+use crate::rules::rows::{given_up, waiting};
 
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
 
@@ -105,7 +105,13 @@ pub(super) fn explain<'a>(
     let mut stoppage = stoppage(references, |usual| {
         finishes::stoppage_of_effects(run, reference, &missing, baseline, usual)
     });
-    let mut excuse = excuse_of(stoppage.ending.clone(), run);
+    let is_overwritten = look.status.has_rows
+        && stoppage.ending.row_write(run).is_some_and(|note| {
+            look.rows().is_ok_and(|rows| {
+                given_up::is_overwritten(note, &rows.history, reference, baseline)
+            })
+        });
+    let mut excuse = excuse_of(&stoppage.ending, run).filter(|_| !is_overwritten);
     // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
     let is_recorded = matches!(excuse, Some(Excuse::RecordedFailure { .. }));
     let has_several_jobs = || finishes::all_missing(run, reference, &missing, baseline).len() > 1;
@@ -158,12 +164,14 @@ fn excused(write: &OutsideWrite, excuse: Excuse) -> Anomaly {
     Anomaly::new(RULE, Evidence::Write(write.clone().into()), Some(excuse))
 }
 
-fn excuse_of(ending: Ending, run: &History) -> Option<Excuse> {
-    Some(match ending {
+fn excuse_of(ending: &Ending, run: &History) -> Option<Excuse> {
+    Some(match *ending {
         Ending::Silent => return None,
         Ending::Unread(_) => Excuse::Guess(Doubt::UnreadStore),
-        Ending::RecordedInFile { host, label } => {
-            Excuse::RecordedFailure { label, host, is_in_file: true }
+        Ending::RecordedInFile(write) => {
+            let record = &run.row_writes[write];
+            let host = Arc::clone(&record.writer.name);
+            Excuse::RecordedFailure { label: record.label.clone(), host, is_in_file: true }
         }
         Ending::Recorded(call) => {
             let record = &run.operations[call];

@@ -12,9 +12,10 @@ use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References, Seed, cancellation, stoppage};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
+use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::operation::HostKind;
-use crate::rows::{RowWrite, TableDifference, TableId};
+use crate::rows::{RowWrite, TableDifference, TableId, layout};
 use crate::rules::Doubt;
 use crate::rules::finishes::{self, Ending};
 use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, given_up, times};
@@ -198,6 +199,9 @@ impl Comparison<'_> {
         ] {
             anomalies.extend(tables.into_iter().map(|table| self.excused(table, &excuse)));
         }
+        if violations.is_empty() && anomalies.is_empty() {
+            anomalies.extend(self.excused_by_response());
+        }
         violations.retain(|RowViolation { breach, table, .. }| {
             self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
         });
@@ -210,6 +214,19 @@ impl Comparison<'_> {
                 || anomaly.evidence.table().is_none_or(|table| !marked.contains(table))
         });
         anomalies
+    }
+
+    /// The tables that may differ because a request has succeeded with an unusual response.
+    fn excused_by_response(&self) -> Vec<Anomaly> {
+        let Bounds { most, least: Some(_), .. } = self.compared.bounds() else { return Vec::new() };
+        let baseline = &self.references.baseline();
+        let run = &self.read.history;
+        let Some(request) = Alignment::of(run, most, baseline).reworded().next() else {
+            return Vec::new();
+        };
+        let excuse = Excuse::OtherResponse(most.operations[request].label().into());
+        let tables = layout::differences(run, most, &baseline.layout).unwrap_or_default();
+        tables.into_iter().map(|table| self.excused(table, &excuse)).collect()
     }
 
     fn excused(&self, table: TableDifference, excuse: &Excuse) -> Anomaly {
@@ -235,12 +252,10 @@ impl Comparison<'_> {
                 finishes::stoppage(run, reference, &goals, &baseline, usual)
             });
             if let Ending::Recorded(record) = stoppage.ending
-                && !given_up::is_overwritten(
-                    record,
-                    run,
-                    reference,
-                    &baseline.write_kinds.new_names(run),
-                )
+                && !stoppage
+                    .ending
+                    .row_write(run)
+                    .is_some_and(|note| given_up::is_overwritten(note, run, reference, &baseline))
             {
                 excuse = Some(Excuse::RecordedState);
                 // The state may be a number, which looks like any other.

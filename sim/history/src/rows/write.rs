@@ -39,6 +39,15 @@ impl RowWrite {
         self.access.fields.iter().any(|field| field.eq_ignore_ascii_case(column))
     }
 
+    /// Whether it may set a column that another write sets.
+    pub(crate) fn overwrites(&self, other: &Self) -> bool {
+        self.shares_table(other) && other.access.fields.iter().any(|field| self.assigns(field))
+    }
+
+    pub(crate) fn shares_table(&self, other: &Self) -> bool {
+        self.store == other.store && self.table == other.table
+    }
+
     /// Whether it may write any table, as a function or a procedure does.
     pub(crate) fn is_indirect(&self) -> bool {
         !self.access.change.is_direct()

@@ -10,7 +10,6 @@
 //! the number of requests, so a list counts as its items, and an update only if no later one replaces it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use holdover_standin::{Change, Role};
 
@@ -358,13 +357,15 @@ pub fn stoppage_of_effects(
 ) -> Stoppage {
     let goals: Vec<_> = missing.iter().filter_map(|write| write.call).collect();
     let mut stoppage = stoppage(history, reference, &goals, baseline, usual);
-    if let Ending::Unread(host) = &stoppage.ending {
-        if let Some(label) = recorded_in_file(history, host, baseline) {
-            stoppage.ending =
-                Ending::RecordedInFile { host: Arc::clone(host), label: label.into() };
-        } else if missing.iter().any(|write| is_declared_effect(write)) {
-            stoppage.ending = Ending::Silent;
-        }
+    if matches!(stoppage.ending, Ending::Recorded(_)) {
+        return stoppage;
+    }
+    if let Some(record) =
+        recorded_in_file([history, reference], &stoppage.ending, missing, baseline)
+    {
+        stoppage.ending = Ending::RecordedInFile(record);
+    } else if missing.iter().any(|write| is_declared_effect(write)) {
+        stoppage.ending = Ending::Silent;
     }
     stoppage
 }

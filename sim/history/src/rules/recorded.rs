@@ -12,11 +12,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::rows::annotation::is_log;
+use super::rows::records;
 use super::vocabulary::{Novelty, Vocabulary};
 use crate::baseline::Baseline;
 use crate::cause::{self, Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName, Store};
+use crate::outside::OutsideWrite;
+use crate::rows::RowWrite;
 use crate::text::{Words, common, group, has_digit, is_name, words_of};
 use crate::workload::returned_names;
 
@@ -33,15 +36,21 @@ pub enum Ending {
     Silent,
     /// The operation with this index has recorded the failure.
     Recorded(usize),
-    /// A write to a SQLite file has recorded it.
-    RecordedInFile {
-        /// The host that has the file.
-        host: Arc<str>,
-        /// Such as `UPDATE orders`.
-        label: String,
-    },
+    /// The write to a SQLite file with this index has recorded it.
+    RecordedInFile(usize),
     /// After its failed attempt, this host has written to its disk or sent undecoded traffic.
     Unread(Arc<str>),
+}
+
+impl Ending {
+    /// The write to a table that has recorded the failure in a run.
+    pub(crate) fn row_write<'a>(&self, run: &'a History) -> Option<&'a RowWrite> {
+        match *self {
+            Self::Recorded(call) => run.row_writes.iter().find(|write| write.call == Some(call)),
+            Self::RecordedInFile(index) => run.row_writes.get(index),
+            Self::Silent | Self::Unread(_) => None,
+        }
+    }
 }
 
 /// A run, and the steps of its stopped jobs in the reference.
@@ -335,24 +344,36 @@ impl Stopped<'_> {
     }
 }
 
-/// The label of the write with which a host has recorded a failed call in its own file. It follows that call in the
-/// same process, and has a word that no fault-free run writes, such as `failed`.
-pub(super) fn recorded_in_file<'a>(
-    run: &'a History,
-    host: &str,
+/// The index of the write with which a host has recorded a failure in its own file. It has a word that no fault-free
+/// run writes, such as `failed`. It either follows a failed call in the same process, which the `ending` has noticed, or
+/// sets a column that should have recorded a `missing` effect, as a recovery after a restart does.
+pub(super) fn recorded_in_file(
+    [run, reference]: [&History; 2],
+    ending: &Ending,
+    missing: &[&OutsideWrite],
     baseline: &Baseline,
-) -> Option<&'a str> {
-    let mut calls = run.operations.iter().zip(&run.outcomes);
-    let (attempt, _) =
-        calls.rfind(|(call, outcome)| *call.host.name == *host && !outcome.is_confirmed)?;
+) -> Option<usize> {
     let new_names = baseline.write_kinds.new_names(run);
-    let record = run.row_writes.iter().find(|write| {
+    let is_reaction = |write: &RowWrite| {
+        let host = &write.writer.name;
+        let mut calls = run.operations.iter().zip(&run.outcomes);
+        *ending == Ending::Unread(Arc::clone(host))
+            && calls
+                .rfind(|(call, outcome)| call.host.name == *host && !outcome.is_confirmed)
+                .is_some_and(|(attempt, _)| {
+                    write.at_ns >= attempt.at_ns
+                        && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
+                })
+    };
+    let replaces_record = |write: &RowWrite| {
+        records(reference, baseline).into_iter().any(|(effect, record)| {
+            missing.iter().any(|other| other.route() == effect.route()) && write.overwrites(record)
+        })
+    };
+    run.row_writes.iter().position(|write| {
         write.call.is_none()
-            && *write.writer.name == *host
-            && write.at_ns >= attempt.at_ns
-            && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
-            && !is_log(run, &write.store, &write.table)
             && !write.names.is_disjoint(&new_names)
-    });
-    Some(&record?.label)
+            && !is_log(run, &write.store, &write.table)
+            && (is_reaction(write) || replaces_record(write))
+    })
 }

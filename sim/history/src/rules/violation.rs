@@ -94,6 +94,8 @@ pub enum Doubt {
     Conflict,
     /// Like [`Race`](Self::Race), for a response or a write to a stand-in, which `ignore` cannot name.
     RaceResult,
+    /// The row's value may mean that a person is to find out whether its effect has landed.
+    Waiting,
 }
 
 impl<'a> Violation<'a> {

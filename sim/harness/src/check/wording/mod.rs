@@ -149,7 +149,8 @@ impl Wording<'_> {
                 Fact::FailedState { state }
             }
             (Excuse::OtherOrder, _) => Fact::ReorderedRow,
-            (Excuse::OtherResponse(request), _) => Fact::OtherResponse { request },
+            (Excuse::OtherResponse(request), Some(_)) => Fact::RowAfterOtherResponse { request },
+            (Excuse::OtherResponse(request), None) => Fact::OtherResponse { request },
             (Excuse::Cancelled(request), Some(_)) => Fact::OvertakenRow { request },
             (Excuse::Cancelled(request), None) => Fact::Overtaken { request },
             (Excuse::Declared, Some(_)) => Fact::WaitingRow,

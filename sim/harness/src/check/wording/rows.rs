@@ -3,6 +3,7 @@
 use holdover_events::text::one_line;
 use holdover_history::check::Compared;
 use holdover_history::rows::{RowWrite, TableDifference};
+use holdover_history::rules::Doubt;
 use holdover_history::rules::rows::given_up::ANY_VALUE;
 use holdover_history::rules::rows::{RowBreach, RowViolation};
 
@@ -41,13 +42,13 @@ pub(super) struct RowWording<'a> {
 
 impl RowWording<'_> {
     pub(super) fn words(&self, stop: Option<&StopWording<'_>>) -> Words {
-        let RowViolation { breach, table, .. } = self.violation;
+        let RowViolation { breach, table, doubt, .. } = self.violation;
         // One table has one question about its states.
-        let is_given_up = matches!(breach, RowBreach::GivenUp);
+        let is_about_state = matches!(breach, RowBreach::GivenUp) || *doubt == Some(Doubt::Waiting);
         Words {
             host: self.host.into(),
-            subject: if is_given_up { table.name.clone() } else { ignore_entry(table) },
-            state: self.state().filter(|_| is_given_up),
+            subject: if is_about_state { table.name.clone() } else { ignore_entry(table) },
+            state: self.state().filter(|_| is_about_state),
             route: None,
             problem: self.evidence(stop.map(StopWording::numbered_steps)),
             remedies: vec![self.advice(stop.map(StopWording::remedy))],

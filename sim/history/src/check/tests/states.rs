@@ -94,6 +94,21 @@ fn a_failure_that_is_overwritten_excuses_no_missing_row() {
 }
 
 #[test]
+fn a_failure_that_is_overwritten_excuses_no_missing_effect() {
+    let own = ["!/shipments", "failed", "shipped"];
+    assert_eq!(judge(&[SHIP], &[&own]), "fails: work-finishes");
+}
+
+#[test]
+fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_question() {
+    let ends_in = |state| judge(&[SHIP], &[&["/shipments", state]]);
+    for state in ["needs_review", "UNKNOWN"] {
+        assert!(ends_in(state).starts_with("asks: effect-recorded"), "{}", ends_in(state));
+    }
+    assert_eq!(["failed", "cancelled"].map(ends_in), ["fails: effect-recorded"; 2]);
+}
+
+#[test]
 fn a_failed_row_excuses_only_its_own_job() {
     let failed = &["!/shipments", "failed"][..];
     assert_eq!(judge(&[SHIP, SHIP], &[failed, SHIP]), "");

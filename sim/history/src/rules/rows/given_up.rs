@@ -13,8 +13,9 @@ use holdover_standin::words;
 use holdover_wire::Change;
 
 use super::{Bounds, RowBreach, RowViolation, values};
+use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rows::{Column, RowDifference, TableDifference, kinds};
+use crate::rows::{Column, RowDifference, RowWrite, TableDifference, kinds};
 use crate::rules::violation::Doubt;
 use crate::text::{ASSUMED_STATES, Words, group};
 
@@ -34,25 +35,27 @@ pub fn failure_of(row: &RowDifference) -> Option<(&str, &str)> {
         .find_map(|(column, value)| Some((column.name.as_str(), failed_state(column, value)?)))
 }
 
-/// Whether the call `record` has noted a failure in a row, and later writes have left no trace of it. The row then
+/// Whether a write has noted a failure in a row, and later writes have left no trace of it. The row then
 /// says that all is well.
 ///
 /// A deleted row may have been dealt with, and a further request to a stand-in may have alerted an operator.
 pub(crate) fn is_overwritten(
-    record: usize,
+    note: &RowWrite,
     run: &History,
     reference: &History,
-    new_names: &Words,
+    baseline: &Baseline,
 ) -> bool {
-    let mut writes = run.row_writes.iter().skip_while(|write| write.call != Some(record));
-    let Some(note) = writes.next() else { return false };
-    let later: Vec<_> =
-        writes.filter(|write| write.store == note.store && write.table == note.table).collect();
+    let new_names = &baseline.write_kinds.new_names(run);
+    let of_table = run.row_writes.iter().filter(|write| write.shares_table(note));
+    let later: Vec<_> = of_table
+        .skip_while(|write| (write.call, write.at_ns) != (note.call, note.at_ns))
+        .skip(1)
+        .collect();
     let tables = || run.tables.iter().flatten();
     let values = tables().flat_map(|table| &table.rows).flatten().flatten();
     !note.names.is_disjoint(new_names)
         && tables().any(|table| note.goes_to(&table.role, &table.path) && !table.rows.is_empty())
-        && later.iter().any(|write| note.access.fields.iter().any(|field| write.assigns(field)))
+        && later.iter().any(|write| write.overwrites(note))
         && later.iter().all(|write| write.access.change != Change::Delete)
         && run.writes.len() <= reference.writes.len()
         && !values.flat_map(|value| words::tokens(value)).any(|word| new_names.contains(word))

@@ -35,6 +35,7 @@ use crate::webhook::order;
 use claims::Claims;
 use comparison::Comparison;
 use given_up::Marks;
+pub(super) use unrecorded::records;
 
 /// The references of one run.
 #[derive(Clone, Copy)]
@@ -133,7 +134,7 @@ pub fn compared_writes(baseline: &Baseline) -> impl Iterator<Item = &RowWrite> {
 
 /// Whether a server's write follows an effect in the fault-free runs, so that `effect-recorded` could fail.
 pub fn has_records(baseline: &Baseline) -> bool {
-    baseline.runs.first().is_some_and(|run| !unrecorded::records(run, baseline).is_empty())
+    baseline.runs.first().is_some_and(|run| !records(run, baseline).is_empty())
 }
 
 /// Whether the task that makes an effect in a reference also writes a table.
@@ -223,7 +224,10 @@ pub fn judge(
     for table in &owed {
         comparison.read_values(table, &against_most, !lacking.is_empty(), &mut judgement);
     }
-    if judgement.waiting.is_empty() && judgement.violations.iter().all(|one| one.doubt.is_some()) {
+    // Either answer about a row that may wait for a person also settles its missing writes.
+    let leaves_work_open =
+        |violation: &RowViolation| violation.doubt.is_some_and(|doubt| doubt != Doubt::Waiting);
+    if judgement.waiting.is_empty() && judgement.violations.iter().all(leaves_work_open) {
         if !lacking.is_empty() || !finishes::missing(run, reference, baseline).is_empty() {
             judgement.violations.extend(marks.questions(run, bounds));
         }

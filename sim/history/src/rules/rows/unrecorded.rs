@@ -8,6 +8,8 @@
 
 use std::collections::BTreeSet;
 
+use holdover_standin::words;
+
 use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
 use super::given_up::failure_of;
@@ -28,8 +30,12 @@ use crate::text::ASSUMED_STATES;
 /// A write to a file has no job, so it records an effect only if it follows within this time.
 const REACTION_NS: u64 = 500_000_000;
 
+/// The words of a state that leaves the outcome of an effect open, instead of denying it.
+const OPEN_OUTCOMES: &str = "ambiguous attention doubt indeterminate manual operator reconcile \
+    reconciliation review uncertain unconfirmed unknown unresolved";
+
 /// The effects of a reference's servers, each with its record.
-pub(super) fn records<'a>(
+pub(in crate::rules) fn records<'a>(
     reference: &'a History,
     baseline: &Baseline,
 ) -> Vec<(&'a OutsideWrite, &'a RowWrite)> {
@@ -244,6 +250,17 @@ fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool
     let is_wrong = is_owed || is_absent || contradicts(comparison, table);
     if !is_wrong {
         return Some(Doubt::Lagging);
+    }
+    let is_open = |row: &RowDifference| {
+        failure_of(row).is_none()
+            && has_word(row, comparison.new_names)
+            && row.differing_fields().any(|(column, value)| {
+                // A message such as `unknown error` fills an empty column, whereas a state replaces another.
+                row.values_of(&column.name)[1].is_some() && words::has_any(value, OPEN_OUTCOMES)
+            })
+    };
+    if table.rows.iter().all(is_open) {
+        return Some(Doubt::Waiting);
     }
     let most = comparison.bounds.most;
     (is_log_without_amount(table, most, most) || comparison.claims.is_queue(table))

@@ -55,6 +55,21 @@ fn another_response_is_an_acknowledgement_only_for_a_retry() {
 }
 
 #[test]
+fn a_response_that_lacks_only_the_value_of_another_request_is_an_acknowledgement() {
+    let edits = |second: &'static str| {
+        move |script: &mut Script| {
+            script.request("PATCH /profile chemist", Works, |_| "chemist unset");
+            script.request("PATCH /address leeds", Works, |_| second);
+        }
+    };
+    let baseline = baseline(&[], edits("chemist leeds"));
+    let uncertain_count = |second| {
+        Alignment::of(&history(&[], edits(second)), &baseline.runs[0], &baseline).uncertain_count()
+    };
+    assert_eq!(["leeds", "chemist", "leeds busy"].map(uncertain_count), [0, 1, 1]);
+}
+
+#[test]
 fn a_request_that_no_fault_free_run_makes_has_no_reference() {
     let found = denied(|script| {
         order(script, 1, Works, PAID);

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::HostKind;
 use holdover_history::cause::{Rhythm, Step};
+use holdover_wire::http1::Head;
 
 use crate::search::core_faults::site::{Entry, Occurrence};
 use crate::search::fingerprint::fingerprint;
@@ -58,12 +59,8 @@ fn causes(all: &[Occurrence<'_>], steps: &[Step<'_>]) -> Vec<Option<usize>> {
 }
 
 /// They show an idempotency key or a precondition.
-fn header_names<'a>(step: &Occurrence<'a>) -> BTreeSet<&'a [u8]> {
-    let head = step
-        .exchange
-        .filter(|exchange| exchange.is_http1)
-        .and_then(|exchange| exchange.data.first());
-    let lines = head.into_iter().flat_map(|head| head.split(|byte| *byte == b'\n')).skip(1);
-    let headers = lines.take_while(|line| !line.trim_ascii().is_empty());
-    headers.filter_map(|line| line.split(|byte| *byte == b':').next()).collect()
+fn header_names(step: &Occurrence<'_>) -> BTreeSet<String> {
+    let exchange = step.exchange.filter(|exchange| exchange.is_http1);
+    let head = exchange.and_then(|exchange| Head::of_request(&exchange.data.concat()));
+    head.into_iter().flat_map(|head| head.headers).map(|(name, _)| name).collect()
 }
