@@ -124,18 +124,33 @@ impl Workload {
                 && (is_copy || other.call < request.call && !run.outcomes[other.call].is_confirmed)
         };
         let names = returned_names(call);
-        let is_new =
-            |ever: &Words| names.iter().any(|name| !ever.contains(name) && !sent.contains(name));
-        // A response that lacks only what another request has sent shows their order, and reports no failure.
-        let is_of_other_request =
-            |name: &String| sent.contains(name) && !request.tokens.contains(name);
+        // Two requests that overlap may each miss the other's data, and see what that one usually sees.
+        let rivals = run.requests.iter().filter(|other| {
+            let other_call = &run.operations[other.call];
+            other.call != request.call
+                && other_call.at_ns < call.end_ns()
+                && call.at_ns < other_call.end_ns()
+                && !run.has_failed_call_during(call)
+        });
+        let is_sent_by_rival = |name: &String| {
+            !request.tokens.contains(name)
+                && rivals.clone().any(|rival| rival.tokens.contains(name))
+        };
+        let is_seen_by_rival = |name: &String| {
+            let sites = rivals.clone().map(|rival| run.operations[rival.call].site_name());
+            sites
+                .filter_map(|site| self.responses.get(&site)?.ever.as_ref())
+                .any(|ever| ever.contains(name))
+        };
+        let lacks_only_their_data = usual.always.difference(&names).all(is_sent_by_rival);
+        let is_new = |ever: &Words| {
+            names.difference(ever).any(|name| !sent.contains(name) && !is_seen_by_rival(name))
+        };
         let status = response_status(&call.returned);
         // A form puts its error in the session, and may redirect to the usual page.
         let may_flash = matches!(status, Some(302 | 303)) && run.has_failed_call_during(call);
         status != Some(202)
-            && (may_flash
-                || !usual.always.difference(&names).all(is_of_other_request)
-                || usual.ever.as_ref().is_some_and(is_new))
+            && (may_flash || !lacks_only_their_data || usual.ever.as_ref().is_some_and(is_new))
             && !self.requests(run).into_iter().any(is_earlier_attempt)
     }
 }

@@ -346,7 +346,7 @@ impl Stopped<'_> {
 
 /// The index of the write with which a host has recorded a failure in its own file. It has a word that no fault-free
 /// run writes, such as `failed`. It either follows a failed call in the same process, which the `ending` has noticed, or
-/// sets a column that should have recorded a `missing` effect, as a recovery after a restart does.
+/// sets another value than the record of a `missing` effect would, as a recovery after a restart does.
 pub(super) fn recorded_in_file(
     [run, reference]: [&History; 2],
     ending: &Ending,
@@ -367,7 +367,9 @@ pub(super) fn recorded_in_file(
     };
     let replaces_record = |write: &RowWrite| {
         records(reference, baseline).into_iter().any(|(effect, record)| {
-            missing.iter().any(|other| other.route() == effect.route()) && write.overwrites(record)
+            missing.iter().any(|other| other.route() == effect.route())
+                && write.overwrites(record)
+                && write.names.is_disjoint(&record.names)
         })
     };
     run.row_writes.iter().position(|write| {

@@ -160,7 +160,7 @@ impl Overwrite<'_> {
             })
     }
 
-    /// Whether one role has made the two writes for an event and for the older one that it has overtaken. A field with
+    /// Whether the two writes follow an event and the older one that it has overtaken. A field with
     /// an event's id or type may rightly describe the latest delivery.
     fn follows_late_event(&self, history: &History) -> bool {
         let [last, replaced] = [self.last, self.replaced].map(|update| &update.entry.sending);
@@ -168,8 +168,7 @@ impl Overwrite<'_> {
             late.at_ns <= last.sent_ns && newer.at_ns <= replaced.sent_ns
         };
         let value = self.last.entry.write.parameters.get(self.field);
-        last.role == replaced.role
-            && overtaken_events(history).iter().any(is_cause)
+        overtaken_events(history).iter().any(is_cause)
             && value.is_none_or(|value| !event_names(history).contains(value.as_str()))
     }
 

@@ -105,7 +105,10 @@ fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_question() {
     for state in ["needs_review", "UNKNOWN"] {
         assert!(ends_in(state).starts_with("asks: effect-recorded"), "{}", ends_in(state));
     }
-    assert_eq!(["failed", "cancelled"].map(ends_in), ["fails: effect-recorded"; 2]);
+    assert_eq!(
+        ["failed", "cancelled", "cancelled_by_operator"].map(ends_in),
+        ["fails: effect-recorded"; 3]
+    );
 }
 
 #[test]

@@ -5,7 +5,7 @@ use holdover_wire::Change;
 
 use super::annotation::{is_annotation, is_beside_other_work, logs_failure};
 use super::claims::Claims;
-use super::given_up::Marks;
+use super::given_up::{Marks, unrelated_rows};
 use super::task::{Task, is_contended};
 use super::values::{self, Reading};
 use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables};
@@ -230,6 +230,32 @@ impl<'a> Comparison<'a, '_> {
             doubt: (is_minor || is_unclear || self.has_skipped(write, table, reference))
                 .then_some(Doubt::Rows),
         });
+    }
+
+    /// Asks about the unfinished rows that only a state in an unrelated table, among `all` that differ, would excuse.
+    pub(super) fn add_unrelated(
+        &self,
+        lacking: &[&RowWrite],
+        owed: &[TableDifference],
+        all: &[TableDifference],
+        judgement: &mut Judgement,
+    ) {
+        if judgement.waiting.is_empty() && judgement.failed.is_empty() {
+            return;
+        }
+        for table in owed.iter().filter_map(|table| unrelated_rows(table, all, self.new_names)) {
+            if let Some(write) =
+                lacking.iter().find(|write| write.goes_to(&table.role, &table.path))
+            {
+                judgement.violations.push(RowViolation {
+                    breach: RowBreach::Bystander,
+                    table,
+                    write: Some((*write).clone()),
+                    is_against_least: self.bounds.least.is_some(),
+                    doubt: Some(Doubt::Rows),
+                });
+            }
+        }
     }
 
     /// Whether the work may have taken a shorter way to its end, as a task does that need not wait for its child. Every

@@ -179,6 +179,41 @@ impl<'a> Marks<'a> {
     }
 }
 
+/// The rows of a table that are behind, if only rows of other tables wait or record a failure, and share no value with
+/// them. They may belong to another job, or to the same one through a third table.
+pub(super) fn unrelated_rows(
+    table: &TableDifference,
+    all: &[TableDifference],
+    new_names: &Words,
+) -> Option<TableDifference> {
+    let is_marked = |row: &&RowDifference| {
+        values::row_waits(row) || failure_of(row).is_some() || values::has_word(row, new_names)
+    };
+    let marked: Vec<_> = all.iter().flat_map(|other| &other.rows).filter(is_marked).collect();
+    if marked.is_empty() || table.rows.iter().any(|row| is_marked(&row)) {
+        return None;
+    }
+    let mut unrelated = table.clone();
+    unrelated.rows.retain(|row| {
+        row.columns.iter().any(|column| !row.differs_in_number(column))
+            && !marked.iter().any(|other| mentions(row, other) || mentions(other, row))
+    });
+    (!unrelated.rows.is_empty()).then_some(unrelated)
+}
+
+/// Whether a row has the key of another, or an id that the other refers to. In a table without a key, any value counts.
+fn mentions(row: &RowDifference, other: &RowDifference) -> bool {
+    let fields = other.own.iter().flatten();
+    let has_key = fields.clone().any(|(column, _)| column.is_key);
+    let ids = fields.filter(|(column, _)| !has_key || column.is_key || column.may_refer());
+    ids.filter_map(|(_, id)| id.as_deref()).any(|id| {
+        let written = row.own.iter().flatten().filter(|(column, _)| !column.is_serial);
+        written
+            .filter_map(|(_, value)| value.as_deref())
+            .any(|value| words::contains_whole(value, id))
+    })
+}
+
 fn has_changed_row(table: &TableDifference) -> bool {
     table.rows.iter().any(|row| row.usual.is_some())
 }

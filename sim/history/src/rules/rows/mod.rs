@@ -231,7 +231,8 @@ pub fn judge(
         if !lacking.is_empty() || !finishes::missing(run, reference, baseline).is_empty() {
             judgement.violations.extend(marks.questions(run, bounds));
         }
-        comparison.add_unfinished(lacking, &owed, &marks, &mut judgement);
+        comparison.add_unfinished(lacking.clone(), &owed, &marks, &mut judgement);
     }
+    comparison.add_unrelated(&lacking, &owed, &against_most, &mut judgement);
     Some(judgement)
 }

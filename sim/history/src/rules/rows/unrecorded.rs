@@ -33,6 +33,7 @@ const REACTION_NS: u64 = 500_000_000;
 /// The words of a state that leaves the outcome of an effect open, instead of denying it.
 const OPEN_OUTCOMES: &str = "ambiguous attention doubt indeterminate manual operator reconcile \
     reconciliation review uncertain unconfirmed unknown unresolved";
+const DENIALS: &str = "aborted canceled cancelled declined error expired failed rejected voided";
 
 /// The effects of a reference's servers, each with its record.
 pub(in crate::rules) fn records<'a>(
@@ -256,7 +257,9 @@ fn doubt(comparison: &Comparison<'_, '_>, table: &TableDifference, is_owed: bool
             && has_word(row, comparison.new_names)
             && row.differing_fields().any(|(column, value)| {
                 // A message such as `unknown error` fills an empty column, whereas a state replaces another.
-                row.values_of(&column.name)[1].is_some() && words::has_any(value, OPEN_OUTCOMES)
+                row.values_of(&column.name)[1].is_some()
+                    && words::has_any(value, OPEN_OUTCOMES)
+                    && !words::has_any(value, DENIALS)
             })
     };
     if table.rows.iter().all(is_open) {

@@ -49,7 +49,7 @@ fn the_type_of_the_latest_delivery_is_not_stale() {
 }
 
 #[test]
-fn a_late_event_does_not_make_independent_writers_stale() {
+fn a_late_event_makes_the_write_of_another_service_stale() {
     let script = |steps: [(&'static str, &'static str); 2]| {
         move |script: &mut Script| {
             for (kind, _) in steps {
@@ -61,5 +61,5 @@ fn a_late_event_does_not_make_independent_writers_stale() {
         }
     };
     let [first, second] = [("applied", "web"), ("approved", "worker")];
-    assert!(!has_violation(script([first, second]), script([second, first])));
+    assert!(has_violation(script([first, second]), script([second, first])));
 }

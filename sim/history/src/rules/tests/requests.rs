@@ -55,18 +55,31 @@ fn another_response_is_an_acknowledgement_only_for_a_retry() {
 }
 
 #[test]
-fn a_response_that_lacks_only_the_value_of_another_request_is_an_acknowledgement() {
-    let edits = |second: &'static str| {
+fn a_response_that_lacks_only_the_data_of_an_overlapping_request_is_an_acknowledgement() {
+    let edits = |overlaps: bool, response: &'static str| {
         move |script: &mut Script| {
-            script.request("PATCH /profile chemist", Works, |_| "chemist unset");
-            script.request("PATCH /address leeds", Works, |_| second);
+            let second =
+                |script: &mut Script| script.request("PATCH /address leeds", Works, |_| response);
+            script.request("PATCH /profile chemist", Works, |script| {
+                if overlaps {
+                    second(script);
+                }
+                "chemist unset"
+            });
+            if !overlaps {
+                second(script);
+            }
         }
     };
-    let baseline = baseline(&[], edits("chemist leeds"));
-    let uncertain_count = |second| {
-        Alignment::of(&history(&[], edits(second)), &baseline.runs[0], &baseline).uncertain_count()
+    let baseline = baseline(&[], edits(false, "chemist leeds"));
+    let uncertain_count = |overlaps, response| {
+        let run = history(&[], edits(overlaps, response));
+        Alignment::of(&run, &baseline.runs[0], &baseline).uncertain_count()
     };
-    assert_eq!(["leeds", "chemist", "leeds busy"].map(uncertain_count), [0, 1, 1]);
+    assert_eq!(uncertain_count(true, "unset leeds"), 0);
+    assert_eq!(uncertain_count(true, "chemist unset"), 1);
+    assert_eq!(uncertain_count(true, "busy leeds"), 1);
+    assert_eq!(uncertain_count(false, "leeds"), 1);
 }
 
 #[test]

@@ -426,3 +426,26 @@ fn an_effect_may_be_recorded_by_another_actor() {
     assert!(!is_unrecorded("paid reconciler"));
     assert!(is_unrecorded("expired reconciler") && is_unrecorded("failed checkout"));
 }
+
+#[test]
+fn a_state_excuses_a_row_of_another_table_only_if_they_share_an_id() {
+    let steps = [INSERT, "INSERT exports | queued", PAY, "UPDATE exports SET state | built"];
+    let behind = |state: &str, source: &str| {
+        let tables = |order: &str, export: &str| {
+            [
+                format!("orders: id state, 1 {order}"),
+                format!("exports: id source state, 1 {source} {export}"),
+            ]
+        };
+        let [usual, own] = [tables("paid", "built"), tables(state, "queued")];
+        let mark = format!("UPDATE orders SET state | {state}");
+        judge(
+            (&[&usual[0], &usual[1]], &steps),
+            (&[&own[0], &own[1]], &[steps[0], steps[1], &mark]),
+        )
+    };
+    for state in ["review", "failed"] {
+        assert_eq!(behind(state, "yearly"), ["bystander?"]);
+        assert_eq!(behind(state, "orders/1"), NOTHING);
+    }
+}
