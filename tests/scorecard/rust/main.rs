@@ -2,6 +2,8 @@
 
 use holdover_unchanged as _;
 
+mod deposed_leader_serves_reads;
+mod request_id_per_attempt;
 mod restart_reuses_operation_id;
 mod retry_overwrites_newer_file;
 mod stale_tick_repeats_slot;

@@ -157,6 +157,7 @@ fn rule_of(breach: &RowBreach) -> DefaultRule {
     match breach {
         RowBreach::Repeated
         | RowBreach::Interleaved
+        | RowBreach::LostUpdate
         | RowBreach::Reordered
         | RowBreach::HalfMade
         | RowBreach::Unexplained => DefaultRule::SameData,

@@ -66,6 +66,9 @@ impl RowWording<'_> {
             RowBreach::Interleaved => {
                 format!("{place} ends wrong, because a request and its copy interleaved")
             }
+            RowBreach::LostUpdate => {
+                format!("{place} ends wrong, because one request erased the change of another")
+            }
             RowBreach::Reordered => {
                 format!("{place} ends wrong, because a webhook was handled out of order")
             }
@@ -115,7 +118,7 @@ impl RowWording<'_> {
                 "Make the write safe to repeat: store the id of its request or job under a unique key, in the \
                  same transaction. If another worker has taken over, refuse the old one's write."
             }
-            RowBreach::Interleaved => {
+            RowBreach::Interleaved | RowBreach::LostUpdate => {
                 "Lock a row that both requests must read and that neither replaces, or let one statement do \
                  the read and the write."
             }

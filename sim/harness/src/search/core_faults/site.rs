@@ -359,15 +359,25 @@ pub(in crate::search) fn distinct<'a>(
 
 /// The first, middle and last occurrence in the longest series of each site that the workload repeats, apart
 /// from the one that [`distinct`] chooses.
+///
+/// Syncs have no labels, so one site may cover different writes. All of them count as one series, even during a
+/// start-up, unless they are those of a database server, whose recovery is well tested.
 pub(super) fn others<'a, 'b>(all: &'b [Occurrence<'a>]) -> Vec<(Position, &'b Occurrence<'a>)> {
     let mut sites = BTreeMap::<_, Vec<_>>::new();
     for one in all {
         sites.entry((&one.key, &one.entry)).or_default().push(one);
     }
+    let requests_to_stores = all.iter().filter(|one| {
+        one.exchange.is_some_and(|exchange| exchange.store.is_some()) && !one.is_push()
+    });
+    let stores: BTreeSet<_> = requests_to_stores.flat_map(|one| &one.key.peer).collect();
     let mut others = Vec::new();
     for mut alike in sites.into_values() {
         let chosen = alike.iter().min_by_key(|one| one.promise()).map(|one| one.site.scene);
-        alike.retain(|one| one.series.is_some() && one.relation.depth < Depth::All);
+        alike.retain(|one| match one.key.step {
+            Step::Sync(_) => !stores.contains(&one.key.role),
+            _ => one.series.is_some() && one.relation.depth < Depth::All,
+        });
         alike.sort_by_key(|one| one.series);
         let series = alike.chunk_by(|one, next| one.series == next.series);
         let longest = series.min_by_key(|series| Reverse(series.len()));

@@ -99,6 +99,7 @@ impl<'a> Comparison<'a, '_> {
             let is_needed = |write: &RowWrite| {
                 kinds::statement_count(self.run, write) < kinds::statement_count(reference, write)
                     || table.rows.iter().any(|row| values::lacks_word(row, &write.names))
+                        && !self.has_overlap(table)
             };
             let writes = kinds::writes_to(reference, table).filter(|write| {
                 write.writer.kind == HostKind::Server
@@ -111,6 +112,36 @@ impl<'a> Comparison<'a, '_> {
         }
         lacking.sort_by_key(|write| write.at_ns);
         lacking
+    }
+
+    /// Whether the run has written to a table while it handled two of the clients' writes, which may come in either order.
+    fn has_overlap(&self, table: &TableDifference) -> bool {
+        kinds::writes_to(self.run, table).any(|write| {
+            let mut open = self.run.requests.iter().filter(|request| {
+                let call = &self.run.operations[request.call];
+                self.run.outcomes[request.call].is_confirmed
+                    && (call.at_ns..=call.end_ns()).contains(&write.at_ns)
+            });
+            open.next().is_some_and(|first| open.any(|other| !other.repeats(first)))
+        })
+    }
+
+    /// Whether overlapping requests have left a row without one's value, and with no other's in its place. Their
+    /// writes must differ from the reference's too, or else they have only changed places.
+    fn has_lost_update(&self, table: &TableDifference) -> bool {
+        let Self { run, bounds: Bounds { most, .. }, baseline, .. } = *self;
+        let sent = run.sent_words();
+        let kinds = &baseline.write_kinds;
+        let is_erased = |row: &RowDifference| {
+            let [own, usual] = values::differing_words(row).map(|words| &words & &sent);
+            own.is_subset(&usual)
+                && kinds::writes_to(most, table).any(|write| {
+                    kinds.is_steady(write)
+                        && kinds.count(run, write) < kinds.count(most, write)
+                        && usual.difference(&own).any(|word| write.names.contains(word))
+                })
+        };
+        self.has_overlap(table) && table.rows.iter().any(is_erased)
     }
 
     /// Whether another part of the system has made a write in its own words, as a reconciler writes `paid` by
@@ -411,6 +442,7 @@ impl<'a> Comparison<'a, '_> {
             Reading::Unexplained if self.has_only_other_order(table) => {
                 return judgement.reordered.push(table.clone());
             }
+            Reading::Unexplained if self.has_lost_update(table) => (RowBreach::LostUpdate, None),
             Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),
             Reading::MayBeRepeated => (RowBreach::Repeated, Some(Doubt::Rows)),
             Reading::Repeated => (RowBreach::Repeated, None),

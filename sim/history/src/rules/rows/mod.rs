@@ -55,6 +55,8 @@ pub enum RowBreach {
     Repeated,
     /// A request and its copy have interleaved.
     Interleaved,
+    /// Of two requests that overlapped, one has erased the other's change.
+    LostUpdate,
     /// A webhook has arrived out of order, and the result depends on that.
     Reordered,
     /// The writes do not show why the rows differ.

@@ -88,6 +88,14 @@ pub(super) fn lacks_word(row: &RowDifference, names: &Words) -> bool {
     )
 }
 
+/// The words of the columns in which two versions of a row differ, in the run and in the reference.
+pub(super) fn differing_words(row: &RowDifference) -> [Words; 2] {
+    [0, 1].map(|side| {
+        let values = row.columns.iter().filter_map(|column| row.values_of(column)[side]);
+        values.flat_map(words::tokens).map(String::from).collect()
+    })
+}
+
 /// Whether any value of the run's row has one of these words.
 pub(super) fn keeps_word(row: &RowDifference, names: &Words) -> bool {
     let values = row.own.iter().flatten().filter_map(|(_, value)| value.as_deref());

@@ -39,6 +39,7 @@ fn judge_with(
             RowBreach::Repeated => "repeated",
             RowBreach::Reordered => "reordered",
             RowBreach::Interleaved => "interleaved",
+            RowBreach::LostUpdate => "lost update",
             RowBreach::Unexplained => "unexplained",
             RowBreach::Unfinished(_) => "unfinished",
             RowBreach::Unrecorded(_) => "unrecorded",
@@ -448,4 +449,29 @@ fn a_state_excuses_a_row_of_another_table_only_if_they_share_an_id() {
         assert_eq!(behind(state, "yearly"), ["bystander?"]);
         assert_eq!(behind(state, "orders/1"), NOTHING);
     }
+}
+
+#[test]
+fn overlapping_edits_may_change_places_but_not_erase_each_other() {
+    let save = |script: &mut Script, tags: &str| {
+        script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
+        ""
+    };
+    let usual = |()| {
+        run(&["posts: id tags, 1 rust+linux"], |script| {
+            script.request("POST /tags rust", Works, |script| save(script, "rust"));
+            script.request("POST /tags linux", Works, |script| save(script, "rust+linux"));
+        })
+    };
+    let ends_with = |tags: &str| {
+        let own = run(&[&format!("posts: id tags, 1 {tags}")], |script| {
+            script.request("POST /tags rust", Works, |script| {
+                script.request("POST /tags linux", Works, |script| save(script, "linux"));
+                save(script, tags)
+            });
+        });
+        judge_with(&own, [(); 2].map(usual), None, false)
+    };
+    assert_eq!(ends_with("linux+rust"), ["unexplained?"]);
+    assert_eq!(ends_with("rust"), ["lost update"]);
 }

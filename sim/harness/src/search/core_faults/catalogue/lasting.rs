@@ -1,7 +1,8 @@
 //! Outages, and the few faults of a site's other occurrences.
 
-use super::{Catalogue, Cell, Cells, CoreFault, Place};
-use crate::fault::{Outage, OutageKind, ProxyFault, ProxyFaultKind};
+use super::{Catalogue, Cell, Cells, CoreFault, Place, restart_us};
+use crate::fault::{DiskFault, Fault, Outage, OutageKind, ProxyFault, ProxyFaultKind};
+use crate::search::census::Moment;
 use crate::search::core_faults::site::{Occurrence, Position};
 use crate::system::Depth;
 use crate::wire::RequestFault;
@@ -46,12 +47,25 @@ impl Catalogue {
         (position, occurrence): (Position, &Occurrence<'_>),
     ) -> impl Iterator<Item = Cell> {
         let mut cells = self.cells(occurrence, Place::default());
+        if let Moment::Sync { host, .. } = occurrence.site.moment {
+            // A file that is rewritten in place is then empty, and a series of commits is half made.
+            let fault = DiskFault::PowerLoss {
+                host: host.clone(),
+                survivors: 0,
+                restart_after_us: restart_us(),
+            };
+            let mut own =
+                Cells { environment: &self.environment, occurrence, rank: 0, all: Vec::new() };
+            own.add(CoreFault::PowerLoss, 0, &occurrence.site.timed(), Fault::Disk(fault));
+            cells.retain(|cell| cell.kind != CoreFault::PowerLoss);
+            cells.extend(own.all);
+        }
         // Each list is in order of preference, because the fault model or the protocol may lack a fault.
         let choices: [&[_]; 4] = [
             &[CoreFault::Outage(OutageKind::Errors), CoreFault::ErrorBefore(503)],
             &[CoreFault::LoseRequest],
             if occurrence.writes() { &[CoreFault::LoseResponse] } else { &[] },
-            &[CoreFault::KillAfter, CoreFault::KillBefore],
+            &[CoreFault::PowerLoss, CoreFault::KillAfter, CoreFault::KillBefore],
         ];
         choices.into_iter().enumerate().filter_map(move |(index, kinds)| {
             let found = |kind: &CoreFault| cells.iter().position(|cell| cell.kind == *kind);

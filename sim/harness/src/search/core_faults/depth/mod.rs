@@ -23,7 +23,7 @@ use super::relation::{EarlyWrite, Part, Relation};
 use super::site::Occurrence;
 use crate::database::Database;
 use crate::rule::Rules;
-use crate::search::census::{Census, TimedMoment};
+use crate::search::census::{Census, Moment, TimedMoment};
 use crate::search::sites::TRAILING_US;
 use crate::stand_in::Write;
 use crate::system::Depth;
@@ -295,17 +295,22 @@ impl Marks<'_> {
                     && database.is_on(&step.host.name)
                     && self.census.sqlite_owners.contains(&*step.host.name)
             };
-            self.is_workload_write(index)
-                && if self.all[index].site.is_commit {
-                    databases.iter().any(owns_file)
-                } else {
-                    databases.iter().any(is_compared)
-                }
+            let site = &self.all[index].site;
+            if matches!(site.moment, Moment::Sync { .. }) {
+                // A server that calls other hosts has no syncs that are known as commits.
+                let is_in_handler =
+                    step.parent.is_some() && self.relations[index].depth == Depth::Workload;
+                return (is_in_handler || self.is_workload_write(index))
+                    && databases.iter().any(owns_file);
+            }
+            self.is_workload_write(index) && databases.iter().any(is_compared)
         });
         for index in writes {
             let part = if self.all[index].is_uncommitted() { Part::Other } else { Part::Effect };
             self.mark(index, part, HOPS, 0);
-            self.read_before(&Job::around(steps, index), index, HOPS);
+            let job = Job::around(steps, index);
+            self.read_before(&job, index, HOPS);
+            self.fetch_before(&job, HOPS);
             // A test that may fail does not retry, but a provider does.
             if let Some(parent) = steps[index].parent
                 && (!self.census.fallible.contains(&*steps[parent].host.name)
@@ -338,6 +343,18 @@ impl Marks<'_> {
             read < write && !steps[read].is_write() && steps[read].shares_target(&steps[write])
         };
         if let Some((distance, read)) = (1..).zip(&job.before).find(|(_, read)| decides(**read)) {
+            self.mark(*read, Part::Other, hops, distance);
+        }
+    }
+
+    /// Marks the job's last read from another service. If that fails unnoticed, the job stores wrong data.
+    fn fetch_before(&mut self, job: &Job, hops: usize) {
+        let is_fetch = |step: &Occurrence<'_>| {
+            !step.writes() && step.exchange.is_some_and(|exchange| exchange.is_service_call)
+        };
+        if let Some((distance, read)) =
+            (1..).zip(&job.before).find(|(_, read)| is_fetch(&self.all[**read]))
+        {
             self.mark(*read, Part::Other, hops, distance);
         }
     }

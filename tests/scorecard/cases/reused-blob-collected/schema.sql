@@ -1,0 +1,1 @@
+CREATE TABLE pointers (name TEXT PRIMARY KEY, digest TEXT NOT NULL, version INTEGER NOT NULL);
