@@ -2,49 +2,21 @@
 //!
 //! The host `quorum` stands for the majority that elects leaders and commits their writes.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
 use axum::{
     Json, Router,
-    http::StatusCode,
     routing::{get, post},
 };
 use holdover::prelude::*;
-use holdover_unchanged as _;
 use rusqlite::{Connection, OptionalExtension};
 use serde_json::{Value, json};
-use tokio::{net::TcpListener, time::sleep};
+use tokio::time::sleep;
 use tracing::info;
 
-/// Has the form that receipts require, without a dependency on SHA-256.
-fn hash(intent: &Value) -> String {
-    let mut hasher = DefaultHasher::new();
-    intent.to_string().hash(&mut hasher);
-    format!("sha256:{:064x}", hasher.finish())
-}
-
-fn open(schema: &str) -> Result<Connection> {
-    let db = Connection::open("/state.db")?;
-    db.execute_batch(&format!("PRAGMA synchronous = EXTRA; BEGIN; {schema}; COMMIT"))?;
-    Ok(db)
-}
-
-fn reply(result: Result<Value>) -> Result<Json<Value>, StatusCode> {
-    result.map(Json).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
-}
-
-async fn serve(routes: Router) -> Result<()> {
-    Ok(axum::serve(TcpListener::bind("0.0.0.0:80").await?, routes).await?)
-}
-
-async fn call(url: &str, body: Option<&Value>, seconds: u64) -> Result<Value> {
-    let http = reqwest::Client::builder().timeout(Duration::from_secs(seconds)).build()?;
-    let request = body.map_or_else(|| http.get(url), |body| http.post(url).json(body));
-    Ok(request.send().await?.error_for_status()?.json().await?)
-}
+use crate::support::{call, hash, open, prove, reply, serve};
 
 const SCHEMA: &str = "CREATE TABLE IF NOT EXISTS leader AS SELECT '' AS node, 0 AS term, 0 AS expires;
     CREATE TABLE IF NOT EXISTS entries (version INTEGER PRIMARY KEY, id TEXT UNIQUE, intent TEXT, value TEXT, node TEXT, term INTEGER)";
@@ -237,25 +209,16 @@ fn system(fixed: bool, with_proof: bool) -> Closure {
 
 #[test]
 fn proof() {
-    let broken = |system: Closure, fault: &str| {
-        let text = format!("system = 'case'\n[plan]\nheal_at_us = 30000000\nfaults = [{fault}]");
-        let plan = holdover::plan::SavedPlan::from_toml("proof", &text).unwrap().plan;
-        let run = holdover::run::run(&system.into(), &plan).unwrap();
-        run.finding.map(|finding| format!("{finding:?}"))
-    };
     let fault = "{ trigger.at.at_us = 3000000, fault.partition = { a = ['node-1'], b = ['quorum'], for_us = 10000000 } }";
-    for (fixed, with_proof) in [(false, false), (false, true), (true, false), (true, true)] {
-        assert_eq!(broken(system(fixed, with_proof), ""), None);
-    }
-    let finding = broken(system(false, true), fault).expect("the bug breaks a rule");
-    assert!(finding.contains(r#""proof""#), "{finding}");
-    assert_eq!(broken(system(true, true), fault), None);
+    prove(system, fault);
 }
 
 #[test]
 #[ignore = "slow: a sweep"]
 fn sweep_bug() {
-    system(false, false).sweep().runs(100).assert_holds();
+    // No built-in invariant is about reads.
+    let failure = system(false, true).sweep().runs(300).first_failure().unwrap();
+    assert_eq!(failure.finding.class(), "proof");
 }
 
 #[test]

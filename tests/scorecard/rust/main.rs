@@ -7,4 +7,5 @@ mod request_id_per_attempt;
 mod restart_reuses_operation_id;
 mod retry_overwrites_newer_file;
 mod stale_tick_repeats_slot;
+mod support;
 mod write_outlives_lease;
