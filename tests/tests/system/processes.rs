@@ -27,7 +27,7 @@ fn two_processes_agree_about_every_run_of_a_closure() {
         let out = String::from_utf8(output.stdout).unwrap();
         let line = out
             .lines()
-            .find_map(|line| line.split_once("digest "))
+            .find_map(|line| line.rsplit_once("digest "))
             .expect("the child prints a digest");
         line.1.to_owned()
     };
