@@ -106,6 +106,14 @@ pub(super) fn violations(
             // The effect of an acknowledged request, or of one whose client never learned more.
             let is_owed =
                 bounds.least.is_none_or(|least| landed(run, effect) <= landed(least, effect));
+            // If a later effect replaces an earlier one, both references have as many, and either's rows are right.
+            let has_rows_of = |least| {
+                layout::differences(run, least, &baseline.layout)
+                    .is_some_and(|tables| !tables.iter().any(|table| is_of_record(&table)))
+            };
+            if is_owed && bounds.least.is_some_and(has_rows_of) {
+                return None;
+            }
             // A job that is stuck after its effect has the same cause as one that is stuck before it.
             if is_owed && comparison.claims.is_queue(table) && !contradicts(comparison, table) {
                 return None;

@@ -475,3 +475,36 @@ fn overlapping_edits_may_change_places_but_not_erase_each_other() {
     assert_eq!(ends_with("linux+rust"), ["unexplained?"]);
     assert_eq!(ends_with("rust"), ["lost update"]);
 }
+
+#[test]
+fn an_effect_that_was_taken_back_needs_no_record_although_it_would_have_replaced_another() {
+    // The second request replaces the first one's upload. `deleted` is the index of the one that is then collected.
+    let uploads = |table: &str, link: Link, deleted: Option<usize>| {
+        run(&[table], |script| {
+            let mut files = Vec::new();
+            for (name, link) in [("mug", Works), ("cup", link)] {
+                script.request(&format!("POST /pictures {name}"), link, |script| {
+                    files.extend(script.call(
+                        "web",
+                        &format!(r#"POST /files {{"name":"{name}"}}"#),
+                        Works,
+                    ));
+                    if link == Works {
+                        script.sql("web", &format!("UPDATE users SET picture | {name}"), 1);
+                    }
+                    ""
+                });
+            }
+            if let Some(index) = deleted {
+                script.call("collector", &format!("DELETE /files/{}", files[index]), Works);
+            }
+        })
+    };
+    let old = "users: id picture, 1 mug";
+    let usual = [(); 2].map(|()| uploads("users: id picture, 1 cup", Works, Some(0)));
+    let least = uploads(old, LosesRequest, None);
+    assert_eq!(
+        judge_with(&uploads(old, LosesResponse, Some(1)), usual, Some(&least), false),
+        NOTHING
+    );
+}
