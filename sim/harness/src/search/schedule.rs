@@ -11,7 +11,7 @@ pub(super) const PROGRAM_ROUND: u64 = 24;
 const RANDOM_ONE_IN: u64 = 24;
 
 /// The same for follow-ups, and for those of the probes, which pause a worker past its measured lease.
-pub(super) const FOLLOW_UP_ONE_IN: u64 = 8;
+const FOLLOW_UP_ONE_IN: u64 = 8;
 const RELEASE_ONE_IN: u64 = 4;
 
 #[derive(Clone)]

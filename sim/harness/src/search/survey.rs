@@ -18,7 +18,7 @@ use super::mix::Mix;
 use super::probe::Prober;
 use super::profile::Profile;
 use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
-use super::schedule::{FOLLOW_UP_ONE_IN, PROGRAM_ROUND, Schedule};
+use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::suite::{Audience, Suite};
 use super::targets::{Observed, WAIT_US_MAX};
 use super::ways::Ways;
@@ -28,7 +28,7 @@ use crate::plan::{Plan, PlanError, role_of};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
-use crate::system::{AnySystem, Depth, Scope};
+use crate::system::{AnySystem, Scope};
 use crate::wire::is_named;
 use crate::world::machine;
 
@@ -302,12 +302,10 @@ impl Survey {
         self.runs_with_faults(mix, &Scope::default(), self.core.count_with_leading())
     }
 
-    /// The default length of a sweep of chosen sites: their core faults, and the best follow-ups.
+    /// The default length of a sweep of chosen sites: their core faults, and half as many follow-ups.
     pub(crate) fn runs_in(&self, scope: &Scope) -> u64 {
         let count = self.count_in(scope);
-        let is_brief = scope.depth == Some(Depth::Effects) && self.policy().saves_runs;
-        let follow_ups = count / if is_brief { FOLLOW_UP_ONE_IN } else { 2 };
-        self.runs_with_faults(self.default_mix(), scope, count) + follow_ups.max(PROGRAM_ROUND)
+        self.runs_with_faults(self.default_mix(), scope, count) + (count / 2).max(PROGRAM_ROUND)
     }
 
     /// A mix that the user has chosen applies from the first run.
