@@ -353,6 +353,9 @@ pub(super) fn recorded_in_file(
     missing: &[&OutsideWrite],
     baseline: &Baseline,
 ) -> Option<usize> {
+    if run.row_writes.iter().all(|write| write.call.is_some()) {
+        return None;
+    }
     let new_names = baseline.write_kinds.new_names(run);
     let is_reaction = |write: &RowWrite| {
         let host = &write.writer.name;
@@ -365,12 +368,11 @@ pub(super) fn recorded_in_file(
                         && !run.has_stopped(host, [attempt.at_ns, write.at_ns])
                 })
     };
+    let mut owed = records(reference, baseline);
+    owed.retain(|(effect, _)| missing.iter().any(|other| other.route() == effect.route()));
     let replaces_record = |write: &RowWrite| {
-        records(reference, baseline).into_iter().any(|(effect, record)| {
-            missing.iter().any(|other| other.route() == effect.route())
-                && write.overwrites(record)
-                && write.names.is_disjoint(&record.names)
-        })
+        owed.iter()
+            .any(|(_, record)| write.overwrites(record) && write.names.is_disjoint(&record.names))
     };
     run.row_writes.iter().position(|write| {
         write.call.is_none()
