@@ -196,9 +196,14 @@ pub(super) fn unrelated_rows(
     let mut unrelated = table.clone();
     unrelated.rows.retain(|row| {
         row.columns.iter().any(|column| !row.differs_in_number(column))
-            && !marked.iter().any(|other| mentions(row, other) || mentions(other, row))
+            && !marked.iter().any(|other| share_id(row, other))
     });
     (!unrelated.rows.is_empty()).then_some(unrelated)
+}
+
+/// Whether either of two rows of different tables refers to the other, or both to a third.
+pub(super) fn share_id(row: &RowDifference, other: &RowDifference) -> bool {
+    mentions(row, other) || mentions(other, row)
 }
 
 /// Whether a row has the key of another, or an id that the other refers to. In a table without a key, any value counts.

@@ -218,9 +218,8 @@ pub fn judge(
         waiting: against_most.iter().filter(|table| values::waits(table)).cloned().collect(),
         ..Judgement::default()
     };
-    if judgement.waiting.is_empty() {
-        judgement.violations.extend(unrecorded::violations(&comparison, &against_most));
-    }
+    let unrecorded = unrecorded::violations(&comparison, &against_most, &judgement.waiting);
+    judgement.violations.extend(unrecorded);
     let reference = bounds.least.unwrap_or(bounds.most);
     let lacking = comparison.lacking_writes(reference, &owed);
     for table in &owed {

@@ -12,8 +12,9 @@ use holdover_standin::words;
 
 use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
-use super::given_up::failure_of;
-use super::values::{has_word, keeps_word};
+use super::given_up::{failure_of, share_id};
+use super::task::Task;
+use super::values::{has_word, keeps_word, row_waits};
 use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
 use crate::cause::{self, Job};
@@ -74,10 +75,12 @@ fn landed(run: &History, model: &OutsideWrite) -> usize {
         .count()
 }
 
-/// The first effect on whose record the run and its reference disagree.
+/// The first effect on whose record the run and its reference disagree. Beside a row that is `waiting` for a person,
+/// that is only a question, because a third table may tie both to one job.
 pub(super) fn violations(
     comparison: &Comparison<'_, '_>,
     against_most: &[TableDifference],
+    waiting: &[TableDifference],
 ) -> Option<RowViolation> {
     let Comparison { run, bounds, baseline, .. } = *comparison;
     let kinds = &baseline.write_kinds;
@@ -94,13 +97,24 @@ pub(super) fn violations(
             .saturating_sub(kinds.count(run, record) + other_records(comparison, effect, record));
         let is_of_record = |table: &&TableDifference| record.goes_to(&table.role, &table.path);
         let table = against_most.iter().find(is_of_record);
-        let violation = |breach, table: &TableDifference, is_against_least, doubt| RowViolation {
-            breach,
-            table: table.clone(),
-            write: Some(record.clone()),
-            is_against_least,
-            doubt,
-        };
+        let violation =
+            |breach, table: &TableDifference, is_against_least, doubt: Option<Doubt>| {
+                if waiting.iter().any(|other| may_wait_for(other, record, table, bounds.most)) {
+                    return None;
+                }
+                let beside_waiting = match breach {
+                    RowBreach::Unrecorded(_) => Doubt::Unrecorded,
+                    RowBreach::Uncompensated(_) => Doubt::Uncompensated,
+                    _ => Doubt::Rows,
+                };
+                Some(RowViolation {
+                    breach,
+                    table: table.clone(),
+                    write: Some(record.clone()),
+                    is_against_least,
+                    doubt: doubt.or((!waiting.is_empty()).then_some(beside_waiting)),
+                })
+            };
         if landed(run, effect) > 0 && missing_records > missing_effects {
             let table = table.filter(|table| table.rows.iter().any(|row| row.usual.is_some()))?;
             // The effect of an acknowledged request, or of one whose client never learned more.
@@ -126,19 +140,14 @@ pub(super) fn violations(
             } else {
                 doubt(comparison, table, is_owed)
             };
-            return Some(violation(
-                RowBreach::Unrecorded(effect.clone().into()),
-                table,
-                false,
-                doubt,
-            ));
+            return violation(RowBreach::Unrecorded(effect.clone().into()), table, false, doubt);
         }
         if let Some(table) = table
             && let Some((table, doubt)) =
                 uncompensated(comparison, (effect, record), table, missing_effects)
         {
             let breach = RowBreach::Uncompensated(effect.clone().into());
-            return Some(violation(breach, &table, false, doubt));
+            return violation(breach, &table, false, doubt);
         }
         // If the request was acknowledged, `work-finishes` reports the missing effect.
         let least = bounds.least.filter(|least| landed(run, effect) >= landed(least, effect))?;
@@ -148,8 +157,25 @@ pub(super) fn violations(
         let against_least = layout::differences(run, least, &baseline.layout)?;
         let table = against_least.iter().find(is_of_record)?;
         let doubt = is_log_without_amount(table, bounds.most, run).then_some(Doubt::Rows);
-        Some(violation(RowBreach::Unfounded(effect.clone().into()), table, true, doubt))
+        violation(RowBreach::Unfounded(effect.clone().into()), table, true, doubt)
     })
+}
+
+/// Whether a `waiting` row may belong to the job of a reference's `record`, whose rows in `table` differ.
+fn may_wait_for(
+    waiting: &TableDifference,
+    record: &RowWrite,
+    table: &TableDifference,
+    reference: &History,
+) -> bool {
+    let task = Task::of(reference, record);
+    let mut writes = task.other_writes().chain([record]);
+    // A row that no reference has was made for the failure, and a missing record has no id to share with it.
+    let is_related = |other: &RowDifference| {
+        other.usual.is_none() || table.rows.iter().any(|row| share_id(row, other))
+    };
+    writes.any(|write| write.goes_to(&waiting.role, &waiting.path))
+        || waiting.rows.iter().filter(|row| row_waits(row)).any(is_related)
 }
 
 /// Whether the rows that differ may only be lines in a log. `owner` is the history that has them.

@@ -1,0 +1,2 @@
+CREATE TABLE payouts (id PRIMARY KEY, state);
+CREATE TABLE donations (id PRIMARY KEY, state);
