@@ -218,6 +218,10 @@ impl StandIn {
         Some(if endpoint.repeats() { WebhookStyle::Standard } else { endpoint.policy() })
     }
 
+    pub(crate) fn has_idempotency_keys(&self) -> bool {
+        self.definition.idempotency.is_some()
+    }
+
     /// Whether a 500 of its own stays under an idempotency key.
     pub(crate) fn saves_errors(&self) -> bool {
         self.definition.idempotency.as_ref().is_some_and(Idempotency::has_saved_errors)

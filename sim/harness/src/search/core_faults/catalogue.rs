@@ -61,6 +61,8 @@ pub(in crate::search) enum CoreFault {
     DelayWithinTimeout,
     Duplicate,
     KillBefore,
+    /// The sender is killed before its second effect with an idempotency key.
+    KillBetweenKeys,
     LongDelay,
     ErrorBefore(u16),
     /// The pause with this index, of the host itself.
@@ -170,7 +172,7 @@ impl CoreFault {
             Self::ShortDelay | Self::DelayWithinTimeout => "short delay",
             Self::Duplicate => "second delivery",
             Self::RepeatedWebhook(_) => "repeated webhook",
-            Self::KillBefore => "kill before",
+            Self::KillBefore | Self::KillBetweenKeys => "kill before",
             Self::LongDelay => "long delay",
             Self::ErrorBefore(_) => "error before the work",
             Self::TimeoutPause(_) => "pause past a timeout",

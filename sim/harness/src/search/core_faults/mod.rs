@@ -12,6 +12,7 @@ pub(super) mod catalogue;
 mod choice;
 mod depth;
 mod equivalence;
+mod forgotten_keys;
 mod handler;
 pub(super) mod listing;
 pub(super) mod packs;
@@ -160,6 +161,7 @@ impl CoreFaults {
             timed.extend(providers::cells(&all, &system.stand_ins(), &catalogue.environment));
             timed.extend(unfinished::cells(&all, catalogue));
             timed.extend(session_locks::cells(&all, catalogue));
+            timed.extend(forgotten_keys::cells(&all, &system.stand_ins(), catalogue));
             timed.extend(rehearser.cells(plan, &all, catalogue));
             for (key, cell) in timed {
                 options.add_at_site(&key, &all, cell);

@@ -1,0 +1,64 @@
+//! The core fault in which a host restarts between two effects with idempotency keys.
+//!
+//! A key from a counter in memory then repeats that of an earlier intent. A site's other kills meet its first effect,
+//! whose retry gets the same number again, so they cannot show that.
+
+use std::collections::BTreeSet;
+
+use holdover_wire::expects_redelivery;
+
+use super::catalogue::{Catalogue, Cell, CoreFault, kill};
+use super::relation::Part;
+use super::site::{Occurrence, SiteKey};
+use super::timing::link;
+use crate::fault::PlannedFault;
+use crate::stand_in::StandIn;
+use crate::system::Depth;
+
+/// This fault follows the first plans of each effect.
+const RANK: usize = 3;
+
+/// For each site among `all` the occurrences of a run, kills the first host that is about to make a second effect there.
+///
+/// Tests rarely leave time for a restart between their requests. After this kill, the user's retry or the job's next
+/// delivery makes that effect instead.
+pub(super) fn cells(
+    all: &[Occurrence<'_>],
+    stand_ins: &[StandIn],
+    catalogue: &Catalogue,
+) -> Vec<(SiteKey, Cell)> {
+    let mut senders = BTreeSet::new();
+    let mut sites = BTreeSet::new();
+    let mut cells = Vec::new();
+    for effect in all.iter().filter(|step| is_keyed_effect(step, stand_ins)) {
+        let host = link(effect).0;
+        let is_first = senders.insert((&effect.key, host));
+        let planned = PlannedFault { trigger: effect.site.moment.trigger(), fault: kill(host) };
+        if !is_first
+            && let Some(planned) = catalogue.environment.fit(planned)
+            && sites.insert(&effect.key)
+        {
+            let cell = Cell {
+                kind: CoreFault::KillBetweenKeys,
+                rank: RANK,
+                faults: vec![planned],
+                at_us: effect.site.at_us,
+                depth: Depth::Effects,
+                leads: false,
+                only_fails_client: false,
+            };
+            cells.push((effect.key.clone(), cell));
+        }
+    }
+    cells
+}
+
+/// A stand-in's key may have any name, so all of its effects count if it has keys.
+fn is_keyed_effect(step: &Occurrence<'_>, stand_ins: &[StandIn]) -> bool {
+    let Some(exchange) = step.exchange else { return false };
+    if step.relation.part != Part::Effect || !exchange.is_service_call || step.webhook.is_some() {
+        return false;
+    }
+    stand_ins.iter().any(|api| api.name() == link(step).1 && api.has_idempotency_keys())
+        || expects_redelivery(exchange.data.iter().map(|packet| &**packet))
+}
