@@ -10,6 +10,7 @@ use std::path::Path;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use super::host_keys::project;
 use super::system_files::output;
 use super::{folder, holdover, json};
 
@@ -144,4 +145,29 @@ fn any_start_time_that_fails_without_faults_is_the_first_run() {
         let report = sweep(folder.path(), "--seeds 1");
         assert_eq!(report["failures"][0]["finding"], "early", "{report:#}");
     }
+}
+
+#[test]
+fn a_kill_between_two_keyed_effects_repeats_a_key_from_a_counter() {
+    require_python!();
+    let shop = |variables: &str| {
+        let system = format!(
+            "faults.only = ['kill']
+            hosts.api = {{ service = 'http', idempotency.header = 'Idempotency-Key' }}
+            [hosts.web]
+            command = ['python3', '-S', 'shop.py', 'serve']
+            env = {{ {variables} }}
+            ready.port = 80
+            [clients.tests]
+            command = ['python3', '-S', 'shop.py', 'buy renew']
+            after = 'web'
+            may-fail = true"
+        );
+        project(&system, &[("shop.py", include_str!("each/shop.py"))])
+    };
+    for variables in ["COUNTED = '1'", "COUNTED = '1', WITH_POSTAGE = '1'"] {
+        let report = sweep(shop(variables).path(), "--depth effects --fail-fast");
+        assert_eq!(report["failures"][0]["finding"], "one-intent-per-key", "{report:#}");
+    }
+    output(shop("").path(), "sweep --depth effects", 0);
 }

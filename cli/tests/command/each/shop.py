@@ -6,6 +6,8 @@ import time
 from http.client import HTTPConnection
 from socketserver import StreamRequestHandler, TCPServer
 
+numbers = {}
+
 
 def send(host, method, path, body=None, headers=None):
     connection = HTTPConnection(host, timeout=20)
@@ -16,8 +18,9 @@ def send(host, method, path, body=None, headers=None):
 def charge(route):
     headers = {"Content-Type": "application/json"}
     if route != os.getenv("KEYLESS"):
-        headers["Idempotency-Key"] = route
-    send("api", "POST", "/charges", f'{{"for": "{route}"}}', headers)
+        number = numbers.setdefault(route, len(numbers))
+        headers["Idempotency-Key"] = f"charge-{number}" if os.getenv("COUNTED") else route
+    assert send("api", "POST", "/charges", f'{{"for": "{route}"}}', headers) != 422
 
 
 class Handler(StreamRequestHandler):
@@ -35,6 +38,8 @@ class Handler(StreamRequestHandler):
                 send("api", "GET", "/limits")
             elif is_slow and os.getenv("IF_SLOW") == "charge":
                 charge(route)
+        if os.getenv("WITH_POSTAGE"):
+            charge(f"{route}-postage")
         try:
             charge(route)
         except OSError:

@@ -3,7 +3,7 @@
 //! A key from a counter in memory then repeats that of an earlier intent. A site's other kills meet its first effect,
 //! whose retry gets the same number again, so they cannot show that.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use holdover_wire::expects_redelivery;
 
@@ -18,7 +18,8 @@ use crate::system::Depth;
 /// This fault follows the first plans of each effect.
 const RANK: usize = 3;
 
-/// For each site among `all` the occurrences of a run, kills the first host that is about to make a second effect there.
+/// For each site among `all` the occurrences of a run, kills a host before the first effect of its second job there.
+/// Where jobs cannot be told apart, the second effect stands for that.
 ///
 /// Tests rarely leave time for a restart between their requests. After this kill, the user's retry or the job's next
 /// delivery makes that effect instead.
@@ -27,30 +28,37 @@ pub(super) fn cells(
     stand_ins: &[StandIn],
     catalogue: &Catalogue,
 ) -> Vec<(SiteKey, Cell)> {
-    let mut senders = BTreeSet::new();
-    let mut sites = BTreeSet::new();
-    let mut cells = Vec::new();
+    let mut first_series = BTreeMap::new();
+    let mut later = Vec::new();
     for effect in all.iter().filter(|step| is_keyed_effect(step, stand_ins)) {
-        let host = link(effect).0;
-        let is_first = senders.insert((&effect.key, host));
-        let planned = PlannedFault { trigger: effect.site.moment.trigger(), fault: kill(host) };
-        if !is_first
-            && let Some(planned) = catalogue.environment.fit(planned)
-            && sites.insert(&effect.key)
-        {
-            let cell = Cell {
-                kind: CoreFault::KillBetweenKeys,
-                rank: RANK,
-                faults: vec![planned],
-                at_us: effect.site.at_us,
-                depth: Depth::Effects,
-                leads: false,
-                only_fails_client: false,
-            };
-            cells.push((effect.key.clone(), cell));
+        let sender = (&effect.key, link(effect).0);
+        match first_series.get(&sender) {
+            Some(series) => {
+                later.push((effect, effect.series.is_some() && effect.series == *series))
+            }
+            None => _ = first_series.insert(sender, effect.series),
         }
     }
-    cells
+    later.sort_by_key(|(effect, is_of_first_job)| (&effect.key, *is_of_first_job));
+    later.dedup_by_key(|(effect, _)| &effect.key);
+    let cells = later
+        .into_iter()
+        .filter_map(|(effect, _)| Some((effect.key.clone(), cell(effect, catalogue)?)));
+    cells.collect()
+}
+
+fn cell(effect: &Occurrence<'_>, catalogue: &Catalogue) -> Option<Cell> {
+    let planned =
+        PlannedFault { trigger: effect.site.moment.trigger(), fault: kill(link(effect).0) };
+    Some(Cell {
+        kind: CoreFault::KillBetweenKeys,
+        rank: RANK,
+        faults: vec![catalogue.environment.fit(planned)?],
+        at_us: effect.site.at_us,
+        depth: Depth::Effects,
+        leads: false,
+        only_fails_client: false,
+    })
 }
 
 /// A stand-in's key may have any name, so all of its effects count if it has keys.
