@@ -141,7 +141,20 @@ impl<'a> Comparison<'a, '_> {
                         && usual.difference(&own).any(|word| write.names.contains(word))
                 })
         };
-        self.has_overlap(table) && table.rows.iter().any(is_erased)
+        self.has_overlap(table)
+            && table.rows.iter().any(is_erased)
+            && kinds::writes_to(run, table).any(|write| is_contended(run, write))
+            && !self.ends_with_removal(table, &sent)
+    }
+
+    /// Whether the run's last write to a table removes a `sent` word in the reference too, as one that clears a list does.
+    fn ends_with_removal(&self, table: &TableDifference, sent: &Words) -> bool {
+        let Some(last) = kinds::writes_to(self.run, table).last() else { return false };
+        let usual: Vec<_> = kinds::with_statement(self.bounds.most, last).collect();
+        usual.windows(2).any(|pair| {
+            self.baseline.write_kinds.are_alike(pair[1], last)
+                && !(&pair[0].names & sent).is_subset(&pair[1].names)
+        })
     }
 
     /// Whether another part of the system has made a write in its own words, as a reconciler writes `paid` by

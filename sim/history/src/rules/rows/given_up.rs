@@ -22,6 +22,9 @@ use crate::text::{ASSUMED_STATES, Words, group};
 /// Among the declared values of a column, it stands for any but `NULL`.
 pub const ANY_VALUE: &str = "*";
 
+/// A shorter word may be a quantity that happens to equal another row's id.
+pub(super) const NAME_CHARS_MIN: usize = 3;
+
 /// The declared or assumed state of failure that a value of a column is.
 pub(crate) fn failed_state<'a>(column: &'a Column, value: &str) -> Option<&'a str> {
     let mut declared = column.failed_values.iter().map(String::as_str);
@@ -119,14 +122,16 @@ impl<'a> Marks<'a> {
         self.by_table(self.failed.iter().copied())
     }
 
-    /// The rows that are behind, beside a marked row of another job.
+    /// The rows that are behind, beside a marked or waiting row of another job.
     pub(super) fn bystanders(&self) -> Option<TableDifference> {
         let marked = || self.failed.iter().chain(&self.unknown);
         let mut rows = Vec::new();
         for (index, table) in self.tables.iter().enumerate() {
             let neighbours: Vec<_> = marked()
-                .filter(|(own, row)| *own == index && row.usual.is_some())
+                .filter(|(own, _)| *own == index)
                 .map(|(_, row)| *row)
+                .chain(table.rows.iter().filter(|row| values::row_waits(row)))
+                .filter(|row| row.usual.is_some())
                 .collect();
             let is_bystander = |row: &&RowDifference| {
                 !neighbours.is_empty()
@@ -208,15 +213,28 @@ pub(super) fn share_id(row: &RowDifference, other: &RowDifference) -> bool {
 
 /// Whether a row has the key of another, or an id that the other refers to. In a table without a key, any value counts.
 fn mentions(row: &RowDifference, other: &RowDifference) -> bool {
-    let fields = other.own.iter().flatten();
-    let has_key = fields.clone().any(|(column, _)| column.is_key);
-    let ids = fields.filter(|(column, _)| !has_key || column.is_key || column.may_refer());
+    // Generated ids agree only within one run, so a missing row is compared in the reference.
+    let is_missing = row.own.is_none() || other.own.is_none();
+    let [fields, others] =
+        [row, other].map(|row| if is_missing { &row.usual } else { &row.own }.iter().flatten());
+    let has_key = others.clone().any(|(column, _)| column.is_key);
+    let ids = others.filter(|(column, _)| !has_key || column.is_key || column.may_refer());
     ids.filter_map(|(_, id)| id.as_deref()).any(|id| {
-        let written = row.own.iter().flatten().filter(|(column, _)| !column.is_serial);
-        written
-            .filter_map(|(_, value)| value.as_deref())
-            .any(|value| words::contains_whole(value, id))
+        fields
+            .clone()
+            .any(|(column, value)| value.as_deref().is_some_and(|value| has_id(column, value, id)))
     })
+}
+
+/// Whether a value has another row's id. A number may equal that by chance, as a quantity or the row's own id does.
+fn has_id(column: &Column, value: &str, id: &str) -> bool {
+    if column.is_serial || !words::contains_whole(value, id) {
+        return false;
+    }
+    if value.parse::<f64>().is_err() || column.parent.is_some() {
+        return true;
+    }
+    !column.name.eq_ignore_ascii_case("id") && (column.may_refer() || id.len() >= NAME_CHARS_MIN)
 }
 
 fn has_changed_row(table: &TableDifference) -> bool {

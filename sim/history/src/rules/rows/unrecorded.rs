@@ -132,6 +132,11 @@ pub(super) fn violations(
             if is_owed && comparison.claims.is_queue(table) && !contradicts(comparison, table) {
                 return None;
             }
+            if is_owed
+                && waits_beside_stuck_rows(comparison, table, missing_records - missing_effects)
+            {
+                return None;
+            }
             // A provider shows its undelivered events, so the effect is not forgotten.
             let is_reported = !is_owed
                 && run.refused_event(baseline).is_some_and(|event| event.host == effect.host);
@@ -170,12 +175,28 @@ fn may_wait_for(
 ) -> bool {
     let task = Task::of(reference, record);
     let mut writes = task.other_writes().chain([record]);
-    // A row that no reference has was made for the failure, and a missing record has no id to share with it.
+    // A row that no reference has was made for the failure, and may describe it in any words.
     let is_related = |other: &RowDifference| {
         other.usual.is_none() || table.rows.iter().any(|row| share_id(row, other))
     };
     writes.any(|write| write.goes_to(&waiting.role, &waiting.path))
         || waiting.rows.iter().filter(|row| row_waits(row)).any(is_related)
+}
+
+/// Whether enough rows wait for a person to account for the unrecorded effects, and the others are only behind.
+/// `work-finishes` reports those.
+fn waits_beside_stuck_rows(
+    comparison: &Comparison<'_, '_>,
+    table: &TableDifference,
+    unrecorded_count: usize,
+) -> bool {
+    let (waiting, others): (Vec<_>, Vec<_>) = table.rows.iter().partition(|row| row_waits(row));
+    waiting.len() >= unrecorded_count
+        && others.iter().all(|row| {
+            !row.columns.is_empty()
+                && failure_of(row).is_none()
+                && !has_word(row, comparison.new_names)
+        })
 }
 
 /// Whether the rows that differ may only be lines in a log. `owner` is the history that has them.

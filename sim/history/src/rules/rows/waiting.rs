@@ -8,16 +8,13 @@ use std::collections::BTreeMap;
 
 use holdover_standin::words;
 
-use super::given_up::{failed_state, failure_of};
+use super::given_up::{NAME_CHARS_MIN, failed_state, failure_of};
 use super::values;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rows::layout;
 use crate::rows::mask::id_of;
-
-/// A shorter word may be a quantity that happens to equal another row's id.
-const NAME_CHARS_MIN: usize = 3;
 
 /// The writes among `missing` that no row excuses. `None` if no row that differs from the reference waits or has failed.
 pub fn unexcused<'a>(
@@ -28,7 +25,7 @@ pub fn unexcused<'a>(
 ) -> Option<Vec<&'a OutsideWrite>> {
     let mut waiting = layout::differences(run, reference, &baseline.layout)?;
     waiting.retain(|table| {
-        values::waits(table)
+        table.rows.iter().any(values::row_waits)
             || table.rows.iter().any(|row| row.usual.is_some() && failure_of(row).is_some())
     });
     if waiting.is_empty() {

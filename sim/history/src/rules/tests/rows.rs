@@ -447,6 +447,7 @@ fn a_state_excuses_a_row_of_another_table_only_if_they_share_an_id() {
     };
     for state in ["review", "failed"] {
         assert_eq!(behind(state, "yearly"), ["bystander?"]);
+        assert_eq!(behind(state, "1"), ["bystander?"]);
         assert_eq!(behind(state, "orders/1"), NOTHING);
     }
 }
@@ -507,4 +508,27 @@ fn an_effect_that_was_taken_back_needs_no_record_although_it_would_have_replaced
         judge_with(&uploads(old, LosesResponse, Some(1)), usual, Some(&least), false),
         NOTHING
     );
+}
+
+#[test]
+fn a_request_that_removes_tags_may_follow_one_that_it_overlaps() {
+    let save = |script: &mut Script, tags: &str| {
+        script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
+        ""
+    };
+    let usual = |()| {
+        run(&["posts: id tags, 1 plain+rust"], |script| {
+            script.request("POST /tags draft", Works, |script| save(script, "draft"));
+            script.request("POST /reset", Works, |script| save(script, "plain"));
+            script.request("POST /tags rust", Works, |script| save(script, "plain+rust"));
+        })
+    };
+    let own = run(&["posts: id tags, 1 plain"], |script| {
+        script.request("POST /tags draft", Works, |script| save(script, "draft"));
+        script.request("POST /reset", Works, |script| {
+            script.request("POST /tags rust", Works, |script| save(script, "draft+rust"));
+            save(script, "plain")
+        });
+    });
+    assert_eq!(judge_with(&own, [(); 2].map(usual), None, false), ["unexplained?"]);
 }
