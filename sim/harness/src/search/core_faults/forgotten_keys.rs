@@ -34,7 +34,7 @@ pub(super) fn cells(
         let sender = (&effect.key, link(effect).0);
         match first_series.get(&sender) {
             Some(series) => {
-                later.push((effect, effect.series.is_some() && effect.series == *series))
+                later.push((effect, effect.series.is_some() && effect.series == *series));
             }
             None => _ = first_series.insert(sender, effect.series),
         }
