@@ -112,7 +112,7 @@ impl Question {
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
             ),
             Doubt::UnreadStore => format!(
-                "Is the failure of {request} recorded? Its sender then wrote to a file or a store that holdover cannot read."
+                "Is the failure of {request} recorded? Its sender then wrote to an ignored column, or to a file or a store that holdover cannot read."
             ),
         }
     }

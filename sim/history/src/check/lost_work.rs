@@ -105,13 +105,17 @@ pub(super) fn explain<'a>(
     let mut stoppage = stoppage(references, |usual| {
         finishes::stoppage_of_effects(run, reference, &missing, baseline, usual)
     });
-    let is_overwritten = look.status.has_rows
-        && stoppage.ending.row_write(run).is_some_and(|note| {
-            look.rows().is_ok_and(|rows| {
-                given_up::is_overwritten(note, &rows.history, reference, baseline)
-            })
-        });
-    let mut excuse = excuse_of(&stoppage.ending, run).filter(|_| !is_overwritten);
+    let mut excuse = excuse_of(&stoppage.ending, run);
+    if look.status.has_rows
+        && let Some(note) = stoppage.ending.row_write(run)
+        && let Ok(rows) = look.rows()
+    {
+        if given_up::is_overwritten(note, &rows.history, reference, baseline) {
+            excuse = None;
+        } else if given_up::is_ignored(note, &rows.history, reference, baseline) {
+            excuse = Some(Excuse::Guess(Doubt::UnreadStore));
+        }
+    }
     // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
     let is_recorded = matches!(excuse, Some(Excuse::RecordedFailure { .. }));
     let has_several_jobs = || finishes::all_missing(run, reference, &missing, baseline).len() > 1;

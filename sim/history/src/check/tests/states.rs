@@ -100,6 +100,31 @@ fn a_failure_that_is_overwritten_excuses_no_missing_effect() {
 }
 
 #[test]
+fn an_error_in_an_ignored_column_is_a_question_if_the_row_says_that_the_work_is_done() {
+    let ship = |link, state: &str, detail: &str| {
+        Arc::new(run(&[&format!("orders: number state, 701 {state}")], |script| {
+            script.request("POST /orders 701", Works, |script| {
+                script.sql("web", "INSERT orders | 701 open", 1);
+                ""
+            });
+            script.call("worker", r#"POST /shipments {"order":701}"#, link);
+            script.sql(
+                "worker",
+                &format!("UPDATE orders SET state detail | {state} {detail} 701"),
+                1,
+            );
+        }))
+    };
+    let asks = |state| {
+        let own = ship(LosesRequest, state, "unavailable");
+        let runs = Literal::new(&ship(Works, "shipped", ""), &[&own]);
+        verdict(&mut driver(), Stage::Work, &runs).contains("asks: work-finishes")
+    };
+    assert!(asks("shipped"));
+    assert!(!asks("failed"));
+}
+
+#[test]
 fn a_state_that_leaves_the_outcome_of_an_effect_open_is_a_question() {
     let ends_in = |state| judge(&[SHIP], &[&["/shipments", state]]);
     for state in ["needs_review", "UNKNOWN"] {

@@ -5,10 +5,10 @@ use holdover_wire::Change;
 
 use super::annotation::{is_annotation, is_beside_other_work, logs_failure};
 use super::claims::Claims;
-use super::given_up::{Marks, unrelated_rows};
+use super::given_up::{Marks, siblings, unrelated_rows};
 use super::task::{Task, is_contended};
 use super::values::{self, Reading};
-use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables};
+use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, overlap};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
@@ -99,7 +99,7 @@ impl<'a> Comparison<'a, '_> {
             let is_needed = |write: &RowWrite| {
                 kinds::statement_count(self.run, write) < kinds::statement_count(reference, write)
                     || table.rows.iter().any(|row| values::lacks_word(row, &write.names))
-                        && !self.has_overlap(table)
+                        && overlap::requests(self.run, table).next().is_none()
             };
             let writes = kinds::writes_to(reference, table).filter(|write| {
                 write.writer.kind == HostKind::Server
@@ -112,49 +112,6 @@ impl<'a> Comparison<'a, '_> {
         }
         lacking.sort_by_key(|write| write.at_ns);
         lacking
-    }
-
-    /// Whether the run has written to a table while it handled two of the clients' writes, which may come in either order.
-    fn has_overlap(&self, table: &TableDifference) -> bool {
-        kinds::writes_to(self.run, table).any(|write| {
-            let mut open = self.run.requests.iter().filter(|request| {
-                let call = &self.run.operations[request.call];
-                self.run.outcomes[request.call].is_confirmed
-                    && (call.at_ns..=call.end_ns()).contains(&write.at_ns)
-            });
-            open.next().is_some_and(|first| open.any(|other| !other.repeats(first)))
-        })
-    }
-
-    /// Whether overlapping requests have left a row without one's value, and with no other's in its place. Their
-    /// writes must differ from the reference's too, or else they have only changed places.
-    fn has_lost_update(&self, table: &TableDifference) -> bool {
-        let Self { run, bounds: Bounds { most, .. }, baseline, .. } = *self;
-        let sent = run.sent_words();
-        let kinds = &baseline.write_kinds;
-        let is_erased = |row: &RowDifference| {
-            let [own, usual] = values::differing_words(row).map(|words| &words & &sent);
-            own.is_subset(&usual)
-                && kinds::writes_to(most, table).any(|write| {
-                    kinds.is_steady(write)
-                        && kinds.count(run, write) < kinds.count(most, write)
-                        && usual.difference(&own).any(|word| write.names.contains(word))
-                })
-        };
-        self.has_overlap(table)
-            && table.rows.iter().any(is_erased)
-            && kinds::writes_to(run, table).any(|write| is_contended(run, write))
-            && !self.ends_with_removal(table, &sent)
-    }
-
-    /// Whether the run's last write to a table removes a `sent` word in the reference too, as one that clears a list does.
-    fn ends_with_removal(&self, table: &TableDifference, sent: &Words) -> bool {
-        let Some(last) = kinds::writes_to(self.run, table).last() else { return false };
-        let usual: Vec<_> = kinds::with_statement(self.bounds.most, last).collect();
-        usual.windows(2).any(|pair| {
-            self.baseline.write_kinds.are_alike(pair[1], last)
-                && !(&pair[0].names & sent).is_subset(&pair[1].names)
-        })
     }
 
     /// Whether another part of the system has made a write in its own words, as a reconciler writes `paid` by
@@ -276,7 +233,8 @@ impl<'a> Comparison<'a, '_> {
         });
     }
 
-    /// Asks about the unfinished rows that only a state in an unrelated table, among `all` that differ, would excuse.
+    /// Asks about the unfinished rows whose only excuse may be that of another job: a state in an unrelated table, among
+    /// `all` that differ, or in a row that merely has the same parent.
     pub(super) fn add_unrelated(
         &self,
         lacking: &[&RowWrite],
@@ -284,13 +242,16 @@ impl<'a> Comparison<'a, '_> {
         all: &[TableDifference],
         judgement: &mut Judgement,
     ) {
-        if judgement.waiting.is_empty() && judgement.failed.is_empty() {
-            return;
-        }
-        for table in owed.iter().filter_map(|table| unrelated_rows(table, all, self.new_names)) {
+        let has_excuse = !judgement.waiting.is_empty() || !judgement.failed.is_empty();
+        let doubtful = owed.iter().filter_map(|table| {
+            let unrelated = unrelated_rows(table, all, self.new_names).filter(|_| has_excuse);
+            unrelated.or_else(|| siblings(table, self.bounds.most, self.new_names))
+        });
+        for table in doubtful {
             if let Some(write) =
                 lacking.iter().find(|write| write.goes_to(&table.role, &table.path))
             {
+                judgement.has_marked_row = true;
                 judgement.violations.push(RowViolation {
                     breach: RowBreach::Bystander,
                     table,
@@ -455,7 +416,9 @@ impl<'a> Comparison<'a, '_> {
             Reading::Unexplained if self.has_only_other_order(table) => {
                 return judgement.reordered.push(table.clone());
             }
-            Reading::Unexplained if self.has_lost_update(table) => (RowBreach::LostUpdate, None),
+            Reading::Unexplained if overlap::has_lost_update(self, table) => {
+                (RowBreach::LostUpdate, None)
+            }
             Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),
             Reading::MayBeRepeated => (RowBreach::Repeated, Some(Doubt::Rows)),
             Reading::Repeated => (RowBreach::Repeated, None),

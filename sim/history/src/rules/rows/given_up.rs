@@ -5,17 +5,21 @@
 //! its value, the value is `failed`, `error` or `dead`, or the work's effects were taken back.
 //!
 //! A row speaks only for its own job. Another row of its table that is still `new` has stopped in silence, unless both
-//! refer to the same parent, as the steps of one workflow do.
+//! refer to the same parent, as the steps of one workflow do. Two orders of one customer do so too, so that raises a
+//! question unless one task adds several rows.
 
 use std::collections::BTreeSet;
 
 use holdover_standin::words;
 use holdover_wire::Change;
 
+use super::task::Task;
 use super::{Bounds, RowBreach, RowViolation, values};
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rows::{Column, RowDifference, RowWrite, TableDifference, kinds};
+use crate::operation::HostKind;
+use crate::outside::OutsideWrite;
+use crate::rows::{Column, RowDifference, RowWrite, TableDifference, kinds, layout};
 use crate::rules::violation::Doubt;
 use crate::text::{ASSUMED_STATES, Words, group};
 
@@ -62,6 +66,28 @@ pub(crate) fn is_overwritten(
         && later.iter().all(|write| write.access.change != Change::Delete)
         && run.writes.len() <= reference.writes.len()
         && !values.flat_map(|value| words::tokens(value)).any(|word| new_names.contains(word))
+}
+
+/// Whether a write has noted a failure only in a column that the user ignores, so that all rows say that the work is done.
+pub(crate) fn is_ignored(
+    note: &RowWrite,
+    run: &History,
+    reference: &History,
+    baseline: &Baseline,
+) -> bool {
+    let mut tables = run.tables.iter().flatten();
+    let sets_ignored_column = tables.any(|table| {
+        let read_count = table.columns.iter().filter(|column| note.assigns(&column.name)).count();
+        note.goes_to(&table.role, &table.path)
+            && !table.rows.is_empty()
+            && read_count < note.access.fields.len()
+    });
+    // A request to another route may have alerted an operator.
+    let is_usual =
+        |write: &OutsideWrite| reference.writes.iter().any(|usual| usual.route() == write.route());
+    sets_ignored_column
+        && run.writes.iter().all(is_usual)
+        && layout::differences(run, reference, &baseline.layout).is_some_and(|all| all.is_empty())
 }
 
 /// The rows that record something which the reference does not.
@@ -135,7 +161,7 @@ impl<'a> Marks<'a> {
                 .collect();
             let is_bystander = |row: &&RowDifference| {
                 !neighbours.is_empty()
-                    && row.columns.iter().any(|column| !row.differs_in_number(column))
+                    && is_behind(row)
                     && !values::row_waits(row)
                     && neighbours.iter().all(|other| !are_of_one_job(row, other))
             };
@@ -199,11 +225,49 @@ pub(super) fn unrelated_rows(
         return None;
     }
     let mut unrelated = table.clone();
-    unrelated.rows.retain(|row| {
-        row.columns.iter().any(|column| !row.differs_in_number(column))
-            && !marked.iter().any(|other| share_id(row, other))
-    });
+    unrelated.rows.retain(|row| is_behind(row) && !marked.iter().any(|other| share_id(row, other)));
     (!unrelated.rows.is_empty()).then_some(unrelated)
+}
+
+/// The rows of a table that are behind, and have the parent of a row that waits or has failed, although the reference
+/// does not add them together.
+pub(super) fn siblings(
+    table: &TableDifference,
+    reference: &History,
+    new_names: &Words,
+) -> Option<TableDifference> {
+    let has_ended = |row: &RowDifference| values::row_waits(row) || failure_of(row).is_some();
+    let ended: Vec<_> =
+        table.rows.iter().filter(|row| row.usual.is_some() && has_ended(row)).collect();
+    let mut siblings = table.clone();
+    siblings.rows.retain(|row| {
+        is_behind(row)
+            && !has_ended(row)
+            && !values::has_word(row, new_names)
+            && ended.iter().any(|other| are_of_one_job(row, other))
+    });
+    (!siblings.rows.is_empty() && !are_added_together(table, reference)).then_some(siblings)
+}
+
+/// Whether one statement or one task of the reference's servers adds several rows to a table.
+fn are_added_together(table: &TableDifference, reference: &History) -> bool {
+    // What precedes the first request only fills the table.
+    let start_ns = reference.requests.first().map_or(0, |request| request.sending.sent_ns);
+    let adds_row = |write: &RowWrite| {
+        write.writer.kind == HostKind::Server
+            && write.at_ns >= start_ns
+            && write.goes_to(&table.role, &table.path)
+            && (write.access.change == Change::Add || write.inserts_into(&table.path))
+    };
+    let inserts: Vec<_> = reference.row_writes.iter().filter(|write| adds_row(write)).collect();
+    inserts.iter().any(|write| {
+        inserts.len() < table.rows.len() || Task::of(reference, write).other_writes().any(adds_row)
+    })
+}
+
+/// Whether both runs have a row, and it differs by more than its amounts.
+fn is_behind(row: &RowDifference) -> bool {
+    row.columns.iter().any(|column| !row.differs_in_number(column))
 }
 
 /// Whether either of two rows of different tables refers to the other, or both to a third.

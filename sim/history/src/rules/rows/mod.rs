@@ -16,6 +16,7 @@ pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
 pub mod given_up;
+mod overlap;
 mod task;
 pub mod times;
 mod unrecorded;

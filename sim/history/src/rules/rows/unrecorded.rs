@@ -99,7 +99,9 @@ pub(super) fn violations(
         let table = against_most.iter().find(is_of_record);
         let violation =
             |breach, table: &TableDifference, is_against_least, doubt: Option<Doubt>| {
-                if waiting.iter().any(|other| may_wait_for(other, record, table, bounds.most)) {
+                if waiting.iter().any(|other| may_wait_for(other, record, table, bounds.most))
+                    && !exceeds_waiting_jobs(table, missing_records, waiting)
+                {
                     return None;
                 }
                 let beside_waiting = match breach {
@@ -181,6 +183,18 @@ fn may_wait_for(
     };
     writes.any(|write| write.goes_to(&waiting.role, &waiting.path))
         || waiting.rows.iter().filter(|row| row_waits(row)).any(is_related)
+}
+
+/// Whether more records are missing than rows wait, and one of them shares no id with those rows. One worker may handle
+/// many jobs, so it is not enough that it writes both tables.
+fn exceeds_waiting_jobs(
+    table: &TableDifference,
+    missing_records: usize,
+    waiting: &[TableDifference],
+) -> bool {
+    let jobs = || waiting.iter().flat_map(|other| &other.rows).filter(|row| row_waits(row));
+    missing_records > jobs().count()
+        && table.rows.iter().any(|row| !row_waits(row) && !jobs().any(|job| share_id(row, job)))
 }
 
 /// Whether enough rows wait for a person to account for the unrecorded effects, and the others are only behind.

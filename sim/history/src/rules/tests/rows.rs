@@ -532,3 +532,87 @@ fn a_request_that_removes_tags_may_follow_one_that_it_overlaps() {
     });
     assert_eq!(judge_with(&own, [(); 2].map(usual), None, false), ["unexplained?"]);
 }
+
+#[test]
+fn the_tags_that_a_request_keeps_show_whether_it_replaces_the_list() {
+    // The first request writes `first`, and the second adds `rust` to that or to `before`.
+    let overlap = |route: &str, before: &str, first: &str| {
+        let save = |script: &mut Script, tags: &str| {
+            script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
+            ""
+        };
+        let request = format!("POST /{route} python");
+        let usual = |()| {
+            run(&[&format!("posts: id tags, 1 cooking, 2 {first}+rust")], |script| {
+                script.request("POST /tags cooking", Works, |script| save(script, "cooking"));
+                script.request(&request, Works, |script| save(script, first));
+                script.request("POST /tags rust", Works, |script| {
+                    save(script, &format!("{first}+rust"))
+                });
+            })
+        };
+        let own = run(&[&format!("posts: id tags, 1 cooking, 2 {first}")], |script| {
+            script.request("POST /tags cooking", Works, |script| save(script, "cooking"));
+            script.request(&request, Works, |script| {
+                script.request("POST /tags rust", Works, |script| {
+                    save(script, &format!("{before}+rust"))
+                });
+                save(script, first)
+            });
+        });
+        judge_with(&own, [(); 2].map(usual), None, false)
+    };
+    for route in ["tags", "edit"] {
+        assert_eq!(overlap(route, "draft", "draft+python"), ["lost update"]);
+        assert_eq!(overlap(route, "draft", "python"), ["unexplained?"]);
+    }
+    assert_eq!(overlap("tags", "", "python"), ["lost update"]);
+    assert_eq!(overlap("edit", "", "python"), ["unexplained?"]);
+}
+
+#[test]
+fn a_common_parent_makes_one_job_only_of_rows_that_are_added_together() {
+    let behind = |state: &str, requests: &[&[&str]]| {
+        let side = |[first, second]: [&str; 2]| {
+            let table = format!("orders: id customer_id state, 1 40 {first}, 2 40 {second}");
+            run(&[&table], |script| {
+                for steps in requests {
+                    handles(Works, steps)(script);
+                }
+                for state in [first, second].into_iter().filter(|state| *state != "open") {
+                    script.sql("worker", &format!("UPDATE orders SET state | {state}"), 1);
+                }
+            })
+        };
+        let found = judge_with(&side([state, "open"]), [["paid"; 2]; 2].map(side), None, false);
+        found.contains(&"bystander?".to_owned())
+    };
+    for state in ["review", "failed"] {
+        assert!(behind(state, &[&[INSERT], &[INSERT]]));
+        assert!(!behind(state, &[&[INSERT, INSERT]]));
+        assert!(!behind(state, &[&[INSERT]]));
+    }
+}
+
+#[test]
+fn a_waiting_order_excuses_only_its_own_receipts() {
+    let lacks = |receipts: &str| {
+        let receipt = "INSERT receipts | 500";
+        let review = "UPDATE orders SET state | review";
+        judge(
+            (
+                &[
+                    "orders: id state, 701 paid, 702 paid",
+                    &format!("receipts: order_id amount, {receipts}"),
+                ],
+                &["charge", receipt, PAY, "charge", receipt, PAY],
+            ),
+            (
+                &["orders: id state, 701 review, 702 paid", "receipts: order_id amount"],
+                &["charge", review, "charge", PAY],
+            ),
+        )
+    };
+    assert_eq!(lacks("701 500, 702 500"), ["unrecorded?"]);
+    assert_eq!(lacks("701 500, 701 500"), NOTHING);
+}

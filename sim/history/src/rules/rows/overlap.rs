@@ -1,0 +1,73 @@
+//! Tells a lost update from another right order of two requests that overlap.
+//!
+//! One request writes the tag `python`, another adds `rust`, and the post ends with `python` alone. That is wrong if
+//! the first request adds its tag too, but right if it replaces the list.
+
+use super::comparison::Comparison;
+use super::task::is_contended;
+use super::values::differing_words;
+use crate::history::History;
+use crate::operation::Operation;
+use crate::rows::{RowDifference, TableDifference, kinds};
+use crate::text::Words;
+
+/// The pairs of clients' writes that were both open when the run wrote to a table. They may come in either order.
+pub(super) fn requests<'a>(
+    run: &'a History,
+    table: &TableDifference,
+) -> impl Iterator<Item = [&'a Operation; 2]> {
+    kinds::writes_to(run, table).filter_map(|write| {
+        let mut open = run.requests.iter().filter(|request| {
+            let call = &run.operations[request.call];
+            run.outcomes[request.call].is_confirmed
+                && (call.at_ns..=call.end_ns()).contains(&write.at_ns)
+        });
+        let first = open.next()?;
+        let second = open.find(|other| !other.repeats(first))?;
+        Some([first, second].map(|request| &run.operations[request.call]))
+    })
+}
+
+/// Whether overlapping requests have left a row without one's value, and with no other's in its place. Their
+/// writes must differ from the reference's too, or else they have only changed places.
+pub(super) fn has_lost_update(comparison: &Comparison<'_, '_>, table: &TableDifference) -> bool {
+    let Comparison { run, bounds, baseline, .. } = *comparison;
+    let sent = run.sent_words();
+    let kinds = &baseline.write_kinds;
+    let is_erased = |row: &RowDifference| {
+        let [own, usual] = differing_words(row).map(|words| &words & &sent);
+        own.is_subset(&usual)
+            && kinds::writes_to(bounds.most, table).any(|write| {
+                kinds.is_steady(write)
+                    && kinds.count(run, write) < kinds.count(bounds.most, write)
+                    && usual.difference(&own).any(|word| write.names.contains(word))
+            })
+            && !may_be_replaced(row, table, [run, bounds.most], &sent)
+    };
+    requests(run, table).next().is_some()
+        && table.rows.iter().any(is_erased)
+        && kinds::writes_to(run, table).any(|write| is_contended(run, write))
+}
+
+/// Whether the request that has erased a `sent` word may be meant to replace the whole value.
+///
+/// The erased write shows the earlier value. If it has a word which it lacks in the reference, the other request removes
+/// that word there too. An empty value shows nothing, so then only requests to one route are assumed to do the same.
+fn may_be_replaced(
+    row: &RowDifference,
+    table: &TableDifference,
+    [run, reference]: [&History; 2],
+    sent: &Words,
+) -> bool {
+    let [own, usual] = differing_words(row);
+    let erased = &(&usual - &own) & sent;
+    let [written, usually_written] = [run, reference].map(|history| -> Words {
+        let writes =
+            kinds::writes_to(history, table).filter(|write| !write.names.is_disjoint(&erased));
+        writes.flat_map(|write| write.names.iter().cloned()).collect()
+    });
+    let was_empty = !own.is_empty() && own.is_disjoint(&written);
+    let has_one_route =
+        || requests(run, table).any(|[first, second]| first.site_name() == second.site_name());
+    own.is_subset(&usual) && (!written.is_subset(&usually_written) || was_empty && !has_one_route())
+}
