@@ -210,7 +210,7 @@ impl<'a> Marks<'a> {
     }
 }
 
-/// The rows of a table that are behind, if only rows of other tables wait or record a failure, and share no value with
+/// The rows of a table that are behind or missing, if only rows of other tables wait or record a failure, and share no value with
 /// them. They may belong to another job, or to the same one through a third table.
 pub(super) fn unrelated_rows(
     table: &TableDifference,
@@ -224,8 +224,13 @@ pub(super) fn unrelated_rows(
     if marked.is_empty() || table.rows.iter().any(|row| is_marked(&row)) {
         return None;
     }
+    let is_related = |row: &RowDifference| marked.iter().any(|other| share_id(row, other));
+    // A missing row need not name its job, unless others of its table do.
+    let names_jobs = table.rows.iter().any(is_related);
     let mut unrelated = table.clone();
-    unrelated.rows.retain(|row| is_behind(row) && !marked.iter().any(|other| share_id(row, other)));
+    unrelated
+        .rows
+        .retain(|row| (is_behind(row) || row.own.is_none() && names_jobs) && !is_related(row));
     (!unrelated.rows.is_empty()).then_some(unrelated)
 }
 

@@ -596,8 +596,8 @@ fn a_common_parent_makes_one_job_only_of_rows_that_are_added_together() {
 
 #[test]
 fn a_waiting_order_excuses_only_its_own_receipts() {
-    let lacks = |receipts: &str| {
-        let receipt = "INSERT receipts | 500";
+    let receipt = "INSERT receipts | 500";
+    let lacks = |receipts: &str, job: [&str; 3]| {
         let review = "UPDATE orders SET state | review";
         judge(
             (
@@ -605,7 +605,7 @@ fn a_waiting_order_excuses_only_its_own_receipts() {
                     "orders: id state, 701 paid, 702 paid",
                     &format!("receipts: order_id amount, {receipts}"),
                 ],
-                &["charge", receipt, PAY, "charge", receipt, PAY],
+                &job.repeat(2),
             ),
             (
                 &["orders: id state, 701 review, 702 paid", "receipts: order_id amount"],
@@ -613,6 +613,11 @@ fn a_waiting_order_excuses_only_its_own_receipts() {
             ),
         )
     };
-    assert_eq!(lacks("701 500, 702 500"), ["unrecorded?"]);
-    assert_eq!(lacks("701 500, 701 500"), NOTHING);
+    let as_record = ["charge", receipt, PAY];
+    let after_record = ["charge", PAY, receipt];
+    assert_eq!(lacks("701 500, 702 500", as_record), ["unrecorded?", "bystander?"]);
+    assert_eq!(lacks("701 500, 702 500", after_record), ["bystander?"]);
+    for job in [as_record, after_record] {
+        assert_eq!(lacks("701 500, 701 500", job), NOTHING);
+    }
 }
