@@ -416,7 +416,7 @@ impl<'a> Comparison<'a, '_> {
             Reading::Unexplained if self.has_only_other_order(table) => {
                 return judgement.reordered.push(table.clone());
             }
-            Reading::Unexplained if overlap::has_lost_update(self, table) => {
+            Reading::Unexplained if overlap::has_lost_update(table, [run, most], baseline) => {
                 (RowBreach::LostUpdate, None)
             }
             Reading::Unexplained => (RowBreach::Unexplained, Some(Doubt::Rows)),

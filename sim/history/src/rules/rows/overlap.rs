@@ -3,9 +3,9 @@
 //! One request writes the tag `python`, another adds `rust`, and the post ends with `python` alone. That is wrong if
 //! the first request adds its tag too, but right if it replaces the list.
 
-use super::comparison::Comparison;
 use super::task::is_contended;
 use super::values::differing_words;
+use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::{RowDifference, TableDifference, kinds};
@@ -30,19 +30,22 @@ pub(super) fn requests<'a>(
 
 /// Whether overlapping requests have left a row without one's value, and with no other's in its place. Their
 /// writes must differ from the reference's too, or else they have only changed places.
-pub(super) fn has_lost_update(comparison: &Comparison<'_, '_>, table: &TableDifference) -> bool {
-    let Comparison { run, bounds, baseline, .. } = *comparison;
+pub(super) fn has_lost_update(
+    table: &TableDifference,
+    [run, reference]: [&History; 2],
+    baseline: &Baseline,
+) -> bool {
     let sent = run.sent_words();
     let kinds = &baseline.write_kinds;
     let is_erased = |row: &RowDifference| {
         let [own, usual] = differing_words(row).map(|words| &words & &sent);
         own.is_subset(&usual)
-            && kinds::writes_to(bounds.most, table).any(|write| {
+            && kinds::writes_to(reference, table).any(|write| {
                 kinds.is_steady(write)
-                    && kinds.count(run, write) < kinds.count(bounds.most, write)
+                    && kinds.count(run, write) < kinds.count(reference, write)
                     && usual.difference(&own).any(|word| write.names.contains(word))
             })
-            && !may_be_replaced(row, table, [run, bounds.most], &sent)
+            && !may_be_replaced(row, table, [run, reference], &sent)
     };
     requests(run, table).next().is_some()
         && table.rows.iter().any(is_erased)
