@@ -1,7 +1,7 @@
 //! The hosts whose data is compared, and their settings.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use holdover::database::Database;
 use holdover::stand_in::DefaultRule;
@@ -22,6 +22,8 @@ pub(super) struct Databases {
     pub(super) files: Vec<Database>,
     /// Redis, and the other files and the answers of each program.
     pub(super) records: Vec<Database>,
+    /// The directory of the system file, as programs see it.
+    pub(super) project: PathBuf,
 }
 
 pub(super) fn all(
@@ -29,7 +31,8 @@ pub(super) fn all(
     groups: &[Group],
     directory: &Path,
 ) -> Result<Databases, Invalid> {
-    let mut all = Databases::default();
+    let project = directory.canonicalize().unwrap_or_default();
+    let mut all = Databases { project, ..Databases::default() };
     for (section, name, host) in file.host_tables() {
         let group = groups.iter().find(|group| group.name == name);
         let added = match group {

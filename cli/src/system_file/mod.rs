@@ -29,6 +29,7 @@ mod rules;
 mod schema;
 mod secrets;
 mod selector;
+mod shell_words;
 mod stand_ins;
 mod start_time;
 mod store_server;

@@ -9,6 +9,7 @@ use std::path::Path;
 use holdover::process::Program;
 
 use super::schema::{Command, Host, Store};
+use super::shell_words::{self, UNKNOWN};
 
 /// A host, with the command and the variables that it has once its image and its references are applied.
 pub(super) struct Server<'a> {
@@ -63,9 +64,9 @@ impl<'a> Server<'a> {
                 ("-P", &["MYSQL_TCP_PORT", "MYSQL_PORT_NUMBER", "MARIADB_PORT_NUMBER"])
             }
         };
-        // The command may be a line for a shell.
+        let arguments = shell_words::arguments(&self.words, &self.variables);
         let words: Vec<_> =
-            self.words.iter().flat_map(|word| word.split([' ', '\n', '='])).collect();
+            arguments.iter().flat_map(|word| word.split([' ', '\n', '='])).collect();
         let of_command = words.iter().enumerate().rev().find_map(|(index, word)| {
             let is_option = [flag, "--port", "-cport", "port"].contains(word);
             let value = if is_option { words.get(index + 1)? } else { word.strip_prefix(flag)? };
@@ -89,11 +90,8 @@ impl<'a> Server<'a> {
         };
         let accounts = match store {
             Store::Redis => {
-                let words = self.words.iter().flat_map(|word| word.split(' '));
-                let argument = words.skip_while(|word| *word != "--requirepass").nth(1);
                 let setting = self.host.settings.get("requirepass").map(ToString::to_string);
-                let password =
-                    setting.or(argument.filter(|word| !word.contains('$')).map(Into::into));
+                let password = setting.or_else(|| self.required_password());
                 let user = administrator(store).into();
                 vec![
                     password.map(|password| Account { user, password }),
@@ -140,6 +138,15 @@ impl<'a> Server<'a> {
         accounts.into_iter().flatten().collect()
     }
 
+    /// The last value of `--requirepass`. Redis also accepts an option and its value as one argument.
+    fn required_password(&self) -> Option<String> {
+        let arguments = shell_words::arguments(&self.words, &self.variables);
+        let index = arguments.iter().rposition(|word| word.starts_with("--requirepass"))?;
+        let joined = shlex::split(&arguments[index]).unwrap_or_default();
+        let password = joined.get(1).or(arguments.get(index + 1))?;
+        (!password.contains(UNKNOWN)).then(|| password.clone())
+    }
+
     /// The first of these variables that has a value, by itself or in the file that `NAME_FILE` names.
     fn variable(&self, names: &[&str]) -> Option<String> {
         names.iter().find_map(|name| {
@@ -173,14 +180,15 @@ fn last_segment(path: &str) -> &str {
 mod tests {
     use super::*;
 
-    /// `line` is the whole command, with the image's entrypoint.
+    /// `line` is the whole command, with the image's entrypoint. Tabs separate its words if some have spaces.
     fn ask<T>(keys: &str, line: &str, question: impl Fn(&Server<'_>) -> T) -> T {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("secret"), "filed\n").unwrap();
         let host: Host = toml::from_str(keys).unwrap();
         let variables =
             host.env.iter().map(|(name, value)| (name.clone(), value.to_string())).collect();
-        let words = line.split(' ').map(String::from).collect();
+        let words =
+            line.split(if line.contains('\t') { '\t' } else { ' ' }).map(String::from).collect();
         question(&Server { host: &host, directory: directory.path(), words, variables })
     }
 
@@ -210,6 +218,7 @@ mod tests {
         for (keys, line, expected) in [
             ("env.PGPORT = 7", "postgres -p 6", Some(6)),
             ("", "postgres -c port=6", Some(6)),
+            ("env.P = 6", "sh\t-c\tpostgres -p \"$P\";", Some(6)),
             ("", "postgres -p6", Some(6)),
             ("env.PGPORT = 7", "mkdir -p /data", Some(7)),
             ("ready.port = 8", "postgres", Some(8)),
@@ -238,6 +247,25 @@ mod tests {
             let Account { user, password } =
                 ask(&keys, "", |server| server.accounts(store)).remove(0);
             assert_eq!(format!("{user}:{password}"), expected);
+        }
+    }
+
+    #[test]
+    fn a_password_is_what_the_shell_passes_on() {
+        for (line, expected) in [
+            ("redis-server\t--requirepass\t'a $b'", "'a $b'"),
+            ("redis-server\t--requirepass \"a\"", "a"),
+            ("sh\t-c\texec redis-server --requirepass \"a b\"", "a b"),
+            ("sh\t-ec\t# Ann's\nredis-server --requirepass \\\n '$a;'& wait", "$a;"),
+            ("sh\t-c\tredis-server --requirepass \"${OWN:?unset}-$OWN\"", "x\"-x\""),
+            ("sh\t-c\tredis-server --requirepass ${OTHER:-a}", "a"),
+            ("sh\t-c\tredis-server --requirepass \"$(cat a)\"", "usual"),
+        ] {
+            let keys = "env = { OWN = 'x\"', REDIS_PASSWORD = 'usual' }";
+            assert_eq!(
+                ask(keys, line, |server| server.accounts(Store::Redis))[0].password,
+                expected
+            );
         }
     }
 }

@@ -103,6 +103,10 @@ pub(super) struct Work {
     /// verdicts without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reads_state: bool,
+    /// Turns on [`Switches::refines_state`], and judges paths from the project's directory. Earlier releases' plans keep their
+    /// digests without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    refines_state: bool,
     /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     current_apis: bool,
@@ -315,6 +319,7 @@ impl ProgramSystem {
                 redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
                 retries_failed,
                 reads_state: agents.is_none(),
+                refines_state: agents.is_none(),
                 current_apis: stand_ins.iter().any(StandIn::has_provider),
                 public_addresses: !stand_ins.is_empty(),
                 start_time: file.start_time.0.first().copied(),
@@ -475,10 +480,12 @@ impl System for ProgramSystem {
     }
 
     fn databases(&self, work: &Work) -> Vec<Database> {
-        let Databases { servers, presets, files, records } = &self.databases;
+        let Databases { servers, presets, files, records, project } = &self.databases;
         let servers = if work.reads_all_stores { servers } else { presets };
         let records = if work.reads_state { &records[..] } else { &[] };
-        servers.iter().filter(|_| work.reads_rows).chain(files).chain(records).cloned().collect()
+        let project = if work.refines_state { project } else { Path::new("") };
+        let records = records.iter().map(|store| store.clone().in_project(project));
+        servers.iter().filter(|_| work.reads_rows).chain(files).cloned().chain(records).collect()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
@@ -503,6 +510,7 @@ impl System for ProgramSystem {
             redelivers_webhooks: work.redelivers_webhooks,
             omits_retries: !work.retries_failed,
             omits_read_back: !work.reads_state,
+            refines_state: work.refines_state,
             uses_current_apis: work.current_apis,
             omits_public_addresses: !work.public_addresses,
         }
@@ -551,6 +559,7 @@ impl System for ProgramSystem {
             "reads_rows",
             "reads_state",
             "redelivers_webhooks",
+            "refines_state",
             "retries_failed",
             "slows_redis",
             "start_time",

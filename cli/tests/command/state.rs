@@ -121,3 +121,51 @@ fn a_misplaced_or_malformed_read_says_what_is_accepted() {
         assert_run(wallet("read", "", keys).path(), LOST, 2, &[expected]);
     }
 }
+
+/// Loses the response to a payment in the shop of `state/shop.py`, which is in `directory` below a temporary one.
+#[track_caller]
+fn assert_payment(mode: &str, directory: &str, client_keys: &str, code: i32, parts: &[&str]) {
+    let folder = folder();
+    let project = folder.path().join(directory);
+    let file = format!(
+        "name = '{mode}'
+         settle-timeout = '20s'
+         [hosts.shop]
+         command = ['python3', '-S', 'shop.py', 'serve']
+         env.MODE = '{mode}'
+         ready = {{ port = 80 }}
+         [clients.tests]
+         command = ['python3', '-S', 'shop.py', 'test']
+         env.MODE = '{mode}'
+         after = 'shop'
+         may-fail = true
+         {client_keys}"
+    );
+    fs::create_dir_all(&project).unwrap();
+    fs::write(project.join("holdover.toml"), file).unwrap();
+    fs::write(project.join("shop.py"), include_str!("state/shop.py")).unwrap();
+    assert_run(&project, "lose a response shop -> tests at POST /payments", code, parts);
+}
+
+#[test]
+fn a_bug_and_its_fix_keep_their_verdicts_under_changes_that_should_not_matter() {
+    require_python!();
+    for (mode, directory) in
+        [("serial", "shop"), ("timer gzip", "shop"), ("files letters", "logs/stats")]
+    {
+        assert_payment(mode, directory, "", 1, &["same-data is broken", "cents | 50 | 25"]);
+        assert_payment(&format!("fixed {mode}"), directory, "", 0, &["same-data: holds", "HOLDS"]);
+    }
+}
+
+#[test]
+fn a_read_that_fails_or_writes_after_its_response_is_named() {
+    require_python!();
+    let parts = [
+        "`GET /download` on shop, because such a read makes its server write",
+        "`GET /odrers` on shop, because the read gets the status 404",
+        "compared the answers of shop to `GET /orders/",
+        "PARTIAL",
+    ];
+    assert_payment("fixed download", "shop", "read-back = ['GET /odrers']", 0, &parts);
+}

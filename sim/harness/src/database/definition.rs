@@ -38,6 +38,8 @@ pub struct Database {
     pub(super) failed: Vec<(String, Vec<String>)>,
     disabled: Vec<DefaultRule>,
     pub(crate) is_exact: bool,
+    /// The directory from which the paths of files are judged. It may be empty.
+    pub(crate) project: String,
 }
 
 impl Database {
@@ -53,6 +55,7 @@ impl Database {
             failed: Vec::new(),
             disabled: Vec::new(),
             is_exact: false,
+            project: String::new(),
         }
     }
 
@@ -82,6 +85,12 @@ impl Database {
     /// to [read-back](crate::system::Environment::with_read_back).
     pub fn files(host: &str) -> Self {
         Self::new(host, Engine::Files, 0)
+    }
+
+    /// Sets the absolute directory of the project, whose own path makes no file temporary or a log.
+    #[doc(hidden)]
+    pub fn in_project(self, directory: &std::path::Path) -> Self {
+        Self { project: directory.to_string_lossy().into(), ..self }
     }
 
     /// Sets the port of a server that does not use the standard one.

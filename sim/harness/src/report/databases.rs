@@ -75,6 +75,9 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::UnjudgedState { reason } => {
             format!("note: in some runs, the state of {host} was not judged, because {reason}")
         }
+        Fact::NoUsualState => {
+            "warning: reads, keys and files had no reference, because fault-free runs failed or reached a limit".into()
+        }
         Fact::UnknownKey => format!(
             "note: the settings of {host} name {tables}, but no such key or field exists without faults"
         ),

@@ -116,6 +116,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
                 "PARTIAL {name}: {effort}; no fault can reach the work in a client's own process"
             )
         }
+        (None, None) if results.unread_state().next().is_some() => {
+            format!("PARTIAL {name}: {effort}; some of its state could not be read")
+        }
         (None, None) if has_unjudged_race => {
             format!("PARTIAL {name}: {effort}; its race was not judged")
         }

@@ -17,6 +17,13 @@ pub(super) fn reason(omission: Omission) -> String {
             return format!("the limit is {} MiB or {RECORDS_MAX} members", BYTES_MAX >> 20);
         }
         Omission::TooMany => return format!("the limit is {READS_MAX} reads"),
+        Omission::Fails(status) => {
+            return format!("the read gets the status {status} even without faults");
+        }
+        Omission::Opaque => "that is binary data which varies without faults",
+        Omission::Undecoded => {
+            "the answer, or the one with its id, has an unknown encoding or is damaged"
+        }
         Omission::Ignored => "the settings leave that data out",
         Omission::Varies => "the values vary without faults",
         Omission::Drifts => "time alone changes the values",
@@ -41,6 +48,12 @@ pub(super) fn reason(omission: Omission) -> String {
 pub(super) fn is_warning(omission: Omission) -> bool {
     matches!(
         omission,
-        Omission::TooLarge | Omission::TooMany | Omission::Unanswered | Omission::Unauthorized
+        Omission::TooLarge
+            | Omission::TooMany
+            | Omission::Unanswered
+            | Omission::Unauthorized
+            | Omission::Opaque
+            | Omission::Undecoded
+            | Omission::Fails(_)
     )
 }

@@ -158,6 +158,7 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::ExcusedRecords
         | Fact::UnreadRecords { .. }
         | Fact::UnjudgedState { .. }
+        | Fact::NoUsualState
         | Fact::UnknownKey
         | Fact::RecordedRow
         | Fact::FailedState { .. }

@@ -375,6 +375,9 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
             counted(tests.len(), "test")
         ));
     }
+    for data in results.unread_state() {
+        lines.push(one_line(&format!("NOT CHECKED: {data}, which holdover could not read")));
+    }
     let unreached = results.unreached_stand_ins();
     if !unreached.is_empty() {
         let hosts = one_line(&unreached.join(", "));

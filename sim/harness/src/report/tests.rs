@@ -110,6 +110,10 @@ fn an_open_point_fails_only_a_strict_sweep() {
         (at_effects(Some(Fact::SerialServer)), "a race without overlap on api"),
         (at_effects(Some(Fact::NoHandledWebhook)), "no accepted webhook of api"),
         (at_effects(Some(Fact::WaitingBuyer)), "an unpaid Checkout Session of api"),
+        (
+            at_effects(Some(Fact::NoUsualState)),
+            "a failed reading of the state of the fault-free runs",
+        ),
         (in_process, "in-process work of tests"),
         (without_rule, "no rule"),
         (sweep(None, &[], None), "1 untried core fault"),

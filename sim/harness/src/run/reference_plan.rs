@@ -1,5 +1,6 @@
 //! The plans of references: a seed, a timing, and the requests that the servers must not receive.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use holdover_history::rules::cleanup::Cleanup;
@@ -70,6 +71,8 @@ pub(crate) struct ReferencePlan {
     pub(super) cleanup: Option<Cleanup>,
     /// The requests that are sent at the end.
     pub(super) retries: Vec<RecordedRequest>,
+    /// The reads that are not sent again, because an earlier attempt at this reference has seen them write.
+    pub(super) writing_reads: BTreeSet<usize>,
 }
 
 impl ReferencePlan {
@@ -109,6 +112,7 @@ impl ReferencePlan {
             timetable: None,
             cleanup: None,
             retries: Vec::new(),
+            writing_reads: BTreeSet::new(),
         }
     }
 
@@ -125,6 +129,7 @@ impl ReferencePlan {
             timetable,
             cleanup: None,
             retries: Vec::new(),
+            writing_reads: BTreeSet::new(),
         }
     }
 

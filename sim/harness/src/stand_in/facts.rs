@@ -180,6 +180,28 @@ pub(crate) enum Fact {
     ForbiddenTable,
     /// Only its module can decode this table of SQLite.
     VirtualTable,
+    /// No reference has the answers, keys and files. This fact has no host.
+    NoUsualState,
+}
+
+impl Fact {
+    /// Names the data, if this says that holdover has tried to read it and has got nothing even without faults.
+    pub(crate) fn unread_state(&self, host: &str, subject: &str) -> Option<String> {
+        match self {
+            Self::NoUsualState => Some("the state of the fault-free runs".into()),
+            Self::UnreadRecords { .. } => Some(format!("the data of {host}")),
+            Self::OmittedRecords {
+                omission:
+                    Omission::Unanswered
+                    | Omission::Unauthorized
+                    | Omission::Undecoded
+                    | Omission::Fails(_),
+                is_always: true,
+                ..
+            } => Some(format!("`{subject}` on {host}")),
+            _ => None,
+        }
+    }
 }
 
 /// What decides whether the rows of a database server are read.

@@ -24,6 +24,11 @@ impl Results {
         self.is_strict = true;
     }
 
+    /// Names each failed reading of the state. It withholds `HOLDS`.
+    pub(crate) fn unread_state(&self) -> impl Iterator<Item = String> {
+        self.stand_in_facts().filter_map(|(host, subject, fact)| fact.unread_state(host, subject))
+    }
+
     /// Names all that a strict sweep does not accept, whether or not this one is strict.
     pub(crate) fn open_points(&self) -> Vec<String> {
         let mut points = self.reservations();

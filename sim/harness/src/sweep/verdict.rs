@@ -341,6 +341,7 @@ impl Results {
         for test in self.failing_tests().unwrap_or_default() {
             names.push(format!("the failing test {test}"));
         }
+        names.extend(self.unread_state().map(|data| format!("a failed reading of {data}")));
         for client in self.in_process_clients() {
             names.push(format!("in-process work of {client}"));
         }

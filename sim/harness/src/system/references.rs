@@ -1,6 +1,6 @@
 //! The results of fault-free runs, which the runs of a sweep share. `run/references` makes them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_history::state::read_back::Model;
@@ -33,6 +33,8 @@ pub(crate) struct Observation {
     pub(crate) store_facts: Facts,
     /// The reads that it has sent again.
     pub(crate) read_model: Arc<Model>,
+    /// Those of them that have made a server write, and so have spoilt its state.
+    pub(crate) writing_reads: BTreeSet<usize>,
     /// `None` if the run failed.
     pub(crate) outputs: Option<(Outputs, ClockRange)>,
     /// The rule that the run broke, or the reason why it did not start.

@@ -13,6 +13,9 @@ pub struct Switches {
     pub omits_retries: bool,
     /// Whether no read is sent again, whatever the environment says.
     pub omits_read_back: bool,
+    /// Whether a reading of the state ends with its last answer, reads are probed for later writes, and all
+    /// rules see responses without their compression.
+    pub refines_state: bool,
     /// Whether every stand-in follows its provider's current API, whatever its own setting.
     pub uses_current_apis: bool,
     /// Whether every stand-in has a private address, whatever its own setting.

@@ -45,6 +45,8 @@ pub enum NotJudged {
     NoReference,
     UnreadRows,
     UnreadState,
+    /// The run has left out every answer, key and file that shows its work.
+    OmittedState,
     /// The damage of a known failure would show again.
     KnownFailure,
     /// No decoded request is behind a missing write.
@@ -98,6 +100,8 @@ pub enum Remark {
     Tables,
     /// The run has reads, keys or files, so the summary lists those too.
     State,
+    /// The run may have reads, keys or files, but there is no reference with those.
+    NoUsualState,
     /// This run has left out a collection or a field that others compare.
     OmittedInRun(Coverage),
     /// The answers, keys and files of this role were not judged.

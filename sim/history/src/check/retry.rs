@@ -132,9 +132,8 @@ fn failed_writes(look: &Look<'_>) -> Option<Failed> {
         return None;
     }
     let run = look.run.history();
-    let has_state = || {
-        look.run.may_have_state() && !rules::state::judged_roles(&look.run.baseline()).is_empty()
-    };
+    let has_state =
+        || look.run.may_have_state() && rules::state::may_show_work(&look.run.baseline());
     if !retries::has_failed_write(&run)
         || !(look.status.has_rows || look.status.has_stand_ins || has_state())
     {

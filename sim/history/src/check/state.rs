@@ -19,6 +19,7 @@ use crate::rules::state::{self, Circumstances, StateBreach, StateViolation, Weig
 use crate::rules::{Doubt, cleanup, retries};
 use crate::state::writes::Writes;
 use crate::state::{CollectionId, Coverage, Difference, Omission, PRESENCE, Source, State};
+use crate::text::group;
 
 #[derive(Default)]
 pub(super) struct FinalState {
@@ -44,7 +45,8 @@ impl Check for FinalState {
         }
         let whole = references.get(Reference::Whole(Seed::Shared));
         let Some(usual) = whole.as_ref().and_then(|whole| whole.state.as_ref()) else {
-            return Ok(Outcome::default());
+            let remarks = Vec::from_iter(look.status.has_faults.then_some(Remark::NoUsualState));
+            return Ok(Outcome { remarks, ..Outcome::default() });
         };
         let is_data = |state: &State| state.collections.values().any(|one| one.omission.is_none());
         // A queue that ends empty has no key.
@@ -58,8 +60,13 @@ impl Check for FinalState {
         }
         let baseline = references.baseline();
         let mut remarks = vec![Remark::State];
-        let is_compared = look.is_compared()
-            && (usual.collections.keys().any(|id| baseline.state.compares(id)) || has_own_data());
+        if baseline.runs.is_empty() && is_data(usual) {
+            remarks.push(Remark::NoUsualState);
+        }
+        let usual = whole.as_ref().and_then(|whole| baseline.state.view(whole));
+        let mut ids = usual.iter().flat_map(|state| state.collections.keys());
+        let is_compared =
+            look.is_compared() && (ids.any(|id| baseline.state.compares(id)) || has_own_data());
         let anomalies = if !is_compared {
             Ok(Vec::new())
         } else if look.status.has_known_failure {
@@ -68,16 +75,23 @@ impl Check for FinalState {
             self.compare(look, references, &mut remarks)
         };
         let mut rules = Vec::new();
-        for role in state::judged_roles(&baseline) {
-            let is_on = |rule: &DefaultRule| look.settings.has_rule(*rule, Place::Records(role));
-            rules.extend(Some(DefaultRule::SameData).filter(is_on));
-            if let Err(reason) = anomalies {
-                remarks.push(Remark::UnjudgedState { server: role.into(), reason });
+        for (role, ids) in group(state::witnesses(&baseline), |id| Arc::clone(&id.role)) {
+            let mut result = anomalies.as_ref().map(|_| ()).map_err(|reason| *reason);
+            // A later look only asks whether a difference has gone.
+            if is_compared && result.is_ok() && !look.moment.follows_skip() {
+                result = look.state().and_then(|run| require_witness(run, &ids, &baseline));
+            }
+            if look.settings.has_rule(DefaultRule::SameData, Place::Records(&role)) {
+                rules.push((DefaultRule::SameData.into(), result));
+            }
+            if let Err(reason) = result {
+                remarks.push(Remark::UnjudgedState { server: role, reason });
             }
         }
         let confirmation = (look.moment != Moment::Early).then_some(Seed::Own { until: None });
         let is_unsure = anomalies.is_err();
-        Ok(Outcome { remarks, confirmation, is_unsure, ..Outcome::of(rules, anomalies) })
+        let anomalies = anomalies.unwrap_or_default();
+        Ok(Outcome { rules, anomalies, remarks, confirmation, is_unsure, ..Outcome::default() })
     }
 }
 
@@ -167,10 +181,27 @@ impl FinalState {
     }
 }
 
+fn has_failed_over(own: &State, baseline: &Baseline) -> bool {
+    let mut usual = baseline.runs.iter().filter_map(|run| run.state.as_ref());
+    usual.any(|usual| usual.redis_replicas != own.redis_replicas)
+}
+
+/// Fails unless this run has compared one of the `witnesses`.
+fn require_witness(
+    run: &History,
+    witnesses: &[CollectionId],
+    baseline: &Baseline,
+) -> Result<(), NotJudged> {
+    let own = run.state.as_ref().ok_or(NotJudged::UnreadState)?;
+    let has_failed_over = has_failed_over(own, baseline);
+    let is_left_out =
+        |id: &CollectionId| own.omits(id) || has_failed_over && id.source == Source::Key;
+    if witnesses.iter().all(is_left_out) { Err(NotJudged::OmittedState) } else { Ok(()) }
+}
+
 /// What only this run cannot compare.
 fn omissions(own: &State, baseline: &Baseline) -> Vec<Remark> {
-    let mut usual = baseline.runs.iter().filter_map(|run| run.state.as_ref());
-    let has_failed_over = usual.any(|usual| usual.redis_replicas != own.redis_replicas);
+    let has_failed_over = has_failed_over(own, baseline);
     let mut remarks = Vec::new();
     for (id, collection) in &own.collections {
         let has_moved = has_failed_over && id.source == Source::Key;
@@ -207,10 +238,11 @@ fn remove_drift(
     let Some((short, long)) = short.zip(references.get(Reference::Prolonged)) else {
         return Vec::new();
     };
-    let states = [&long, &short].map(|history| history.state.as_ref());
-    let ([Some(long), Some(short)], Some(own)) = (states, &run.state) else { return Vec::new() };
+    let layout = &references.baseline().state;
+    let states = [&*long, &*short, run].map(|history| layout.view(history));
+    let [Some(long), Some(short), Some(own)] = &states else { return Vec::new() };
     let mut remarks = Vec::new();
-    for drift in crate::state::differences([long, short], &references.baseline().state, &[]) {
+    for drift in crate::state::differences([long, short], layout, &[]) {
         let id = &drift.id;
         let Some(difference) = differences.iter_mut().find(|one| one.id == *id) else { continue };
         difference.fields.retain(|field| {

@@ -96,8 +96,13 @@ impl StateReferences {
         let alignment = Alignment::of(run, &most, baseline);
         let uncertain = alignment.failed().map(|(usual, _)| usual).chain(alignment.reworded());
         let uncertain = uncertain.map(|call| &most.operations[call]);
-        let uncertain_count =
-            uncertain.filter(|call| call.writes || changes_state(&most, call)).count();
+        let uncertain_count = uncertain
+            .filter(|call| {
+                call.writes
+                    || changes_state(&most, call)
+                    || baseline.state.is_writing_read(call.label())
+            })
+            .count();
         let seconds = copies::second_requests(run);
         if let ([second], 0) = (&seconds[..], uncertain_count)
             && second.is_carried_out

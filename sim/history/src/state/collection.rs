@@ -22,6 +22,15 @@ pub struct CollectionId {
     pub variant: usize,
     /// Keys and files that are left out have a collection of their own, so that they hide no other.
     apart: Option<Omission>,
+    /// See [`Record::project_depth`].
+    project_depth: usize,
+}
+
+impl CollectionId {
+    /// Its pattern or the name of one of its records, without the project's directory.
+    pub(crate) fn local<'a>(&self, name: &'a str) -> &'a str {
+        name.splitn(self.project_depth + 1, '/').last().unwrap_or(name)
+    }
 }
 
 /// One value of a field.
@@ -44,11 +53,13 @@ impl Value {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Collection {
     /// See [`Record::is_public`].
     pub(crate) is_public: Option<bool>,
     pub(crate) omission: Option<Omission>,
+    /// See [`Record::failed_status`].
+    pub(crate) failed_status: Option<u16>,
     pub(crate) fields: BTreeMap<String, Vec<Value>>,
     /// See [`Record::origins`].
     pub(crate) origins: Vec<(Arc<str>, String)>,
@@ -62,8 +73,8 @@ impl Collection {
     }
 
     /// The words of its names, paths and values.
-    pub(crate) fn words(&self) -> impl Iterator<Item = &str> {
-        let names = self.values(PRESENCE).iter().map(|value| &*value.record);
+    pub(crate) fn words(&self, id: &CollectionId) -> impl Iterator<Item = &str> {
+        let names = self.values(PRESENCE).iter().map(|value| id.local(&value.record));
         let names = names.chain(self.fields.keys().map(String::as_str));
         let content = self.fields.iter().filter(|(path, _)| *path != PRESENCE);
         let values = content.flat_map(|(_, values)| values);
@@ -74,7 +85,7 @@ impl Collection {
 }
 
 /// The answers, keys and files of a run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct State {
     pub(crate) collections: BTreeMap<CollectionId, Collection>,
     /// The hosts whose keys or files could not be read.
@@ -100,10 +111,12 @@ impl State {
                 pattern: std::mem::take(&mut record.pattern),
                 variant: record.variant,
                 apart: if record.source == Source::Read { None } else { record.omission },
+                project_depth: record.project_depth,
             };
             let collection = state.collections.entry(id).or_default();
             collection.omission = record.omission;
             collection.is_public = record.is_public;
+            collection.failed_status = record.failed_status;
             collection.origins.append(&mut record.origins);
             if record.source == Source::File {
                 // It does not matter how many replicas have a file.
@@ -127,6 +140,34 @@ impl State {
 
     pub(crate) fn values(&self, id: &CollectionId, path: &str) -> &[Value] {
         self.collections.get(id).map_or(&[], |collection| collection.values(path))
+    }
+
+    /// Moves the keys or files with these names into another collection.
+    pub(super) fn move_records(
+        &mut self,
+        names: &BTreeSet<&Arc<str>>,
+        from: &CollectionId,
+        to: &CollectionId,
+    ) {
+        let Some(mut source) = self.collections.remove(from) else { return };
+        let target = self.collections.entry(to.clone()).or_default();
+        target.files.extend(names.iter().filter_map(|name| source.files.remove_entry(*name)));
+        source.fields.retain(|path, values| {
+            for value in values.extract_if(.., |value| names.contains(&value.record)) {
+                target.fields.entry(path.clone()).or_default().push(value);
+            }
+            !values.is_empty()
+        });
+        if !source.fields.is_empty() {
+            self.collections.insert(from.clone(), source);
+        }
+    }
+
+    /// Whether its files are empty, and only their lines in another state show that they are logs.
+    pub(super) fn is_empty_log(&self, id: &CollectionId, other: &Self) -> bool {
+        let as_log = || CollectionId { apart: Some(Omission::Log), ..id.clone() };
+        self.collections.get(id).is_some_and(|own| own.fields.len() == 1)
+            && other.collections.contains_key(&as_log())
     }
 
     /// Whether nothing can be said about a collection. A run may have had no id for a read.

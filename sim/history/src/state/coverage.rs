@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::collection::CollectionId;
 use super::layout::Precision;
+use super::leaves::{SIZE, is_hash};
 use super::record::{Omission, PRESENCE, Source};
 use crate::baseline::Baseline;
 
@@ -28,16 +29,31 @@ impl Coverage {
 /// What is compared in the runs of a workload, and what is not.
 pub fn coverage(baseline: &Baseline) -> Vec<Coverage> {
     let mut all = Vec::new();
+    let states: Vec<_> = baseline.runs.iter().filter_map(|run| baseline.state.view(run)).collect();
     for (id, fields) in &baseline.state.collections {
-        all.push(Coverage::of(id, PRESENCE, fields.as_ref().err().copied()));
+        let collection = states.iter().find_map(|state| state.collections.get(id));
+        let failure = collection.and_then(|own| own.failed_status).map(Omission::Fails);
+        let mut omitted = Vec::new();
         for (path, precision) in fields.iter().flatten() {
+            let values = collection.map_or(&[][..], |own| own.values(path));
             let omission = match precision {
-                Precision::Values | Precision::Shapes => continue,
+                Precision::Values | Precision::Shapes(_) => continue,
+                Precision::Count(_) if values.iter().any(|value| is_hash(&value.text)) => {
+                    Omission::Opaque
+                }
                 Precision::Count(_) => Omission::Varies,
                 Precision::Nothing(omission) => *omission,
             };
-            all.push(Coverage::of(id, path, Some(omission)));
+            omitted.push(Coverage::of(id, path, Some(omission)));
         }
+        let omission = fields.as_ref().err().copied().or(failure);
+        let content =
+            fields.iter().flatten().filter(|(path, _)| *path != PRESENCE && *path != SIZE);
+        // If all of its fields are left out, it does not count as compared.
+        if omission.is_some() || omitted.len() < content.count().max(1) {
+            all.push(Coverage::of(id, PRESENCE, omission));
+        }
+        all.extend(omitted);
     }
     all
 }

@@ -9,6 +9,7 @@ use super::files;
 use super::layout::{Layout, Precision};
 use super::leaves::SIZE;
 use super::record::{PRESENCE, Source};
+use super::shape::Ids;
 use crate::comparison::replace_words;
 
 /// Compression moves the size of a whole file by less than a tenth.
@@ -77,6 +78,7 @@ impl FieldDifference {
 /// A number that varies among seeds counts only if it is off by one of the amounts that both runs have `drawn`.
 pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -> Vec<Difference> {
     let ids: BTreeSet<_> = states.iter().flat_map(|state| state.collections.keys()).collect();
+    let unknown = Precision::Shapes(Ids::default());
     let mut all = Vec::new();
     for id in ids {
         let has_moved =
@@ -84,12 +86,15 @@ pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -
         if has_moved || states.iter().any(|state| state.omits(id)) || !layout.compares(id) {
             continue;
         }
+        if states[0].is_empty_log(id, states[1]) || states[1].is_empty_log(id, states[0]) {
+            continue;
+        }
         let collections = states.iter().filter_map(|state| state.collections.get(id));
         let paths: BTreeSet<_> = collections.flat_map(|one| one.fields.keys()).collect();
         let mut fields = Vec::new();
         for path in paths {
             let sides = states.map(|state| state.values(id, path));
-            let precision = layout.precision(id, path).unwrap_or(&Precision::Shapes);
+            let precision = layout.precision(id, path).unwrap_or(&unknown);
             let mut found = field(path, sides, precision);
             if found.is_none() && matches!(precision, Precision::Count(_)) && !drawn.is_empty() {
                 let is_drawn = |[own, usual]: &[f64; 2]| drawn.contains(&(own - usual).abs());

@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use super::collection::{CollectionId, State, Value};
 use super::leaves::SIZE;
+use super::names::Names;
 use super::record::{Omission, PRESENCE};
-use crate::comparison::{is_generated, replace_words};
+use super::shape::{Ids, is_encoded};
 use crate::history::History;
 use crate::text::{common, surplus};
 
@@ -20,32 +21,40 @@ pub(crate) enum Precision {
     /// The values, and of a time its day.
     Values,
     /// The values without their times and generated ids.
-    Shapes,
+    Shapes(Ids),
     /// The number of values, and the shapes that every run has.
     Count(BTreeSet<String>),
     Nothing(Omission),
 }
 
 fn shape(value: &Value) -> String {
-    replace_words(&value.timeless, is_generated)
+    Ids::default().shape(value)
 }
 
 impl Precision {
     fn of(runs: &[&[Value]]) -> Self {
         let fits = |precision: &Self| runs.iter().all(|run| precision.are_equal([run, runs[0]]));
-        let counted = || {
+        if fits(&Self::Values) {
+            return Self::Values;
+        }
+        let mut candidates = Vec::new();
+        if !runs.iter().copied().flatten().all(is_encoded) {
             let shared = common(runs.iter().map(|run| run.iter().map(shape).collect()));
-            [Self::Count(shared), Self::Count(BTreeSet::new())].into_iter().find(fits)
-        };
-        let exact = [Self::Values, Self::Shapes].into_iter().find(fits);
-        exact.or_else(counted).unwrap_or(Self::Nothing(Omission::Varies))
+            candidates.extend([
+                Self::Shapes(Ids::learn(runs)),
+                Self::Shapes(Ids::default()),
+                Self::Count(shared),
+            ]);
+        }
+        candidates.push(Self::Count(BTreeSet::new()));
+        candidates.into_iter().find(fits).unwrap_or(Self::Nothing(Omission::Varies))
     }
 
     /// What is compared of a value.
     pub(crate) fn key<'a>(&self, value: &'a Value) -> Cow<'a, str> {
         match self {
             Self::Values => value.timeless.as_str().into(),
-            Self::Shapes => shape(value).into(),
+            Self::Shapes(ids) => ids.shape(value).into(),
             Self::Count(shared) if shared.contains(&shape(value)) => shape(value).into(),
             Self::Count(_) | Self::Nothing(_) => "*".into(),
         }
@@ -92,14 +101,31 @@ fn moved_times(sides: [&[Value]; 2]) -> [Vec<&Value>; 2] {
 /// The precision of each field that the fault-free runs end with.
 #[derive(Default)]
 pub(crate) struct Layout {
+    names: Names,
     pub(super) collections: BTreeMap<CollectionId, Result<BTreeMap<String, Precision>, Omission>>,
 }
 
 impl Layout {
     pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
         let states: Vec<_> = runs.iter().filter_map(|run| run.state.as_ref()).collect();
+        let names = Names::learn(&states);
+        let repeated = states.first().and_then(|state| Some(names.apply(state.repeated.as_ref()?)));
+        let states: Vec<_> = states.into_iter().map(|state| names.apply(state)).collect();
         let ids: BTreeSet<_> = states.iter().flat_map(|state| state.collections.keys()).collect();
-        Self { collections: ids.into_iter().map(|id| (id.clone(), fields(id, &states))).collect() }
+        let collections =
+            ids.into_iter().map(|id| (id.clone(), fields(id, &states, repeated.as_deref())));
+        Self { names, collections: collections.collect() }
+    }
+
+    /// The state of a run, in the collections and fields that this layout has. `None` if it was not read.
+    pub(crate) fn view<'a>(&self, run: &'a History) -> Option<Cow<'a, State>> {
+        Some(self.names.apply(run.state.as_ref()?))
+    }
+
+    pub(crate) fn is_writing_read(&self, label: &str) -> bool {
+        let mut alike = self.collections.iter().filter(|(id, _)| id.pattern == label).peekable();
+        // One of many polls may have met the write of its job.
+        alike.peek().is_some() && alike.all(|(_, fields)| *fields == Err(Omission::ChangesState))
     }
 
     pub(crate) fn knows(&self, id: &CollectionId) -> bool {
@@ -130,7 +156,11 @@ impl Layout {
     }
 }
 
-fn fields(id: &CollectionId, states: &[&State]) -> Result<BTreeMap<String, Precision>, Omission> {
+fn fields(
+    id: &CollectionId,
+    states: &[Cow<'_, State>],
+    repeated: Option<&State>,
+) -> Result<BTreeMap<String, Precision>, Omission> {
     let collections = || states.iter().filter_map(|state| state.collections.get(id));
     if let Some(omission) = collections().find_map(|collection| collection.omission) {
         return Err(omission);
@@ -141,7 +171,7 @@ fn fields(id: &CollectionId, states: &[&State]) -> Result<BTreeMap<String, Preci
     for path in paths {
         let runs: Vec<_> = states.iter().map(|state| state.values(id, path)).collect();
         let mut precision = Precision::of(&runs);
-        if let Some(repeated) = &states[0].repeated
+        if let Some(repeated) = repeated
             && !repeated.omits(id)
             && !precision.are_equal([repeated.values(id, path), runs[0]])
         {

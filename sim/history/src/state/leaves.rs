@@ -1,10 +1,10 @@
-//! Takes JSON, HTML, text and binary data apart into the values that are compared.
+//! Takes JSON, text and binary data apart into the values that are compared.
 
 use std::hash::{DefaultHasher, Hasher as _};
 
-use html5gum::{DefaultEmitter, Token, Tokenizer};
 use serde_json::Value;
 
+use super::compression;
 use crate::comparison::replace_words;
 use crate::text::has_digit;
 
@@ -12,6 +12,11 @@ use crate::text::has_digit;
 pub(crate) const LINES: &str = "lines[]";
 pub(crate) const SIZE: &str = "size in bytes";
 const HASH: &str = "hash of the bytes";
+
+/// The start of the value that stands for binary data.
+const HASH_MARK: &str = "binary data 0x";
+
+pub(super) const SEPARATORS: [char; 4] = [':', '/', '.', '|'];
 
 /// A part of a name with this many characters and capitals is a random token.
 const TOKEN_CHARS_MIN: usize = 16;
@@ -35,7 +40,6 @@ impl Leaf {
 
 /// A name with `*` in the place of its ids, as in `order:*:items`.
 pub(super) fn pattern(name: &str) -> String {
-    const SEPARATORS: [char; 4] = [':', '/', '.', '|'];
     let mut pattern = String::new();
     for piece in name.split_inclusive(SEPARATORS) {
         let part = piece.trim_end_matches(SEPARATORS);
@@ -53,6 +57,7 @@ pub(super) fn pattern(name: &str) -> String {
 
 /// The leaves of a file or a body.
 pub(super) fn of_document(bytes: &[u8]) -> Vec<Leaf> {
+    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
     let mut leaves = Vec::new();
     if let Ok(document) = serde_json::from_slice(bytes) {
         add_json("", &document, &mut leaves);
@@ -73,7 +78,11 @@ pub(super) fn of_binary(bytes: &[u8]) -> Vec<Leaf> {
 fn hash(bytes: &[u8]) -> String {
     let mut hasher = DefaultHasher::new();
     hasher.write(bytes);
-    format!("0x{:08x}", hasher.finish() >> 32)
+    format!("{HASH_MARK}{:08x}", hasher.finish() >> 32)
+}
+
+pub(super) fn is_hash(value: &str) -> bool {
+    value.starts_with(HASH_MARK)
 }
 
 pub(super) fn as_text(bytes: &[u8]) -> Option<&str> {
@@ -81,9 +90,11 @@ pub(super) fn as_text(bytes: &[u8]) -> Option<&str> {
 }
 
 pub(super) fn add_value(path: &str, bytes: &[u8], leaves: &mut Vec<Leaf>) {
+    let plain = compression::unpack(bytes).and_then(Result::ok);
+    let bytes = plain.as_deref().unwrap_or(bytes);
     match as_text(bytes) {
         Some(text) => add_text(path, text, leaves),
-        None => leaves.push(Leaf::new(path, format!("binary data {}", hash(bytes)))),
+        None => leaves.push(Leaf::new(path, hash(bytes))),
     }
 }
 
@@ -97,7 +108,7 @@ fn add_text(path: &str, text: &str, leaves: &mut Vec<Leaf>) {
     }
 }
 
-fn add_json(path: &str, document: &Value, leaves: &mut Vec<Leaf>) {
+pub(super) fn add_json(path: &str, document: &Value, leaves: &mut Vec<Leaf>) {
     let own = if path.is_empty() { "value" } else { path };
     match document {
         Value::Object(fields) => {
@@ -119,56 +130,6 @@ fn add_json(path: &str, document: &Value, leaves: &mut Vec<Leaf>) {
             leaves.push(Leaf::new(own, document.to_string()));
         }
     }
-}
-
-/// The visible text of a page. A text's path has the tag before it, and its column if it is in a table.
-pub(super) fn of_html(bytes: &[u8]) -> Vec<Leaf> {
-    let mut emitter = DefaultEmitter::default();
-    emitter.naively_switch_states(true);
-    let mut leaves = Vec::new();
-    let mut tag = String::new();
-    let mut column = 0;
-    for token in Tokenizer::new_with_emitter(bytes, emitter).flatten() {
-        match token {
-            Token::StartTag(start) => {
-                tag = String::from_utf8_lossy(&start.name).into_owned();
-                if tag == "tr" {
-                    column = 0;
-                } else if tag == "td" {
-                    column += 1;
-                }
-            }
-            Token::EndTag(end) => {
-                tag = format!("/{}", String::from_utf8_lossy(&end.name));
-                if tag == "/tr" || tag == "/table" {
-                    column = 0;
-                }
-            }
-            Token::String(text) if tag != "script" && tag != "style" => {
-                let text = String::from_utf8_lossy(&text);
-                let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-                let place =
-                    if column == 0 { String::new() } else { format!(" in column {column}") };
-                if !text.is_empty() {
-                    leaves.push(Leaf::new(&format!("<{tag}>{place}"), text));
-                }
-            }
-            _ => {}
-        }
-    }
-    leaves
-}
-
-/// The hidden fields and links of a page, from which a client takes its tokens and ids.
-pub(super) fn of_html_attributes(bytes: &[u8]) -> Vec<Leaf> {
-    let mut leaves = Vec::new();
-    for token in Tokenizer::new(bytes).flatten() {
-        let Token::StartTag(tag) = token else { continue };
-        for (name, value) in &tag.attributes {
-            leaves.push(Leaf::new(&String::from_utf8_lossy(name), String::from_utf8_lossy(value)));
-        }
-    }
-    leaves
 }
 
 #[cfg(test)]
@@ -201,15 +162,5 @@ mod tests {
             ["a[].b=1", "a[].b=null", "c.*=true", "d[][0]=1", "d[][1]=x"]
         );
         assert_eq!(lines(&of_document(b"{\"a\":1}\nb\n")), ["lines[].a=1", "lines[]=b"]);
-    }
-
-    #[test]
-    fn a_page_has_only_its_visible_text() {
-        let page =
-            b"<script>a<b>c</script><p id=x>Tom &amp;\n Ann</p><!-- 1 --><tr><td>mug<td>2</tr>";
-        assert_eq!(
-            lines(&of_html(page)),
-            ["<p>=Tom & Ann", "<td> in column 1=mug", "<td> in column 2=2"]
-        );
     }
 }

@@ -7,21 +7,26 @@
 //! This does not see two records of one collection that have swapped their values.
 
 pub(crate) mod collection;
+mod compression;
 mod coverage;
 mod difference;
 mod files;
 pub(crate) mod layout;
 mod leaves;
+mod names;
+mod page;
 mod queues;
 pub mod read_back;
 mod record;
+mod shape;
 pub(crate) mod writes;
 
 pub use collection::{CollectionId, State, Value};
+pub use compression::BYTES_MAX;
 pub use coverage::{Coverage, coverage};
 pub(crate) use difference::differences;
 pub use difference::{Difference, FieldDifference};
-pub use files::is_system_file;
+pub use files::FilePath;
 pub use leaves::Leaf;
 pub(crate) use leaves::SIZE;
-pub use record::{BYTES_MAX, Content, Omission, PRESENCE, RECORDS_MAX, Record, Source};
+pub use record::{Content, Omission, PRESENCE, RECORDS_MAX, Record, Source};

@@ -7,9 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::leaves::{self, Leaf, pattern};
 
-/// The largest answer, string or file that is compared by its content.
-pub const BYTES_MAX: usize = 1 << 20;
-
 /// The most keys of a server, members of a key, or files of a host.
 pub const RECORDS_MAX: usize = 20_000;
 
@@ -54,6 +51,12 @@ pub enum Omission {
     Unrepeatable,
     Unanswered,
     Unauthorized,
+    /// It is binary, and differs among fault-free runs.
+    Opaque,
+    /// The answer, or the one that has the read's id, cannot be decoded.
+    Undecoded,
+    /// The read gets this status instead of data, even without faults.
+    Fails(u16),
 }
 
 /// The value of a key.
@@ -86,6 +89,10 @@ pub struct Record {
     pub origins: Vec<(Arc<str>, String)>,
     /// Whether a read gets the same answer without its credentials, if that was tried.
     pub is_public: Option<bool>,
+    /// The status of a read that should have got data, and has not.
+    pub(super) failed_status: Option<u16>,
+    /// The number of slashes at the start of a file's path that only say where the project is.
+    pub(super) project_depth: usize,
     /// The start of a file.
     pub(super) bytes: Bytes,
 }
@@ -103,6 +110,8 @@ impl Record {
             omission: None,
             origins: Vec::new(),
             is_public: None,
+            failed_status: None,
+            project_depth: 0,
             bytes: Bytes::new(),
         }
     }

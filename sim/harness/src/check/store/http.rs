@@ -22,7 +22,13 @@ pub(super) const READ_TIMEOUT: Duration =
 /// If the reading `is_repeated`, it also finds out whether the read's credentials make any difference.
 pub(super) async fn record(read: Read, is_repeated: bool) -> Record {
     let anonymous = read.anonymous();
+    let renewed = read.renewed();
     let mut record = answer(read).await;
+    if let Some(renewed) = renewed
+        && record.omission == Some(Omission::Unauthorized)
+    {
+        record = answer(renewed).await;
+    }
     if let Some(anonymous) = anonymous
         && is_repeated
         && record.omission.is_none()
@@ -55,6 +61,9 @@ async fn response(read: &Read) -> Result<Message, Omission> {
     let mut has_timed_out = false;
     for _ in 0..ATTEMPTS {
         match timeout(ATTEMPT_TIMEOUT, attempt(read)).await {
+            Ok(Ok(mut response)) if response.head.status < 300 => {
+                return response.decode().map(|()| response);
+            }
             Ok(Ok(response)) if response.head.status < 500 => return Ok(response),
             Ok(Err(Omission::TooLarge)) => return Err(Omission::TooLarge),
             Ok(other) => result = other,

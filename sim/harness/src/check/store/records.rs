@@ -5,9 +5,10 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use holdover_history::state::read_back::Read;
-use holdover_history::state::{RECORDS_MAX, Record, Source, is_system_file};
+use holdover_history::state::{FilePath, RECORDS_MAX, Record, Source};
 
 use super::{Unread, http, redis, server};
 use crate::database::{Database, Engine};
@@ -39,13 +40,11 @@ fn hosts(world: &World, stores: &[Database], engine: Engine) -> Vec<(Database, S
 impl Records {
     /// Whether there is a Redis server, or a host that has written some file.
     pub(crate) fn may_exist(world: &World, stores: &[Database]) -> bool {
-        let has_file = |(_, host): &(_, String)| {
+        let has_file = |(store, host): &(Database, String)| {
             world.read_disk(host, |disk| {
                 disk.starting_with(b"").iter().any(|path| {
-                    !is_system_file(
-                        &String::from_utf8_lossy(path),
-                        disk.read(path).unwrap_or_default(),
-                    )
+                    !FilePath::new(&String::from_utf8_lossy(path), &store.project)
+                        .is_of_system(|path| disk.read(path.as_bytes()))
                 })
             })
         };
@@ -54,11 +53,14 @@ impl Records {
     }
 
     /// Sends the reads, and asks the Redis servers, from a new host. Its traffic enters the run's digest.
+    ///
+    /// Unless the reading `is_prompt`, it lasts at least until the next timer of the system, or until its deadline.
     pub(crate) fn of_servers(
         world: &mut World,
         stores: &[Database],
         reads: Vec<Read>,
         is_repeated: bool,
+        is_prompt: bool,
     ) -> (Option<Self>, RunEnd) {
         let servers = hosts(world, stores, Engine::Redis);
         if servers.is_empty() && reads.is_empty() {
@@ -76,12 +78,19 @@ impl Records {
                 std::future::pending::<()>().await;
             }
         });
+        // A new host has no event at which a step would end.
+        if is_prompt {
+            match world.run_for(Duration::ZERO) {
+                RunEnd::Deadline | RunEnd::Idle => {}
+                end => return (None, end),
+            }
+        }
         let mut records = None;
         let end = world.run_until_true(deadline, |_| {
             records = records.take().or(result.take());
             records.is_some()
         });
-        (records, end)
+        (records.or(result.take()), end)
     }
 
     async fn read(reads: Vec<Read>, servers: Vec<(Database, String)>, is_repeated: bool) -> Self {
@@ -108,7 +117,7 @@ impl Records {
         stores: &[Database],
         store_roles: &BTreeSet<&str>,
     ) {
-        for (_, host) in hosts(world, stores, Engine::Files) {
+        for (store, host) in hosts(world, stores, Engine::Files) {
             let role = Arc::from(site_role(&host));
             if store_roles.contains(&*role) {
                 continue;
@@ -123,8 +132,9 @@ impl Records {
                 for path in paths {
                     let bytes = disk.read(&path).unwrap_or_default();
                     let path = String::from_utf8_lossy(&path);
-                    if !is_system_file(&path, bytes) {
-                        self.all.push(Record::of_file(&role, &path, bytes));
+                    let path = FilePath::new(&path, &store.project);
+                    if !path.is_of_system(|path| disk.read(path.as_bytes())) {
+                        self.all.push(Record::of_file(&role, path, bytes));
                     }
                 }
             });

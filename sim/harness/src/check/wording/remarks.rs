@@ -21,6 +21,7 @@ pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
         Remark::UnjudgedState { server, reason } => {
             (server, String::new(), Fact::UnjudgedState { reason: clause(reason).into() })
         }
+        Remark::NoUsualState => ("".into(), String::new(), Fact::NoUsualState),
         Remark::Gap { host, operation, gap } => (host, operation, gap.into()),
         Remark::RetryDiffers { host, operation } => (host, operation, Fact::RetryDiffers),
         Remark::NoReference { host } => (host, String::new(), Fact::NoReference),
@@ -45,6 +46,7 @@ fn clause(reason: NotJudged) -> &'static str {
     match reason {
         NotJudged::NoReference => "no fault-free run has its requests",
         NotJudged::UnreadRows => "the rows could not be read",
+        NotJudged::OmittedState => "nothing that shows its work could be read",
         NotJudged::UnreadState => "it could not be read",
         NotJudged::KnownFailure => "the run had a known failure",
         NotJudged::UnknownSender => "a missing write has no decoded request",

@@ -158,6 +158,7 @@ impl<'a> Execution<'a> {
                 .filter(|store| !store.has_rows())
                 .collect(),
             read_back: system.read_back(&plan.work),
+            refines_state: system.switches(&plan.work).refines_state,
             retried_clients: system.retried_clients(&plan.work),
         };
         let sights = if settings.is_empty() { Rc::default() } else { Sights::watch(&mut world) };

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use holdover_history::History;
+use holdover_history::state::read_back::Message;
 
 use super::Execution;
 use crate::check::store::{Databases, Reading};
@@ -27,14 +28,22 @@ impl<'a> Execution<'a> {
 
     /// The run up to now.
     pub(in crate::run) fn history(&self) -> History {
-        history::of(
+        let mut history = history::of(
             &self.world,
             &self.triage.calls(),
             &self.sights.borrow(),
             &self.settings.stand_ins,
             &self.webhook_sources,
             self.settings.databases.iter().flat_map(Databases::file_writes).collect(),
-        )
+        );
+        if self.settings.refines_state {
+            for call in &mut history.operations {
+                if let Some(plain) = Message::uncompressed(&call.returned) {
+                    call.returned = vec![plain];
+                }
+            }
+        }
+        history
     }
 
     pub(in crate::run) fn history_with_latest_rows(&self) -> History {

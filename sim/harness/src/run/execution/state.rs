@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use holdover_history::state::read_back::{Exchange, Message, Model};
+use holdover_history::state::read_back::{Exchange, Message, Model, probe};
 use holdover_history::state::{Source, State};
 use holdover_history::{History, HostKind};
 
@@ -16,6 +16,7 @@ use crate::run::reference_plan::ReferencePlan;
 use crate::stand_in::facts::{Fact, Facts};
 use crate::system::references::Observation;
 use crate::wire::{Call, http1};
+use crate::world::nanoseconds;
 
 /// A state, with what a summary says about its reading.
 pub(in crate::run) struct StateReading {
@@ -104,6 +105,7 @@ impl Execution<'_> {
             &settings.record_stores,
             reads,
             self.state_readings > 0,
+            settings.refines_state,
         );
         self.state_readings += 1;
         self.runner.rules.replace(rules);
@@ -140,6 +142,24 @@ impl Execution<'_> {
         Some(StateReading { state, facts, used_entries })
     }
 
+    /// [Probes](probe) the reads of this run's own model.
+    fn writing_reads(&mut self, history: &History, model: &Model) -> BTreeSet<usize> {
+        let mut writes = history.operations.iter().filter(|call| call.writes);
+        if history.row_writes.is_empty() && !writes.any(|call| call.host.kind == HostKind::Server) {
+            return BTreeSet::new();
+        }
+        let rules = self.runner.rules.take();
+        let variants = probe::writing_reads(&model.repeated_reads(), &mut |reads, wait| {
+            let start_ns = nanoseconds(self.world.now());
+            self.advance(|world| Records::of_servers(world, &[], reads.into(), false, true).1)
+                .ok()?;
+            self.advance(|world| world.wait_for(wait)).ok()?;
+            Some((start_ns, self.history()))
+        });
+        self.runner.rules.replace(rules);
+        variants
+    }
+
     /// Adds the state to the history of a reference. The workload's first reference supplies its own reads.
     pub(in crate::run) fn collect_state(
         &mut self,
@@ -154,7 +174,9 @@ impl Execution<'_> {
             && recipe.denials.is_empty()
             && recipe.timetable.as_ref().is_none_or(|timetable| timetable.starts.is_empty());
         let model = if is_model {
-            Arc::new(Model::new(history, self.exchanges(history), &self.settings.read_back))
+            let mut model = Model::new(history, self.exchanges(history), &self.settings.read_back);
+            model.omit_writing_reads(&recipe.writing_reads);
+            Arc::new(model)
         } else {
             self.read_model()
         };
@@ -165,6 +187,9 @@ impl Execution<'_> {
         };
         if is_model && recipe.retries.is_empty() && !model.is_empty() {
             state.repeated = self.read_state(history, &model).map(|again| again.state.into());
+        }
+        if is_model && self.settings.refines_state && recipe.writing_reads.is_empty() {
+            observation.writing_reads = self.writing_reads(history, &model);
         }
         history.state = Some(state);
         observation.read_model = model;

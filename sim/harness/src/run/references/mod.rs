@@ -167,7 +167,14 @@ pub(super) fn observe(
         let _chore = system.chores().begin(Chore::Reference);
         let system =
             if recipe.shares_boots { system.clone() } else { system.with_unshared_boots() };
-        let observe = |recipe: &ReferencePlan| make(&system, recipe, pulse, |_| (), |_| ()).0;
+        let attempt = |recipe: &ReferencePlan| make(&system, recipe, pulse, |_| (), |_| ()).0;
+        let observe = |recipe: &ReferencePlan| {
+            let first = attempt(recipe);
+            if first.writing_reads.is_empty() {
+                return first;
+            }
+            attempt(&ReferencePlan { writing_reads: first.writing_reads, ..recipe.clone() })
+        };
         let observation = observe(recipe);
         let teardown_ns = observation.history.as_deref().and_then(teardown_ns);
         let Some(teardown_ns) = teardown_ns.filter(|_| observation.has_databases) else {

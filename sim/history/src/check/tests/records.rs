@@ -3,25 +3,29 @@
 use std::sync::Arc;
 
 use super::{Literal, verdict};
-use crate::check::{Driver, Reference, Setup, Stage};
-use crate::state::{Content, Omission, Record, Source, State};
+use crate::check::{Driver, Reference, Remark, Setup, Stage};
+use crate::state::{Content, FilePath, Omission, Record, Source, State, coverage};
 use crate::testing::{Link, Script, history};
 use crate::{Baseline, Bound, History};
 
 const DEPOSIT: &str = r#"POST /deposits {"account":"ann","item":"mug","cents":30}"#;
 
-/// A name and its content, with `=` between them. The name is a read's, a path or a key, which expires if it ends in `!`.
+/// A name and its content, with `=` between them. The name is a read's, a path or a key, which is left out if it ends in `!`.
 fn record(text: &str) -> Record {
     let (name, content) = text.split_once('=').unwrap();
     let role = &"web".into();
+    if name.starts_with("GET") && name.ends_with('!') {
+        return Record::new(Source::Read, role, name.trim_end_matches('!'))
+            .omitted(Omission::Unanswered);
+    }
     if name.starts_with("GET") {
-        let leaves = Record::of_file(role, "/a", content.as_bytes()).leaves;
+        let leaves = Record::of_file(role, FilePath::new("/a", ""), content.as_bytes()).leaves;
         let mut record = Record::new(Source::Read, role, name);
         record.leaves = leaves;
         return record;
     }
     if name.starts_with('/') {
-        return Record::of_file(role, name, content.as_bytes());
+        return Record::of_file(role, FilePath::new(name, ""), content.as_bytes());
     }
     let key = Record::of_key(
         &"db".into(),
@@ -185,4 +189,69 @@ fn a_job_is_stuck_only_in_a_list_through_which_references_pass() {
     for (list, expected) in [("working", "fails: work-finishes"), ("parked", "asks: same-data")] {
         assert_eq!(judged(&Literal::new(&ending_in(None), &[&ending_in(Some(list))])), expected);
     }
+}
+
+/// The references end as `template` with each of the `ids` but the last, which is the run's. They have 30 for `N`.
+fn with_ids(template: &str, ids: [&str; 4], cents: &str) -> Literal {
+    let run = |id: &str, cents: &str| deposit(&template.replace('N', cents).replace("ID", id), 1);
+    let usual: Vec<_> = ids[..3].iter().map(|id| run(id, "30")).collect();
+    let literal = Literal::new(&usual[0], &[&run(ids[3], cents)]);
+    Literal { baseline: Baseline::learn(usual).into(), ..literal }
+}
+
+#[test]
+fn the_form_of_an_id_changes_no_verdict() {
+    for ids in [
+        ["5f0c2a9e", "77e1d0b2", "9a9a41d7", "0b3c8aa0"],
+        ["5f0c2a9e", "77e1d0b2", "9a9a41d7", "fadebcaa"],
+        ["x7-Kq2a", "abQzTeu", "Zz_pq-r", "_k3Lmo-"],
+        ["qwerty", "asdfgh", "zxcvbn", "poiuyt"],
+    ] {
+        for template in [
+            "order:ID=N;order:latest=mug",
+            "user:7:order_ID_total=N;user:7:order_ID_items=mug",
+            "/data/order_ID.csv=mug,N",
+            "/data/orders.csv=ID,mug,N000000",
+            r#"GET /a={"orders":{"ID":{"cents":N}}}"#,
+            r#"GET /a={"ID":N}"#,
+        ] {
+            for (cents, expected) in [("30", ""), ("60", "fails: same-data")] {
+                assert_eq!(judged(&with_ids(template, ids, cents)), expected, "{template} {ids:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn only_compared_work_earns_a_pass() {
+    let encoded = format!("account:7={}", "ID".repeat(40));
+    for (template, omissions, rule_count) in [
+        ("account:7=\0N", &[None][..], 1),
+        ("account:7=\0N ID", &[Some(Omission::Opaque)], 0),
+        ("/data/deposits=\0N ID", &[Some(Omission::Opaque)], 0),
+        (&encoded, &[Some(Omission::Varies)], 0),
+        (r#"GET /deposits={"<title>":"Shop"}"#, &[None], 0),
+        (r#"GET /deposits={"<p>":"Paid N"}"#, &[None], 1),
+    ] {
+        let run = with_ids(template, ["a1", "b2", "c3", "d4"], "30");
+        let mut driver = Driver::new(Setup { has_state: true, ..Setup::default() });
+        assert_eq!(verdict(&mut driver, Stage::State, &run), "");
+        assert_eq!(driver.checked_rules().count(), rule_count, "{template}");
+        let named = coverage(&run.baseline).into_iter().map(|entry| entry.omission);
+        assert_eq!(named.collect::<Vec<_>>(), omissions, "{template}");
+    }
+}
+
+#[test]
+fn a_run_or_a_reference_that_was_not_read_is_reported() {
+    assert_verdicts(&[("GET /a=30", "GET /a!=", 1, "unjudged: same-data")]);
+    let run = Literal::new(&history(&[], |_| {}).into(), &[&deposit("GET /a=30", 1)]);
+    let mut driver = Driver::new(Setup { has_state: true, ..Setup::default() });
+    verdict(&mut driver, Stage::State, &run);
+    assert_eq!(driver.remarks().collect::<Vec<_>>(), [&Remark::NoUsualState]);
+}
+
+#[test]
+fn a_log_may_be_empty_without_faults() {
+    assert_verdicts(&[("a=1;/data/errors=", "a=1;/data/errors=ERROR timed out", 1, "")]);
 }

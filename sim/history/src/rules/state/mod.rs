@@ -7,6 +7,7 @@
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
 
 mod weight;
+mod witness;
 
 use std::collections::BTreeSet;
 
@@ -14,13 +15,12 @@ use holdover_standin::words;
 
 pub use self::weight::Weight;
 use self::weight::{Scale, is_bookkeeping};
+pub use self::witness::{may_show_work, witnesses};
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::operation::HostKind;
 use crate::rows::{TableDifference, layout, names_table};
-use crate::state::collection::Collection;
 use crate::state::writes::Writes;
-use crate::state::{self, Difference, FieldDifference, PRESENCE, Source, State, Value};
+use crate::state::{self, Difference, FieldDifference, PRESENCE, Value};
 use crate::text::{Words, has_digit, words_of};
 
 /// A collection that differs from a reference.
@@ -63,7 +63,7 @@ pub struct Circumstances {
 
 /// The collections that differ, apart from those in which SQL rows differ too. Empty unless both states were read.
 pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> Vec<Difference> {
-    let Some((own, usual)) = run.state.as_ref().zip(reference.state.as_ref()) else {
+    let [Some(own), Some(usual)] = &[run, reference].map(|run| baseline.state.view(run)) else {
         return Vec::new();
     };
     let drawn = &(&run.sent_words() & &reference.sent_words()) - &baseline.workload.constants;
@@ -106,7 +106,8 @@ pub fn judge(
     baseline: &Baseline,
     circumstances: Circumstances,
 ) -> Vec<StateViolation> {
-    let (Some(own), Some(usual), [_, ..]) = (&run.state, &reference.state, &differences[..]) else {
+    let states = [run, reference].map(|run| baseline.state.view(run));
+    let ([Some(own), Some(usual)], [_, ..]) = (&states, &differences[..]) else {
         return Vec::new();
     };
     let writes = Writes::of(run, reference, &baseline.steady_sites);
@@ -194,8 +195,8 @@ fn known_words(reference: &History) -> Words {
         .into_iter()
         .flat_map(|message| words_of(message))
         .collect();
-    let collections = reference.state.iter().flat_map(|state| state.collections.values());
-    known.extend(collections.flat_map(Collection::words).map(String::from));
+    let collections = reference.state.iter().flat_map(|state| &state.collections);
+    known.extend(collections.flat_map(|(id, collection)| collection.words(id)).map(String::from));
     known
 }
 
@@ -222,45 +223,4 @@ pub fn beyond_uncertain(
         });
     }
     differences.retain(|difference| !difference.fields.is_empty());
-}
-
-/// The roles whose compared state shows some of the workload's work. A health check shows none, and so earns no pass.
-pub fn judged_roles(baseline: &Baseline) -> BTreeSet<&str> {
-    let Some((run, state)) = baseline.runs.first().and_then(|run| Some((run, run.state.as_ref()?)))
-    else {
-        return BTreeSet::new();
-    };
-    let mut given = Words::new();
-    for request in &run.requests {
-        given.extend(request.tokens.iter().cloned());
-        given.extend(
-            words_of(&run.operations[request.call].returned)
-                .into_iter()
-                .filter(|word| has_digit(word)),
-        );
-    }
-    let fetched = run.operations.iter().filter(|call| call.goes_to(HostKind::StandIn));
-    given.extend(fetched.flat_map(|call| words_of(&call.returned)));
-    let ids = state.collections.keys().filter(|id| baseline.state.compares(id));
-    ids.filter(|id| shows_work(run, state, id, &given)).map(|id| &*id.role).collect()
-}
-
-fn shows_work(run: &History, state: &State, id: &state::CollectionId, given: &Words) -> bool {
-    let collection = &state.collections[id];
-    let is_written = |role: &str| {
-        let mut writes = run.operations.iter().filter(|call| call.is_write());
-        writes.any(|call| call.peer.as_ref().is_some_and(|peer| *peer.role == *role))
-    };
-    if id.source == Source::Key {
-        return is_written(&id.role);
-    }
-    let content = || collection.fields.iter().filter(|(path, _)| *path != PRESENCE);
-    let has_count = content()
-        .filter(|(path, _)| !is_bookkeeping(path))
-        .flat_map(|(_, values)| values)
-        .any(|value| value.number().is_some_and(|number| number != 0.0));
-    let is_given =
-        |word: &str| !matches!(word, "api" | "v1" | "true" | "data") && given.contains(word);
-    content().next().is_some()
-        && (has_count && !run.requests.is_empty() || collection.words().any(is_given))
 }

@@ -13,7 +13,6 @@ use crate::comparison::replace_words;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
-use crate::state::collection::Collection;
 use crate::state::read_back::steps;
 use crate::state::writes::Writes;
 use crate::state::{
@@ -43,7 +42,11 @@ pub(super) fn is_bookkeeping(path: &str) -> bool {
 
 /// The name of a field, which for a plain value or a member is that of its collection.
 fn name_of<'a>(id: &'a CollectionId, field: &'a FieldDifference) -> &'a str {
-    if matches!(&*field.path, "value" | "[]" | "lines[]") { &id.pattern } else { &field.path }
+    if matches!(&*field.path, "value" | "[]" | "lines[]") {
+        id.local(&id.pattern)
+    } else {
+        &field.path
+    }
 }
 
 fn keys_of(fields: &[FieldDifference]) -> BTreeSet<&[u8]> {
@@ -87,8 +90,9 @@ pub(super) fn remove_gaps(all: &mut [Difference], run: &History) {
         fields.retain(|field| {
             let [own, usual] = [&field.own, &field.usual].map(|side| {
                 let without_ids = |value: &Value| {
-                    let is_own =
-                        |word: &str| has_digit(word) && words::contains_whole(&value.record, word);
+                    let is_own = |word: &str| {
+                        has_digit(word) && words::contains_whole(id.local(&value.record), word)
+                    };
                     replace_words(&value.timeless, |word| moved.contains(word) || is_own(word))
                 };
                 let mut texts: Vec<_> = side.iter().map(without_ids).collect();
@@ -278,8 +282,8 @@ impl Scale<'_> {
             fields.iter().flat_map(|field| &field.own).any(|value| self.mentions_client(value));
         let list =
             |field: &FieldDifference| field.path.split("[]").next().unwrap_or_default().to_owned();
-        let may_be_log =
-            suggests_log(&id.pattern) || fields.iter().all(|field| suggests_log(&list(field)));
+        let may_be_log = suggests_log(id.local(&id.pattern))
+            || fields.iter().all(|field| suggests_log(&list(field)));
         let is_known = self.states[1].collections.contains_key(id);
         let is_rest = self.run.has_failed_attempt() && !(is_copy && is_keyed);
         // A job is still in the queue into which its request has put it, or in a list through which it passes without faults.
@@ -320,7 +324,7 @@ impl Scale<'_> {
         let id = &difference.id;
         let collections = || self.states.iter().filter_map(|state| state.collections.get(id));
         let is_of_client =
-            || collections().flat_map(Collection::words).any(|word| self.sent.contains(word));
+            || collections().flat_map(|own| own.words(id)).any(|word| self.sent.contains(word));
         let calls = || self.run.operations.iter();
         let is_certain = match id.source {
             Source::Read if self.may_be_logged_out(id) => false,

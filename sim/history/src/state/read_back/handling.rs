@@ -1,6 +1,7 @@
 //! What the servers do while they handle a request, and whether that keeps a read from being sent again.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use holdover_standin::words;
 use holdover_wire::{Access, Change, redis};
@@ -38,23 +39,34 @@ pub(crate) fn changes_state(run: &History, read: &Operation) -> bool {
     if writes.any(|write| write.at_ns <= read.end_ns() && read.at_ns <= write.end_ns()) {
         return false;
     }
-    let steps = steps(run, read);
-    let is_change = |step: &&Operation| {
-        if let Some(access) = &step.access {
-            return !step.is_idle && changes_rows(access);
-        }
-        let mut effects = run.writes.iter().filter_map(|write| run.operations.get(write.call?));
-        step.writes && (step.delivery.is_one_way || effects.any(|call| std::ptr::eq(call, *step)))
-    };
     let handled_ns = read.delivery.arrived_ns.unwrap_or(read.at_ns)..=read.end_ns();
     let mut file_writes = run.row_writes.iter().filter(|write| {
         write.call.is_none()
             && read.peer_name() == Some(&write.writer.name)
             && handled_ns.contains(&write.at_ns)
     });
-    steps.iter().any(is_change)
-        || changes_keys(run, &steps)
+    !changes(run, &steps(run, read)).is_empty()
         || file_writes.any(|write| changes_rows(&write.access))
+}
+
+/// The role of a writer, and the label of its write.
+pub(super) type WriteName = (Arc<str>, String);
+
+/// The effects and changes of all servers from some time on, as far as they would count for [`changes_state`].
+pub(super) fn changes_since(run: &History, since_ns: u64) -> BTreeSet<WriteName> {
+    let calls = run.operations.iter().filter(|call| call.at_ns >= since_ns);
+    let steps: Vec<_> =
+        calls.filter(|call| call.host.kind == HostKind::Server && call.is_work).collect();
+    let mut names = BTreeSet::new();
+    for step in changes(run, &steps) {
+        names.insert((Arc::clone(&step.host.role), step.label().into()));
+    }
+    for write in &run.row_writes {
+        if write.call.is_none() && write.at_ns >= since_ns && changes_rows(&write.access) {
+            names.insert((Arc::clone(&write.writer.role), write.label.clone()));
+        }
+    }
+    names
 }
 
 fn changes_rows(access: &Access) -> bool {
@@ -64,8 +76,8 @@ fn changes_rows(access: &Access) -> bool {
     access.change.is_direct() && !is_touch
 }
 
-/// A key does not count if it ever gets an expiry, or is set after a read has found nothing.
-fn changes_keys(run: &History, steps: &[&Operation]) -> bool {
+/// The steps that have an effect or change a store. A key does not count if it ever gets an expiry, or is set after a read has found nothing.
+fn changes<'a>(run: &History, steps: &[&'a Operation]) -> Vec<&'a Operation> {
     let accesses = |call: &Operation| redis::accesses(&call.sent.concat());
     let empty_reads = steps.iter().filter(|step| step.is_idle && !step.writes);
     let missed: BTreeSet<_> =
@@ -74,8 +86,18 @@ fn changes_keys(run: &History, steps: &[&Operation]) -> bool {
         let mut expiries = run.operations.iter().filter(|call| call.fills_cache());
         expiries.any(|call| call.sent_lines().any(|line| line == key))
     };
-    steps.iter().flat_map(|step| accesses(step)).any(|access| {
-        let is_fill = access.change == Change::Set && missed.contains(&access.key);
-        access.change != Change::Read && !is_fill && !expires(&access.key)
-    })
+    let changes_keys = |step: &Operation| {
+        accesses(step).into_iter().any(|access| {
+            let is_fill = access.change == Change::Set && missed.contains(&access.key);
+            access.change != Change::Read && !is_fill && !expires(&access.key)
+        })
+    };
+    let is_change = |step: &Operation| {
+        if let Some(access) = &step.access {
+            return !step.is_idle && changes_rows(access);
+        }
+        let mut effects = run.writes.iter().filter_map(|write| run.operations.get(write.call?));
+        step.writes && (step.delivery.is_one_way || effects.any(|call| std::ptr::eq(call, step)))
+    };
+    steps.iter().copied().filter(|step| is_change(step) || changes_keys(step)).collect()
 }

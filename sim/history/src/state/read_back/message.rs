@@ -3,7 +3,10 @@
 use bytes::Bytes;
 use holdover_wire::http1::{self, Head, Method, Piece, Reader};
 
+use crate::state::compression::{self, Undecoded};
 use crate::state::leaves::{self, Leaf};
+use crate::state::page;
+use crate::state::record::Omission;
 
 /// The headers that would yield a compressed or empty answer, and those of the framing.
 const DROPPED_HEADERS: [&str; 8] = [
@@ -71,17 +74,71 @@ impl Message {
         collector.message
     }
 
+    /// Its body is [decoded](Self::decode) if that is possible.
     pub fn of_response(packets: &[Bytes]) -> Option<Self> {
         let mut collector = Collector::default();
         collector.add_response(&packets.concat());
-        collector.message
+        let mut response = collector.message?;
+        let _ = response.decode();
+        Some(response)
+    }
+
+    /// The bytes of a compressed response, as if it had been sent without compression. `None` for any other.
+    pub fn uncompressed(packets: &[Bytes]) -> Option<Bytes> {
+        if !packets.first()?.starts_with(b"HTTP/1.") {
+            return None;
+        }
+        let mut collector = Collector::default();
+        collector.add_response(&packets.concat());
+        let mut response = collector.message.filter(Self::is_compressed)?;
+        response.decode().ok()?;
+        let line = format!("HTTP/1.1 {} -", response.head.status);
+        Some(response.encode_after(line).into())
+    }
+
+    /// Undoes the compression of its body.
+    ///
+    /// # Errors
+    ///
+    /// The message stays as it is if its coding is unknown, or its body is damaged or too large.
+    pub fn decode(&mut self) -> Result<(), Omission> {
+        if !self.is_compressed() {
+            return Ok(());
+        }
+        let codings: Vec<_> =
+            self.headers("content-encoding").flat_map(|line| line.split(',')).collect();
+        let mut body = self.body.clone();
+        for coding in codings.into_iter().rev() {
+            body = match compression::decode(coding, &body) {
+                Ok(plain) => plain,
+                Err(Undecoded::TooLarge) => return Err(Omission::TooLarge),
+                // Some servers name their character set here, and clients ignore that.
+                Err(Undecoded::Invalid) if coding.to_ascii_lowercase().contains("utf") => body,
+                Err(Undecoded::Invalid) => return Err(Omission::Undecoded),
+            };
+        }
+        self.body = body;
+        self.head.headers.retain(|(name, _)| name != "content-encoding");
+        Ok(())
+    }
+
+    fn is_compressed(&self) -> bool {
+        !self.body.is_empty() && self.head.header("content-encoding").is_some()
+    }
+
+    /// Whether its body may have values that cannot be read.
+    pub(super) fn is_opaque(&self) -> bool {
+        self.is_compressed() || !self.is_html() && leaves::as_text(&self.body).is_none()
     }
 
     /// This request, for a connection of its own.
     pub fn encode(&self) -> Vec<u8> {
-        let Head { method, target, headers, .. } = &self.head;
-        let mut lines = vec![format!("{method} {target} HTTP/1.1")];
-        for (name, value) in headers {
+        self.encode_after(format!("{} {} HTTP/1.1", self.head.method, self.head.target))
+    }
+
+    fn encode_after(&self, first_line: String) -> Vec<u8> {
+        let mut lines = vec![first_line];
+        for (name, value) in &self.head.headers {
             if !DROPPED_HEADERS.contains(&name.as_str()) {
                 lines.push(format!("{}: {value}", capitalized(name)));
             }
@@ -107,11 +164,20 @@ impl Message {
         named.map(|(_, value)| value.as_str())
     }
 
-    /// The names and values of the cookies that a request has, or that a response sets.
+    /// The names and values of the cookies that a request has, or that a response sets. One that has expired is empty.
     pub(super) fn cookies(&self) -> impl Iterator<Item = (&str, &str)> {
         let carried = self.headers("cookie").flat_map(|line| line.split(';'));
-        let set = self.headers("set-cookie").filter_map(|line| line.split(';').next());
-        carried.chain(set).filter_map(|cookie| cookie.trim().split_once('='))
+        let set = self.headers("set-cookie").filter_map(|line| {
+            let mut parts = line.split(';').filter_map(|part| part.trim().split_once('='));
+            let (name, value) = parts.next()?;
+            let has_expired = parts.any(|(key, time)| match &*key.to_ascii_lowercase() {
+                "max-age" => time.parse::<i64>().is_ok_and(|age_s| age_s <= 0),
+                "expires" => time.contains("1970"),
+                _ => false,
+            });
+            Some((name, if has_expired { "" } else { value }))
+        });
+        carried.filter_map(|cookie| cookie.trim().split_once('=')).chain(set)
     }
 
     /// Gives this request the cookies that a response sets.
@@ -130,8 +196,8 @@ impl Message {
 
     /// All the values in which a later request may have its origin.
     pub(super) fn values(&self) -> Vec<Leaf> {
-        let mut values = if self.is_html() {
-            leaves::of_html_attributes(&self.body)
+        let mut values = if self.is_html() || self.has_type("xml") {
+            page::offered_values(&self.body)
         } else {
             leaves::of_document(&self.body)
         };

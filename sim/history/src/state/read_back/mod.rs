@@ -7,6 +7,7 @@
 mod exchange;
 mod handling;
 mod message;
+pub mod probe;
 mod renaming;
 #[cfg(test)]
 mod tests;
@@ -20,8 +21,9 @@ use holdover_wire::http1;
 pub use self::exchange::Exchange;
 pub(crate) use self::handling::{changes_state, steps};
 pub use self::message::{Collector, Message};
-use self::renaming::Renaming;
+use self::renaming::{Clearing, Renaming};
 use super::leaves::{self, Leaf};
+use super::page;
 use super::record::{Omission, PRESENCE, Record, Source};
 use crate::history::History;
 
@@ -57,6 +59,8 @@ pub struct Read {
     pub request: Message,
     /// The status that the test got in the model.
     usual_status: Option<u16>,
+    /// The request with the cookies that a browser would have, if some response has cleared one and set another.
+    renewed: Option<Message>,
 }
 
 impl Model {
@@ -97,6 +101,29 @@ impl Model {
         self.reads.is_empty()
     }
 
+    /// Leaves out the reads that a [`probe`] has found.
+    pub fn omit_writing_reads(&mut self, variants: &BTreeSet<usize>) {
+        for read in self.reads.iter_mut().filter(|read| variants.contains(&read.variant)) {
+            read.omission = Some(Omission::ChangesState);
+        }
+    }
+
+    /// The tests' own reads, as far as the model's run sends them again. The user has asked for any others.
+    pub fn repeated_reads(&self) -> Vec<Read> {
+        let mut reads = self.reads(&self.exchanges);
+        reads.retain(|read| read.record.omission.is_none() && read.usual_status.is_some());
+        reads
+    }
+
+    /// Whether the test may have taken the id for an exchange from a response that holdover cannot read.
+    fn has_hidden_id(&self, index: usize, renaming: &Renaming) -> bool {
+        let read = &self.exchanges[index];
+        let writes = self.exchanges[..index].iter().filter(|exchange| exchange.label.writes);
+        read.response.is_some()
+            && writes.filter_map(Exchange::success).any(Message::is_opaque)
+            && renaming.has_untraced_id(&read.request)
+    }
+
     /// The reads for a run with these exchanges. One is absent if the run has never got the id that it needs.
     pub fn reads(&self, own: &[Exchange]) -> Vec<Read> {
         let counterparts = exchange::counterparts(&self.exchanges, own);
@@ -113,17 +140,28 @@ impl Model {
                 address: String::new(),
                 request: Message::default(),
                 usual_status: None,
+                renewed: None,
             };
             if record.omission.is_none() {
                 let usual = &self.exchanges[record.variant];
                 read.request = match counterparts[record.variant] {
                     Some(index) => own[index].request.clone(),
+                    None if self.has_hidden_id(record.variant, &renaming) => {
+                        read.record.omission = Some(Omission::Undecoded);
+                        usual.request.clone()
+                    }
                     None if renaming.knows_ids(&usual.request, &self.issued_ids) => {
                         renaming.apply(&usual.request)
                     }
                     None => continue,
                 };
-                renaming::renew_credentials(&mut read.request, &of_client(own, &usual.client));
+                let session = of_client(own, &usual.client);
+                let mut renewed = read.request.clone();
+                renaming::renew_credentials(&mut read.request, &session, Clearing::Skipped);
+                renaming::renew_credentials(&mut renewed, &session, Clearing::Followed);
+                if renewed.cookies().any(|new| read.request.cookies().all(|old| old != new)) {
+                    read.renewed = Some(renewed);
+                }
                 read.record.name = request_line(&read.request);
                 read.address.clone_from(&usual.address);
                 read.usual_status = usual.response.as_ref().map(|response| response.head.status);
@@ -135,6 +173,11 @@ impl Model {
 }
 
 impl Read {
+    /// The read to try if this one is refused. Only that tells a logout from a new session that clears another cookie.
+    pub fn renewed(&self) -> Option<Self> {
+        Some(Self { request: self.renewed.clone()?, renewed: None, ..self.clone() })
+    }
+
     /// The same read without its credentials, if it has any.
     pub fn anonymous(&self) -> Option<Self> {
         let credentials = credentials(&self.request);
@@ -155,7 +198,7 @@ impl Read {
             408 | 429 => return self.record.omitted(Omission::Unanswered),
             400.. => Vec::new(),
             300.. => response.headers("location").map(|to| Leaf::new("location", to)).collect(),
-            _ if response.is_html() => leaves::of_html(&response.body),
+            _ if response.is_html() => page::leaves(&response.body),
             _ => leaves::of_document(&response.body),
         };
         // GraphQL refuses a request with the status 200.
@@ -165,7 +208,10 @@ impl Read {
             return self.record.omitted(Omission::Unauthorized);
         }
         leaves.push(Leaf::new(PRESENCE, status.to_string()));
-        Record { leaves, ..self.record }
+        // A test may expect an error, or delete what it has read.
+        let has_failed =
+            self.usual_status.map_or(status >= 300, |usual| usual < 500 && status >= 500);
+        Record { leaves, failed_status: has_failed.then_some(status), ..self.record }
     }
 }
 
@@ -232,7 +278,7 @@ fn distinct_reads(run: &History, all: &[Exchange]) -> Vec<Record> {
             continue;
         }
         let mut request = read.request.clone();
-        renaming::renew_credentials(&mut request, &of_client(all, &read.client));
+        renaming::renew_credentials(&mut request, &of_client(all, &read.client), Clearing::Skipped);
         let name = request_line(&request);
         if !seen.insert((&read.role, name.clone(), credentials(&request), request.body)) {
             continue;

@@ -7,10 +7,13 @@ use holdover_standin::words;
 use super::exchange::Exchange;
 use super::message::{Message, is_cleared};
 use crate::state::leaves::Leaf;
-use crate::text::{group, has_digit};
+use crate::text::{group, has_digit, is_name};
 
 /// The characters around an id or a token.
 const DELIMITERS: [char; 11] = [' ', '/', '?', '&', '=', ';', ',', '"', '\\', '(', ')'];
+
+/// The characters between an id and a format or a verb, as in `7.json` and `7:cancel`.
+const SUFFIX_MARKS: [char; 2] = ['.', ':'];
 
 /// A shorter word may be anything, so it is replaced only where its route says that it is an id.
 const UNIQUE_CHARS_MIN: usize = 6;
@@ -49,12 +52,17 @@ impl Renaming {
             }
             return;
         }
-        for (place, (piece, other)) in old.iter().zip(new).enumerate() {
+        let pairs = old.iter().copied().zip(new).enumerate();
+        let stems =
+            pairs.clone().map(|(place, (piece, other))| (place, (stem(piece), stem(other))));
+        // Only a link has a suffix after its id.
+        let stems = stems.take(if leaf.value.contains('/') { old.len() } else { 0 });
+        for (place, (piece, other)) in pairs.chain(stems) {
             // A state such as `pending` differs too, and names nothing.
             let is_state = piece.bytes().all(|byte| byte.is_ascii_lowercase())
                 && words::has_any(&leaf.path, "state status");
             if piece.len() >= UNIQUE_CHARS_MIN && !is_state {
-                self.unique.entry((*piece).into()).or_insert_with(|| other.into());
+                self.unique.entry(piece.into()).or_insert_with(|| other.into());
             } else if has_digit(piece) && model.label.writes {
                 let route = model.request.head.target.split('?').next().unwrap_or_default();
                 let mut owners = Vec::from_iter(place.checked_sub(1).map(|before| old[before]));
@@ -63,7 +71,7 @@ impl Renaming {
                     owners.push("");
                 }
                 for owner in owners {
-                    let key = (owner.into(), (*piece).into());
+                    let key = (owner.into(), piece.into());
                     self.serial.entry(key).or_insert_with(|| other.into());
                 }
             }
@@ -91,14 +99,19 @@ impl Renaming {
         let mut before = "";
         for part in text.split_inclusive(DELIMITERS) {
             let piece = part.trim_end_matches(DELIMITERS);
-            let mut new = self.unique.get(piece);
-            if has_ids {
-                // `POST /exports` may return the id for `GET /jobs/7`, but none for `?page=1`.
-                let is_id = renamed.ends_with('/') || words::has_any(before, "id");
-                let serial = |owner: &str| self.serial.get(&(owner.into(), piece.into()));
-                new = new.or(serial(before)).or(if is_id { serial("") } else { None });
-            }
-            renamed.extend([new.map_or(piece, String::as_str), &part[piece.len()..]]);
+            // `POST /exports` may return the id for `GET /jobs/7`, but none for `?page=1`.
+            let is_id = renamed.ends_with('/') || words::has_any(before, "id");
+            let own_id = |id: &str| {
+                let serial = |owner: &str| self.serial.get(&(owner.into(), id.into()));
+                let new = self.unique.get(id).or(serial(before));
+                Some([new.or(if is_id { serial("") } else { None })?, &piece[id.len()..]].concat())
+            };
+            let new = if has_ids {
+                own_id(piece).or_else(|| own_id(stem(piece))).or_else(|| self.within(piece))
+            } else {
+                self.unique.get(piece).cloned()
+            };
+            renamed.extend([new.as_deref().unwrap_or(piece), &part[piece.len()..]]);
             if piece.contains(char::is_alphanumeric) {
                 before = piece;
             }
@@ -106,12 +119,59 @@ impl Renaming {
         renamed
     }
 
+    /// Replaces the longest id within a longer piece, such as `invoice-ID.pdf` or `%22ID%22`.
+    fn within(&self, piece: &str) -> Option<String> {
+        let ids = self.unique.iter().filter(|(old, new)| old != new && has_part(piece, old));
+        let (old, new) = ids.max_by_key(|(old, _)| old.len())?;
+        Some(piece.replace(old, new))
+    }
+
+    /// The pieces of a request's target and body that no exchange of the run accounts for.
+    fn unknown_pieces<'a>(&self, request: &'a Message) -> impl Iterator<Item = &'a str> {
+        let body = str::from_utf8(&request.body).unwrap_or_default();
+        let pieces = request.head.target.split(DELIMITERS).chain(body.split(DELIMITERS));
+        pieces.filter(|piece| ![piece, stem(piece)].iter().any(|id| self.unique.contains_key(*id)))
+    }
+
     /// Whether the run has its own value for each of the `issued` ids in a request.
     pub(super) fn knows_ids(&self, request: &Message, issued: &BTreeSet<String>) -> bool {
-        let body = String::from_utf8_lossy(&request.body);
-        let mut pieces = request.head.target.split(DELIMITERS).chain(body.split(DELIMITERS));
-        pieces.all(|piece| !issued.contains(piece) || self.unique.contains_key(piece))
+        let lacking: Vec<_> = issued.iter().filter(|id| !self.unique.contains_key(*id)).collect();
+        !self.unknown_pieces(request).any(|piece| lacking.iter().any(|id| has_part(piece, id)))
     }
+
+    /// Whether a request has something like an id, for which the run has no value of its own.
+    pub(super) fn has_untraced_id(&self, request: &Message) -> bool {
+        let is_id = |word: &str| {
+            word.starts_with(char::is_numeric) || word.len() >= UNIQUE_CHARS_MIN && !is_name(word)
+        };
+        self.unknown_pieces(request).flat_map(words::tokens).any(is_id)
+    }
+}
+
+/// A piece without a suffix of letters.
+fn stem(piece: &str) -> &str {
+    let parts = piece.split_once(SUFFIX_MARKS);
+    parts.filter(|(_, suffix)| suffix.starts_with(char::is_alphabetic)).map_or(piece, |(id, _)| id)
+}
+
+/// Whether a piece has an id between punctuation, which may be escaped.
+fn has_part(piece: &str, id: &str) -> bool {
+    piece.match_indices(id).any(|(at, _)| {
+        let before = &piece[..at];
+        let follows_escape = before.bytes().nth_back(2) == Some(b'%');
+        (follows_escape || !before.ends_with(char::is_alphanumeric))
+            && !piece[at + id.len()..].starts_with(char::is_alphanumeric)
+            && !is_name(id)
+    })
+}
+
+/// What becomes of a response that clears some cookie.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Clearing {
+    /// It may be a logout, after which the old cookies may still be valid.
+    Skipped,
+    /// Each of its cookies is stored or removed, as a browser does.
+    Followed,
 }
 
 /// The long ids in the responses of a run.
@@ -132,13 +192,14 @@ pub(super) fn issued_ids(all: &[Exchange]) -> BTreeSet<String> {
 }
 
 /// Follows the cookies and the token of a request through its client's exchanges. A test may have several users, so only
-/// an exchange of the same session renews them. A logout does not, because the old cookie may still be valid.
-pub(super) fn renew_credentials(request: &mut Message, all: &[&Exchange]) {
+/// an exchange of the same session renews them.
+pub(super) fn renew_credentials(request: &mut Message, all: &[&Exchange], clearing: Clearing) {
     for (index, exchange) in all.iter().enumerate() {
         let Some(response) = exchange.success() else { continue };
         let is_same_session = request.cookies().next().is_some()
             && request.cookies().all(|own| exchange.request.cookies().any(|other| other == own));
-        if is_same_session && !response.cookies().any(|(_, value)| is_cleared(value)) {
+        let clears = response.cookies().any(|(_, value)| is_cleared(value));
+        if is_same_session && (!clears || clearing == Clearing::Followed) {
             request.adopt_cookies(response);
         }
         if let Some((_, header)) =

@@ -1,6 +1,8 @@
 //! The reads that runs get from a model.
 
 use super::*;
+use crate::state::compression::tests::gzip;
+use crate::testing::history;
 
 /// `text` is a request line, headers and a body, with `|` between them. So is `answer`, which may be empty.
 fn exchange(text: &str, answer: &str) -> Exchange {
@@ -120,4 +122,71 @@ fn a_refusal_is_compared_only_if_the_test_got_it_too() {
         let refusal = exchange("GET /", "401").response.unwrap();
         assert_eq!(reads(&all, &all).remove(0).answered(&refusal).omission, expected);
     }
+}
+
+#[test]
+fn an_id_is_replaced_whatever_surrounds_it() {
+    let json = r#"201||{"id": "ID"}"#;
+    let long = ["5f0c2a9e", "77e1d0b2"];
+    for (answer, read, ids) in [
+        (json, "GET /orders/ID.json", long),
+        (json, "GET /orders/ID.json", ["1", "2"]),
+        (json, "GET /orders/ID:total", ["qwerty", "asdfgh"]),
+        (json, "GET /invoice-ID.pdf", long),
+        (json, "GET /orders?where=%22ID%22", long),
+        ("201|Location: /orders/ID.json", "GET /orders/ID", long),
+        ("201|Content-Type: text/html|<p>Order ID.</p>", "GET /orders/ID", long),
+    ] {
+        let [usual, own] = ids.map(|id| exchange("POST /orders", &answer.replace("ID", id)));
+        let model = [usual, exchange(&read.replace("ID", ids[0]), "200")];
+        assert_eq!(lines(&model, &[own]), [read.replace("ID", ids[1])]);
+    }
+}
+
+#[test]
+fn an_id_in_a_compressed_response_is_learnt_or_its_read_is_named() {
+    for (coding, expected) in
+        [("gzip", Ok("GET /orders/77e1d0b2")), ("compress", Err(Omission::Undecoded))]
+    {
+        let [usual, own] = ["5f0c2a9e", "77e1d0b2"].map(|id| {
+            let head = format!("HTTP/1.1 201 -\r\nContent-Encoding: {coding}\r\n\r\n");
+            let response = Message::of_response(&[head.into(), gzip(id.as_bytes()).into()]);
+            Exchange { response, ..exchange("POST /orders", "201") }
+        });
+        let model =
+            [usual, exchange("GET /orders/5f0c2a9e", "200"), exchange("GET /v1/totals", "200")];
+        let reads = reads(&model, &[own]);
+        let results =
+            reads.iter().map(|read| read.record.omission.map_or(Ok(&*read.record.name), Err));
+        assert_eq!(results.collect::<Vec<_>>(), [expected, Ok("GET /v1/totals")]);
+    }
+}
+
+#[test]
+fn a_new_session_beside_a_cleared_cookie_is_tried_after_the_old_one() {
+    for (set, expected) in [("s=2\r\nSet-Cookie: keep=", Some("s=2")), ("s=out; Max-Age=0", None)] {
+        let all = [
+            exchange("GET /me|Cookie: keep=1; s=1", "200"),
+            exchange("POST /account|Cookie: keep=1; s=1", &format!("200|Set-Cookie: {set}")),
+        ];
+        assert_eq!(lines(&all, &all), ["GET /me keep=1; s=1"]);
+        let renewed = reads(&all, &all)[0].renewed();
+        assert_eq!(renewed.as_ref().and_then(|read| read.request.head.header("cookie")), expected);
+    }
+}
+
+#[test]
+fn a_probe_blames_no_read_for_a_heartbeat_or_the_fill_of_a_cache() {
+    let all = ["GET /list", "GET /download", "GET /job"].map(|line| exchange(line, "200"));
+    let found = probe::writing_reads(&reads(&all, &all), &mut |reads, _| {
+        let run = history(&[], |script| {
+            script.command("web", "INCR beats", 1);
+            for read in reads {
+                let commands = ["SET list 1 EX 100", "RPUSH downloads 1", "GET job"];
+                script.command("web", commands[read.record.variant], 1);
+            }
+        });
+        Some((0, run))
+    });
+    assert_eq!(found, [1].into());
 }
