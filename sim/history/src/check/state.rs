@@ -79,7 +79,7 @@ impl Check for FinalState {
             let mut result = anomalies.as_ref().map(|_| ()).map_err(|reason| *reason);
             // A later look only asks whether a difference has gone.
             if is_compared && result.is_ok() && !look.moment.follows_skip() {
-                result = look.state().and_then(|run| require_witness(run, &ids, &baseline));
+                result = self.require_witness(look, references, &ids);
             }
             if look.settings.has_rule(DefaultRule::SameData, Place::Records(&role)) {
                 rules.push((DefaultRule::SameData.into(), result));
@@ -172,6 +172,34 @@ impl FinalState {
         Ok(anomalies)
     }
 
+    /// Fails unless both the run and its reference have read one of the `witnesses`.
+    fn require_witness(
+        &self,
+        look: &Look<'_>,
+        references: &dyn References,
+        witnesses: &[CollectionId],
+    ) -> Result<(), NotJudged> {
+        let baseline = &references.baseline();
+        let run = look.state()?;
+        let own = run.state.as_ref().ok_or(NotJudged::UnreadState)?;
+        let reference = references.get(match &self.race {
+            Some(race) => Reference::Serial { first: race.disorder.is_none().into(), shift_ns: 0 },
+            None => Reference::SameRequests {
+                seed: look.seed,
+                run,
+                baseline,
+                bound: crate::Bound::Most,
+            },
+        });
+        let usual =
+            reference.as_ref().and_then(|run| run.state.as_ref()).ok_or(NotJudged::NoReference)?;
+        let has_failed_over = own.redis_replicas != usual.redis_replicas;
+        let is_left_out = |id: &CollectionId| {
+            own.omits(id) || usual.omits(id) || has_failed_over && id.source == Source::Key
+        };
+        if witnesses.iter().all(is_left_out) { Err(NotJudged::OmittedState) } else { Ok(()) }
+    }
+
     fn doubt(&self, violation: &StateViolation) -> Doubt {
         match violation.breach {
             StateBreach::GivenUp => Doubt::FailedState,
@@ -181,27 +209,10 @@ impl FinalState {
     }
 }
 
-fn has_failed_over(own: &State, baseline: &Baseline) -> bool {
-    let mut usual = baseline.runs.iter().filter_map(|run| run.state.as_ref());
-    usual.any(|usual| usual.redis_replicas != own.redis_replicas)
-}
-
-/// Fails unless this run has compared one of the `witnesses`.
-fn require_witness(
-    run: &History,
-    witnesses: &[CollectionId],
-    baseline: &Baseline,
-) -> Result<(), NotJudged> {
-    let own = run.state.as_ref().ok_or(NotJudged::UnreadState)?;
-    let has_failed_over = has_failed_over(own, baseline);
-    let is_left_out =
-        |id: &CollectionId| own.omits(id) || has_failed_over && id.source == Source::Key;
-    if witnesses.iter().all(is_left_out) { Err(NotJudged::OmittedState) } else { Ok(()) }
-}
-
 /// What only this run cannot compare.
 fn omissions(own: &State, baseline: &Baseline) -> Vec<Remark> {
-    let has_failed_over = has_failed_over(own, baseline);
+    let mut usual = baseline.runs.iter().filter_map(|run| run.state.as_ref());
+    let has_failed_over = usual.any(|usual| usual.redis_replicas != own.redis_replicas);
     let mut remarks = Vec::new();
     for (id, collection) in &own.collections {
         let has_moved = has_failed_over && id.source == Source::Key;

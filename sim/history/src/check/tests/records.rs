@@ -245,6 +245,10 @@ fn only_compared_work_earns_a_pass() {
 #[test]
 fn a_run_or_a_reference_that_was_not_read_is_reported() {
     assert_verdicts(&[("GET /a=30", "GET /a!=", 1, "unjudged: same-data")]);
+    let [read, unread] = ["GET /a=30", "GET /a!="].map(|records| deposit(records, 1));
+    let is_matched = |reference: Reference<'_>| matches!(reference, Reference::SameRequests { .. });
+    let run = Literal::new(&read, &[&read]).with_reference(is_matched, Some(&unread));
+    assert_eq!(judged(&run), "unjudged: same-data");
     let run = Literal::new(&history(&[], |_| {}).into(), &[&deposit("GET /a=30", 1)]);
     let mut driver = Driver::new(Setup { has_state: true, ..Setup::default() });
     verdict(&mut driver, Stage::State, &run);

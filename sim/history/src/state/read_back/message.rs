@@ -113,7 +113,7 @@ impl Message {
                 Ok(plain) => plain,
                 Err(Undecoded::TooLarge) => return Err(Omission::TooLarge),
                 // Some servers name their character set here, and clients ignore that.
-                Err(Undecoded::Invalid) if coding.to_ascii_lowercase().contains("utf") => body,
+                Err(Undecoded::Invalid) if leaves::as_text(&body).is_some() => body,
                 Err(Undecoded::Invalid) => return Err(Omission::Undecoded),
             };
         }
