@@ -276,9 +276,16 @@ fn a_real_socket_is_refused() {
 #[test]
 fn read_back_finds_a_count_that_a_retry_has_doubled() {
     let corpus = tempfile::tempdir().unwrap();
-    let sweep = |write: &'static str| {
+    let sweep = |write: &'static str, timer_s: Option<u64>| {
         let counter = system("counter", move |world| {
             world.host("server", serve);
+            if let Some(timer_s) = timer_s {
+                world.host("chore", move || async move {
+                    loop {
+                        tokio::time::sleep(Duration::from_secs(timer_s)).await;
+                    }
+                });
+            }
             world.client("client", move || async move {
                 for method in [write, "GET"] {
                     while call(method, "/count").await.is_err() {}
@@ -289,9 +296,12 @@ fn read_back_finds_a_count_that_a_retry_has_doubled() {
         counter
             .environment(environment.with_read_back("client"))
             .sweep()
-            .corpus(corpus.path().join(write))
+            .corpus(corpus.path().join(format!("{write}-{}", timer_s.unwrap_or(0))))
             .runs(20)
     };
-    sweep("POST").assert_finds("same-data");
-    sweep("PUT").assert_holds();
+    // The next timer may be due after the deadline of a reading.
+    for timer_s in [None, Some(600)] {
+        sweep("POST", timer_s).assert_finds("same-data");
+        sweep("PUT", timer_s).assert_holds();
+    }
 }

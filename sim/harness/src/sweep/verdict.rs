@@ -437,7 +437,7 @@ impl Results {
         } else if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
             Some("its command had no stable output to compare".into())
         } else if self.judged_runs(rule) == Some(0) {
-            Some("no run with a fault had a reference with the same requests".into())
+            Some("no run with a fault could be compared with a reference".into())
         } else if let Some(default) = self.inapplicable_rules().find(|one| one.name() == rule) {
             Some(self.inapplicable_reason(default).into())
         } else if has_event == Some(false) {

@@ -166,7 +166,9 @@ impl State {
     /// Whether its files are empty, and only their lines in another state show that they are logs.
     pub(super) fn is_empty_log(&self, id: &CollectionId, other: &Self) -> bool {
         let as_log = || CollectionId { apart: Some(Omission::Log), ..id.clone() };
-        self.collections.get(id).is_some_and(|own| own.fields.len() == 1)
+        let is_empty = |collection: &Collection| collection.fields.len() == 1;
+        self.collections.get(id).is_some_and(is_empty)
+            && other.collections.get(id).is_none_or(is_empty)
             && other.collections.contains_key(&as_log())
     }
 

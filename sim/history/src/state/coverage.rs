@@ -37,6 +37,11 @@ pub fn coverage(baseline: &Baseline) -> Vec<Coverage> {
         for (path, precision) in fields.iter().flatten() {
             let values = collection.map_or(&[][..], |own| own.values(path));
             let omission = match precision {
+                Precision::Shapes(_)
+                    if !values.is_empty() && values.iter().all(|value| precision.hides(value)) =>
+                {
+                    Omission::Varies
+                }
                 Precision::Values | Precision::Shapes(_) => continue,
                 Precision::Count(_) if values.iter().any(|value| is_hash(&value.text)) => {
                     Omission::Opaque

@@ -37,17 +37,19 @@ impl Precision {
         if fits(&Self::Values) {
             return Self::Values;
         }
-        let mut candidates = Vec::new();
-        if !runs.iter().copied().flatten().all(is_encoded) {
-            let shared = common(runs.iter().map(|run| run.iter().map(shape).collect()));
-            candidates.extend([
-                Self::Shapes(Ids::learn(runs)),
-                Self::Shapes(Ids::default()),
-                Self::Count(shared),
-            ]);
-        }
-        candidates.push(Self::Count(BTreeSet::new()));
+        let shared = common(runs.iter().map(|run| run.iter().map(shape).collect()));
+        let candidates = [
+            Self::Shapes(Ids::learn(runs)),
+            Self::Shapes(Ids::default()),
+            Self::Count(shared),
+            Self::Count(BTreeSet::new()),
+        ];
         candidates.into_iter().find(fits).unwrap_or(Self::Nothing(Omission::Varies))
+    }
+
+    /// Whether a value has encoded data, of which only the presence is compared.
+    pub(crate) fn hides(&self, value: &Value) -> bool {
+        *self != Self::Values && is_encoded(value)
     }
 
     /// What is compared of a value.

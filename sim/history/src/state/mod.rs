@@ -29,4 +29,5 @@ pub use difference::{Difference, FieldDifference};
 pub use files::FilePath;
 pub use leaves::Leaf;
 pub(crate) use leaves::SIZE;
+pub(crate) use page::is_embedded;
 pub use record::{Content, Omission, PRESENCE, RECORDS_MAX, Record, Source};

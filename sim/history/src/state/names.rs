@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::collection::{Collection, CollectionId, State};
 use super::leaves::{SEPARATORS, pattern};
+use super::page::is_embedded;
 use super::record::{PRESENCE, Source};
 use crate::text::{Words, common, group, has_digit};
 
@@ -247,8 +248,10 @@ fn without_ids(path: &str, maps: &Words) -> String {
 fn further_map(runs: &[&Collection], known: &Words) -> Option<String> {
     let mut objects = BTreeMap::<String, BTreeMap<String, BTreeSet<usize>>>::new();
     for (run, collection) in runs.iter().enumerate() {
-        for path in
-            collection.fields.keys().filter(|path| *path != PRESENCE && !path.starts_with('<'))
+        for path in collection
+            .fields
+            .keys()
+            .filter(|path| *path != PRESENCE && (!path.starts_with('<') || is_embedded(path)))
         {
             let mut object = String::new();
             for step in without_ids(path, known).split_inclusive('.') {

@@ -53,6 +53,13 @@ pub(super) fn leaves(bytes: &[u8]) -> Vec<Leaf> {
     leaves
 }
 
+/// Whether a path of [`leaves`] leads into the JSON of a script or an attribute.
+pub(crate) fn is_embedded(path: &str) -> bool {
+    path.split_once('>').is_some_and(|(tag, rest)| {
+        rest.starts_with(['.', '[']) && (tag == "<script" || tag.contains(' '))
+    })
+}
+
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }

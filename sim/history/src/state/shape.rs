@@ -14,6 +14,9 @@ const SHORT_ID_BYTES: RangeInclusive<usize> = 6..=32;
 /// A longer word is encoded data, rather than an id.
 const ID_BYTES_MAX: usize = 64;
 
+/// A shorter text in Base64 cannot be told from an id.
+const BASE64_BYTES_MIN: usize = 40;
+
 /// What is known of the ids in a field. By default, only a long word with a digit is one.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub(crate) struct Ids {
@@ -80,6 +83,9 @@ impl Ids {
         if is_hash(&value.text) {
             return value.text.clone();
         }
+        if is_encoded(value) {
+            return "*".into();
+        }
         let mut text = String::new();
         for piece in value.timeless.split_inclusive(ends_token) {
             let token = piece.trim_end_matches(ends_token);
@@ -96,8 +102,20 @@ impl Ids {
     }
 }
 
-/// Whether a value is one long word, such as a document in Base64. Its shape says nothing.
+/// Whether a value is encoded data, such as a pickle in Base64 or a signed token. Its shape says nothing.
 pub(super) fn is_encoded(value: &Value) -> bool {
-    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || b"+=".contains(&byte);
-    value.text.len() > ID_BYTES_MAX && value.text.bytes().all(is_base64)
+    let text = &value.text;
+    let has_only = |marks: &[u8]| {
+        text.bytes().all(|byte| byte.is_ascii_alphanumeric() || marks.contains(&byte))
+    };
+    // Base64 has many more capitals than a path or a name, and has them within its words.
+    let capitals = text.bytes().filter(u8::is_ascii_uppercase);
+    let pairs = text.as_bytes().windows(2);
+    let inner = pairs.filter(|pair| pair[0].is_ascii_lowercase() && pair[1].is_ascii_uppercase());
+    text.len() > ID_BYTES_MAX && has_only(b"+=")
+        || text.len() >= BASE64_BYTES_MIN
+            && has_only(b"+/=-_.:")
+            && !text.contains("://")
+            && 6 * capitals.count() > text.len()
+            && inner.count() > 2
 }

@@ -214,6 +214,7 @@ fn the_form_of_an_id_changes_no_verdict() {
             "/data/orders.csv=ID,mug,N000000",
             r#"GET /a={"orders":{"ID":{"cents":N}}}"#,
             r#"GET /a={"ID":N}"#,
+            r#"GET /a={"<script>":{"orders":{"ID":{"cents":N}}}}"#,
         ] {
             for (cents, expected) in [("30", ""), ("60", "fails: same-data")] {
                 assert_eq!(judged(&with_ids(template, ids, cents)), expected, "{template} {ids:?}");
@@ -230,6 +231,10 @@ fn only_compared_work_earns_a_pass() {
         ("account:7=\0N ID", &[Some(Omission::Opaque)], 0),
         ("/data/deposits=\0N ID", &[Some(Omission::Opaque)], 0),
         (&encoded, &[Some(Omission::Varies)], 0),
+        ("cart:7=gASVGwAAAAAAAAB9lCiMA3F0eZRLAYwCYXSUR0HaVW5AID==", &[Some(Omission::Varies)], 0),
+        ("cart:7=eyJxdHkiOiAxLCAiaXRlbSI6ICJtdWcifQ.Zk3_x-QwID", &[Some(Omission::Varies)], 0),
+        (r#"GET /deposits={"<script>":{"limit":20}}"#, &[None], 0),
+        (r#"GET /deposits={"<script>":{"paid":N}}"#, &[None], 1),
         (r#"GET /deposits={"<title>":"Shop"}"#, &[None], 0),
         (r#"GET /deposits={"<p>":"Paid N"}"#, &[None], 1),
     ] {
@@ -258,4 +263,55 @@ fn a_run_or_a_reference_that_was_not_read_is_reported() {
 #[test]
 fn a_log_may_be_empty_without_faults() {
     assert_verdicts(&[("a=1;/data/errors=", "a=1;/data/errors=ERROR timed out", 1, "")]);
+}
+
+#[test]
+fn a_log_hides_no_empty_file_beside_it() {
+    let usual = "/data/1.txt=mug,30;/data/2.txt=INFO up";
+    assert_verdicts(&[(usual, "/data/1.txt=;/data/2.txt=INFO up", 1, "fails: same-data")]);
+}
+
+#[test]
+fn a_token_may_have_any_punctuation_but_must_exist() {
+    let token = |end: &str| {
+        format!("eyJxdHkiOiAxLCAiaXRlbSI6ICJtdWcifQeyJxdHkiOiAxLCAiaXRlbSI6ICJtdWcifQ{end}")
+    };
+    for (own, expected) in [(token("/d+e"), ""), ("null".into(), "fails: same-data")] {
+        let ids = [&*token("a"), &token("b"), &token("c"), &own];
+        assert_eq!(judged(&with_ids(r#"GET /a={"cents":N,"ticket":"ID"}"#, ids, "30")), expected);
+    }
+}
+
+#[test]
+fn a_clients_own_retry_with_a_key_may_leave_no_second_copy() {
+    let keyed = r#"POST /orders {"item":"mug","idempotency_key":"k"}"#;
+    for (request, record, is_served, expected) in [
+        (keyed, "order:ID=mug", true, "fails: same-data"),
+        (keyed, "order:7=mug", true, ""),
+        (keyed, "order:ID=mug", false, "asks: same-data"),
+        (keyed, "audit:ID=mug", true, "asks: same-data"),
+        (keyed, "access:ID=/orders", true, "asks: same-data"),
+        (keyed, "/data/ID.csv=mug", true, "asks: same-data"),
+        (keyed, "/data/ID.csv=mug", false, "notes: same-data"),
+        (DEPOSIT, "order:ID=mug", true, "notes: same-data"),
+    ] {
+        let attempts = |records: &str, links: &[Link]| {
+            ending(records, |script| {
+                for link in links {
+                    script.request(request, *link, |script| {
+                        script.redis("web", "SET order | mug", 1);
+                        ""
+                    });
+                }
+            })
+        };
+        let mut records = ["5f0c2a9e", "77e1d0b2"].map(|id| record.replace("ID", id)).to_vec();
+        records.dedup();
+        let mut own = attempts(&records.join(";"), &[Link::LosesResponse, Link::Works]);
+        if !is_served {
+            Arc::get_mut(&mut own).unwrap().operations[0].delivery.served = None;
+        }
+        let run = Literal::new(&attempts(&records[0], &[Link::Works]), &[&own]);
+        assert_eq!(judged(&run), expected, "{record} {is_served}");
+    }
 }

@@ -6,6 +6,7 @@
 //!
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
 
+mod repetition;
 mod weight;
 mod witness;
 
@@ -53,7 +54,7 @@ pub enum StateBreach {
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Circumstances {
     pub is_race: bool,
-    /// Whether a request was sent again, and has an idempotency key.
+    /// Whether holdover has sent a request again that has an idempotency key.
     pub is_keyed: bool,
     /// Whether another check has excused some missing work, or has asked about the run.
     pub has_excuse: bool,

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use holdover_standin::words;
 use holdover_wire::field_name;
 
-use super::{Circumstances, StateBreach, StateViolation};
+use super::{Circumstances, StateBreach, StateViolation, repetition};
 use crate::baseline::Baseline;
 use crate::comparison::replace_words;
 use crate::history::History;
@@ -299,7 +299,12 @@ impl Scale<'_> {
             return (StateBreach::Unfinished, Weight::Failure);
         }
         let weight = match id.source {
+            Source::File if has_record && is_copy => self.of_copy(id, fields),
             Source::File if has_record => Weight::Note,
+            Source::Key if has_record && is_rest && is_copy => {
+                let weight = self.of_copy(id, fields);
+                if may_be_log { weight.min(Weight::Question) } else { weight }
+            }
             Source::Key if has_record && (is_rest || !is_known && !is_of_client) => Weight::Note,
             Source::Key | Source::File if !has_record && !has_item => Weight::Note,
             // The reader of a journal may skip its repeated lines.
@@ -309,6 +314,23 @@ impl Scale<'_> {
             _ => Weight::Question,
         };
         (if is_copy && !is_race { StateBreach::Repeated } else { StateBreach::Wrong }, weight)
+    }
+
+    /// The weight of a second, whole copy of a key or a file, which a failed attempt may have left.
+    fn of_copy(&self, id: &CollectionId, fields: &[FieldDifference]) -> Weight {
+        let weights = repetition::keyed(self.run).into_iter().map(|request| {
+            let values = fields.iter().flat_map(|field| &field.own);
+            let mut words = values.flat_map(|value| words::tokens(&value.timeless));
+            let has_its_data = words.any(|word| word.len() > 1 && request.words.contains(word));
+            match (id.source, request.is_served_twice) {
+                (Source::Key, true) if has_its_data => Weight::Failure,
+                // A server may store an upload before it looks at the key, and never refer to it.
+                (_, true) => Weight::Question,
+                (Source::Key, false) if has_its_data => Weight::Question,
+                (_, false) => Weight::Note,
+            }
+        });
+        weights.max().unwrap_or(Weight::Note)
     }
 
     /// Whether a read is now answered as it is without credentials. Either the session or its data is gone.

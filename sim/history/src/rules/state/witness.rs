@@ -11,7 +11,7 @@ use crate::history::History;
 use crate::operation::HostKind;
 use crate::state::collection::Collection;
 use crate::state::layout::Precision;
-use crate::state::{CollectionId, PRESENCE, SIZE, Source, Value};
+use crate::state::{CollectionId, PRESENCE, SIZE, Source, Value, is_embedded};
 use crate::text::{Words, has_digit, words_of};
 
 /// Whether any collection may have to do with the work. It decides whether a retry is sent, and so enters digests.
@@ -24,21 +24,24 @@ pub fn witnesses(baseline: &Baseline) -> Vec<CollectionId> {
     select(baseline, |id, collection, given| {
         let is_witness = |(path, values): (&String, &Vec<Value>)| {
             let is_compared = match baseline.state.precision(id, path) {
+                Some(precision) if values.iter().all(|value| precision.hides(value)) => false,
                 Some(Precision::Values | Precision::Shapes(_)) => path != SIZE,
                 Some(Precision::Count(shared)) => !shared.is_empty() || path.contains("[]"),
                 Some(Precision::Nothing(_)) | None => false,
             };
             // A page has some text whatever its data, so its address proves nothing.
             let is_frame =
-                path.starts_with('<') && !values.iter().any(|value| is_data(value, given));
+                path.starts_with('<') && !values.iter().any(|value| is_data(path, value, given));
             is_compared && !is_frame
         };
         collection.failed_status.is_none() && content(collection).any(is_witness)
     })
 }
 
-fn is_data(value: &Value, given: &Words) -> bool {
-    words::tokens(&value.timeless).any(|word| given.contains(word) || word.parse::<u64>().is_ok())
+/// The settings of a page's scripts have numbers too, so a number counts by itself only if it is visible.
+fn is_data(path: &str, value: &Value, given: &Words) -> bool {
+    words::tokens(&value.timeless)
+        .any(|word| given.contains(word) || !is_embedded(path) && word.parse::<u64>().is_ok())
 }
 
 fn content(collection: &Collection) -> impl Iterator<Item = (&String, &Vec<Value>)> {
