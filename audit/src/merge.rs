@@ -189,7 +189,14 @@ impl Merge {
                 InvariantId::AtMostOneEffect
                 | InvariantId::OneIntentPerOperation
                 | InvariantId::OneOperationPerIntent => exceeds_window.then_some(Gap::Window),
-                _ => self.resources.is_unsorted_for(*invariant).then_some(Gap::Unsorted),
+                _ if self.resources.is_unsorted_for(*invariant) => Some(Gap::Unsorted),
+                InvariantId::NoStaleEffect => {
+                    let fence = self.findings.claims.guarantee.fencing_event();
+                    fence
+                        .filter(|kind| self.resources.is_apart_from_effects(*kind))
+                        .map(Gap::OtherResources)
+                }
+                _ => None,
             };
             RuleResult::new(*invariant, &self.findings, limit)
         };

@@ -1,7 +1,7 @@
 //! The events and fields that each rule needs, and the inventory of those in the logs.
 
 use holdover_logs::logged::FieldSet;
-use holdover_model::design::guarantee::{FencedFrom, Guarantee};
+use holdover_model::design::guarantee::Guarantee;
 use holdover_model::event::line::Field;
 use holdover_model::event::{Event, EventKind as Kind, LeaseEnd};
 use holdover_model::invariant::InvariantId as Rule;
@@ -30,11 +30,7 @@ pub(crate) fn to_fail(rule: Rule) -> Vec<Need> {
 pub(crate) fn to_hold(rule: Rule, guarantee: Guarantee) -> Vec<Kind> {
     match rule {
         Rule::NoStaleEffect => {
-            let fence = match guarantee.fenced_from {
-                FencedFrom::Grant => Some(Kind::LeaseGranted),
-                FencedFrom::Ready => Some(Kind::TakeoverComplete),
-                FencedFrom::FirstWrite | FencedFrom::Never => None,
-            };
+            let fence = guarantee.fencing_event().filter(|kind| *kind != Kind::EffectCommitted);
             let end = (guarantee.expiry || guarantee.revocation).then_some(Kind::LeaseEnded);
             fence.into_iter().chain(end).collect()
         }

@@ -44,6 +44,8 @@ struct Resource {
     is_pending: bool,
     /// Whether the case has lines to check now.
     has_news: bool,
+    /// The kinds of its lines so far, one bit each.
+    kinds: u32,
 }
 
 #[derive(Debug, Default)]
@@ -65,6 +67,7 @@ impl Resources {
             self.all.len() - 1
         });
         let resource = &mut self.all[place];
+        resource.kinds |= bit(line.event.kind());
         let is_late =
             resource.case.lines.last().is_some_and(|last| line.is_before(last) == Some(true));
         if is_late && let Some(oldest) = resource.kept.checked_sub(RECENT_LINES) {
@@ -106,6 +109,13 @@ impl Resources {
         self.is_unsorted && ASKED.contains(&invariant)
     }
 
+    /// Returns whether effects and lines of this kind both occur, but never for one resource.
+    pub(crate) fn is_apart_from_effects(&self, kind: EventKind) -> bool {
+        let has = |kinds: u32| self.all.iter().any(|resource| resource.kinds & kinds == kinds);
+        let effects = bit(EventKind::EffectCommitted);
+        has(bit(kind)) && has(effects) && !has(bit(kind) | effects)
+    }
+
     /// Checks the resources with news. This is batched, because a takeover has several lines.
     pub(crate) fn judge_news(&mut self, rest: Rest, findings: &mut Findings) {
         for place in self.changed.drain(..) {
@@ -128,6 +138,10 @@ impl Resources {
             resource.close(rest, findings);
         }
     }
+}
+
+fn bit(kind: EventKind) -> u32 {
+    1 << kind as u32
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -56,6 +56,8 @@ pub enum Gap {
     Window,
     /// Lines came so far out of order that their neighbours were no longer stored.
     Unsorted,
+    /// Events of this kind name only resources without effects, as when the two spell them differently.
+    OtherResources(EventKind),
 }
 
 /// The number of finished operations that later lines are compared with. Four times as many do
@@ -74,7 +76,8 @@ impl Gap {
             | Self::NotClaimed
             | Self::UnreadInput
             | Self::Window
-            | Self::Unsorted => None,
+            | Self::Unsorted
+            | Self::OtherResources(_) => None,
         }
     }
 }
@@ -89,6 +92,9 @@ impl fmt::Display for Gap {
             Self::NotClaimed => f.write_str("the design does not claim it"),
             Self::UnreadInput => f.write_str("some input was not read"),
             Self::Unsorted => f.write_str("the lines are too far out of order; sort them"),
+            Self::OtherResources(kind) => {
+                write!(f, "no resource has both {kind} and effect-committed")
+            }
             Self::Window => {
                 write!(f, "operations more than {OPERATION_WINDOW} apart were not compared")
             }

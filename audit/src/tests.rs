@@ -5,7 +5,7 @@ use holdover_model::event::EventKind;
 use holdover_model::event::line::Field;
 use holdover_model::invariant::InvariantId;
 
-use crate::{Audit, Next, Place, Report, Source, Step, Verdict};
+use crate::{Audit, Gap, Next, Place, Report, Source, Step, Verdict};
 
 /// An intent hash that repeats one digit.
 fn hash(digit: char) -> String {
@@ -206,4 +206,15 @@ fn an_unfinished_operation_at_rest_is_a_violation() {
     assert_eq!(report.broken.keys().collect::<Vec<_>>(), [&InvariantId::EveryOperationSettles]);
     assert_eq!(report.findings[0].rests_on[0].place, Place { source: 0, line: 1 });
     assert_eq!(report.unfinished_count, 0);
+}
+
+#[test]
+fn a_takeover_of_another_resource_checks_no_write() {
+    for (resource, is_checked) in [("routes", true), ("Routes", false)] {
+        let lines = [ready("A", 1).replace("routes", resource), effect('a', "A", 1, 0)];
+        let mut audit = Audit::new(&Design::default(), vec![file(&lines)]);
+        while !matches!(audit.step(), Step::Done) {}
+        let gaps = &audit.conclude().rules[InvariantId::NoStaleEffect as usize].gaps;
+        assert_eq!(gaps.contains(&Gap::OtherResources(EventKind::TakeoverComplete)), !is_checked);
+    }
 }

@@ -32,4 +32,5 @@ mod times;
 mod triggers;
 mod validation;
 mod verdicts;
+mod witnesses;
 mod workloads;

@@ -10,13 +10,15 @@ use holdover::events::design::guarantee::Guarantee;
 use holdover::events::event::EventKind;
 use holdover::events::event::line::{Field, Fields};
 use holdover::events::invariant::{Doubt, InvariantId, PartialMonitor};
-use holdover::rule::{Broken, Circumstances, Demand, Judge, missing_receipt, part_of};
+use holdover::rule::{Broken, Circumstances, Claim, Demand, Judge, missing_receipt, part_of};
 use holdover::world::Record;
 use holdover_audit::{Audit, Finding, Next, RuleResult, RuleStatus, Source, Step, Verdict};
 use holdover_model::design::Design;
 
 pub(super) struct AuditedInvariants {
     guarantee: Guarantee,
+    /// Whether the file has a `[guarantee]`.
+    is_stated: bool,
     records: Vec<Record>,
     /// Tracks open operations, so that the run waits for them, and missing receipts.
     monitor: PartialMonitor,
@@ -29,10 +31,12 @@ pub(super) struct AuditedInvariants {
 }
 
 impl AuditedInvariants {
-    pub(super) fn new(guarantee: Guarantee) -> Self {
+    pub(super) fn new(stated: Option<Guarantee>) -> Self {
+        let guarantee = stated.unwrap_or_default();
         let monitor = PartialMonitor::new(guarantee);
         Self {
             guarantee,
+            is_stated: stated.is_some(),
             records: Vec::new(),
             monitor,
             certain: BTreeSet::new(),
@@ -108,6 +112,21 @@ impl Judge for AuditedInvariants {
             .iter()
             .map(|(doubt, broken)| (missing_receipt(&broken.rule, doubt.missing), false));
         self.results.iter().flat_map(of_rule).chain(missing).collect()
+    }
+
+    fn claims(&self) -> Vec<(&'static str, Claim)> {
+        if self.records.is_empty() {
+            return Vec::new();
+        }
+        // A system that logs takeovers means them to be checked.
+        let mut events = self.records.iter().filter_map(|record| record.event.known());
+        let is_meant =
+            self.is_stated || events.any(|event| event.kind() == EventKind::TakeoverComplete);
+        let claim = |invariant: &InvariantId| {
+            let claim = Claim::of(*invariant, self.guarantee);
+            (invariant.as_str(), if is_meant { claim } else { claim.unstated() })
+        };
+        InvariantId::ALL.iter().map(claim).collect()
     }
 
     /// None: reports would list an invariant as passed even if no program prints its events.

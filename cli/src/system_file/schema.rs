@@ -49,7 +49,7 @@ pub(super) struct SystemFile {
     /// The claims that the built-in invariants check, as in a design file.
     #[serde(default)]
     #[schemars(with = "BTreeMap<String, Scalar>")]
-    pub(super) guarantee: Guarantee,
+    pub(super) guarantee: Option<Guarantee>,
 }
 
 /// A program or service on a simulated machine of its own.

@@ -51,7 +51,7 @@ pub(super) struct ProgramSystem {
     pub(super) agents: Option<Agents>,
     environment: Environment,
     settle_timeout: Option<Duration>,
-    guarantee: Guarantee,
+    guarantee: Option<Guarantee>,
     event_rules: Vec<Arc<EventRule>>,
     command_rules: Arc<[CommandRule]>,
     known: Vec<KnownFailure>,

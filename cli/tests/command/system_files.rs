@@ -117,6 +117,31 @@ fn built_in_events_activate_the_invariants() {
 }
 
 #[test]
+fn a_claimed_fence_needs_a_takeover_of_a_resource_with_effects() {
+    let claim = "[guarantee]\nexpiry = false\nrevocation = false";
+    let effect = "effect-committed operation_id=op resource=job-1 worker=w2 epoch=2";
+    let after_takeover = |resource: &str| {
+        let [first, second] =
+            [1, 2].map(|n| format!("takeover-complete resource={resource} worker=w{n} epoch={n}"));
+        format!("{first}; {second}; {effect}")
+    };
+    sweep(
+        claim,
+        &after_takeover("job-1"),
+        0,
+        "rules checked without a failure: at-most-one-effect, no-stale-effect",
+    );
+    sweep(claim, effect, 1, "set `guarantee.fenced-from`");
+    sweep("", effect, 0, "NOT CHECKED: no-stale-effect");
+    sweep("", &after_takeover("job/1"), 1, "has the resource `job/1`");
+    let report = output(system(claim, effect).path(), "run", 0);
+    assert!(
+        report.contains("rule no-stale-effect: not checked") && report.contains("PARTIAL"),
+        "{report}"
+    );
+}
+
+#[test]
 fn a_receipt_that_a_fault_may_have_lost_is_missing_evidence() {
     let about = "intent_hash=a resource=r";
     let folder = system(

@@ -1,6 +1,6 @@
 //! Compact sets of invariants.
 
-use crate::design::guarantee::{FencedFrom, Guarantee};
+use crate::design::guarantee::Guarantee;
 use crate::event::Event;
 use crate::invariant::InvariantId;
 
@@ -15,18 +15,7 @@ impl RuleSet {
 
     /// The invariants that apply under `guarantee`.
     pub(crate) fn claimed_by(guarantee: Guarantee) -> Self {
-        let is_claimed = |rule: &InvariantId| match rule {
-            InvariantId::NoStaleEffect => {
-                guarantee.fenced_from != FencedFrom::Never
-                    || guarantee.expiry
-                    || guarantee.revocation
-            }
-            InvariantId::NoForgedEpoch => guarantee.rejects_invented_epochs,
-            InvariantId::OneOperationPerIntent => guarantee.stable_identity,
-            InvariantId::UnknownStaysUnknown => guarantee.definite_outcomes,
-            _ => true,
-        };
-        InvariantId::ALL.iter().copied().filter(is_claimed).collect()
+        InvariantId::ALL.iter().copied().filter(|rule| rule.is_claimed_by(guarantee)).collect()
     }
 
     /// The invariants that check `event`.

@@ -25,6 +25,9 @@ pub enum Setting {
     MayFail,
     NoBootImages,
     NotInProcess,
+    NoExpiry,
+    NoRevocation,
+    WeakerFence,
 }
 
 impl Interface {
@@ -47,6 +50,14 @@ impl Interface {
             Setting::NotInProcess => {
                 ("`in-process = false`", "`World::set_in_process(name, false)`")
             }
+            Setting::NoExpiry => ("`guarantee.expiry = false`", "`Guarantee::expiry` to `false`"),
+            Setting::NoRevocation => {
+                ("`guarantee.revocation = false`", "`Guarantee::revocation` to `false`")
+            }
+            Setting::WeakerFence => (
+                "`guarantee.fenced-from` to `first-write` or `never`",
+                "`Guarantee::fenced_from` to `FirstWrite` or `Never`",
+            ),
             Setting::NoBootImages => {
                 ("--no-boot-images", "`Sweep::without_boot_images` or --no-boot-images")
             }

@@ -158,6 +158,7 @@ fn hosts(world: &mut World, fixed: bool, report: impl Fn(Seen) + Clone + Send + 
 
 fn system(fixed: bool, with_proof: bool) -> Closure {
     let guarantee = Guarantee {
+        fenced_from: FencedFrom::FirstWrite,
         expiry: false,
         revocation: false,
         rejects_invented_epochs: false,

@@ -348,6 +348,11 @@ fn receipts_reach_rules_and_the_hosts_own_subscriber() {
         assert_eq!((finding, records.len()), (None, 1));
         assert_eq!((&records[0].event, &records[0].unsaid), (&expected.event, &expected.unsaid));
     }
+    let verbose = client(|| async {
+        tracing::debug!(target: "holdover", resource = "r", worker = "w", epoch = 1, "takeover-complete");
+    });
+    let summary = holdover::report::terminal::summary(&verbose.sweep().runs(1).run());
+    assert!(summary.contains("has the level DEBUG"), "{summary}");
     let hidden = client(|| async {
         tracing::subscriber::with_default(tracing_subscriber::registry(), log_receipt);
     });

@@ -52,7 +52,8 @@ impl System for Billing {
     }
 
     fn rules(&self, jobs: &Self::Work) -> Rules {
-        Invariants::claiming(Guarantee::default())
+        // A lease ends only by its expiry.
+        Invariants::claiming(Guarantee { revocation: false, ..Guarantee::default() })
             .with_requests(distinct_changes(jobs).len())
             .into()
     }

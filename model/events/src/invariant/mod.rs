@@ -25,6 +25,7 @@ mod approval;
 mod effect;
 mod id;
 mod identity;
+mod need;
 mod ownership;
 mod partial;
 mod recovery;
@@ -35,6 +36,8 @@ mod violation;
 use serde::{Deserialize, Serialize};
 
 pub use id::InvariantId;
+#[doc(hidden)]
+pub use need::{Link, Need};
 #[doc(hidden)]
 pub use partial::{Doubt, PartialMonitor};
 pub use violation::{Subject, Violation};

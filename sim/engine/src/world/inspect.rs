@@ -4,7 +4,9 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{FiredFault, HostFacts, Moment, Pulse, Record, Sight, Watches, World, host};
+use super::{
+    FiredFault, HostFacts, Moment, Pulse, ReceiptSite, Record, Sight, Watches, World, host,
+};
 use crate::fault::ClockRange;
 
 impl World {
@@ -97,6 +99,12 @@ impl World {
     /// Returns every event so far, in order.
     pub fn records(&self) -> std::cell::Ref<'_, [Record]> {
         std::cell::Ref::map(self.core.borrow(), |core| core.history.records.as_slice())
+    }
+
+    /// Returns the places in Rust code that have logged a receipt, or have evidently tried to.
+    #[doc(hidden)]
+    pub fn receipt_sites(&self) -> std::cell::Ref<'_, [ReceiptSite]> {
+        std::cell::Ref::map(self.core.borrow(), |core| core.history.receipt_sites.all())
     }
 
     /// Returns the faults injected so far, in order.

@@ -1,8 +1,8 @@
 //! A `tracing` subscriber that records events with the target `holdover` as if they had been
 //! [emitted](super::emit()).
 //!
-//! It forwards everything to the previous subscriber. Without one, it disables all other call
-//! sites, so they cost nothing.
+//! It forwards everything to the previous subscriber. Without one, it disables the call sites
+//! that do not even resemble a receipt, so they cost nothing.
 
 use std::cell::Cell;
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -16,6 +16,7 @@ use tracing::{Event, Metadata, Subscriber};
 use tracing_core::span::Current;
 
 use super::logged::{self, TARGET};
+use super::receipt_site::SiteFlaw;
 use super::{context, request};
 use crate::evidence::EVIDENCE_IS_WHOLE;
 
@@ -87,7 +88,7 @@ fn wrap_global_subscriber(metadata: &Metadata<'_>) {
     if let Some(listener) = standalone().downcast_ref::<Listener>() {
         listener.inner.get_or_init(|| replace(standalone()).unwrap_or_else(Dispatch::none));
     }
-    if !dispatcher::get_default(Dispatch::is::<Listener>) {
+    if is_evidence(metadata) && !dispatcher::get_default(Dispatch::is::<Listener>) {
         let explanation = format!(
             "a scoped `tracing` subscriber hides the {} from the rules; wrap it in `holdover::world::heard_by`",
             metadata.name()
@@ -133,28 +134,33 @@ fn is_evidence(metadata: &Metadata<'_>) -> bool {
         && !logged::is_emitted(metadata)
 }
 
+fn is_observed(metadata: &Metadata<'_>) -> bool {
+    is_evidence(metadata) || logged::resembles_receipt(metadata)
+}
+
 impl Subscriber for Listener {
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        if is_evidence(metadata) {
+        // An ordinary log line must not take the global subscriber's place before the host has set it.
+        if is_observed(metadata) && !matches!(logged::flaw(metadata), SiteFlaw::Target(_)) {
             wrap_global_subscriber(metadata);
         }
         let inner =
             self.inner.get().map_or(Interest::never(), |inner| inner.register_callsite(metadata));
-        if is_evidence(metadata) { Interest::always() } else { inner }
+        if is_observed(metadata) { Interest::always() } else { inner }
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
-        // `tracing` combines this with the hints of other subscribers.
-        Some(LevelFilter::INFO)
+        // A receipt at a verbose level must reach the listener, to be reported as a mistake.
+        Some(LevelFilter::TRACE)
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        is_evidence(metadata) || self.inner.get().is_some_and(|inner| inner.enabled(metadata))
+        is_observed(metadata) || self.inner.get().is_some_and(|inner| inner.enabled(metadata))
     }
 
     fn event(&self, event: &Event<'_>) {
         let metadata = event.metadata();
-        if is_evidence(metadata) {
+        if is_observed(metadata) {
             if context::is_simulated() || request::is_isolated() {
                 record_event(event);
             }
@@ -200,10 +206,15 @@ impl Subscriber for Listener {
     }
 }
 
-/// Records a logged event. A malformed one is a finding.
+/// Records a logged event. A malformed receipt is a finding, unless it only resembles one.
 fn record_event(event: &Event<'_>) {
-    match logged::read(event) {
-        Ok((event, unsaid)) => request::emit(vec![event], unsaid),
-        Err(problem) => _ = request::broken(EVIDENCE_IS_WHOLE, problem),
+    let metadata = event.metadata();
+    match (logged::read(event), is_evidence(metadata)) {
+        (Ok((event, unsaid)), true) => request::emit(vec![event], Some(unsaid)),
+        (Err(problem), true) => _ = request::broken(EVIDENCE_IS_WHOLE, problem),
+        (Ok((event, unsaid)), false) => {
+            request::note_flawed_receipt(event.into(), &unsaid.source, logged::flaw(metadata));
+        }
+        (Err(_), false) => {}
     }
 }

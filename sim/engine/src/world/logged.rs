@@ -9,6 +9,7 @@ use holdover_events::event::line::{self, Fields};
 use tracing::field::{Field, Visit};
 use tracing::{Level, Metadata, Value};
 
+use super::receipt_site::SiteFlaw;
 use crate::evidence::{Evidence, Unsaid};
 
 /// The target of logged events.
@@ -17,6 +18,32 @@ pub(super) const TARGET: &str = "holdover";
 /// Whether the call site is [`log`], whose events are already recorded.
 pub(super) fn is_emitted(metadata: &Metadata<'_>) -> bool {
     metadata.module_path() == Some(module_path!())
+}
+
+/// Whether a call site could log a receipt but for its target or level. Only its message can tell.
+pub(super) fn resembles_receipt(metadata: &Metadata<'_>) -> bool {
+    let has = |field: line::Field| metadata.fields().field(field.as_str()).is_some();
+    // Every receipt has one of these. Other call sites stay disabled, and do not compute their fields.
+    let names_subject = || {
+        has(line::Field::OperationId)
+            || has(line::Field::IntentHash)
+            || has(line::Field::Resource)
+                && [line::Field::Epoch, line::Field::BelowEpoch, line::Field::Version]
+                    .into_iter()
+                    .any(has)
+    };
+    metadata.is_event() && !is_emitted(metadata) && names_subject()
+}
+
+/// What keeps such a call site from the rules.
+pub(super) fn flaw(metadata: &Metadata<'_>) -> SiteFlaw {
+    if metadata.target() == TARGET {
+        SiteFlaw::Level(metadata.level().to_string())
+    } else if metadata.fields().field("target").is_some() {
+        SiteFlaw::TargetAsField
+    } else {
+        SiteFlaw::Target(metadata.target().into())
+    }
 }
 
 /// Logs an event as code without a dependency on this crate would.
@@ -50,13 +77,13 @@ fn value<'a>(fields: &'a Fields<'_>, name: &str) -> Option<&'a dyn Value> {
     })
 }
 
-/// Parses a logged event, and returns it with the fields that it omits.
+/// Parses a logged event, and returns it with its source and the fields that it omits.
 ///
 /// # Errors
 ///
 /// Fails for a malformed event, with a message that names the event, the field and the source
 /// location.
-pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsaid>), String> {
+pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Unsaid), String> {
     let mut visitor = Visitor::default();
     logged.record(&mut visitor);
     let Visitor { mut fields, message } = visitor;
@@ -70,8 +97,7 @@ pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Option<Unsa
     };
     match fields.read() {
         Ok(line::Read { event, lacks }) => {
-            let unsaid = Unsaid { fields: lacks, source };
-            Ok((Evidence::Known(event), Some(unsaid).filter(|unsaid| !unsaid.fields.is_empty())))
+            Ok((Evidence::Known(event), Unsaid { fields: lacks, source }))
         }
         Err(error) => Err(format!("{error} ({source})")),
     }
@@ -95,8 +121,8 @@ impl Visit for Visitor {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         if field.name() == "message" {
             self.message = Some(format!("{value:?}"));
-        } else {
-            self.set(field, format!("{value:?}"));
+        } else if let Some(field) = line::Field::named(field.name()) {
+            self.fields.set(field, format!("{value:?}"));
         }
     }
 

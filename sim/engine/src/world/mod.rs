@@ -125,6 +125,7 @@ mod proxy;
 mod pulse;
 mod queue;
 mod readiness;
+mod receipt_site;
 mod record;
 pub(crate) mod request;
 mod restart;
@@ -200,6 +201,8 @@ pub use masking::masked;
 pub use may_fail::WorkloadEnded;
 pub use order::Order;
 pub use pulse::Pulse;
+#[doc(hidden)]
+pub use receipt_site::{ReceiptSite, SiteFlaw};
 pub use record::{FiredFault, Record};
 #[doc(hidden)]
 pub use restart::FailedExit;

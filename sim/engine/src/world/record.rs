@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
+use super::receipt_site::ReceiptSites;
 use super::trace::{Moment, Traced, TracedContent};
 use crate::evidence::{Evidence, Unsaid};
 use crate::fault::Fault;
@@ -47,13 +48,21 @@ pub(super) struct History {
     pub(super) packets: u64,
     /// Whether any host has evaluated an assertion.
     pub(super) has_assertion: bool,
+    pub(super) receipt_sites: ReceiptSites,
 }
 
 impl History {
     pub(super) fn new() -> Self {
         // Enough for most runs. Records are costly to move.
         let (records, digest) = (Vec::with_capacity(128), RunDigest::new());
-        Self { records, fired: Vec::new(), digest, packets: 0, has_assertion: false }
+        Self {
+            records,
+            fired: Vec::new(),
+            digest,
+            packets: 0,
+            has_assertion: false,
+            receipt_sites: ReceiptSites::default(),
+        }
     }
 }
 

@@ -11,6 +11,7 @@ pub(crate) use super::channel::is_isolated;
 use super::config::RunEnd;
 use super::context::{self, Core};
 use super::effect::StallId;
+use super::receipt_site::SiteFlaw;
 use crate::evidence::{Evidence, Portable, Unsaid};
 
 /// Defines a function for each request, which returns `None` outside a simulation, and `serve`.
@@ -70,10 +71,27 @@ requests! { |core, host|
         let decoders = &core.settings.decoders;
         let events = events.into_iter().map(|event| event.import(decoders)).collect();
         let unsaid = unsaid.map(|(names, source)| {
-            Arc::new(Unsaid { fields: names.into_iter().filter_map(Field::named).collect(), source })
+            Unsaid { fields: names.into_iter().filter_map(Field::named).collect(), source }
         });
-        core.emit(host, events, unsaid.as_ref());
+        record(core, host, events, unsaid);
     }
+
+    fn note_flawed_receipt(event: Portable, source: &str, flaw: SiteFlaw) -> () {
+        if let Some(event) = event.import(&core.settings.decoders).known() {
+            core.history.receipt_sites.add(source, event, Some(flaw));
+        }
+    }
+}
+
+/// A logged receipt has an `unsaid` for its source, even if it omits no field.
+fn record(core: &mut Core, host: usize, events: Vec<Evidence>, unsaid: Option<Unsaid>) {
+    if let Some(Unsaid { source, .. }) = &unsaid {
+        for event in events.iter().filter_map(Evidence::known) {
+            core.history.receipt_sites.add(source, event, None);
+        }
+    }
+    let unsaid = unsaid.filter(|unsaid| !unsaid.fields.is_empty()).map(Arc::new);
+    core.emit(host, events, unsaid.as_ref());
 }
 
 pub(super) fn emit(events: Vec<Evidence>, unsaid: Option<Unsaid>) {
@@ -83,7 +101,7 @@ pub(super) fn emit(events: Vec<Evidence>, unsaid: Option<Unsaid>) {
         });
         emit_portable(events.into_iter().map(Portable::from).collect(), unsaid);
     } else {
-        context::with_current(|core, host| core.emit(host, events, unsaid.map(Arc::new).as_ref()));
+        context::with_current(|core, host| record(core, host, events, unsaid));
     }
 }
 

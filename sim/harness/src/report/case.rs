@@ -155,6 +155,12 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
             rules.push((rule.name().into(), rule.meaning().into()));
         }
     }
+    // A system file does not declare the built-in invariants.
+    for rule in results.blind_rules() {
+        if rules.iter().all(|(name, _)| name != rule) {
+            rules.push((rule.into(), String::new()));
+        }
+    }
     // An `ensure!` check becomes known only when it fails.
     for failure in results.first_failures() {
         if rules.iter().all(|(name, _)| *name != failure.finding) {
@@ -245,7 +251,7 @@ fn rule_status(results: &Results, name: &str) -> Came {
             let own = questions.iter().filter(|asked| asked.rule == name);
             return Came::Skipped { why: own.map(super::questions::Asked::text).collect() };
         }
-        let Some(reason) = results.unchecked_reason(name) else { return Came::Passed };
+        let Some(reason) = results.withheld_reason(name) else { return Came::Passed };
         let why = format!("not checked, because {reason}");
         let is_required = results.unchecked_required_rules().contains(&name);
         return if is_required { Came::failed(why) } else { Came::Skipped { why } };

@@ -76,7 +76,7 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
         lines.extend(results.reach().map(Reach::summary));
         lines.extend(results.own_rules().into_iter().map(
-            |rule| match results.unchecked_reason(rule) {
+            |rule| match results.withheld_reason(rule) {
                 _ if skipped_rules.iter().any(|skipped| skipped == rule) => {
                     format!("rule {rule}: not checked, because a race ends the workload early")
                 }
@@ -115,6 +115,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
             format!(
                 "PARTIAL {name}: {effort}; no fault can reach the work in a client's own process"
             )
+        }
+        (None, None) if !results.blind_rules().is_empty() => {
+            format!("PARTIAL {name}: {effort}; a rule lacks the receipts that it needs")
         }
         (None, None) if has_unjudged_race => {
             format!("PARTIAL {name}: {effort}; its race was not judged")

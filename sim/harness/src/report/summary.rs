@@ -1,8 +1,10 @@
 //! The closing lines of a sweep's text report: coverage, caveats and the verdict.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path;
 
+use holdover_events::invariant::InvariantId;
 use holdover_events::text::{one_line, printable};
 use holdover_history::check::Harm;
 
@@ -79,13 +81,38 @@ fn missed(results: &Results) -> String {
         tally.unreached().filter(|name| !is_unheard(name) && !required.contains(name)).collect();
     let unexplained: Vec<_> =
         unheard.iter().filter(|event| !results.explains_absence(event)).collect();
+    let mut explained = results.rule_in_verdict();
+    if results.missing_evidence().is_none() && results.unchecked_fence().is_some() {
+        explained = Some(InvariantId::NoStaleEffect.as_str());
+    }
+    let unwitnessed = unwitnessed_rules(results, explained);
     [
         list("situations never reached", &optional),
         list("not checked, because the rule never received the event", &unexplained),
+        unwitnessed.iter().map(|line| ["not checked: ", line, "\n"].concat()).collect(),
         list("REQUIRED and never reached", &required),
         list("REQUIRED but not defined", &unknown),
     ]
     .concat()
+}
+
+/// The rules that received their events and still have no witness, with a line for each reason. It omits the one that
+/// is `explained` elsewhere.
+pub(super) fn unwitnessed_rules(results: &Results, explained: Option<&str>) -> Vec<String> {
+    let mut rules_by_reason: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for rule in results.own_rules() {
+        if let Some(gap) = results.witness_gap(rule)
+            && explained != Some(rule)
+            && !results.is_broken(rule)
+            && results.silence(rule).is_none()
+        {
+            rules_by_reason.entry(gap.reason(results.definition.interface)).or_default().push(rule);
+        }
+    }
+    let groups = rules_by_reason.into_iter();
+    groups
+        .map(|(reason, rules)| one_line(&format!("{}, because {reason}", rules.join(", "))))
+        .collect()
 }
 
 /// A heading with its items, or nothing if there are none.
@@ -357,6 +384,9 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
              or `ensure!`, or compare a host's rows with `.database(..)`"
                 .into(),
         );
+    }
+    if let Some(reason) = results.unchecked_fence() {
+        lines.push(one_line(&format!("NOT CHECKED: no-stale-effect, because {reason}")));
     }
     let remedy = if results.definition.interface.is_file() {
         "see \"Missing receipts\" in the manual"

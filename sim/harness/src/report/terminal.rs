@@ -9,6 +9,7 @@ use std::time::Duration;
 use holdover_events::text::{one_line, printable};
 
 use crate::count::counted;
+use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::plan::{Expected, Plan};
 use crate::report::explanation::Analysis;
@@ -16,7 +17,9 @@ use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, timeline};
+use crate::rule::Demand;
 use crate::rule::account::Account;
+use crate::rule::witness::Witnesses;
 use crate::run::{FailureSite, Finding};
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
@@ -386,15 +389,22 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
 
 /// The things that a handwritten plan did not test although it held.
 fn handwritten_gaps(system: &AnySystem, shown: &Shown) -> String {
-    let rules = system.rules(&shown.saved.plan.work).unwrap_or_default().demands();
-    let unheard = rules
-        .iter()
-        .filter(|rule| shown.run.finding.is_none() && is_unheard(&shown.run, &rule.name))
-        .map(|rule| {
-            format!("rule {}: not checked, because it never received its event", rule.name)
-        });
-    let gaps = unheard.chain(shown.examination().map(|stale| stale.to_string()));
-    gaps.map(|line| one_line(&line) + "\n").collect()
+    let rules = system.rules(&shown.saved.plan.work).unwrap_or_default();
+    // The records of a finished run are already masked.
+    let witnesses = Witnesses::of(rules.claims(), &shown.run.records, &[], &Secrets::default());
+    let mut gaps = Vec::new();
+    if shown.run.finding.is_none() {
+        for Demand { name, .. } in rules.demands() {
+            let reason = if is_unheard(&shown.run, &name) {
+                Some("it never received its event".into())
+            } else {
+                witnesses.gap(&name).map(|gap| gap.reason(system.interface()))
+            };
+            gaps.extend(reason.map(|reason| format!("rule {name}: not checked, because {reason}")));
+        }
+    }
+    gaps.extend(shown.examination().map(|stale| stale.to_string()));
+    gaps.iter().map(|line| one_line(line) + "\n").collect()
 }
 
 /// Reports replayed plans as a table, followed by the number that reproduced.

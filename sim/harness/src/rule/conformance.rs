@@ -17,7 +17,7 @@ use holdover_model::design::Design;
 use holdover_model::validate::{Role, Validation};
 
 use super::subscription::{missing_receipt, part_of};
-use super::{Absence, Broken, Circumstances, Demand, Invariants, Judge, Rules};
+use super::{Absence, Broken, Circumstances, Claim, Demand, Invariants, Judge, Rules};
 use crate::evidence::EVIDENCE_IS_WHOLE;
 use crate::world::Record;
 
@@ -187,6 +187,11 @@ impl Judge for Conformance {
         }
         heard.extend(missing.into_iter().map(|kind| (missing_receipt(AS_DESIGNED, kind), false)));
         heard
+    }
+
+    fn claims(&self) -> Vec<(&'static str, Claim)> {
+        let included = self.guarantees.iter().flat_map(Judge::claims).map(|(_, claim)| claim);
+        vec![(AS_DESIGNED, Claim::including(included))]
     }
 
     fn absence(&self) -> Absence {

@@ -5,15 +5,19 @@ use holdover_events::event::{Event, EventKind};
 use holdover_events::invariant::{Doubt, InvariantId, PartialMonitor, Subject, Violation};
 
 use super::subscription::missing_receipt;
-use super::{Absence, Broken, Circumstances, Demand, Judge};
+use super::{Absence, Broken, Circumstances, Claim, Demand, Judge};
 use crate::evidence::{EVIDENCE_IS_WHOLE, Unsaid};
 use crate::world::Record;
 
 /// The built-in [invariants](holdover_events::invariant) as rules.
 ///
-/// An invariant that never receives its events cannot fail. The sweep's report lists it as not
-/// checked. The sweep fails if that applies to all invariants, or to any that
-/// [`only`](Self::only) selects.
+/// An invariant holds only if some run gave it something to compare, such as a takeover of a
+/// resource that also has effects. Otherwise the report lists it as not checked. The sweep then
+/// fails in these cases:
+///
+/// * No invariant was checked, or one that [`only`](Self::only) selects was not.
+/// * The guarantee claims a fence, and no resource with effects has the receipt that marks it.
+/// * A receipt has the wrong target or level, or stray quotes around a name.
 ///
 /// A missing receipt is an unknown outcome. If a fault may have lost it, or the system never logs
 /// its kind, the run passes. The sweep then names the receipt, and does not say that its rules hold.
@@ -32,6 +36,7 @@ use crate::world::Record;
 /// ```
 #[derive(Clone, Debug)]
 pub struct Invariants {
+    guarantee: Guarantee,
     monitor: PartialMonitor,
     has_complete_receipts: bool,
     /// The selected invariants; `None` selects all.
@@ -47,6 +52,7 @@ impl Invariants {
     /// Checks the invariants that follow from the system's guarantees.
     pub fn claiming(guarantee: Guarantee) -> Self {
         Self {
+            guarantee,
             monitor: PartialMonitor::new(guarantee),
             has_complete_receipts: false,
             asked: None,
@@ -212,6 +218,18 @@ impl Judge for Invariants {
             (missing_receipt(doubt.violation.invariant.as_str(), doubt.missing), false)
         };
         asked.map(of_one).chain(self.excused().map(missing)).collect()
+    }
+
+    fn claims(&self) -> Vec<(&'static str, Claim)> {
+        let asked = InvariantId::ALL.iter().filter(|invariant| self.is_asked(**invariant));
+        let claim = |invariant: &InvariantId| {
+            let mut claim = Claim::of(*invariant, self.guarantee);
+            if self.has_complete_receipts {
+                claim = claim.with_complete_receipts();
+            }
+            (invariant.as_str(), claim)
+        };
+        asked.map(claim).collect()
     }
 
     fn absence(&self) -> Absence {

@@ -34,6 +34,7 @@ mod invariants;
 mod known;
 mod subscription;
 mod term;
+pub(crate) mod witness;
 
 use std::any::type_name;
 use std::borrow::Cow;
@@ -63,6 +64,8 @@ pub use subscription::{Subscription, comparable_output, missing_receipt, part_of
 pub(crate) use term::Closest;
 #[doc(hidden)]
 pub use term::Term;
+#[doc(hidden)]
+pub use witness::Claim;
 
 use crate::world::guest::IntoGuest;
 use crate::world::{Record, World};
@@ -195,6 +198,11 @@ pub trait Judge {
     /// The consequence for a sweep if a rule receives none of its events.
     fn absence(&self) -> Absence {
         Absence::IsReported
+    }
+
+    /// The rules over receipts, each with what it needs for a witness.
+    fn claims(&self) -> Vec<(&'static str, Claim)> {
+        Vec::new()
     }
 
     /// The names and values that the rules select, compared with a run's events.
@@ -357,6 +365,10 @@ impl Rules {
 
     pub(crate) fn heard(&self) -> Vec<(String, bool)> {
         self.0.iter().flat_map(|judge| judge.heard()).collect()
+    }
+
+    pub(crate) fn claims(&self) -> Vec<(&'static str, Claim)> {
+        self.0.iter().flat_map(|judge| judge.claims()).collect()
     }
 
     pub(crate) fn terms(&self, records: &[Record]) -> Vec<Term> {

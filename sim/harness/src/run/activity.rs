@@ -9,6 +9,7 @@ use super::failure_site::FailureSite;
 use super::horizon::Reach;
 use super::impact::Impact;
 use crate::random::Seed;
+use crate::rule::witness::Witnesses;
 use crate::rule::{Closest, Rules};
 use crate::stand_in::facts::Facts;
 use crate::world::World;
@@ -23,6 +24,8 @@ pub(crate) struct Activity {
     pub(crate) has_printed: BTreeMap<String, bool>,
     /// The names and values that each rule selects.
     pub(crate) terms: BTreeMap<String, BTreeMap<String, Closest>>,
+    #[serde(default, skip_serializing_if = "Witnesses::is_empty")]
+    pub(crate) witnesses: Witnesses,
     /// How far the passing runs looked ahead.
     #[serde(default, skip_serializing_if = "Reach::is_empty")]
     pub(crate) reach: Reach,
@@ -131,6 +134,7 @@ impl Activity {
 
     pub(crate) fn add(&mut self, other: Self) {
         self.reach.add(other.reach);
+        self.witnesses.add(other.witnesses);
         self.stand_ins.extend(other.stand_ins);
         self.boot_seeds.extend(other.boot_seeds);
         self.runs_with_boot_seed += other.runs_with_boot_seed;

@@ -42,7 +42,7 @@ mod trial;
 pub mod visit;
 #[doc(hidden)]
 pub mod watchdog;
-pub(crate) mod witness;
+pub(crate) mod witnessed;
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -250,6 +250,7 @@ fn execute(
     let mut activity = trial.take_activity();
     activity.relies_on_rules = relies_on_rules;
     if needs_verdict {
+        activity.witnesses = trial.witnesses();
         match own_panic::catch(|| Ok(horizon::look_ahead(&mut trial, &mut run))) {
             Ok(reach) => activity.reach = reach,
             Err(bug) => run = trial.result(Some(bug)),

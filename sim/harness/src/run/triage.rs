@@ -14,7 +14,7 @@ use super::impact::Impact;
 use super::missing_work::MissingWork;
 use crate::plan::Plan;
 use crate::rule::{
-    Absence, AddClient, Broken, Circumstances, Demand, Inspection, Judge, KnownFailure,
+    Absence, AddClient, Broken, Circumstances, Claim, Demand, Inspection, Judge, KnownFailure,
     ResultCommand, Rules, Term,
 };
 use crate::system::AnySystem;
@@ -228,6 +228,10 @@ impl Judge for Lenient {
 
     fn heard(&self) -> Vec<(String, bool)> {
         self.inner.heard()
+    }
+
+    fn claims(&self) -> Vec<(&'static str, Claim)> {
+        self.inner.claims()
     }
 
     fn absence(&self) -> Absence {

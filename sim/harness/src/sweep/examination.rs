@@ -16,6 +16,7 @@ use crate::fault::Trigger;
 use crate::plan::notes::Note;
 use crate::plan::{Expected, NOTHING, Plan, SavedPlan};
 use crate::policy::Policy;
+use crate::rule::witness::Witnesses;
 use crate::rule::{Absence, is_subscription_of};
 use crate::run::{self, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
@@ -120,6 +121,7 @@ impl Examiner<'_> {
             let valid = batch.iter().zip(runs).filter_map(|(one, run)| Some((one, run.ok()?)));
             for (nearby, (run, activity)) in valid {
                 horizon.add(activity.reach);
+                reach.witnesses.add(activity.witnesses);
                 nearby_runs += 1;
                 reach.add(&run, nearby.displaced);
                 let Some(finding) = run.finding else { continue };
@@ -182,6 +184,7 @@ struct Reach<'a> {
     missed: BTreeSet<usize>,
     /// Whether the broken rule received an event, if it subscribes to any.
     has_event: Option<bool>,
+    witnesses: Witnesses,
 }
 
 impl<'a> Reach<'a> {
@@ -189,7 +192,7 @@ impl<'a> Reach<'a> {
         let unused: Vec<usize> =
             Note::NotInjected.read(&saved.told).filter_map(|number| number.parse().ok()).collect();
         let missed = (0..saved.plan.faults.len()).filter(|index| !unused.contains(&(index + 1)));
-        Self { saved, missed: missed.collect(), has_event: None }
+        Self { saved, missed: missed.collect(), has_event: None, witnesses: Witnesses::default() }
     }
 
     fn add(&mut self, run: &Run, displaced: Option<usize>) {
@@ -208,6 +211,9 @@ impl<'a> Reach<'a> {
     /// Describes why the broken rule can no longer fail, if so.
     fn rule_gap(&self, system: &AnySystem, run: &Run) -> Option<String> {
         let Expected { finding, explanation, .. } = &self.saved.expected;
+        if let Some(gap) = self.witnesses.gap(finding).filter(|gap| gap.is_defect()) {
+            return Some(format!("the rule lacks a receipt ({})", gap.reason(system.interface())));
+        }
         // An assertion on a host is not declared anywhere.
         let is_assertion =
             run.hosts.iter().any(|host| Finding::was_reported_by(explanation, &host.name));

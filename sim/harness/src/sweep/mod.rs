@@ -48,6 +48,7 @@ mod strikes;
 mod tally;
 mod unshrunk;
 pub(crate) mod verdict;
+mod witnesses;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

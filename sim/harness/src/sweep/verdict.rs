@@ -9,6 +9,7 @@ use super::results::{Ending, Results};
 use super::{Outcome, PlanStatus};
 use crate::count::counted;
 use crate::interface::Setting;
+use crate::rule::witness::Gap;
 use crate::rule::{Closest, MissingReceipt, Subscription, comparable_output, is_subscription_of};
 use crate::run::Finding;
 use crate::run::Reach;
@@ -61,8 +62,8 @@ impl Outcome {
         Results::without_caveats(self).is_idle()
     }
 
-    /// Whether the runs gave too little evidence: a rule received none of its events or evidently
-    /// misspells one, or no host emitted an event, sent a packet or evaluated an assertion.
+    /// Whether the runs gave too little evidence: a rule received none of its events, evidently
+    /// misspells one or lacks a receipt that it needs, or no host emitted an event, sent a packet or evaluated an assertion.
     pub fn is_silent(&self) -> bool {
         let results = Results::without_caveats(self);
         results.is_inactive() || !results.unchecked_required_rules().is_empty()
@@ -157,7 +158,7 @@ impl Results {
     }
 
     /// The unchecked rule that the verdict explains.
-    fn rule_in_verdict(&self) -> Option<&str> {
+    pub(crate) fn rule_in_verdict(&self) -> Option<&str> {
         self.unchecked_required_rules().first().copied().filter(|_| self.obstacle().is_none())
     }
 
@@ -271,10 +272,21 @@ impl Results {
         if !self.decides_coverage() {
             return Vec::new();
         }
-        let is_unchecked = |rule: &String| self.unchecked_reason(rule).is_some();
+        // A single run is not expected to have a takeover, or whatever else a witness needs.
+        let is_sweep = self.planned_runs > 0;
+        let is_unchecked = |rule: &String| {
+            self.silence(rule).is_some() || is_sweep && self.witness_gap(rule).is_some()
+        };
         let groups = self.definition.required_rules.iter();
         let unchecked = groups.filter(|group| group.iter().all(is_unchecked)).flatten();
-        let mut rules: Vec<_> = unchecked.map(String::as_str).collect();
+        let mut rules = if is_sweep { self.blind_rules() } else { Vec::new() };
+        for rule in unchecked.map(String::as_str) {
+            let is_waived =
+                self.witness_gap(rule) == Some(Gap::Unclaimed) && self.silence(rule).is_none();
+            if !is_waived && !rules.contains(&rule) {
+                rules.push(rule);
+            }
+        }
         // The default rules of stand-ins are optional only if something else could have failed.
         let has_assertion = self.counts.situations.activity().is_some_and(|all| all.has_assertion);
         if !has_assertion
@@ -333,6 +345,9 @@ impl Results {
         }
         if self.lacks_rule() {
             names.push("no rule".into());
+        }
+        if self.unchecked_fence().is_some() {
+            names.push("no witness for no-stale-effect".into());
         }
         for MissingReceipt { rule, kind } in self.missing_receipts() {
             names.push(format!("a missing receipt `{kind}` for {rule}"));
@@ -414,6 +429,23 @@ impl Results {
 
     /// The reason why a rule could not have failed, if so.
     pub(crate) fn unchecked_reason(&self, rule: &str) -> Option<String> {
+        let describe = |gap: Gap<'_>| gap.reason(self.definition.interface);
+        match self.witness_gap(rule) {
+            Some(gap) if gap.is_defect() => Some(describe(gap)),
+            gap => self.silence(rule).or_else(|| gap.map(describe)),
+        }
+    }
+
+    /// The reason why a rule that no run broke cannot be said to hold, apart from a question.
+    pub(crate) fn withheld_reason(&self, rule: &str) -> Option<String> {
+        self.unchecked_reason(rule).or_else(|| {
+            let missing = self.missing_receipts().find(|missing| missing.rule == rule)?;
+            Some(format!("a run lacks a receipt `{}`", missing.kind))
+        })
+    }
+
+    /// The reason why a rule has received nothing that it could judge, if so.
+    pub(crate) fn silence(&self, rule: &str) -> Option<String> {
         if let Some((term, printed)) = self.misspelling(rule) {
             let allow = self.definition.interface.name_of(Setting::AllowAbsent);
             return Some(format!(
@@ -472,8 +504,7 @@ impl Results {
         rules.retain(|rule| {
             !self.is_broken(rule)
                 && !self.is_in_question(rule)
-                && self.missing_receipts().all(|missing| missing.rule != *rule)
-                && self.unchecked_reason(rule).is_none()
+                && self.withheld_reason(rule).is_none()
         });
         rules
     }
@@ -506,6 +537,8 @@ impl Results {
     pub(crate) fn warnings(&self) -> Vec<String> {
         // Without a failure, the change is the verdict.
         let mut warnings = Vec::from_iter(self.source_change().filter(|_| !self.found_nothing()));
+        // A near miss can also cause a failure, or hide a second one.
+        warnings.extend(self.near_miss_warnings(self.rule_in_verdict()));
         if self.decides_coverage() {
             warnings.extend(self.term_warnings());
             warnings.extend(self.silent_hosts());

@@ -25,6 +25,7 @@ use sha2::{Digest as _, Sha256};
 use super::{Acceptance, Evidence, Example, Judged, Status, Table};
 use crate::plan::{PlanError, as_data};
 use crate::row::{Judge, Row, Verdict};
+use crate::rule::witness::Gap;
 use crate::sweep::{IntoSweep, Sweep, save};
 use crate::world::Sight;
 use runs::Runs;
@@ -145,10 +146,11 @@ impl Reviewer {
     /// Fails if a workload is invalid for the system.
     pub fn run_with(&self, progress: impl Fn(&str)) -> Result<Review, PlanError> {
         let mut runs = Runs::new(&self.sweep, &progress);
-        let results = match self.checklist {
+        let mut results = match self.checklist {
             Checklist::Takeover => takeover::results(&mut runs, &self.workloads)?,
             Checklist::Identity => identity::results(&mut runs, &self.workloads)?,
         };
+        report_defective_receipts(&mut runs, &mut results);
         let texts = self.checklist.rows().iter();
         let rows: Vec<_> =
             texts.zip(&results).map(|(text, result)| self.judged(text, result)).collect();
@@ -204,6 +206,27 @@ impl Reviewer {
             situations: BTreeMap::new(),
             evidence,
             digest: digest.finalize().into(),
+        }
+    }
+}
+
+/// Names the receipts that the runs lack. The rows read receipts too, so none passes while one is logged wrongly.
+fn report_defective_receipts(runs: &mut Runs<'_>, results: &mut [RowResult]) {
+    let interface = runs.interface();
+    for (rule, gap) in runs.witnesses.blind_rules() {
+        if !matches!(gap, Gap::NearMiss(_)) {
+            runs.notes.insert(format!(
+                "The rule {rule} was not checked, because {}.",
+                gap.reason(interface)
+            ));
+        }
+    }
+    runs.notes.extend(runs.witnesses.near_misses().map(|near_miss| format!("{near_miss}.")));
+    if runs.witnesses.near_misses().next().is_some() {
+        for result in results.iter_mut().filter(|result| result.status == Status::Pass) {
+            *result = RowResult::unexercised(
+                "A receipt is logged wrongly, which could hide a failure. The notes name it.",
+            );
         }
     }
 }

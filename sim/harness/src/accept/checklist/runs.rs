@@ -14,7 +14,8 @@ use crate::evidence::Secrets;
 use crate::fault::{Fault, Microseconds, PlannedFault, Trigger};
 use crate::interface::{Interface, Setting};
 use crate::plan::{Plan, PlanError};
-use crate::run::witness::{JOBS_SEED, Witnessed};
+use crate::rule::witness::Witnesses;
+use crate::run::witnessed::{JOBS_SEED, Witnessed};
 use crate::run::{Finding, Run};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet, with_faults};
 use crate::sweep::Sweep;
@@ -152,6 +153,7 @@ pub(super) struct Runs<'a> {
     /// The number of runs that were skipped after an interrupt or a hung run.
     pub(super) left_out: usize,
     pub(super) notes: BTreeSet<String>,
+    pub(super) witnesses: Witnesses,
 }
 
 impl<'a> Runs<'a> {
@@ -163,6 +165,7 @@ impl<'a> Runs<'a> {
             trials: Vec::new(),
             left_out: 0,
             notes: BTreeSet::new(),
+            witnesses: Witnesses::default(),
         }
     }
 
@@ -265,8 +268,9 @@ impl<'a> Runs<'a> {
             return Ok(None);
         }
         (self.progress)(row);
-        let Witnessed { run, history, calls, secrets } =
+        let Witnessed { run, history, calls, secrets, witnesses } =
             Witnessed::of(&self.system, &plan, self.sweep.hang_after)?;
+        self.witnesses.add(witnesses);
         let submissions = attempt::submissions(&history);
         let attempts =
             attempt::all(&history, &run.records, &submissions, &self.system.destinations());

@@ -9,7 +9,7 @@ use crate::count::counted;
 use crate::fault::FaultName;
 use crate::report::detail::Detail;
 use crate::report::markup::escaped;
-use crate::report::summary::known;
+use crate::report::summary::{known, unwitnessed_rules};
 use crate::report::{clients, core_faults};
 use crate::run::FailureSite;
 use crate::search::Origin;
@@ -319,6 +319,9 @@ fn situations(page: &mut String, results: &Results) {
         "Not checked, because the rule never received the event",
         results.unheard_events().iter().map(String::as_str),
     );
+    for line in unwitnessed_rules(results, None) {
+        listed(page, "Not checked", [line.as_str()].into_iter());
+    }
 }
 
 fn listed<'a>(page: &mut String, what: &str, names: impl Iterator<Item = &'a str>) {

@@ -175,7 +175,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
 }
 
 fn rule<'a>(results: &Results, name: &'a str) -> RuleReport<'a> {
-    let (status, reason) = match results.unchecked_reason(name) {
+    let (status, reason) = match results.withheld_reason(name) {
         _ if results.is_broken(name) => ("broken", results.known_of(name)),
         _ if results.is_in_question(name) => {
             ("not-checked", Some("it has an open question".into()))

@@ -5,6 +5,7 @@ use holdover_history::check::{DefaultRule, Remark, RuleId};
 use super::Trial;
 use crate::check::wording::{Wording, remarks};
 use crate::rule::comparable_output;
+use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
 use crate::stand_in::facts::{Fact, Facts};
@@ -35,6 +36,13 @@ impl Trial<'_> {
     pub(in crate::run) fn take_activity(&mut self) -> Activity {
         let Execution { world, runner, .. } = &self.execution;
         self.activity.take().unwrap_or_else(|| Activity::of(world, &runner.rules.borrow()))
+    }
+
+    /// What the receipts until now have given the rules to compare.
+    pub(in crate::run) fn witnesses(&self) -> Witnesses {
+        let Execution { world, runner, .. } = &self.execution;
+        let claims = runner.rules.borrow().claims();
+        Witnesses::of(claims, &world.records(), &world.receipt_sites(), &world.secrets())
     }
 
     pub(in crate::run) fn add_results(&mut self, run: &Run, activity: &mut Activity) {

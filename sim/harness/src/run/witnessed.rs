@@ -9,6 +9,7 @@ use super::{Run, watchdog};
 use crate::evidence::Secrets;
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
+use crate::rule::witness::Witnesses;
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
 use crate::wire::{Call, Capture};
@@ -25,6 +26,7 @@ pub(crate) struct Witnessed {
     /// The call of each operation.
     pub(crate) calls: Vec<Call>,
     pub(crate) secrets: Secrets,
+    pub(crate) witnesses: Witnesses,
 }
 
 impl Witnessed {
@@ -38,19 +40,26 @@ impl Witnessed {
             stand_in.has_rules = true;
         }
         let sources = WebhookSources::of(system);
-        let (run, seen) = watchdog::observe(system, plan, hang_after, move |world| {
-            let capture = Capture::default();
-            capture.attach_at_both_ends(world);
-            let sights = Sights::watch(world);
-            move |world: &mut World, _: &Run| {
-                let mut calls = capture.unlabelled_calls();
-                let history =
-                    history::of(world, &calls, &sights.borrow(), &stand_ins, &sources, Vec::new());
-                calls.retain(is_own_call);
-                (history, calls, capture.secrets())
-            }
-        })?;
-        let (history, calls, secrets) = seen.unwrap_or_default();
-        Ok(Self { run, history, calls, secrets })
+        let (run, seen) =
+            watchdog::observe_with_activity(system, plan, hang_after, move |world| {
+                let capture = Capture::default();
+                capture.attach_at_both_ends(world);
+                let sights = Sights::watch(world);
+                move |world: &mut World, _: &Run| {
+                    let mut calls = capture.unlabelled_calls();
+                    let history = history::of(
+                        world,
+                        &calls,
+                        &sights.borrow(),
+                        &stand_ins,
+                        &sources,
+                        Vec::new(),
+                    );
+                    calls.retain(is_own_call);
+                    (history, calls, capture.secrets())
+                }
+            })?;
+        let (activity, (history, calls, secrets)) = seen.unwrap_or_default();
+        Ok(Self { run, history, calls, secrets, witnesses: activity.witnesses })
     }
 }

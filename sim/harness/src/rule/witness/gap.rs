@@ -1,0 +1,109 @@
+//! The reason why a rule has no witness, and what would give it one.
+
+use holdover_events::event::EventKind;
+use holdover_events::invariant::{Link, Need};
+
+use super::near_miss::{Mismatch, NearMiss};
+use crate::interface::{Interface, Setting};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Gap<'a> {
+    /// The guarantee leaves the rule out.
+    Unclaimed,
+    /// A receipt that the rule reads is logged wrongly.
+    NearMiss(&'a NearMiss),
+    /// A fence is claimed, and no resource with effects has the receipt that marks it.
+    NoFence(Need, Option<&'a Mismatch>),
+    /// No run has met this need.
+    Unmet(Need, Option<&'a Mismatch>),
+}
+
+impl Gap<'_> {
+    /// Whether the receipts are at fault, rather than the faults or the workload.
+    pub(crate) fn is_defect(self) -> bool {
+        match self {
+            Self::NearMiss(_) | Self::NoFence(..) => true,
+            Self::Unclaimed | Self::Unmet(..) => false,
+        }
+    }
+
+    /// Continues "not checked, because".
+    pub(crate) fn reason(self, interface: Interface) -> String {
+        match self {
+            Self::Unclaimed => "the guarantee does not claim it".into(),
+            Self::NearMiss(near_miss) => near_miss.to_string(),
+            Self::NoFence(need, Some(mismatch)) => {
+                format!("{}. {mismatch}. Use one name in both", absence(need))
+            }
+            Self::NoFence(need, None) => {
+                let remedy = match need.kind() {
+                    EventKind::LeaseEnded => end_remedy(interface),
+                    _ => fence_remedy(interface),
+                };
+                format!("{}. {remedy}", absence(need))
+            }
+            Self::Unmet(need, Some(mismatch)) => {
+                format!("{}. For example, {mismatch}", absence(need))
+            }
+            Self::Unmet(need, None) => match remedy(need, interface) {
+                Some(remedy) => format!("{}. {remedy}", absence(need)),
+                None => absence(need),
+            },
+        }
+    }
+}
+
+fn absence(need: Need) -> String {
+    match need {
+        Need::Receipt(kind) => format!("no `{kind}` was logged"),
+        Need::BesideEffect(kind, Link::Resource) => {
+            format!("no resource has both `{kind}` and `effect-committed`")
+        }
+        Need::BesideEffect(kind, Link::Operation) => {
+            format!("no operation has both `{kind}` and `effect-committed`")
+        }
+        Need::Takeover(kind) => {
+            format!("no resource with effects was taken over: each `{kind}` has its first epoch")
+        }
+        Need::Expiry => {
+            "no resource with effects has a `lease-ended` with the cause `expired`".into()
+        }
+        Need::Revocation => {
+            "no resource with effects has a `lease-ended` with the cause `released` or `revoked`"
+                .into()
+        }
+        Need::SecondGrant => "no resource has a second `lease-granted`".into(),
+        Need::ConditionalEffect => "no `effect-committed` has an `expected` version".into(),
+    }
+}
+
+/// The next step, unless it is only to log the missing receipt.
+fn remedy(need: Need, interface: Interface) -> Option<String> {
+    let disclaim = |claim| format!("Log it, or set {}", interface.name_of(claim));
+    match need {
+        Need::BesideEffect(EventKind::TakeoverComplete, _) => Some(fence_remedy(interface)),
+        Need::Takeover(_) => {
+            Some("A takeover needs a second worker, and a fault that outlasts the lease".into())
+        }
+        Need::Expiry => Some(disclaim(Setting::NoExpiry)),
+        Need::Revocation => Some(disclaim(Setting::NoRevocation)),
+        Need::Receipt(_) | Need::BesideEffect(..) | Need::SecondGrant | Need::ConditionalEffect => {
+            None
+        }
+    }
+}
+
+fn fence_remedy(interface: Interface) -> String {
+    format!(
+        "Log the former for each new holder. If only a successor's write fences, or nothing does, set {}",
+        interface.name_of(Setting::WeakerFence)
+    )
+}
+
+fn end_remedy(interface: Interface) -> String {
+    format!(
+        "Log the former when a lease ends, or set {} and {}",
+        interface.name_of(Setting::NoExpiry),
+        interface.name_of(Setting::NoRevocation)
+    )
+}

@@ -1,0 +1,188 @@
+//! Whether runs have given the built-in invariants anything to compare.
+//!
+//! A rule is checked if each of its [needs](Need) is met in some run, and no receipt that it reads is a
+//! [near miss](NearMiss). The witnesses of runs add up in any order, so a merge of shards agrees with a whole sweep.
+
+mod gap;
+mod near_miss;
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_events::design::guarantee::Guarantee;
+use holdover_events::event::{Event, EventKind};
+use holdover_events::invariant::{InvariantId, Link, Need};
+use serde::{Deserialize, Serialize};
+
+use crate::evidence::Secrets;
+use crate::world::{ReceiptSite, Record};
+pub(crate) use gap::Gap;
+pub(crate) use near_miss::NearMiss;
+use near_miss::{Mismatch, Receipts};
+
+const EFFECTS: Need = Need::Receipt(EventKind::EffectCommitted);
+
+/// What one rule needs from the receipts of a sweep.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct Claim {
+    /// The kinds of receipt that can decide the rule. It is empty if the guarantee leaves the rule out.
+    kinds: BTreeSet<EventKind>,
+    needs: BTreeSet<Need>,
+    /// The need without which a system that has effects fails its sweep.
+    fence: Option<Need>,
+}
+
+impl Claim {
+    /// The claim of an invariant under a guarantee that the user has stated.
+    pub fn of(invariant: InvariantId, guarantee: Guarantee) -> Self {
+        if !invariant.is_claimed_by(guarantee) {
+            return Self::default();
+        }
+        let needs = BTreeSet::from_iter(invariant.needs(guarantee));
+        let mut kinds: BTreeSet<_> = needs.iter().map(|need| need.kind()).collect();
+        kinds.extend(invariant.speaks_of());
+        if needs.iter().any(|need| matches!(need, Need::BesideEffect(..))) {
+            kinds.insert(EventKind::EffectCommitted);
+        }
+        let mut fence = None;
+        if invariant == InvariantId::NoStaleEffect {
+            fence = needs.first().copied();
+        }
+        Self { kinds, needs, fence }
+    }
+
+    /// For a guarantee that is only a default. The system may then have no leases at all.
+    #[must_use]
+    pub fn unstated(self) -> Self {
+        Self { fence: None, ..self }
+    }
+
+    /// For a system that logs every step. A lease without a logged end has then not ended, and hides nothing.
+    pub(super) fn with_complete_receipts(mut self) -> Self {
+        self.needs.retain(|need| !matches!(need, Need::Expiry | Need::Revocation));
+        self.fence.take_if(|need| need.kind() == EventKind::LeaseEnded);
+        self
+    }
+
+    /// For a rule that reads every receipt, and includes these claims. Only their fence is indispensable.
+    #[cfg(feature = "model")]
+    pub(super) fn including(mut claims: impl Iterator<Item = Self>) -> Self {
+        let fence = claims.find_map(|claim| claim.fence);
+        Self { kinds: EventKind::ALL.iter().copied().collect(), needs: BTreeSet::new(), fence }
+    }
+
+    fn add(&mut self, other: Self) {
+        self.kinds.extend(other.kinds);
+        self.needs.extend(other.needs);
+        self.fence = self.fence.max(other.fence);
+    }
+}
+
+/// The claims of one or more runs, and what their receipts have shown.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Witnesses {
+    claims: BTreeMap<Cow<'static, str>, Claim>,
+    met: BTreeSet<Need>,
+    /// At most one example for each need.
+    mismatches: Vec<Mismatch>,
+    near_misses: BTreeSet<NearMiss>,
+    /// The near misses that only repeat a proper receipt, as a log line for people may.
+    repetitions: BTreeSet<NearMiss>,
+}
+
+impl Witnesses {
+    /// The witnesses of one run, for the claims of the named rules.
+    pub(crate) fn of(
+        claims: Vec<(&'static str, Claim)>,
+        records: &[Record],
+        sites: &[ReceiptSite],
+        secrets: &Secrets,
+    ) -> Self {
+        let events: Vec<&Event> = records.iter().filter_map(|one| one.event.known()).collect();
+        let receipts = Receipts { events: &events, sites, secrets };
+        let mut witnesses = Self::default();
+        let mut needs = BTreeSet::from([EFFECTS]);
+        for (rule, claim) in claims {
+            needs.extend(claim.needs.iter().chain(&claim.fence));
+            witnesses.add_claim(rule.into(), claim);
+        }
+        for need in needs {
+            if need.is_met_by(&events) {
+                witnesses.met.insert(need);
+            } else if let Need::BesideEffect(kind, link) = need {
+                witnesses.mismatches.extend(receipts.mismatch(kind, link));
+            }
+        }
+        for site in sites {
+            let Some(near_miss) = NearMiss::of_site(site) else { continue };
+            if receipts.has_equivalent(&site.event) {
+                witnesses.repetitions.insert(near_miss);
+            } else {
+                witnesses.near_misses.insert(near_miss);
+            }
+        }
+        for link in [Link::Resource, Link::Operation] {
+            witnesses.near_misses.extend(receipts.quoted(link));
+        }
+        witnesses
+    }
+
+    fn add_claim(&mut self, rule: Cow<'static, str>, claim: Claim) {
+        match self.claims.get_mut(&rule) {
+            Some(known) if *known == claim => {}
+            Some(known) => known.add(claim),
+            None => _ = self.claims.insert(rule, claim),
+        }
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        for (rule, claim) in other.claims {
+            self.add_claim(rule, claim);
+        }
+        self.met.extend(other.met);
+        self.mismatches.extend(other.mismatches);
+        self.mismatches.sort();
+        self.mismatches.dedup_by_key(|mismatch| mismatch.need());
+        self.near_misses.extend(other.near_misses);
+        self.repetitions.extend(other.repetitions);
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    pub(crate) fn has_effects(&self) -> bool {
+        self.met.contains(&EFFECTS)
+    }
+
+    pub(crate) fn near_misses(&self) -> impl Iterator<Item = &NearMiss> {
+        self.near_misses.difference(&self.repetitions)
+    }
+
+    /// The reason why a rule has no witness, if so.
+    pub(crate) fn gap(&self, rule: &str) -> Option<Gap<'_>> {
+        let claim = self.claims.get(rule)?;
+        if claim.kinds.is_empty() {
+            return Some(Gap::Unclaimed);
+        }
+        if let Some(near_miss) = self.near_misses().find(|one| claim.kinds.contains(&one.kind)) {
+            return Some(Gap::NearMiss(near_miss));
+        }
+        let mismatch = |need| self.mismatches.iter().find(|one| one.need() == need);
+        if let Some(need) = claim.fence
+            && self.has_effects()
+            && !self.met.contains(&need)
+        {
+            return Some(Gap::NoFence(need, mismatch(need)));
+        }
+        let need = *claim.needs.difference(&self.met).next()?;
+        Some(Gap::Unmet(need, mismatch(need)))
+    }
+
+    /// The rules whose receipts are defective, so that further runs would not check them either.
+    pub(crate) fn blind_rules(&self) -> impl Iterator<Item = (&str, Gap<'_>)> {
+        let gaps = self.claims.keys().filter_map(|rule| Some((&**rule, self.gap(rule)?)));
+        gaps.filter(|(_, gap)| gap.is_defect())
+    }
+}

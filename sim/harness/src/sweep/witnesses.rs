@@ -1,0 +1,42 @@
+//! What the witnesses of the built-in invariants mean for a verdict.
+
+use holdover_events::invariant::InvariantId;
+
+use super::results::Results;
+use crate::rule::witness::{Gap, Witnesses};
+
+impl Results {
+    fn witnesses(&self) -> Option<&Witnesses> {
+        Some(&self.counts.situations.activity()?.witnesses)
+    }
+
+    /// The reason why a rule over receipts has no witness, if so.
+    pub(crate) fn witness_gap(&self, rule: &str) -> Option<Gap<'_>> {
+        self.witnesses()?.gap(rule)
+    }
+
+    /// The rules that a defect of their receipts keeps from failing.
+    pub(crate) fn blind_rules(&self) -> Vec<&str> {
+        let blind = self.witnesses().into_iter().flat_map(Witnesses::blind_rules);
+        let mut rules: Vec<_> = blind.map(|(rule, _)| rule).collect();
+        // The verdict explains the first.
+        rules.sort_by_key(|rule| *rule != InvariantId::NoStaleEffect.as_str());
+        rules
+    }
+
+    /// The reason why a system with effects was not checked for stale ones, although it claims a fence.
+    pub(crate) fn unchecked_fence(&self) -> Option<String> {
+        let gap = self.witness_gap(InvariantId::NoStaleEffect.as_str())?;
+        if gap == Gap::Unclaimed || !self.witnesses()?.has_effects() || !self.decides_coverage() {
+            return None;
+        }
+        Some(gap.reason(self.definition.interface))
+    }
+
+    /// Describes the near misses, apart from that of the rule that the verdict explains.
+    pub(super) fn near_miss_warnings(&self, rule_in_verdict: Option<&str>) -> Vec<String> {
+        let explained = rule_in_verdict.and_then(|rule| self.witness_gap(rule));
+        let all = self.witnesses().into_iter().flat_map(Witnesses::near_misses);
+        all.filter(|one| explained != Some(Gap::NearMiss(one))).map(ToString::to_string).collect()
+    }
+}
