@@ -26,6 +26,8 @@ const FAILED_PRECONDITION: u16 = 9;
 enum Bug {
     None,
     Unfenced,
+    /// A correct system, which logs its takeovers at the wrong level.
+    VerboseReceipt,
     /// The destination learns a term only from a write.
     HighestSeen,
     /// Redis saves nothing.
@@ -203,6 +205,9 @@ async fn work(bug: Bug, has_receipts: bool, worker: &str) -> Option<Message> {
     if bug != Bug::HighestSeen {
         call("zones", "Adopt", &[zone, &term]).await?;
     }
+    if bug == Bug::VerboseReceipt {
+        tracing::debug!(target: "holdover", resource = zone, worker, epoch = term, "takeover-complete");
+    }
     call("zones", "Publish", &[zone, &term, address, id, worker]).await?;
     call("intake", "Finish", &[id]).await
 }
@@ -299,4 +304,11 @@ fn a_row_that_is_not_exercised_names_its_obstacle() {
         "p----p",
         "`Environment::longest_fault`",
     );
+}
+
+#[test]
+fn no_row_passes_while_a_receipt_is_logged_wrongly() {
+    let review = assert_rows(Checklist::Takeover, dns(Bug::VerboseReceipt, true), "------");
+    let expected = "`takeover-complete` at tests/tests/checklists.rs:";
+    assert!(review.notes.iter().any(|note| note.starts_with(expected)), "{:?}", review.notes);
 }

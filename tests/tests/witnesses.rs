@@ -82,7 +82,15 @@ fn a_takeover_of_a_resource_with_effects_is_a_witness() {
     );
 }
 
-const NEAR_MISSES: [(Takeover, &str); 7] = [
+const NEAR_MISSES: [(Takeover, &str); 9] = [
+    (
+        |resource, _, epoch| debug!(target: "holdover", resource, epoch, "takeover-complete"),
+        "has the level DEBUG",
+    ),
+    (
+        |_, worker, epoch| info!(target: "holdover", resource = "Job/1", worker, epoch, "takeover-complete"),
+        "has the resource `Job/1`, but `effect-committed` has `job-1`",
+    ),
     (
         |resource, worker, epoch| {
             info!(target = "holdover", resource, worker, epoch, "takeover-complete")
@@ -137,6 +145,8 @@ fn a_near_miss_fails_with_its_line() {
 fn a_log_line_beside_a_receipt_is_no_near_miss() {
     let verbose: Takeover = |resource, worker, epoch| {
         info!(resource, worker, epoch, "taking over");
+        info!(?resource, worker, epoch, "takeover-complete");
+        debug!(resource, worker, epoch = epoch.checked_div(0).unwrap(), "never computed");
         info!(resource, worker, epoch, "takeover-complete");
         debug!(target: "holdover", resource, worker, epoch, "takeover-complete");
         takeover(resource, worker, epoch);
@@ -149,23 +159,27 @@ fn a_log_line_beside_a_receipt_is_no_near_miss() {
 #[test]
 fn two_spellings_of_a_resource_are_shown() {
     let misspelt =
-        sweep(fence(), || write_after(|_, worker, epoch| takeover("job/1", worker, epoch), 1));
-    assert_verdict(&misspelt, "FAILS", &[AT_ITS_LINE, "has the resource `job/1`", "has `job-1`"]);
+        sweep(fence(), || write_after(|_, worker, epoch| takeover("lock:job-1", worker, epoch), 1));
+    assert_verdict(
+        &misspelt,
+        "FAILS",
+        &[AT_ITS_LINE, "has the resource `lock:job-1`", "has `job-1`"],
+    );
 }
 
 #[test]
 fn each_fence_needs_its_own_receipt() {
     let only_effects = || [1, 2].into_iter().for_each(effect);
     let from = |fenced_from| Guarantee { fenced_from, ..fence() };
-    for (guarantee, receipt) in [
-        (from(FencedFrom::Ready), "takeover-complete"),
-        (from(FencedFrom::Grant), "lease-granted"),
-        (Guarantee { expiry: true, ..from(FencedFrom::Never) }, "lease-ended"),
-    ] {
+    for (guarantee, receipt) in
+        [(from(FencedFrom::Ready), "takeover-complete"), (from(FencedFrom::Grant), "lease-granted")]
+    {
         let expected = format!("no resource has both `{receipt}` and `effect-committed`");
         assert_verdict(&sweep(guarantee, only_effects), "FAILS", &[&expected, "`Guarantee::"]);
     }
     assert_verdict(&sweep(from(FencedFrom::FirstWrite), only_effects), "HOLDS", &[]);
+    let only_expiry = Guarantee { expiry: true, ..from(FencedFrom::Never) };
+    assert_verdict(&sweep(only_expiry, only_effects), "PARTIAL", &["both `lease-ended` and"]);
     assert!(sweep(from(FencedFrom::Never), only_effects).strict().run().holds());
 }
 
@@ -202,4 +216,47 @@ fn a_claim_about_ended_leases_needs_such_an_end() {
     let revocation = Guarantee { revocation: true, ..fence() };
     assert_verdict(&sweep(revocation, ending("released")), "HOLDS", &[]);
     assert_verdict(&sweep(revocation, ending("expired")), "PARTIAL", &["`Guarantee::revocation`"]);
+}
+
+fn grant(worker: &str, epoch: u64) {
+    info!(
+        target: "holdover", resource = RESOURCE, worker, epoch, granted_at_ns = epoch, expires_at_ns = epoch,
+        "lease-granted"
+    );
+}
+
+#[test]
+fn a_write_that_matches_no_grant_is_no_takeover() {
+    let granting = |successor: &'static str| {
+        sweep(Guarantee { fenced_from: FencedFrom::FirstWrite, ..fence() }, move || {
+            grant("app-1", 1);
+            grant(successor, 2);
+            effect(2);
+        })
+    };
+    assert_verdict(&granting("app-2"), "HOLDS", &[]);
+    assert_verdict(&granting("10.0.0.2"), "PARTIAL", &["is that of a successor"]);
+    assert_verdict(&granting("\"app-2\""), "FAILS", &["has quotes in its `worker`"]);
+}
+
+#[test]
+fn takeovers_without_effects_are_partial() {
+    let without_effects = || {
+        for epoch in [1, 2] {
+            grant("app", epoch);
+            takeover(RESOURCE, "app", epoch);
+        }
+    };
+    assert_verdict(
+        &sweep(fence(), without_effects),
+        "PARTIAL",
+        &["no `effect-committed` was logged"],
+    );
+}
+
+#[test]
+fn a_selected_rule_that_is_not_claimed_earns_no_pass() {
+    let selected = || Invariants::claiming(fence()).only(&[InvariantId::NoForgedEpoch]);
+    let sweep = logging(|| effect(1)).rule(selected).sweep().runs(1);
+    assert_verdict(&sweep, "PARTIAL", &["the guarantee does not claim it"]);
 }

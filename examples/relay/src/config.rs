@@ -33,6 +33,8 @@ pub struct Config {
     pub receipts: bool,
     /// Whether the receipts include `status-changed`.
     pub statuses: bool,
+    /// The name of a further receipt to leave out. Only tests set it.
+    pub omitted_receipt: Option<&'static str>,
     /// The timeout of a write to the destination.
     pub write_timeout_s: u64,
     /// Whether an agent polls until its operation is committed.
@@ -47,6 +49,7 @@ impl Default for Config {
             bug: Bug::None,
             receipts: true,
             statuses: true,
+            omitted_receipt: None,
             write_timeout_s: 2,
             waits: true,
             stagger_ms: 0,
@@ -55,6 +58,10 @@ impl Default for Config {
 }
 
 impl Config {
+    pub(crate) fn logs(&self, receipt: &str) -> bool {
+        self.receipts && self.omitted_receipt != Some(receipt)
+    }
+
     /// Reads each setting from the variable of its name, as in `BUG=highest-seen WAITS=0`.
     /// Receipts need `RECEIPTS=1`.
     ///
@@ -69,6 +76,7 @@ impl Config {
             bug: Bug::from_env(),
             receipts: var("RECEIPTS", "0") == "1",
             statuses: var("STATUSES", "1") == "1",
+            omitted_receipt: None,
             write_timeout_s: number("WRITE_TIMEOUT_S", "2"),
             waits: var("WAITS", "1") == "1",
             stagger_ms: number("STAGGER_MS", "0"),

@@ -8,6 +8,8 @@ use holdover::database::Database;
 use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use holdover::process::Program;
+use holdover::report::terminal;
+use holdover::sweep::EndsAt;
 use holdover::system::{AnySystem, Depth};
 use relay::{Bug, Config};
 use system::relay;
@@ -34,6 +36,44 @@ fn finds_each_bug(write_timeout_s: u64) {
 #[test]
 fn each_bug_fails_within_50_runs() {
     finds_each_bug(2);
+}
+
+const RECEIPTS: [&str; 11] = [
+    "operation-claimed",
+    "status-changed",
+    "lease-granted",
+    "lease-ended",
+    "fence-advanced",
+    "takeover-complete",
+    "dispatched",
+    "effect-committed",
+    "effect-rejected",
+    "effect-replayed",
+    "operation-completed",
+];
+
+#[test]
+fn without_one_kind_of_receipt_a_bug_is_found_or_its_rule_is_not_checked() {
+    for (bug, rule) in
+        [(Bug::HighestSeen, "no-stale-effect"), (Bug::TimestampIds, "one-intent-per-operation")]
+    {
+        for receipt in RECEIPTS {
+            let config = Config { bug, omitted_receipt: Some(receipt), ..Config::default() };
+            let sweep = relay(config).destination("destination").sweep();
+            let outcome = Sweep { ends_at: EndsAt::Failure, ..sweep.runs(10).jobs(1) }.run();
+            if outcome.found_nothing() {
+                let summary = terminal::summary(&outcome);
+                let (gaps, verdict) =
+                    summary.split_once("rules checked without a failure").unwrap();
+                let (checked, verdict) = verdict.split_once('\n').unwrap();
+                let is_reported = gaps.contains(rule) || verdict.contains(rule);
+                assert!(
+                    is_reported && !checked.contains(rule),
+                    "{bug:?} without {receipt}: {summary}"
+                );
+            }
+        }
+    }
 }
 
 #[test]

@@ -11,6 +11,7 @@ use super::InvariantId;
 use crate::design::guarantee::{FencedFrom, Guarantee};
 use crate::event::{Event, EventKind, LeaseEnd};
 use crate::lease::Epoch;
+use crate::receipt::Receipt;
 
 /// The field by which an invariant relates two events.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -20,6 +21,8 @@ pub enum Link {
     Resource,
     /// Both name one operation.
     Operation,
+    /// Both name one holder of a lease.
+    Worker,
 }
 
 impl Link {
@@ -28,6 +31,7 @@ impl Link {
         match self {
             Self::Resource => "resource",
             Self::Operation => "operation_id",
+            Self::Worker => "worker",
         }
     }
 
@@ -36,6 +40,7 @@ impl Link {
         Some(match self {
             Self::Resource => event.resource()?.as_str(),
             Self::Operation => event.operation_id()?.as_str(),
+            Self::Worker => holder(event)?.0,
         })
     }
 }
@@ -97,8 +102,10 @@ impl Need {
                 tenures.sort_unstable();
                 tenures.dedup_by_key(|(resource, _)| *resource);
                 // Only the first tenure of each resource is left.
-                let mut fences = beside_effects(Link::Resource).filter_map(tenure);
-                fences.any(|fence| tenures.binary_search(&fence).is_err())
+                beside_effects(Link::Resource).any(|fence| {
+                    tenure(fence).is_some_and(|own| tenures.binary_search(&own).is_err())
+                        && !is_ungranted_effect(fence, events)
+                })
             }
             Self::Expiry => has_end(&[LeaseEnd::Expired]),
             Self::Revocation => has_end(&[LeaseEnd::Revoked, LeaseEnd::Released]),
@@ -114,18 +121,37 @@ impl Need {
     }
 }
 
-/// The resource that a worker holds or has held, with its epoch.
-fn tenure(event: &Event) -> Option<(&str, Epoch)> {
-    let epoch = match event {
-        Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => lease.epoch,
+/// The worker that holds or has held a lease, with its epoch.
+fn holder(event: &Event) -> Option<(&str, Epoch)> {
+    match event {
+        Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => {
+            Some((lease.worker.as_str(), lease.epoch))
+        }
         Event::LeaseEnded { holder, .. }
         | Event::TakeoverComplete { holder, .. }
         | Event::Dispatched { holder, .. }
-        | Event::EffectRejected { holder, .. } => holder.epoch,
-        Event::EffectCommitted { receipt, .. } => receipt.holder.epoch,
-        _ => return None,
+        | Event::EffectRejected { holder, .. }
+        | Event::EffectCommitted { receipt: Receipt { holder, .. }, .. } => {
+            Some((holder.worker.as_str(), holder.epoch))
+        }
+        _ => None,
+    }
+}
+
+/// The resource of that lease, with its epoch.
+fn tenure(event: &Event) -> Option<(&str, Epoch)> {
+    Some((event.resource()?.as_str(), holder(event)?.1))
+}
+
+/// Whether this is an effect whose holder is in none of its resource's grants. Such an effect fences nobody.
+fn is_ungranted_effect(event: &Event, events: &[&Event]) -> bool {
+    let is_own_grant = |other: &&&Event| {
+        other.kind() == EventKind::LeaseGranted && other.resource() == event.resource()
     };
-    Some((event.resource()?.as_str(), epoch))
+    let mut grants = events.iter().filter(is_own_grant).peekable();
+    event.kind() == EventKind::EffectCommitted
+        && grants.peek().is_some()
+        && grants.all(|grant| holder(grant) != holder(event))
 }
 
 impl Guarantee {
@@ -167,6 +193,7 @@ impl InvariantId {
                     Some(kind) => vec![of_resource(kind), Need::Takeover(kind)],
                     None => vec![of_resource(EventKind::LeaseEnded)],
                 };
+                needs.push(Need::Receipt(EventKind::EffectCommitted));
                 needs.extend(guarantee.expiry.then_some(Need::Expiry));
                 needs.extend(guarantee.revocation.then_some(Need::Revocation));
                 needs

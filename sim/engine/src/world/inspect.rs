@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{
-    FiredFault, HostFacts, Moment, Pulse, ReceiptSite, Record, Sight, Watches, World, host,
+    FiredFault, HostFacts, Moment, Pulse, ReceiptSites, Record, Sight, Watches, World, host,
 };
 use crate::fault::ClockRange;
 
@@ -103,8 +103,8 @@ impl World {
 
     /// Returns the places in Rust code that have logged a receipt, or have evidently tried to.
     #[doc(hidden)]
-    pub fn receipt_sites(&self) -> std::cell::Ref<'_, [ReceiptSite]> {
-        std::cell::Ref::map(self.core.borrow(), |core| core.history.receipt_sites.all())
+    pub fn receipt_sites(&self) -> std::cell::Ref<'_, ReceiptSites> {
+        std::cell::Ref::map(self.core.borrow(), |core| &core.history.receipt_sites)
     }
 
     /// Returns the faults injected so far, in order.

@@ -16,9 +16,9 @@ use tracing::{Event, Metadata, Subscriber};
 use tracing_core::span::Current;
 
 use super::logged::{self, TARGET};
-use super::receipt_site::SiteFlaw;
+use super::receipt_site::StrayReceipt;
 use super::{context, request};
-use crate::evidence::EVIDENCE_IS_WHOLE;
+use crate::evidence::{EVIDENCE_IS_WHOLE, Evidence};
 
 /// Wraps the calling thread's subscriber so that the world also records logged events, until the
 /// guard is dropped.
@@ -141,7 +141,7 @@ fn is_observed(metadata: &Metadata<'_>) -> bool {
 impl Subscriber for Listener {
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
         // An ordinary log line must not take the global subscriber's place before the host has set it.
-        if is_observed(metadata) && !matches!(logged::flaw(metadata), SiteFlaw::Target(_)) {
+        if is_observed(metadata) && logged::names_target(metadata) {
             wrap_global_subscriber(metadata);
         }
         let inner =
@@ -208,13 +208,13 @@ impl Subscriber for Listener {
 
 /// Records a logged event. A malformed receipt is a finding, unless it only resembles one.
 fn record_event(event: &Event<'_>) {
-    let metadata = event.metadata();
-    match (logged::read(event), is_evidence(metadata)) {
-        (Ok((event, unsaid)), true) => request::emit(vec![event], Some(unsaid)),
-        (Err(problem), true) => _ = request::broken(EVIDENCE_IS_WHOLE, problem),
-        (Ok((event, unsaid)), false) => {
-            request::note_flawed_receipt(event.into(), &unsaid.source, logged::flaw(metadata));
+    if is_evidence(event.metadata()) {
+        match logged::read(event) {
+            Ok((event, unsaid)) => request::emit(vec![event], Some(unsaid)),
+            Err(problem) => _ = request::broken(EVIDENCE_IS_WHOLE, problem),
         }
-        (Err(_), false) => {}
+    } else if let Some(StrayReceipt { source, kind, event, flaw }) = logged::read_stray(event) {
+        let event = event.map(|event| Evidence::Known(event).into());
+        request::note_stray_receipt(source, kind, event, flaw);
     }
 }

@@ -9,7 +9,7 @@ use holdover_events::event::line::{self, Fields};
 use tracing::field::{Field, Visit};
 use tracing::{Level, Metadata, Value};
 
-use super::receipt_site::SiteFlaw;
+use super::receipt_site::{SiteFlaw, StrayReceipt};
 use crate::evidence::{Evidence, Unsaid};
 
 /// The target of logged events.
@@ -20,26 +20,45 @@ pub(super) fn is_emitted(metadata: &Metadata<'_>) -> bool {
     metadata.module_path() == Some(module_path!())
 }
 
-/// Whether a call site could log a receipt but for its target or level. Only its message can tell.
+/// Each receipt whose absence can hide a violation has one of these sets of fields.
+const TELLING_FIELDS: [&[&str]; 4] = [
+    &["intent_hash"],
+    &["resource", "epoch"],
+    &["operation_id", "from", "to"],
+    &["operation_id", "committed"],
+];
+
+/// Whether a call site could log a receipt but for its target or level. Only its message can tell, so such a site
+/// computes its fields even if no subscriber wants them.
 pub(super) fn resembles_receipt(metadata: &Metadata<'_>) -> bool {
-    let has = |field: line::Field| metadata.fields().field(field.as_str()).is_some();
-    // Every receipt has one of these. Other call sites stay disabled, and do not compute their fields.
-    let names_subject = || {
-        has(line::Field::OperationId)
-            || has(line::Field::IntentHash)
-            || has(line::Field::Resource)
-                && [line::Field::Epoch, line::Field::BelowEpoch, line::Field::Version]
-                    .into_iter()
-                    .any(has)
-    };
-    metadata.is_event() && !is_emitted(metadata) && names_subject()
+    let has = |name: &&str| metadata.fields().field(name).is_some();
+    metadata.is_event()
+        && (*metadata.level() <= Level::INFO || names_target(metadata))
+        && !is_emitted(metadata)
+        && TELLING_FIELDS.iter().any(|names| names.iter().all(has))
 }
 
-/// What keeps such a call site from the rules.
-pub(super) fn flaw(metadata: &Metadata<'_>) -> SiteFlaw {
+/// Whether a call site has the target of receipts, or a field that may be meant as that.
+pub(super) fn names_target(metadata: &Metadata<'_>) -> bool {
+    metadata.target() == TARGET || metadata.fields().field("target").is_some()
+}
+
+/// Parses an event that [resembles a receipt](resembles_receipt). `None` if it is an ordinary log line.
+pub(super) fn read_stray(logged: &tracing::Event<'_>) -> Option<StrayReceipt> {
+    let metadata = logged.metadata();
+    let fields = fields_of(logged);
+    let kind = fields.kind().ok()?;
+    let event = fields.read().ok().map(|read| read.event);
+    if event.is_none() && !names_target(metadata) {
+        return None;
+    }
+    Some(StrayReceipt { source: source_of(metadata), kind, event, flaw: flaw(metadata) })
+}
+
+fn flaw(metadata: &Metadata<'_>) -> SiteFlaw {
     if metadata.target() == TARGET {
         SiteFlaw::Level(metadata.level().to_string())
-    } else if metadata.fields().field("target").is_some() {
+    } else if names_target(metadata) {
         SiteFlaw::TargetAsField
     } else {
         SiteFlaw::Target(metadata.target().into())
@@ -84,22 +103,29 @@ fn value<'a>(fields: &'a Fields<'_>, name: &str) -> Option<&'a dyn Value> {
 /// Fails for a malformed event, with a message that names the event, the field and the source
 /// location.
 pub(super) fn read(logged: &tracing::Event<'_>) -> Result<(Evidence, Unsaid), String> {
+    let source = source_of(logged.metadata());
+    match fields_of(logged).read() {
+        Ok(line::Read { event, lacks }) => {
+            Ok((Evidence::Known(event), Unsaid { fields: lacks, source }))
+        }
+        Err(error) => Err(format!("{error} ({source})")),
+    }
+}
+
+fn fields_of(logged: &tracing::Event<'_>) -> Fields<'static> {
     let mut visitor = Visitor::default();
     logged.record(&mut visitor);
     let Visitor { mut fields, message } = visitor;
     if let Some(name) = message.filter(|_| fields.get(line::Field::Event).is_none()) {
         fields.set(line::Field::Event, name);
     }
-    let metadata = logged.metadata();
-    let source = match (metadata.file(), metadata.line()) {
+    fields
+}
+
+fn source_of(metadata: &Metadata<'_>) -> String {
+    match (metadata.file(), metadata.line()) {
         (Some(file), Some(line)) => format!("{file}:{line}"),
         _ => metadata.module_path().unwrap_or("an unknown place").to_owned(),
-    };
-    match fields.read() {
-        Ok(line::Read { event, lacks }) => {
-            Ok((Evidence::Known(event), Unsaid { fields: lacks, source }))
-        }
-        Err(error) => Err(format!("{error} ({source})")),
     }
 }
 

@@ -202,7 +202,7 @@ pub use may_fail::WorkloadEnded;
 pub use order::Order;
 pub use pulse::Pulse;
 #[doc(hidden)]
-pub use receipt_site::{ReceiptSite, SiteFlaw};
+pub use receipt_site::{ReceiptSite, ReceiptSites, SiteFlaw, StrayReceipt};
 pub use record::{FiredFault, Record};
 #[doc(hidden)]
 pub use restart::FailedExit;

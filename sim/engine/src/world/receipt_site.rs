@@ -2,7 +2,7 @@
 //!
 //! They only explain a report, and do not enter a run's digest.
 
-use holdover_events::event::Event;
+use holdover_events::event::{Event, EventKind};
 use serde::{Deserialize, Serialize};
 
 /// A call site, with the first receipt of one kind that it logged in a run.
@@ -12,8 +12,19 @@ pub struct ReceiptSite {
     pub source: String,
     /// The receipt.
     pub event: Event,
-    /// The reason why the rules do not receive it, if so.
-    pub flaw: Option<SiteFlaw>,
+}
+
+/// An event with the name of a receipt, which the rules do not receive.
+#[derive(Clone, Debug)]
+pub struct StrayReceipt {
+    /// The file and line.
+    pub source: String,
+    /// The receipt that its message names.
+    pub kind: EventKind,
+    /// `None` if its fields are wrong too.
+    pub event: Option<Event>,
+    /// The reason why the rules do not receive it.
+    pub flaw: SiteFlaw,
 }
 
 /// The reason why an event with the name and fields of a receipt is not one.
@@ -29,20 +40,20 @@ pub enum SiteFlaw {
 }
 
 /// The sites that one run has reached.
-#[derive(Default)]
-pub(super) struct ReceiptSites(Vec<ReceiptSite>);
+#[derive(Default, Debug)]
+pub struct ReceiptSites {
+    /// Those that log receipts.
+    pub proper: Vec<ReceiptSite>,
+    /// Every event of the others.
+    pub strays: Vec<StrayReceipt>,
+}
 
 impl ReceiptSites {
-    pub(super) fn add(&mut self, source: &str, event: &Event, flaw: Option<SiteFlaw>) {
-        let is_same = |site: &ReceiptSite| {
-            site.event.kind() == event.kind() && site.source == source && site.flaw == flaw
-        };
-        if !self.0.iter().any(is_same) {
-            self.0.push(ReceiptSite { source: source.into(), event: event.clone(), flaw });
+    pub(super) fn add(&mut self, source: &str, event: &Event) {
+        let is_same =
+            |site: &ReceiptSite| site.event.kind() == event.kind() && site.source == source;
+        if !self.proper.iter().any(is_same) {
+            self.proper.push(ReceiptSite { source: source.into(), event: event.clone() });
         }
-    }
-
-    pub(super) fn all(&self) -> &[ReceiptSite] {
-        &self.0
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use holdover_events::event::EventKind;
 use holdover_events::event::line::Field;
 
 use super::active::Delivery;
@@ -11,7 +12,7 @@ pub(crate) use super::channel::is_isolated;
 use super::config::RunEnd;
 use super::context::{self, Core};
 use super::effect::StallId;
-use super::receipt_site::SiteFlaw;
+use super::receipt_site::{SiteFlaw, StrayReceipt};
 use crate::evidence::{Evidence, Portable, Unsaid};
 
 /// Defines a function for each request, which returns `None` outside a simulation, and `serve`.
@@ -76,10 +77,9 @@ requests! { |core, host|
         record(core, host, events, unsaid);
     }
 
-    fn note_flawed_receipt(event: Portable, source: &str, flaw: SiteFlaw) -> () {
-        if let Some(event) = event.import(&core.settings.decoders).known() {
-            core.history.receipt_sites.add(source, event, Some(flaw));
-        }
+    fn note_stray_receipt(source: String, kind: EventKind, event: Option<Portable>, flaw: SiteFlaw) -> () {
+        let event = event.and_then(|event| event.import(&core.settings.decoders).known().cloned());
+        core.history.receipt_sites.strays.push(StrayReceipt { source, kind, event, flaw });
     }
 }
 
@@ -87,7 +87,7 @@ requests! { |core, host|
 fn record(core: &mut Core, host: usize, events: Vec<Evidence>, unsaid: Option<Unsaid>) {
     if let Some(Unsaid { source, .. }) = &unsaid {
         for event in events.iter().filter_map(Evidence::known) {
-            core.history.receipt_sites.add(source, event, None);
+            core.history.receipt_sites.add(source, event);
         }
     }
     let unsaid = unsaid.filter(|unsaid| !unsaid.fields.is_empty()).map(Arc::new);

@@ -156,7 +156,7 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
         }
     }
     // A system file does not declare the built-in invariants.
-    for rule in results.blind_rules() {
+    for rule in [results.blind_rules(), results.awaited_witnesses()].concat() {
         if rules.iter().all(|(name, _)| name != rule) {
             rules.push((rule.into(), String::new()));
         }

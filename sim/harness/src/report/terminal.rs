@@ -30,6 +30,7 @@ use crate::sweep::{
 };
 use crate::system::AnySystem;
 use crate::trace::conversation::{EPISODES_MAX, nearest_faults};
+use crate::world::ReceiptSites;
 
 /// The lines of a failure's report that has requests or output.
 const REPORT_LINES_MAX: usize = 60;
@@ -391,7 +392,12 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
 fn handwritten_gaps(system: &AnySystem, shown: &Shown) -> String {
     let rules = system.rules(&shown.saved.plan.work).unwrap_or_default();
     // The records of a finished run are already masked.
-    let witnesses = Witnesses::of(rules.claims(), &shown.run.records, &[], &Secrets::default());
+    let witnesses = Witnesses::of(
+        rules.claims(),
+        &shown.run.records,
+        &ReceiptSites::default(),
+        &Secrets::default(),
+    );
     let mut gaps = Vec::new();
     if shown.run.finding.is_none() {
         for Demand { name, .. } in rules.demands() {

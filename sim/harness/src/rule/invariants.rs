@@ -15,9 +15,9 @@ use crate::world::Record;
 /// resource that also has effects. Otherwise the report lists it as not checked. The sweep then
 /// fails in these cases:
 ///
-/// * No invariant was checked, or one that [`only`](Self::only) selects was not.
+/// * No invariant was checked, or a claimed one that [`only`](Self::only) selects was not.
 /// * The guarantee claims a fence, and no resource with effects has the receipt that marks it.
-/// * A receipt has the wrong target or level, or stray quotes around a name.
+/// * A receipt has the wrong target or level, or spells a name differently than others do.
 ///
 /// A missing receipt is an unknown outcome. If a fault may have lost it, or the system never logs
 /// its kind, the run passes. The sweep then names the receipt, and does not say that its rules hold.

@@ -281,8 +281,8 @@ impl Results {
         let unchecked = groups.filter(|group| group.iter().all(is_unchecked)).flatten();
         let mut rules = if is_sweep { self.blind_rules() } else { Vec::new() };
         for rule in unchecked.map(String::as_str) {
-            let is_waived =
-                self.witness_gap(rule) == Some(Gap::Unclaimed) && self.silence(rule).is_none();
+            let is_waived = self.witness_gap(rule).is_some_and(Gap::is_tolerated)
+                && self.silence(rule).is_none();
             if !is_waived && !rules.contains(&rule) {
                 rules.push(rule);
             }
@@ -346,9 +346,7 @@ impl Results {
         if self.lacks_rule() {
             names.push("no rule".into());
         }
-        if self.unchecked_fence().is_some() {
-            names.push("no witness for no-stale-effect".into());
-        }
+        names.extend(self.awaited_witnesses().iter().map(|rule| format!("no witness for {rule}")));
         for MissingReceipt { rule, kind } in self.missing_receipts() {
             names.push(format!("a missing receipt `{kind}` for {rule}"));
         }

@@ -24,13 +24,31 @@ impl Results {
         rules
     }
 
-    /// The reason why a system with effects was not checked for stale ones, although it claims a fence.
+    /// The reason why a system with effects or takeovers was not checked for stale writes, although it claims a fence.
     pub(crate) fn unchecked_fence(&self) -> Option<String> {
         let gap = self.witness_gap(InvariantId::NoStaleEffect.as_str())?;
-        if gap == Gap::Unclaimed || !self.witnesses()?.has_effects() || !self.decides_coverage() {
+        if gap == Gap::Unclaimed
+            || !self.witnesses()?.has_effects_or_takeovers()
+            || !self.decides_coverage()
+        {
             return None;
         }
         Some(gap.reason(self.definition.interface))
+    }
+
+    /// The rules whose lack of a witness withholds `HOLDS`: the fence, and those that the user has selected.
+    pub(crate) fn awaited_witnesses(&self) -> Vec<&str> {
+        let mut rules =
+            Vec::from_iter(self.unchecked_fence().map(|_| InvariantId::NoStaleEffect.as_str()));
+        for group in &self.definition.required_rules {
+            if let [rule] = &group[..]
+                && self.witness_gap(rule).is_some()
+                && !rules.contains(&rule.as_str())
+            {
+                rules.push(rule);
+            }
+        }
+        rules
     }
 
     /// Describes the near misses, apart from that of the rule that the verdict explains.

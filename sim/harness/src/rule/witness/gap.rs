@@ -1,7 +1,7 @@
 //! The reason why a rule has no witness, and what would give it one.
 
 use holdover_events::event::EventKind;
-use holdover_events::invariant::{Link, Need};
+use holdover_events::invariant::Need;
 
 use super::near_miss::{Mismatch, NearMiss};
 use crate::interface::{Interface, Setting};
@@ -27,6 +27,11 @@ impl Gap<'_> {
         }
     }
 
+    /// Whether a rule that the user has selected may have this gap, which then only withholds `HOLDS`.
+    pub(crate) fn is_tolerated(self) -> bool {
+        matches!(self, Self::Unclaimed | Self::Unmet(Need::Expiry | Need::Revocation, _))
+    }
+
     /// Continues "not checked, because".
     pub(crate) fn reason(self, interface: Interface) -> String {
         match self {
@@ -35,13 +40,7 @@ impl Gap<'_> {
             Self::NoFence(need, Some(mismatch)) => {
                 format!("{}. {mismatch}. Use one name in both", absence(need))
             }
-            Self::NoFence(need, None) => {
-                let remedy = match need.kind() {
-                    EventKind::LeaseEnded => end_remedy(interface),
-                    _ => fence_remedy(interface),
-                };
-                format!("{}. {remedy}", absence(need))
-            }
+            Self::NoFence(need, None) => format!("{}. {}", absence(need), fence_remedy(interface)),
             Self::Unmet(need, Some(mismatch)) => {
                 format!("{}. For example, {mismatch}", absence(need))
             }
@@ -56,14 +55,11 @@ impl Gap<'_> {
 fn absence(need: Need) -> String {
     match need {
         Need::Receipt(kind) => format!("no `{kind}` was logged"),
-        Need::BesideEffect(kind, Link::Resource) => {
-            format!("no resource has both `{kind}` and `effect-committed`")
-        }
-        Need::BesideEffect(kind, Link::Operation) => {
-            format!("no operation has both `{kind}` and `effect-committed`")
+        Need::BesideEffect(kind, link) => {
+            format!("no {} has both `{kind}` and `effect-committed`", link.field())
         }
         Need::Takeover(kind) => {
-            format!("no resource with effects was taken over: each `{kind}` has its first epoch")
+            format!("no resource with effects was taken over: no `{kind}` is that of a successor")
         }
         Need::Expiry => {
             "no resource with effects has a `lease-ended` with the cause `expired`".into()
@@ -82,9 +78,10 @@ fn remedy(need: Need, interface: Interface) -> Option<String> {
     let disclaim = |claim| format!("Log it, or set {}", interface.name_of(claim));
     match need {
         Need::BesideEffect(EventKind::TakeoverComplete, _) => Some(fence_remedy(interface)),
-        Need::Takeover(_) => {
-            Some("A takeover needs a second worker, and a fault that outlasts the lease".into())
-        }
+        Need::BesideEffect(EventKind::LeaseEnded, _) => Some(end_remedy(interface)),
+        Need::Takeover(_) => Some(
+            "That needs a second worker, a fault that outlasts the lease, and receipts of both holders".into(),
+        ),
         Need::Expiry => Some(disclaim(Setting::NoExpiry)),
         Need::Revocation => Some(disclaim(Setting::NoRevocation)),
         Need::Receipt(_) | Need::BesideEffect(..) | Need::SecondGrant | Need::ConditionalEffect => {

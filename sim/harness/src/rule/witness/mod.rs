@@ -15,12 +15,13 @@ use holdover_events::invariant::{InvariantId, Link, Need};
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Secrets;
-use crate::world::{ReceiptSite, Record};
+use crate::world::{ReceiptSites, Record};
 pub(crate) use gap::Gap;
 pub(crate) use near_miss::NearMiss;
 use near_miss::{Mismatch, Receipts};
 
 const EFFECTS: Need = Need::Receipt(EventKind::EffectCommitted);
+const TAKEOVERS: Need = Need::Receipt(EventKind::TakeoverComplete);
 
 /// What one rule needs from the receipts of a sweep.
 #[doc(hidden)]
@@ -47,7 +48,7 @@ impl Claim {
         }
         let mut fence = None;
         if invariant == InvariantId::NoStaleEffect {
-            fence = needs.first().copied();
+            fence = guarantee.fencing_event().map(|kind| Need::BesideEffect(kind, Link::Resource));
         }
         Self { kinds, needs, fence }
     }
@@ -61,7 +62,6 @@ impl Claim {
     /// For a system that logs every step. A lease without a logged end has then not ended, and hides nothing.
     pub(super) fn with_complete_receipts(mut self) -> Self {
         self.needs.retain(|need| !matches!(need, Need::Expiry | Need::Revocation));
-        self.fence.take_if(|need| need.kind() == EventKind::LeaseEnded);
         self
     }
 
@@ -87,8 +87,12 @@ pub(crate) struct Witnesses {
     /// At most one example for each need.
     mismatches: Vec<Mismatch>,
     near_misses: BTreeSet<NearMiss>,
-    /// The near misses that only repeat a proper receipt, as a log line for people may.
+    /// The sites that have only repeated proper receipts in some run, as a log line for people may. In another run, a
+    /// crash can come between the two lines.
     repetitions: BTreeSet<NearMiss>,
+    /// At most one example for each kind of receipt, because the names may differ in every run.
+    misspellings: Vec<NearMiss>,
+    has_similar_resources: bool,
 }
 
 impl Witnesses {
@@ -96,13 +100,13 @@ impl Witnesses {
     pub(crate) fn of(
         claims: Vec<(&'static str, Claim)>,
         records: &[Record],
-        sites: &[ReceiptSite],
+        sites: &ReceiptSites,
         secrets: &Secrets,
     ) -> Self {
         let events: Vec<&Event> = records.iter().filter_map(|one| one.event.known()).collect();
         let receipts = Receipts { events: &events, sites, secrets };
         let mut witnesses = Self::default();
-        let mut needs = BTreeSet::from([EFFECTS]);
+        let mut needs = BTreeSet::from([EFFECTS, TAKEOVERS]);
         for (rule, claim) in claims {
             needs.extend(claim.needs.iter().chain(&claim.fence));
             witnesses.add_claim(rule.into(), claim);
@@ -114,18 +118,26 @@ impl Witnesses {
                 witnesses.mismatches.extend(receipts.mismatch(kind, link));
             }
         }
-        for site in sites {
-            let Some(near_miss) = NearMiss::of_site(site) else { continue };
-            if receipts.has_equivalent(&site.event) {
-                witnesses.repetitions.insert(near_miss);
+        witnesses.find_near_misses(&receipts);
+        witnesses
+    }
+
+    fn find_near_misses(&mut self, receipts: &Receipts<'_>) {
+        for stray in &receipts.sites.strays {
+            if stray.event.as_ref().is_some_and(|event| receipts.has_equivalent(event)) {
+                self.repetitions.insert(NearMiss::of_stray(stray));
             } else {
-                witnesses.near_misses.insert(near_miss);
+                self.near_misses.insert(NearMiss::of_stray(stray));
             }
         }
-        for link in [Link::Resource, Link::Operation] {
-            witnesses.near_misses.extend(receipts.quoted(link));
+        self.repetitions.retain(|site| !self.near_misses.contains(site));
+        for link in [Link::Resource, Link::Operation, Link::Worker] {
+            self.near_misses.extend(receipts.quoted(link));
         }
-        witnesses
+        for kind in [EventKind::LeaseGranted, EventKind::LeaseEnded, EventKind::TakeoverComplete] {
+            self.misspellings.extend(receipts.misspelt(kind));
+        }
+        self.has_similar_resources = receipts.has_similar_resources();
     }
 
     fn add_claim(&mut self, rule: Cow<'static, str>, claim: Claim) {
@@ -146,18 +158,23 @@ impl Witnesses {
         self.mismatches.dedup_by_key(|mismatch| mismatch.need());
         self.near_misses.extend(other.near_misses);
         self.repetitions.extend(other.repetitions);
+        self.misspellings.extend(other.misspellings);
+        self.misspellings.sort();
+        self.misspellings.dedup_by_key(|misspelling| misspelling.kind);
+        self.has_similar_resources |= other.has_similar_resources;
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    pub(crate) fn has_effects(&self) -> bool {
-        self.met.contains(&EFFECTS)
+    pub(crate) fn has_effects_or_takeovers(&self) -> bool {
+        self.met.contains(&EFFECTS) || self.met.contains(&TAKEOVERS)
     }
 
     pub(crate) fn near_misses(&self) -> impl Iterator<Item = &NearMiss> {
-        self.near_misses.difference(&self.repetitions)
+        let misspellings = if self.has_similar_resources { &[][..] } else { &self.misspellings };
+        self.near_misses.difference(&self.repetitions).chain(misspellings)
     }
 
     /// The reason why a rule has no witness, if so.
@@ -171,7 +188,7 @@ impl Witnesses {
         }
         let mismatch = |need| self.mismatches.iter().find(|one| one.need() == need);
         if let Some(need) = claim.fence
-            && self.has_effects()
+            && self.met.contains(&EFFECTS)
             && !self.met.contains(&need)
         {
             return Some(Gap::NoFence(need, mismatch(need)));

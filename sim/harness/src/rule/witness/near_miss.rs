@@ -9,7 +9,7 @@ use holdover_events::invariant::{Link, Need};
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Secrets;
-use crate::world::{ReceiptSite, SiteFlaw};
+use crate::world::{ReceiptSites, SiteFlaw, StrayReceipt};
 
 /// The most characters of a name that are reported.
 const CHARS_MAX: usize = 80;
@@ -29,12 +29,16 @@ enum Mistake {
     Site(SiteFlaw),
     /// A name has quotes that it lacks in other receipts.
     Quotes(Link),
+    /// A lease's resource differs from that of an effect only in case or punctuation.
+    Spelling {
+        own: String,
+        of_effect: String,
+    },
 }
 
 impl NearMiss {
-    pub(super) fn of_site(site: &ReceiptSite) -> Option<Self> {
-        let mistake = Mistake::Site(site.flaw.clone()?);
-        Some(Self { kind: site.event.kind(), source: Some(site.source.clone()), mistake })
+    pub(super) fn of_stray(StrayReceipt { source, kind, flaw, .. }: &StrayReceipt) -> Self {
+        Self { kind: *kind, source: Some(source.clone()), mistake: Mistake::Site(flaw.clone()) }
     }
 }
 
@@ -52,6 +56,10 @@ impl fmt::Display for NearMiss {
             Mistake::Site(SiteFlaw::Level(level)) => {
                 write!(f, "has the level {level}, and no rule receives it. Log it with `info!`")
             }
+            Mistake::Spelling { own, of_effect } => write!(
+                f,
+                "has the resource `{own}`, but `effect-committed` has `{of_effect}`. Use one name in both"
+            ),
             Mistake::Quotes(link) => {
                 let field = link.field();
                 write!(f, "has quotes in its `{field}`, unlike other receipts. ")?;
@@ -110,7 +118,7 @@ impl fmt::Display for Mismatch {
 /// The receipts of one run.
 pub(super) struct Receipts<'a> {
     pub(super) events: &'a [&'a Event],
-    pub(super) sites: &'a [ReceiptSite],
+    pub(super) sites: &'a ReceiptSites,
     pub(super) secrets: &'a Secrets,
 }
 
@@ -118,11 +126,18 @@ impl Receipts<'_> {
     /// Whether a receipt records the same step as this event.
     pub(super) fn has_equivalent(&self, event: &Event) -> bool {
         let own = Fields::from(event);
-        let alike = self.events.iter().filter(|other| other.kind() == event.kind());
-        alike.map(|other| Fields::from(*other)).any(|other| {
-            [Field::Resource, Field::OperationId, Field::IntentHash, Field::Epoch, Field::To]
-                .into_iter()
-                .all(|field| own.get(field) == other.get(field))
+        let mut alike = self.events.iter().filter(|other| other.kind() == event.kind());
+        alike.any(|other| {
+            let has_same_names = [Link::Resource, Link::Operation].into_iter().all(|link| {
+                let name = link.value(other);
+                name == link.value(event) || name == unquoted(link, event)
+            });
+            has_same_names && {
+                let other = Fields::from(*other);
+                [Field::IntentHash, Field::Epoch, Field::To]
+                    .into_iter()
+                    .all(|field| own.get(field) == other.get(field))
+            }
         })
     }
 
@@ -142,20 +157,55 @@ impl Receipts<'_> {
         suspects.filter(|(_, plain)| values.contains(plain)).map(near_miss).collect()
     }
 
+    fn changed_resources(&self) -> BTreeSet<&str> {
+        let effects = self.events.iter().filter(|event| event.kind() == EventKind::EffectCommitted);
+        effects.filter_map(|effect| Link::Resource.value(effect)).collect()
+    }
+
+    /// Whether two resources with effects differ only in their spelling, which is then no mistake.
+    pub(super) fn has_similar_resources(&self) -> bool {
+        let changed = self.changed_resources();
+        changed.iter().map(|name| plain_spelling(name)).collect::<BTreeSet<_>>().len()
+            < changed.len()
+    }
+
+    /// The first receipt of this kind whose resource has no effect, although another spelling of it has.
+    pub(super) fn misspelt(&self, kind: EventKind) -> Option<NearMiss> {
+        let changed = self.changed_resources();
+        let other_spelling = |event: &Event| {
+            let own = Link::Resource.value(event).filter(|own| !changed.contains(own))?;
+            let plain = plain_spelling(own);
+            let of_effect = changed.iter().find(|other| plain_spelling(other) == plain)?;
+            Some(Mistake::Spelling { own: self.shown(own), of_effect: self.shown(of_effect) })
+        };
+        let mistake = self
+            .events
+            .iter()
+            .copied()
+            .filter(|event| event.kind() == kind)
+            .find_map(other_spelling)?;
+        let source = self.source(kind, |first| other_spelling(first).is_some());
+        Some(NearMiss { kind, source, mistake })
+    }
+
+    fn shown(&self, name: &str) -> String {
+        format!("{:.CHARS_MAX$}", self.secrets.mask_displayed(name))
+    }
+
     /// The first receipt of a kind and the first effect, in a run in which no two of them are linked.
     pub(super) fn mismatch(&self, kind: EventKind, link: Link) -> Option<Mismatch> {
         let sample = |kind| {
             let first = self.events.iter().find(|event| event.kind() == kind)?;
-            let value = self.secrets.mask_displayed(link.value(first)?);
+            let value = self.shown(link.value(first)?);
             let source = self.source(kind, |logged| logged == *first);
-            Some(Sample { value: format!("{value:.CHARS_MAX$}"), source })
+            Some(Sample { value, source })
         };
         let receipt = sample(kind)?;
         Some(Mismatch { kind, link, receipt, effect: sample(EventKind::EffectCommitted)? })
     }
 
     fn source(&self, kind: EventKind, is_wanted: impl Fn(&Event) -> bool) -> Option<String> {
-        let mut sites = self.sites.iter().filter(|site| site.flaw.is_none());
+        let mut sites = self.sites.proper.iter();
         let site = sites.find(|site| site.event.kind() == kind && is_wanted(&site.event))?;
         Some(site.source.clone())
     }
@@ -167,4 +217,8 @@ fn unquoted(link: Link, event: &Event) -> Option<&str> {
     let quote = value.chars().next_back().filter(|last| matches!(last, '"' | '\''))?;
     let (wrapper, plain) = value.strip_suffix(quote)?.split_once(quote)?;
     (wrapper.is_empty() || wrapper.ends_with('(')).then_some(plain)
+}
+
+fn plain_spelling(name: &str) -> String {
+    name.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "-")
 }

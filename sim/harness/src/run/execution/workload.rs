@@ -6,7 +6,7 @@ use super::Execution;
 use crate::fault::catalogue::GRACE_US;
 use crate::rule::Broken;
 use crate::run::quiet::{self, Quiet};
-use crate::run::{EVERYTHING_SETTLES, Finding, crash_loop, witness};
+use crate::run::{EVERYTHING_SETTLES, Finding, crash_loop, witnessed};
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
@@ -27,7 +27,7 @@ pub(in crate::run) struct Recovery {
 
 impl Execution<'_> {
     pub(in crate::run) fn has_jobs(&self) -> bool {
-        self.system.has_background_jobs(&self.plan.work) || self.plan.seed == witness::JOBS_SEED
+        self.system.has_background_jobs(&self.plan.work) || self.plan.seed == witnessed::JOBS_SEED
     }
 
     /// Runs the workload until its faults have healed.
