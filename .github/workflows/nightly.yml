@@ -16,7 +16,7 @@ jobs:
         shell: bash
         # ci.yml runs `release` and `slurm` for every change.
         run: |
-          suites=$(.ci/nightly --list | jq --raw-input --null-input --compact-output '[inputs] - ["release", "slurm"]')
+          suites=$(.ci/nightly --list | jq --raw-input --null-input --compact-output '[inputs | split(" ")[0]] - ["release", "slurm"]')
           echo "suites=$suites" >>"$GITHUB_OUTPUT"
 
   suite:
@@ -38,3 +38,5 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       - run: .ci/nightly ${{ matrix.suite }}
+      # The workflow cannot push, so a maintainer commits this line.
+      - run: sed -n '/^${{ matrix.suite }} /p' .ci/nightly-passes.txt >>"$GITHUB_STEP_SUMMARY"
