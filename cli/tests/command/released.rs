@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use holdover::fault::words;
+use holdover::fault::{Trigger, words};
 use holdover::model::design::Design;
 use holdover::plan::{PlanError, SavedPlan, as_data};
 use holdover::reference::{Reference, Work};
@@ -158,6 +158,15 @@ fn a_format_2_plan_loses_nothing_and_keeps_its_verdict() {
 }
 
 #[test]
+fn a_plan_of_a_rust_test_keeps_its_command_and_its_blocking_trigger() {
+    let saved = SavedPlan::load(&sample("99666de3/rust-test.toml")).unwrap();
+    let command = "cargo test -p example-relay --test search -- --exact stale_write";
+    assert_eq!(saved.test_command(), Some(command));
+    let event = Trigger::Event { kind: "dispatched".into(), nth: 1, host: Some("worker-1".into()) };
+    assert_eq!(saved.plan.faults[0].trigger, event.blocking());
+}
+
+#[test]
 fn design_files_keep_their_settings() {
     let release = first_release();
     let files: Vec<_> = release.path().join("model/designs").read_dir().unwrap().collect();
@@ -196,10 +205,10 @@ fn format_1_traces_lose_nothing() {
 
 #[test]
 fn faults_and_triggers_in_words_keep_their_meaning() {
-    let lines = ["84503030", "4821824c", "25949c7b"]
+    let lines = ["84503030", "4821824c", "25949c7b", "99666de3"]
         .map(|name| read(sample(name).join("words.jsonl")))
         .concat();
-    assert_eq!(lines.lines().count(), 87 + 15 + 5);
+    assert_eq!(lines.lines().count(), 87 + 15 + 5 + 4);
     for line in lines.lines() {
         let old: Value = line.parse().unwrap();
         let text = old["words"].as_str().unwrap();
@@ -221,13 +230,16 @@ fn shard_results_merge_to_the_same_report() {
         ("4821824c/shards/failing", Some("no-stale-overwrite")),
         ("25949c7b/shards/question", None),
         ("25949c7b/shards/rows", Some("same-data")),
+        ("99666de3/shards/each", Some("same-data")),
+        ("99666de3/shards/packs", None),
+        ("99666de3/shards/strict", None),
     ] {
         let folder = folder();
         let output = merge(folder.path(), name);
-        let code = finding.is_some().into();
+        let old: Value = read(sample(&format!("{name}.json"))).parse().unwrap();
+        let code = (old["holds"] == false).into();
         assert_eq!(output.status.code(), Some(code), "{name}: {}", text(&output.stderr));
         let new = json_of(&output);
-        let old: Value = read(sample(&format!("{name}.json"))).parse().unwrap();
         // The other keys have wording or file names, which may change.
         for key in ["holds", "runs", "events", "core_faults", "rules", "corpus", "saved_plans"] {
             assert_keeps(&new[key], &old[key], key);
@@ -241,6 +253,9 @@ fn shard_results_merge_to_the_same_report() {
             report["failures"].as_array().unwrap().iter().map(facts).collect()
         };
         assert_eq!(failures(&new), failures(&old));
+        for path in ["/failures/0/test", "/failures/0/harm", "/left_out/0/name"] {
+            old.pointer(path).inspect(|old| assert_eq!(new.pointer(path), Some(*old), "{path}"));
+        }
         if let Some(finding) = finding {
             let file = folder.path().join(new["failures"][0]["saved"].as_str().unwrap());
             assert_eq!(SavedPlan::load(&file).unwrap().expected.finding, finding);
@@ -296,7 +311,7 @@ fn released_json_keys_are_printed() {
 #[test]
 fn released_flags_are_accepted() {
     let folder = folder();
-    let lists = ["81bfbd7", "84503030", "4821824c", "25949c7b"]
+    let lists = ["81bfbd7", "84503030", "4821824c", "25949c7b", "99666de3"]
         .map(|name| read(sample(name).join("flags.txt")));
     for entry in lists.iter().flat_map(|list| list.split("\n\n")) {
         let (command, flags) = entry.split_once('\n').unwrap();

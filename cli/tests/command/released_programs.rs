@@ -237,19 +237,19 @@ fn json_keys_of_sites_depths_and_known_failures_are_printed() {
     assert_prints_keys(folder.path(), "4821824c/json-keys.txt");
 }
 
-/// Asserts that a plan of release 25949c7b breaks `rule` as it was saved, without a search near it.
+/// Asserts that a plan breaks `rule` as it was saved, without a search near it.
 #[track_caller]
 fn assert_still_breaks(directory: &str, plan: &str, rule: &str) {
-    let report = assert_replays(&format!("25949c7b/{directory}"), plan, Some(rule));
+    let report = assert_replays(directory, plan, Some(rule));
     assert_eq!(report["nearby_runs"], 0, "{plan}");
 }
 
 #[test]
 fn rows_and_races_of_a_file_keep_their_verdicts() {
     require_python!();
-    assert_still_breaks("rows", "doubled", "same-data");
-    assert_still_breaks("rows", "unrecorded", "effect-recorded");
-    assert_still_breaks("races", "sqlite", "same-data");
+    assert_still_breaks("25949c7b/rows", "doubled", "same-data");
+    assert_still_breaks("25949c7b/rows", "unrecorded", "effect-recorded");
+    assert_still_breaks("25949c7b/races", "sqlite", "same-data");
 }
 
 #[test]
@@ -264,18 +264,18 @@ fn settings_and_known_failures_still_accept_rows() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn rows_races_and_lock_timeouts_of_servers_keep_their_verdicts() {
     if is_installed(Postgres::new().locate().and(MySql::new().locate())) {
-        assert_still_breaks("races", "postgres", "same-data");
-        assert_still_breaks("races", "retry", "same-data");
-        assert_still_breaks("mysql", "lock-timeout", "no-lock-timeout");
+        assert_still_breaks("25949c7b/races", "postgres", "same-data");
+        assert_still_breaks("25949c7b/races", "retry", "same-data");
+        assert_still_breaks("25949c7b/mysql", "lock-timeout", "no-lock-timeout");
     }
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn webhooks_of_stand_ins_and_tests_keep_their_verdicts() {
-    assert_still_breaks("webhooks", "repeated", "same-data");
-    assert_still_breaks("webhooks", "redelivered", "work-finishes");
-    assert_still_breaks("webhooks", "retry-request", "work-finishes");
+    assert_still_breaks("25949c7b/webhooks", "repeated", "same-data");
+    assert_still_breaks("25949c7b/webhooks", "redelivered", "work-finishes");
+    assert_still_breaks("25949c7b/webhooks", "retry-request", "work-finishes");
 }
 
 /// The client checks the model's replies and the conditions of routes in each run.
@@ -286,7 +286,7 @@ fn providers_and_conditions_keep_their_keys_and_verdicts() {
         assert_replays("25949c7b/providers", plan, None);
     }
     for plan in ["saved-error", "mail"] {
-        assert_still_breaks("providers", plan, "effect-once");
+        assert_still_breaks("25949c7b/providers", plan, "effect-once");
     }
 }
 
@@ -295,4 +295,71 @@ fn json_keys_of_questions_and_checklists_are_printed() {
     require_python!();
     let folder = copy_of(&["25949c7b/providers", "25949c7b/shards"]);
     assert_prints_keys(folder.path(), "25949c7b/json-keys.txt");
+}
+
+#[test]
+fn reads_and_files_keep_their_verdicts_and_settings() {
+    require_python!();
+    for plan in ["read-back", "further-read", "files"] {
+        assert_still_breaks("99666de3/state", plan, "same-data");
+    }
+    for plan in ["no-read-back", "ignored"] {
+        assert_replays("99666de3/state", plan, None);
+    }
+}
+
+#[test]
+fn a_failed_write_is_still_sent_again_unless_that_is_off() {
+    require_python!();
+    assert_still_breaks("99666de3/state", "retry", "same-data");
+    assert_replays("99666de3/state", "no-retry", None);
+}
+
+/// The first test of each file would pass.
+#[test]
+fn plans_keep_their_test() {
+    require_python!();
+    for plan in ["each", "each-printed"] {
+        assert_still_breaks("99666de3/state", plan, "same-data");
+    }
+}
+
+#[test]
+fn keys_and_races_of_redis_keep_their_verdicts() {
+    require_python!();
+    if is_installed(Redis::new().locate()) {
+        for plan in ["redis", "race", "race-with-read"] {
+            assert_still_breaks("99666de3/state", plan, "same-data");
+        }
+    }
+}
+
+#[test]
+fn servers_are_still_read_with_their_logins() {
+    if has_services() {
+        for plan in ["postgres", "redis"] {
+            assert_still_breaks("99666de3/servers", plan, "same-data");
+        }
+    }
+}
+
+/// The clients check the addresses of stand-ins and the version of Stripe's API.
+#[test]
+fn failed_states_held_writes_and_current_stand_ins_keep_their_verdicts() {
+    require_python!();
+    for plan in ["failed-state", "stores"] {
+        assert_replays("99666de3/every-key", plan, None);
+    }
+    assert_still_breaks("99666de3/every-key", "held-write", "no-stale-overwrite");
+}
+
+#[test]
+fn a_pack_keeps_its_pauses() {
+    require_python!();
+    assert_still_breaks("99666de3/packs", "pack", "one-slow-call");
+}
+
+#[test]
+fn json_keys_of_tests_omissions_and_safeguards_are_printed() {
+    assert_prints_keys(copy_of(&["99666de3"]).path(), "99666de3/json-keys.txt");
 }
