@@ -187,7 +187,7 @@ fn a_failure_replays_in_another_checkout() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn assumptions_cover_every_replica() {
     let safe = system(&format!("{WORKERS}never-crash = ['worker']"), "paid");
-    let report = output(safe.path(), "sweep --seeds 10", 0);
+    let report = output(safe.path(), "sweep --seeds 10 --verbose", 0);
     assert!(report.contains("worker-1 never crashes; worker-2 never crashes"), "{report}");
     output(safe.path(), "accept --seeds 1", 0);
     assert!(output(system(WORKERS, "paid").path(), "accept --seeds 1", 1).contains("starts-once"));
