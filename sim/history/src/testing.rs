@@ -135,6 +135,18 @@ impl Script {
         }
     }
 
+    /// A request between two servers. `handle` returns the body of its response.
+    pub(crate) fn request_between(
+        &mut self,
+        ends: [&str; 2],
+        text: &str,
+        handle: impl FnOnce(&mut Self) -> &'static str,
+    ) {
+        let (index, _) = self.send_http(ends, text);
+        let body = handle(self);
+        self.answer(index, ResponseClass::Success, body, Link::Works);
+    }
+
     /// A request that holdover sends again for `user`. `handle` returns a status and a body, or nothing if no response comes.
     pub(crate) fn retry(&mut self, text: &str, handle: impl FnOnce(&mut Self) -> &'static str) {
         let (index, _) = self.send_http(["user", "web"], text);

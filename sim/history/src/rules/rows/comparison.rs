@@ -8,7 +8,7 @@ use super::claims::Claims;
 use super::given_up::{Marks, siblings, unrelated_rows};
 use super::task::{Task, is_contended};
 use super::values::{self, Reading};
-use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, overlap};
+use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, overlap, token};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
@@ -394,6 +394,7 @@ impl<'a> Comparison<'a, '_> {
             may_count: &|write, row, column| {
                 is_beside_other_work(write, row, column, most, self.claims)
             },
+            further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
             is_resent: &|row| self.is_resent(row, table, &repeated),
             is_annotation: is_annotation(table, all, most),
             names_delivery: &|row, column| self.names_delivery(row, column, table),

@@ -19,6 +19,7 @@ pub mod given_up;
 mod overlap;
 mod task;
 pub mod times;
+mod token;
 mod unrecorded;
 mod values;
 pub mod waiting;

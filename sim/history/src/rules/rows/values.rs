@@ -22,6 +22,8 @@ pub(super) struct Evidence<'a> {
     pub(super) steps_max: usize,
     /// Whether a column that a write sets in a row may count the attempts at other work.
     pub(super) may_count: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
+    /// If the reference's value is a [token](super::token), how many more the run may have used up.
+    pub(super) further_tokens: &'a dyn Fn(&RowWrite, &str) -> Option<usize>,
     /// Whether an extra row has the values of a request that a client has repeated.
     pub(super) is_resent: &'a dyn Fn(&RowDifference) -> bool,
     /// Whether the differences may only annotate other work.
@@ -185,9 +187,11 @@ fn read_value(
     if let Some(write) = evidence.repeated.iter().copied().find(may_set) {
         let may_be_bookkeeping = match own.zip(usual) {
             Some((own, usual)) => {
-                has_grown_by(own, usual, evidence.steps_max)
+                let tokens = (evidence.further_tokens)(write, usual);
+                has_grown_by(own, usual, evidence.steps_max.max(tokens.unwrap_or(0)))
                     && (!row.differs_in_number(column)
                         || evidence.is_queue
+                        || tokens.is_some()
                         || (evidence.may_count)(write, row, column))
             }
             None => is_time,

@@ -129,6 +129,65 @@ fn a_doubled_amount_fails_and_a_count_of_attempts_is_a_question() {
 }
 
 #[test]
+fn the_only_number_of_a_handler_may_count_attempts_if_servers_pass_it_on() {
+    for (request, response, next, own, expected) in [
+        ("PUT /fence epoch=4", "", "PUT /rule value=20&epoch=4", 5, "repeated?"),
+        ("POST /tokens", "token=4", "PUT /rule value=20&token=4", 5, "repeated?"),
+        ("POST /tokens", "token=4", "PUT /rule value=20&token=4", 8, "repeated"),
+        ("POST /seats by=web-4", "", "POST /tickets by=web-4", 5, "repeated"),
+        ("POST /seats", "", "POST /tickets seats=4", 5, "repeated"),
+        ("PUT /event seats=4", "", "POST /tickets row=4", 5, "repeated"),
+        ("POST /seats id=4", "seats=4", "POST /tickets id=4", 5, "repeated"),
+        ("PUT /event seats=4", "", "GET /prices seats=4", 5, "repeated"),
+    ] {
+        let side = |number: u32, attempts: usize| {
+            run(&[&format!("counters: id number, 1 {number}")], |script| {
+                script.request("POST /orders mug", Works, |script| {
+                    for _ in 0..attempts {
+                        script.request_between(["web", "store"], request, |script| {
+                            script.sql("store", "UPDATE counters SET number | next", 1);
+                            response
+                        });
+                    }
+                    script.request_between(["web", "store"], next, |_| "");
+                    ""
+                });
+            })
+        };
+        let verdict = judge_with(&side(own, 2), [side(4, 1), side(4, 1)], None, false);
+        assert_eq!(verdict, [expected], "{request}, then {next}");
+    }
+}
+
+#[test]
+fn a_token_may_grow_with_each_request_for_one_but_not_with_heartbeats() {
+    let side = |epoch: u32, requests: usize, heartbeats: usize, fences: usize| {
+        run(&[&format!("fences: id epoch, 1 {epoch}")], |script| {
+            script.request("POST /orders mug", Works, |script| {
+                for _ in 0..requests {
+                    script.request_between(["web", "locks"], "POST /leases", |_| "epoch=4");
+                }
+                for _ in 0..heartbeats {
+                    script.request_between(["web", "locks"], "POST /alive", |_| "");
+                }
+                for _ in 0..fences {
+                    script.request_between(["web", "store"], "PUT /fence epoch=4", |script| {
+                        script.sql("store", "UPDATE fences SET epoch | next", 1);
+                        ""
+                    });
+                }
+                script.request_between(["web", "store"], "PUT /rule value=20&epoch=4", |_| "");
+                ""
+            });
+        })
+    };
+    // Workers compete for a lease, so the number of their requests varies without faults.
+    let verdict = |own| judge_with(&own, [side(4, 1, 1, 1), side(4, 2, 2, 1)], None, false);
+    assert_eq!(verdict(side(11, 8, 1, 2)), ["repeated?"]);
+    assert_eq!(verdict(side(11, 2, 8, 2)), ["repeated"]);
+}
+
+#[test]
 fn a_late_job_that_writes_newer_values_has_finished() {
     let [blue, gray] =
         ["UPDATE pages SET title fence | blue", "UPDATE pages SET title fence | gray"];
