@@ -1,6 +1,7 @@
-//! The words in the name of a field or variable, and the one list of those that name a credential.
+//! The words in the name of a field or variable, and the lists of those that name a credential.
 //!
-//! The list decides only what is shown. A missing word prints a value, and a needless one hides it.
+//! There are two degrees of caution. A report must stay readable, so it hides what [`is_credential`]. A file that
+//! users commit leaves out all that [`may_be_credential`], because a needless variable costs little.
 
 /// A shorter value is more likely a name than a token.
 const TOKEN_CHARS_MIN: usize = 8;
@@ -32,7 +33,9 @@ enum Place {
     LastWord,
 }
 
-const CREDENTIALS: [(&str, Place, Likelihood); 26] = {
+type Entry = (&'static str, Place, Likelihood);
+
+const CREDENTIALS: [Entry; 26] = {
     use Likelihood::{Certain, Likely, Possible, Rare};
     use Place::{Anywhere, End, LastWord};
     [
@@ -65,6 +68,49 @@ const CREDENTIALS: [(&str, Place, Likelihood); 26] = {
     ]
 };
 
+/// The further words of the higher degree of caution.
+const DOUBTFUL: [Entry; 35] = {
+    use Likelihood::{Certain, Possible, Rare};
+    use Place::{Anywhere, End, LastWord};
+    [
+        ("passw", Anywhere, Certain),
+        ("accesscode", End, Certain),
+        ("authcode", End, Certain),
+        ("authorizationcode", End, Certain),
+        ("backupcode", End, Certain),
+        ("cardcode", End, Certain),
+        ("ccnum", End, Certain),
+        ("ccnumber", End, Certain),
+        ("mfacode", End, Certain),
+        ("mnemonic", End, Certain),
+        ("onetimecode", End, Certain),
+        ("otpcode", End, Certain),
+        ("passcode", End, Certain),
+        ("recoverycode", End, Certain),
+        ("recoveryphrase", End, Certain),
+        ("securityanswer", End, Certain),
+        ("securitycode", End, Certain),
+        ("seedphrase", End, Certain),
+        ("verificationcode", End, Certain),
+        ("authorization", LastWord, Certain),
+        ("csc", LastWord, Certain),
+        ("jsessionid", LastWord, Certain),
+        ("pass", LastWord, Certain),
+        ("phpsessid", LastWord, Certain),
+        ("pw", LastWord, Certain),
+        ("totp", LastWord, Certain),
+        ("cookie", End, Possible),
+        ("dsn", End, Possible),
+        ("jwt", End, Possible),
+        ("pass", End, Possible),
+        ("pepper", End, Possible),
+        ("pw", End, Possible),
+        ("salt", End, Possible),
+        ("webhook", End, Rare),
+        ("webhookurl", End, Rare),
+    ]
+};
+
 /// The words of a name in any case style, in lower case.
 pub fn split(name: &str) -> Vec<String> {
     let mut spaced = String::new();
@@ -81,9 +127,24 @@ pub fn split(name: &str) -> Vec<String> {
 }
 
 fn likelihood(words: &[String]) -> Option<Likelihood> {
+    likelihood_in(&CREDENTIALS, words)
+}
+
+/// Also reads `pw2` and `backup_codes` as the names that they number.
+fn cautious_likelihood(name: &str) -> Option<Likelihood> {
+    let stem = name.trim_end_matches(|letter: char| !letter.is_alphabetic());
+    let forms = [stem, stem.strip_suffix(['s', 'S']).unwrap_or(stem)].map(split);
+    forms
+        .iter()
+        .flat_map(|words| [likelihood(words), likelihood_in(&DOUBTFUL, words)])
+        .flatten()
+        .min()
+}
+
+fn likelihood_in(list: &[Entry], words: &[String]) -> Option<Likelihood> {
     let last = words.last()?;
     let joined = words.concat();
-    let found = CREDENTIALS.iter().filter(|(word, place, _)| match place {
+    let found = list.iter().filter(|(word, place, _)| match place {
         Place::Anywhere => joined.contains(word),
         Place::End => joined.ends_with(word),
         Place::LastWord => last == word,
@@ -115,7 +176,37 @@ pub fn is_credential_setting(name: &str) -> bool {
 /// value decides if the name leaves a doubt.
 pub fn is_credential(name: &str, value: &str) -> bool {
     let words = split(name);
-    let Some(likelihood) = likelihood(&words) else { return false };
+    likelihood(&words).is_some_and(|likelihood| value_confirms(likelihood, &words, value))
+}
+
+/// Like [`suggests_credential`], with the higher degree of caution.
+pub fn may_name_credential(name: &str) -> bool {
+    name != "PWD" && cautious_likelihood(name).is_some()
+}
+
+/// Like [`is_credential`], with the higher degree of caution.
+pub fn may_be_credential(name: &str, value: &str) -> bool {
+    value.contains("PRIVATE KEY-----")
+        || cautious_likelihood(name)
+            .is_some_and(|likelihood| value_confirms(likelihood, &split(name), value))
+}
+
+/// Whether a value with this name, or the part of a key that follows it, lets its holder in.
+pub fn grants_access(name: &str) -> bool {
+    let name = split(name).concat();
+    let endings = ["token", "session", "sessionid", "apikey", "recoverycode", "backupcode"];
+    matches!(&*name, "sess" | "sid")
+        || endings.iter().any(|ending| name.trim_end_matches('s').ends_with(ending))
+}
+
+/// Whether a value has more letters and digits in a row than a word or a UUID.
+pub fn has_random_run(value: &str) -> bool {
+    value
+        .split(|letter: char| !letter.is_ascii_alphanumeric())
+        .any(|run| run.len() >= RANDOM_RUN_MIN)
+}
+
+fn value_confirms(likelihood: Likelihood, words: &[String], value: &str) -> bool {
     let last = words.last().map_or("", String::as_str);
     match likelihood {
         Likelihood::Certain => {
@@ -127,8 +218,7 @@ pub fn is_credential(name: &str, value: &str) -> bool {
         }
         Likelihood::Likely | Likelihood::Possible => value.chars().count() >= TOKEN_CHARS_MIN,
         Likelihood::Rare => {
-            let mut runs = value.split(|letter: char| !letter.is_ascii_alphanumeric());
-            runs.any(|run| run.len() >= RANDOM_RUN_MIN)
+            has_random_run(value)
                 && !value.contains([' ', ':'])
                 && !words.iter().any(|word| word.starts_with("idempoten"))
         }
@@ -153,6 +243,18 @@ mod tests {
             assert!(is_credential(name, "4711"), "{name}");
         }
         assert!(is_credential("card", "4242424242424242"));
+    }
+
+    #[test]
+    fn the_higher_degree_of_caution_includes_the_lower() {
+        for (word, ..) in CREDENTIALS.iter().chain(&DOUBTFUL) {
+            for name in [format!("my_{word}"), format!("{word}2"), format!("user[{word}s][]")] {
+                assert!(may_be_credential(&name, RANDOM) && may_name_credential(&name), "{name}");
+            }
+        }
+        for (name, value) in [("bypass", "1"), ("salt", "a pinch"), ("max_tokens", "100")] {
+            assert!(!may_be_credential(name, value), "{name}");
+        }
     }
 
     #[test]

@@ -3,7 +3,8 @@
 //! Text has no fixed syntax, so this reads the common ones at once: `pin=1`, `"pin": "1"`, `'pin' => '1'`,
 //! `pin: Some("1")` and the header `Pin: 1`. Prose such as `password: rejected` is left alone. A field is
 //! named together with the one that encloses it, as in `card.number`. The value of a setting, as in
-//! `name=pin value=1`, has the setting's name, and a URL's password needs none.
+//! `name=pin value=1`, has the setting's name, and a URL's password needs none. Cookies and the ids of
+//! sessions count as credentials.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -17,6 +18,9 @@ use super::marker::{CREDENTIAL as MARKER, VARIABLE_START, replace};
 /// These keep the search linear in the length of the text.
 const NAME_BYTES_MAX: usize = 100;
 const VALUE_BYTES_MAX: usize = 8 << 10;
+
+/// A shorter id of a session is a counter or a name, which a report needs.
+const SESSION_BYTES_MIN: usize = 12;
 
 /// Replaces the value of each field that is a credential. Applying it twice changes nothing.
 pub fn conceal(text: &str) -> Cow<'_, str> {
@@ -76,7 +80,46 @@ fn credential_named_after(bytes: &[u8], separator: usize) -> Option<String> {
 fn must_hide(parent: &str, name: &str, value: &str) -> bool {
     let is_hidden =
         value == "..." || value.starts_with(MARKER) || value.starts_with(VARIABLE_START);
-    !is_hidden && is_credential(&format!("{parent}.{name}"), value)
+    !is_hidden
+        && (is_credential(&format!("{parent}.{name}"), value)
+            || is_cookie(name) && value.contains('=')
+            || is_session_id(value) && names_session(parent, name))
+}
+
+fn is_cookie(name: &str) -> bool {
+    name.to_ascii_lowercase().trim_end_matches('s').ends_with("cookie")
+}
+
+fn names_session(parent: &str, name: &str) -> bool {
+    is_cookie(parent)
+        || is_cookie(name)
+        || name.rsplit('.').next().is_some_and(field_name::grants_access)
+}
+
+fn is_session_id(value: &str) -> bool {
+    value.len() >= SESSION_BYTES_MIN
+        && !value.contains(' ')
+        && value.parse::<f64>().is_err()
+        && value.contains(|letter: char| letter.is_ascii_digit() || letter.is_ascii_uppercase())
+}
+
+/// The rest of a key such as `session:abc`, or of a printed line such as `Cookie: a=1; b=2`.
+fn session_after(bytes: &[u8], separator: usize, name: &str) -> Option<Range<usize>> {
+    let bytes = &bytes[..bytes.len().min(separator + VALUE_BYTES_MAX)];
+    let mut start = separator + 1;
+    let length = if is_cookie(name) {
+        start += usize::from(bytes.get(start) == Some(&b' '));
+        if !bytes.get(start)?.is_ascii_alphanumeric() && !b"_.".contains(&bytes[start]) {
+            return None;
+        }
+        bytes[start..].iter().take_while(|byte| !b"\r\n\"'`\\".contains(byte)).count()
+    } else {
+        bytes[start..]
+            .iter()
+            .take_while(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte))
+            .count()
+    };
+    (length > 0).then_some(start..start + length)
 }
 
 /// The value of each field that is a credential.
@@ -110,8 +153,13 @@ pub(super) fn in_text(bytes: &[u8]) -> Vec<Range<usize>> {
                 }
                 let parent = parents.last().map_or("", String::as_str);
                 let is_named = opening.contains(|letter: char| letter.is_ascii_alphabetic());
-                if is_named && suggests_credential(&format!("{parent}.{opening}")) {
-                    for value in values_after(bytes, index) {
+                let is_session = is_named && names_session(parent, &opening);
+                if is_session || is_named && suggests_credential(&format!("{parent}.{opening}")) {
+                    let mut values = values_after(bytes, index);
+                    if is_session && values.is_empty() {
+                        values.extend(session_after(bytes, index, &opening));
+                    }
+                    for value in values {
                         let text = String::from_utf8_lossy(&bytes[value.clone()]);
                         if must_hide(parent, &opening, &text) {
                             index = value.end - 1;
@@ -242,6 +290,27 @@ mod tests {
             conceal(r#"{ pin: 4711, pwd: "a \" b" }"#),
             r#"{ pin: <credential>, pwd: "<credential>" }"#
         );
+    }
+
+    #[test]
+    fn cookies_and_sessions_are_concealed() {
+        let cookies = [
+            "GET / HTTP/1.1\r\nCookie: #\r\nHost: a\r\n",
+            "HTTP/1.1 200 OK\r\nset-cookie: #\r\n",
+            "> Cookie: #",
+            r"b'GET / HTTP/1.1\r\nCookie: #\r\n'",
+            "{'HTTP_COOKIE': '#', 'set-cookie': ['#', '#']}",
+        ];
+        let sessions = ["SETEX shop:session:# 60", "/a?sid=#&b=1", "{'cookies': {'any': '#'}}"];
+        for (texts, value) in [(&cookies[..], "a=b; c=d"), (&sessions, "dummy4Xk29Qz7")] {
+            for text in texts {
+                let concealed = text.replace('#', MARKER);
+                assert_eq!(conceal(&text.replace('#', value)), concealed);
+                assert_eq!(conceal(&concealed), concealed);
+            }
+        }
+        let plain = "session=7 session:* sessions:6379 cookie=oat session: closed";
+        assert_eq!(conceal(plain), plain);
     }
 
     #[test]

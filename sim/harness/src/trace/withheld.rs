@@ -2,11 +2,13 @@
 //!
 //! A credential is masked by the name beside it. Protocols other than HTTP/1 and JSON-RPC send values by position, as
 //! in `AUTH hunter2`, so a call that may have one is left out whole: a login, any SQL, and a call that names a
-//! credential anywhere. Labels, statements without their values and error responses stay.
+//! credential or a session anywhere. Labels, statements without their values and error responses stay.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+
+use holdover_wire::field_name::grants_access;
 
 use crate::evidence::announces_credential;
 use crate::wire::{Call, PacketId, ResponseClass, http1};
@@ -48,5 +50,10 @@ fn may_have_unnamed_credential(call: &Call) -> bool {
 fn names_credential(payload: &[u8]) -> bool {
     let start = String::from_utf8_lossy(&payload[..payload.len().min(SEARCHED_BYTES_MAX)]);
     let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter);
-    start.split(is_separator).any(announces_credential)
+    // A key may have its id after any separator, as in `session_abc`.
+    let names_session = |word: &str| {
+        word.split(['_', '-'])
+            .any(|part| grants_access(part) || part.eq_ignore_ascii_case("cookie"))
+    };
+    start.split(is_separator).any(|word| announces_credential(word) || names_session(word))
 }

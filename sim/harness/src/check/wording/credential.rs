@@ -4,6 +4,7 @@
 //! `('smtp_password', 'hunter2')`. This decides only what is shown, so a doubtful cell is masked.
 
 use holdover_history::rows::{Column, RowDifference};
+pub(super) use holdover_wire::field_name::grants_access;
 use holdover_wire::field_name::{self, is_credential};
 
 use crate::evidence::{Secrets, announces_credential, is_setting_value};
@@ -59,14 +60,6 @@ pub(super) fn is_in_record(record: &str, path: &str, value: &str, is_named_besid
         || has_no_name
             && (is_named_beside
                 || parts.any(|part| is_credential(part.trim_end_matches('s'), value)))
-}
-
-/// Whether a value with this name, or the part of a key that follows it, lets its holder in.
-pub(super) fn grants_access(name: &str) -> bool {
-    let name = field_name::split(name).concat();
-    let endings = ["token", "session", "sessionid", "apikey", "recoverycode", "backupcode"];
-    matches!(&*name, "sess" | "sid")
-        || endings.iter().any(|ending| name.trim_end_matches('s').ends_with(ending))
 }
 
 /// Whether a column identifies a row or tracks its progress. A report on a job `reset_password` needs those.
