@@ -1,5 +1,7 @@
 //! Writes the call that sends one recorded request, with each traced value replaced.
 
+use std::collections::BTreeMap;
+
 use holdover::evidence::Secrets;
 use holdover_wire::field_name;
 use serde_json::Value;
@@ -26,6 +28,8 @@ pub(super) struct CallWriter<'a, 'b> {
     tracer: &'a mut Tracer<'b>,
     exchange: &'a Exchange,
     nesting: usize,
+    /// The credential for which each variable of a GraphQL query stands, as in `password: $p`.
+    arguments: BTreeMap<String, String>,
 }
 
 /// The types that a request accepts. A browser's long list for pages is shortened.
@@ -36,7 +40,7 @@ pub(super) fn accepted_types(exchange: &Exchange) -> &str {
 
 impl<'a, 'b> CallWriter<'a, 'b> {
     pub(super) fn new(tracer: &'a mut Tracer<'b>, exchange: &'a Exchange) -> Self {
-        Self { tracer, exchange, nesting: 0 }
+        Self { tracer, exchange, nesting: 0, arguments: BTreeMap::new() }
     }
 
     /// `login` is the header that an unrecorded response to a login has given.
@@ -225,9 +229,27 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                 self.text(Slot { location: Location::JsonText, name, owner }, text)
             }
             Value::Array(items) => {
+                // Headers and settings also come as pairs.
+                if let [Value::String(label), second @ Value::String(text)] = &items[..]
+                    && shape::is_credential(label, text)
+                    && !shape::is_credential(name, label)
+                    && !text.chars().all(|letter| letter.is_lowercase() || letter == '_')
+                {
+                    return Expression::list([
+                        self.json(&items[0], name, owner),
+                        self.json(second, label, owner),
+                    ]);
+                }
                 Expression::list(items.iter().map(|item| self.json(item, name, owner)))
             }
             Value::Object(fields) => {
+                if let Some(Value::String(query)) = fields.get("query") {
+                    self.arguments.extend(shape::labelled_values(query).into_iter().filter_map(
+                        |(argument, value)| {
+                            Some((value.strip_prefix('$')?.to_owned(), argument.to_owned()))
+                        },
+                    ));
+                }
                 let noun = shape::noun(name);
                 let label = ["name", "key"].iter().find_map(|key| fields.get(*key)?.as_str());
                 let pairs = fields.iter().map(|(key, field)| {
@@ -240,6 +262,8 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                         format!("{key} secret")
                     } else if let Some(label) = label.filter(|_| key == "value") {
                         label.into()
+                    } else if name == "variables" && !field_name::may_name_credential(key) {
+                        self.arguments.get(key).unwrap_or(key).clone()
                     } else {
                         key.clone()
                     };
@@ -255,6 +279,7 @@ impl<'a, 'b> CallWriter<'a, 'b> {
 
     /// A value is traced as a whole, or by its parts if it is JSON or a URL.
     fn text(&mut self, slot: Slot<'_>, value: &str) -> Expression {
+        self.tracer.note_sent(value);
         let is_link = (value.starts_with('/')
             || value.starts_with("http") && value.contains("://"))
             && !value.contains([' ', '+'])

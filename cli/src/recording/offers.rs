@@ -1,6 +1,6 @@
 //! The named values of a response: the leaves of its JSON, the fields of its HTML, and its headers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -14,7 +14,10 @@ const OFFERS_MAX: usize = 5_000;
 /// A longer key is data, and each leaf below it would copy it.
 const KEY_BYTES_MAX: usize = 100;
 
-#[derive(Clone, Copy, PartialEq)]
+/// Bounds the memory for all responses.
+const KEPT_BYTES_MAX: usize = 256 << 20;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Source {
     JsonText,
     JsonNumber,
@@ -35,6 +38,62 @@ pub(super) struct Offer {
     pub(super) source: Source,
     /// Reads it from `reply`.
     pub(super) reader: Expression,
+}
+
+impl Offer {
+    /// An estimate that includes its place in an [`Index`].
+    fn size_bytes(&self) -> usize {
+        let nouns: usize = self.nouns.iter().map(|noun| noun.len() + size_of::<String>()).sum();
+        16 * size_of::<Self>() + self.value.len() + 2 * nouns + 32 * self.reader.flat().len()
+    }
+}
+
+/// An offer's name, nouns and source, which decide whether it fits a request.
+type Kind = (String, Vec<String>, Source);
+
+struct Placed {
+    step: usize,
+    position: usize,
+    offer: Offer,
+}
+
+/// The offers of earlier responses that a request can take. Of each value and kind, those are the first of all, and
+/// the first and last of the latest response.
+#[derive(Default)]
+pub(super) struct Index {
+    by_value: BTreeMap<String, BTreeMap<Kind, Vec<Placed>>>,
+    kept_bytes: usize,
+}
+
+impl Index {
+    /// Adds the offers of a response whose values are among those `sent`.
+    pub(super) fn add(&mut self, step: usize, exchange: &Exchange, sent: &BTreeSet<String>) {
+        for (position, offer) in of(exchange).into_iter().enumerate() {
+            if !sent.contains(&offer.value) {
+                continue;
+            }
+            let kind = (offer.name.clone(), offer.nouns.clone(), offer.source);
+            let kept =
+                self.by_value.entry(offer.value.clone()).or_default().entry(kind).or_default();
+            if kept.is_empty() {
+                self.kept_bytes += offer.size_bytes();
+            }
+            kept.truncate(kept.iter().position(|old| old.step == step).unwrap_or(0) + 1);
+            kept.push(Placed { step, position, offer });
+        }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.kept_bytes > KEPT_BYTES_MAX
+    }
+
+    /// The offers of a value in their order, each with its step.
+    pub(super) fn get(&self, value: &str) -> Vec<(usize, &Offer)> {
+        let mut all: Vec<_> =
+            self.by_value.get(value).into_iter().flat_map(BTreeMap::values).flatten().collect();
+        all.sort_by_key(|placed| (placed.step, placed.position));
+        all.into_iter().map(|placed| (placed.step, &placed.offer)).collect()
+    }
 }
 
 pub(super) fn of(exchange: &Exchange) -> Vec<Offer> {

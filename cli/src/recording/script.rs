@@ -41,10 +41,12 @@ pub(super) fn write(selection: &Selection, is_sanitised: bool) -> Result<Script,
         exchanges.iter().filter(|exchange| accepted_types(exchange) == *types).count()
     };
     let usual_types = exchanges.iter().map(accepted_types).max_by_key(count).unwrap_or_default();
-    // The first pass only finds the credentials, so that `confirm` is hidden even before `password`.
-    let mut first = Tracer::new(exchanges, BTreeMap::new());
-    calls(exchanges, &mut first, usual_types, is_sanitised)?;
-    let mut tracer = Tracer::new(exchanges, first.secrets);
+    // One pass finds the values that are sent, and one the credentials, so that `confirm` is hidden even before `password`.
+    let mut tracer = Tracer::new(exchanges);
+    for _ in 0..2 {
+        calls(exchanges, &mut tracer, usual_types, is_sanitised)?;
+        tracer = tracer.next_pass();
+    }
     let calls = calls(exchanges, &mut tracer, usual_types, is_sanitised)?;
 
     let (head, rest) = TEMPLATE.split_once(TEMPLATE_START).expect("the template has its constants");

@@ -1,5 +1,6 @@
 //! What a value or its name suggests: an id, a token or a credential.
 
+use std::ops::Range;
 use std::sync::LazyLock;
 
 use holdover_wire::field_name;
@@ -8,14 +9,25 @@ use regex::Regex;
 /// An untraced value of this length may open a door, as the token in a link does.
 const TOKEN_CHARS_MIN: usize = 20;
 
+/// That of the shortest login in Base64.
+const SCHEME_TOKEN_BYTES_MIN: usize = 4;
+
 pub(super) static UUID: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new("(?i-u)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
         .expect("the pattern is a valid constant")
 });
 
-/// As in `password: "x"` and `password=x`.
-static LABELLED: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"([A-Za-z_]+)(?:"?: ?"([^"]+)"|'?: ?'([^']+)'|=([^\s&;"']+))"#)
+/// What precedes a value in `password: x`, `"password" => x`, `PASSWORD = x`, `<password>x` and `--password x`.
+static LABEL: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(
+        r#"(?-u)(\$?[\w.-]+)\\?["']?[ \t]*(?:=>|:=|[:=])[ \t]*|<(?:\w+:)?([\w.-]+)>|--([\w-]+) +"#,
+    )
+    .expect("the pattern is a valid constant")
+});
+
+/// The value of an `Authorization` header.
+static SCHEME: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?-u)\b([Bb]earer|Basic|Token) +([\w.~+/|-]+=*)")
         .expect("the pattern is a valid constant")
 });
 
@@ -79,31 +91,81 @@ pub(super) fn is_csrf(name: &str) -> bool {
 }
 
 pub(super) fn is_credential(name: &str, value: &str) -> bool {
-    let words = field_name::split(name);
-    let last = words
-        .last()
-        .map_or("", |word| word.trim_end_matches(|letter: char| letter.is_ascii_digit()));
-    !["", "on", "true", "false"].contains(&value)
-        && (["pass", "pw", "pwd", "authorization", "jsessionid"].contains(&last)
-            || last.starts_with("passw")
-            || value.contains("PRIVATE KEY-----")
-            || field_name::is_credential(name, value))
+    !["", "on", "true", "false"].contains(&value) && field_name::may_be_credential(name, value)
 }
 
 /// The parts of a text that a label or their shape marks as credentials.
 pub(super) fn credentials_within(text: &str) -> Vec<&str> {
-    let pairs = LABELLED.captures_iter(text).map(|found| found.extract().1);
-    let labelled = pairs.filter(|[name, value]| is_credential(name, value)).map(|[_, value]| value);
-    let words = text.split_whitespace().filter(|word| *word != text && may_be_credential("", word));
-    labelled.chain(words).collect()
+    let mut found = Vec::new();
+    for (name, value) in labelled_values(text) {
+        let is_variable = value.starts_with('$') && text.contains(&format!("{value}:"));
+        if !is_variable && is_credential(name, value) {
+            found.push(value);
+        }
+    }
+    for (whole, [scheme, token]) in SCHEME.captures_iter(text).map(|found| found.extract()) {
+        // `Basic plan` is prose.
+        let is_word = token.chars().skip(1).all(|letter| letter.is_lowercase() || letter == '.');
+        if !is_word && token.len() >= SCHEME_TOKEN_BYTES_MIN || scheme == "Bearer" && whole == text
+        {
+            found.push(token);
+        }
+    }
+    found.extend(
+        text.split_whitespace().filter(|word| *word != text && may_be_credential("", word)),
+    );
+    found
+}
+
+/// Each name in a text that may be a credential's, with its value.
+pub(super) fn labelled_values(text: &str) -> Vec<(&str, &str)> {
+    let mut pairs = Vec::new();
+    let mut position = 0;
+    while let Some(found) = LABEL.captures_at(text, position) {
+        let (label, [name]) = found.extract();
+        let range = found.get(0).expect("a match has a range").range();
+        position = range.end;
+        // GraphQL declares a variable as `$password: String`.
+        if name.starts_with('$') && label.contains(':') || !field_name::may_name_credential(name) {
+            continue;
+        }
+        let before = text[..range.start].trim_end_matches([' ', '\t']);
+        let starts_line = before.is_empty() || before.ends_with('\n');
+        let value = value_after(label, &text[range.end..], starts_line);
+        pairs.push((name, &text[range.end..][value.clone()]));
+        position += value.end;
+    }
+    pairs
+}
+
+fn value_after(label: &str, rest: &str, starts_line: bool) -> Range<usize> {
+    if let Some(quote) = ["\"", "'", "`", "\\\""].into_iter().find(|quote| rest.starts_with(quote))
+    {
+        let mut ends = rest.match_indices(quote).skip(1).map(|(end, _)| end);
+        return quote.len()..ends.find(|end| !rest[..*end].ends_with('\\')).unwrap_or(rest.len());
+    }
+    if rest.starts_with(['{', '[']) {
+        return 0..0;
+    }
+    let ends = if label.starts_with('<') {
+        "<"
+    } else if label.ends_with('=') {
+        " \t\r\n&;\"'"
+    } else if starts_line && !rest.starts_with('$') {
+        "\r\n"
+    } else {
+        " \t\r\n\"',)}"
+    };
+    0..rest.split(|letter| ends.contains(letter)).next().unwrap_or_default().trim_end().len()
 }
 
 /// Whether a value without a known source is safer left out of the script, whatever its name.
 pub(super) fn may_be_credential(name: &str, value: &str) -> bool {
+    // A code of that length is a grant, as in OAuth.
+    let is_code = || field_name::split(name).last().is_some_and(|word| word == "code");
     value.len() >= TOKEN_CHARS_MIN
         && is_generated(value)
-        && !UUID.is_match(value)
-        && (!is_id(name) || noun(name).as_deref() == Some("session"))
+        && (is_code() || !UUID.is_match(value) && (!is_id(name) || noun(name).as_deref() == Some("session")))
         // This names a function in a build of Next.js.
         && !name.eq_ignore_ascii_case("next-action")
         && !name.to_ascii_lowercase().contains("idempoten")

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Script, convert_text};
+use super::{Script, convert_text, har, offers};
 
 const TOKEN: &str = "q7Zt2Lw9Xk4Rb8Nc1Vm6Hs3D";
 
@@ -236,4 +236,62 @@ fn a_reference_is_traced_and_a_poll_waits_for_its_state() {
 fn half_a_character_is_no_damage() {
     let text = json!({ "log": { "entries": [entry("POST /", "a=HALF", "")] } }).to_string();
     assert!(convert_text(&text.replace("HALF", r"\ud83d\ude00\\ud83d\ud83d"), None).is_ok());
+}
+
+#[test]
+fn no_name_of_a_credential_is_missed_in_any_syntax() {
+    let texts = [
+        "N=V",
+        "N=\"V\"",
+        "export N='V V'",
+        "a = 1\nN = V",
+        "a:\n  N: V V\nb: 1",
+        "a: N: V",
+        "f(N: \"a\\\"V\")",
+        "{'N' => 'V'}",
+        "<a><N>V</N></a>",
+        "run --N V",
+        r#"a {\"N\":\"V\"}"#,
+        "curl -H 'Authorization: Bearer V'",
+    ];
+    let mut bodies = texts.map(|text| json!({ "text": text })).to_vec();
+    bodies.extend([
+        json!({ "N": "V" }),
+        json!({ "pairs": [["N", "V"]] }),
+        json!({ "query": "mutation($p: String) { a(N: $p) }", "variables": { "p": "V" } }),
+        json!({ "code": "VXk29Qz7Lm3Pw8Rt5" }),
+    ]);
+    for name in
+        ["password", "API_KEY", "passcode", "recovery_codes", "cc-number", "securityCode", "pw2"]
+    {
+        for body in &bodies {
+            let body = body.to_string().replace('V', "hidden7").replace('N', name);
+            let all = assert_writes("", &[entry("POST /a", &body, "")], &["RECORDED_"]);
+            assert!(!all.contains("hidden7"), "{all}");
+        }
+    }
+}
+
+#[test]
+fn prose_and_declarations_are_no_credentials() {
+    let body = json!({
+        "query": "mutation($password: String!) { a(\n password: $password, b: 1) { token } }",
+        "plan": "Basic plan, for the bearer of this",
+        "fields": ["password", "email"],
+        "code": "SUMMER25",
+    });
+    assert!(convert("", &[entry("POST /a", &body.to_string(), "")]).unwrap().secrets.is_empty());
+}
+
+#[test]
+fn the_kept_offers_do_not_grow_with_the_responses() {
+    let list = json!(vec![json!({ "id": 7, "item": "mug" }); 20]).to_string();
+    let text = json!({ "log": { "entries": vec![entry("GET /orders", "", &list); 20] } });
+    let mut index = offers::Index::default();
+    for (step, exchange) in har::parse(&text.to_string()).unwrap().exchanges.iter().enumerate() {
+        index.add(step, exchange, &["7".into()].into());
+    }
+    let steps: Vec<_> = index.get("7").iter().map(|(step, _)| *step).collect();
+    assert_eq!(steps, [0, 19, 19]);
+    assert!(index.get("mug").is_empty());
 }

@@ -78,8 +78,11 @@ pub(super) struct Tracer<'a> {
     /// The index of the request whose values are being traced.
     current: usize,
     pub(super) steps: Vec<Step>,
-    /// The offers of earlier responses by value, each with its step.
-    offers: BTreeMap<String, Vec<(usize, Offer)>>,
+    offers: offers::Index,
+    /// The values of all requests. No other offer is kept.
+    sent: BTreeSet<String>,
+    /// The first pass traces nothing, and only fills `sent`.
+    is_first_pass: bool,
     /// The decoded value of each cookie that a response has set.
     cookies: BTreeMap<String, String>,
     /// The values that came from no response: the user's own, and those of mails.
@@ -96,35 +99,50 @@ pub(super) struct Tracer<'a> {
 }
 
 impl<'a> Tracer<'a> {
-    /// `secrets` are those of an earlier pass.
-    pub(super) fn new(exchanges: &'a [Exchange], secrets: BTreeMap<String, String>) -> Self {
-        let mut names = Names::default();
-        let secrets =
-            secrets.into_iter().map(|(value, name)| (value, names.reserve(&name))).collect();
+    pub(super) fn new(exchanges: &'a [Exchange]) -> Self {
         Self {
             exchanges,
             current: 0,
             steps: exchanges.iter().map(|_| Step::default()).collect(),
-            offers: BTreeMap::new(),
+            offers: offers::Index::default(),
+            sent: BTreeSet::new(),
+            is_first_pass: true,
             cookies: BTreeMap::new(),
             known: BTreeMap::new(),
-            secrets,
+            secrets: BTreeMap::new(),
             looked_up: BTreeMap::new(),
             password_fields: BTreeSet::new(),
             reads_mail: false,
-            names,
+            names: Names::default(),
             searched_bytes: 0,
+        }
+    }
+
+    /// Starts again with what this pass has learnt.
+    pub(super) fn next_pass(self) -> Self {
+        let mut next = Self { sent: self.sent, is_first_pass: false, ..Self::new(self.exchanges) };
+        if !self.is_first_pass {
+            for (value, name) in &self.secrets {
+                next.declare_secret(name, value);
+            }
+        }
+        next
+    }
+
+    pub(super) fn note_sent(&mut self, value: &str) {
+        if self.is_first_pass {
+            self.sent.insert(value.into());
         }
     }
 
     /// Takes in the current request's response, and moves on to the next request.
     pub(super) fn advance(&mut self) -> Result<(), String> {
-        if self.searched_bytes > SEARCH_BYTES_MAX {
+        if self.searched_bytes > SEARCH_BYTES_MAX || self.offers.is_full() {
             return Err("it has too many values to trace; record one task at a time".into());
         }
         let exchange = &self.exchanges[self.current];
-        for offer in offers::of(exchange) {
-            self.offers.entry(offer.value.clone()).or_default().push((self.current, offer));
+        if !self.is_first_pass {
+            self.offers.add(self.current, exchange, &self.sent);
         }
         if let Some(page) = exchange.response_text.as_ref().filter(|_| exchange.is_page()) {
             let inputs = html::elements(page).filter(|element| element.input_type() == "password");
@@ -147,7 +165,7 @@ impl<'a> Tracer<'a> {
     }
 
     pub(super) fn has_offer(&self, value: &str) -> bool {
-        self.offers.contains_key(value)
+        !self.offers.get(value).is_empty()
     }
 
     pub(super) fn note(&mut self, text: String) {
@@ -156,8 +174,9 @@ impl<'a> Tracer<'a> {
 
     /// Returns the expression for a value that is not a constant of the script.
     pub(super) fn trace(&mut self, slot: Slot<'_>, value: &str) -> Option<Expression> {
+        self.note_sent(value);
         // A password may equal a word of the protocol.
-        if value.is_empty() || slot.name == "grant_type" {
+        if self.is_first_pass || value.is_empty() || slot.name == "grant_type" {
             return None;
         }
         let is_path = slot.location == Location::Path;
@@ -270,7 +289,7 @@ impl<'a> Tracer<'a> {
     }
 
     fn in_offers(&mut self, slot: Slot<'_>, value: &str, is_unique: bool) -> Option<Expression> {
-        let offers = self.offers.get(value)?;
+        let offers = self.offers.get(value);
         let noun = slot.noun();
         let has_digit = value.contains(|letter: char| letter.is_ascii_digit());
         // The page's own field and a version are read last, and an id where it first appears.
@@ -303,17 +322,17 @@ impl<'a> Tracer<'a> {
             .rev()
             .filter(|(_, offer)| is_sent_back(offer))
             .max_by_key(|(step, _)| *step);
-        let found = latest.or_else(|| offers.iter().find(|(_, offer)| is_same_id(offer)))?.clone();
+        let (step, offer) =
+            *latest.or_else(|| offers.iter().find(|(_, offer)| is_same_id(offer)))?;
+        let found = (step, offer.clone());
         Some(self.accept(found, slot))
     }
 
     /// Takes an id of another name, as `assignee_id` is a user's.
     fn among_ids(&mut self, slot: Slot<'_>, value: &str) -> Option<Expression> {
-        let offer = self
-            .offers
-            .get(value)
-            .and_then(|offers| offers.iter().rfind(|(_, offer)| shape::is_id(&offer.name)));
-        let found = match offer.cloned() {
+        let offer =
+            self.offers.get(value).into_iter().rfind(|(_, offer)| shape::is_id(&offer.name));
+        let found = match offer.map(|(step, offer)| (step, offer.clone())) {
             Some(offer) => self.accept(offer, slot),
             None => typed(self.in_texts(slot, "-id=\"", value)?, slot, false),
         };
