@@ -11,7 +11,7 @@ pub use super::convert::convert;
 use super::preflight::{FAILING_RACE, satisfied, shorten_if_unchecked, sweep_after, warnings};
 pub use super::secrets::conceal;
 use super::system::ProgramSystem;
-use super::{acceptance, agents, error, schema};
+use super::{acceptance, error, schema};
 use crate::{Problem, Verdict, note};
 
 pub fn json_schema() -> Result<String, Problem> {
@@ -29,7 +29,7 @@ pub fn load_for_one_run(
     test: Option<&str>,
 ) -> Result<AnySystem, Problem> {
     let mut system = ProgramSystem::load(path, given, None)?;
-    system.agents.iter().flat_map(agents::Agents::warnings).for_each(|line| note(&line));
+    system.warnings().for_each(|line| note(&line));
     system.choose_test(test)?.iter().for_each(|line| note(line));
     system.is_single_run = true;
     Ok(system.into())
@@ -119,11 +119,7 @@ fn sweep_system(
     let baseline =
         Baseline::run(erase(system.clone()), hang_after, &|step| preparation.begin(step))?;
     if let Some(failure) = baseline.failure() {
-        system
-            .agents
-            .iter()
-            .flat_map(agents::Agents::warnings)
-            .for_each(|line| preparation.note(&line));
+        system.warnings().for_each(|line| preparation.note(&line));
         drop(preparation);
         note(&failure);
         arguments.run_unshrunk(&baseline.sweep().hang_after(hang_after))?;

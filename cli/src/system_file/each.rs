@@ -28,6 +28,7 @@ pub(super) struct Tests {
     pub(super) client: String,
     /// There is at least one.
     pub(super) names: Arc<[String]>,
+    pub(super) warning: Option<String>,
 }
 
 impl Tests {
@@ -48,7 +49,12 @@ impl Tests {
             let locate = |problem| {
                 Invalid::at("each", format!("`each`: {problem}")).within(name).within("clients")
             };
-            found = Some(Self { client: name.clone(), names: names.map_err(locate)? });
+            let names = names.map_err(locate)?;
+            let warning = client
+                .command
+                .as_ref()
+                .and_then(|Command::Arguments(words)| script_warning(words, &names));
+            found = Some(Self { client: name.clone(), names, warning });
         }
         Ok(found)
     }
@@ -64,6 +70,49 @@ impl Tests {
             "{test}: no such test{near}; expected one of `each`, such as {examples}"
         )))
     }
+}
+
+/// Warns if a name would be read as code. It is not quoted for the user, because a file may list several arguments as
+/// one test.
+fn script_warning(command: &[String], names: &[String]) -> Option<String> {
+    // As in `sh -ec`, `python -c` and `node -e`.
+    let takes_script = |word: &String| {
+        matches!(word.as_str(), "--eval" | "--command")
+            || word.starts_with('-') && !word.starts_with("--") && word.contains(['c', 'e'])
+    };
+    let scripts = command.windows(2).filter(|pair| takes_script(&pair[0]) && pair[1] != TEST);
+    let quotes: BTreeSet<_> = scripts
+        .flat_map(|pair| {
+            pair[1].match_indices(TEST).map(|(start, _)| open_quote(&pair[1][..start]))
+        })
+        .collect();
+    let is_code = |letter: char| {
+        quotes.iter().any(|quote| match quote {
+            Some('\'') => letter == '\'',
+            Some(_) => "\"$`\\".contains(letter),
+            None => !letter.is_alphanumeric() && !"-_./:=,@+%".contains(letter),
+        })
+    };
+    let name = names.iter().find(|name| name.contains(is_code))?;
+    Some(one_line(&format!(
+        "warning: `{TEST}` is within a script, which reads a part of the name `{name}` as code. To keep it text, \
+         add env = {{ TEST = \"{TEST}\" }} and read that variable, as \"$TEST\" in a shell"
+    )))
+}
+
+/// The quote that is open at the end of a script's start.
+fn open_quote(start: &str) -> Option<char> {
+    let mut quote = None;
+    let mut letters = start.chars();
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (None | Some('"'), '\\') => _ = letters.next(),
+            (None, '"' | '\'') => quote = Some(letter),
+            _ if quote == Some(letter) => quote = None,
+            _ => {}
+        }
+    }
+    quote
 }
 
 fn names(
@@ -125,6 +174,7 @@ fn printed(
         mounts: client.mounts.clone(),
         env: client.env.clone(),
         env_file: client.env_file.clone(),
+        env_from: client.env_from.clone(),
         secrets: client.secrets.clone(),
         expand: client.expand,
         cwd: client.cwd.clone(),

@@ -2,8 +2,17 @@
 //!
 //! It is Compose's dialect. The dotenv libraries follow the shell, and turn `A=["x"]` into `[x]`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Quoting {
+    Compose,
+    /// A value is the rest of its line.
+    Raw,
+    /// Node's dotenv also takes backticks, and quotes within quotes.
+    Node,
+}
 
 /// One entry of a file.
 pub(super) struct Assignment {
@@ -17,31 +26,48 @@ pub(super) struct Assignment {
 #[derive(Default)]
 pub(super) struct Value {
     text: String,
-    /// The same text for interpolation, in which each literal `$` is doubled.
-    pub(super) template: String,
+    /// The position of each `$` that is neither quoted nor escaped.
+    dollars: BTreeSet<usize>,
 }
 
 impl Value {
     fn push(&mut self, text: &str, is_literal: bool) {
+        if !is_literal {
+            self.dollars.extend(text.match_indices('$').map(|(index, _)| self.text.len() + index));
+        }
         self.text.push_str(text);
-        self.template.push_str(&text.replace('$', if is_literal { "$$" } else { "$" }));
+    }
+
+    /// The text for interpolation, in which each literal `$` is doubled. `has_meaning` gets the text after a `$`.
+    pub(super) fn template(&self, has_meaning: impl Fn(&str) -> bool) -> String {
+        let mut template = String::new();
+        for (index, letter) in self.text.char_indices() {
+            template.push(letter);
+            if letter == '$'
+                && !(self.dollars.contains(&index) && has_meaning(&self.text[index + 1..]))
+            {
+                template.push('$');
+            }
+        }
+        template
     }
 }
 
-/// Reads an `env-file`, in which `$` has no meaning.
+/// Reads an `env-file`, in which `$` has no meaning. A name alone passes on holdover's own variable, if it is set.
 pub(super) fn read(path: &Path) -> Result<BTreeMap<String, String>, String> {
-    let (text, file) = (crate::text_file::read(path)?, path.display().to_string());
-    let variable = |Assignment { line, name, value }| match value {
-        Some(Value { text, .. }) => Ok((name, text)),
-        None => Err(format!(
-            "{file}:{line}: expected NAME=VALUE; to pass on a variable, list it in `secrets`"
-        )),
+    let text = crate::text_file::read(path)?;
+    let variable = |Assignment { name, value, .. }| {
+        let text = value.map(|value| value.text).or_else(|| std::env::var(&name).ok())?;
+        Some((name, text))
     };
-    parse(&file, &text, false)?.into_iter().map(variable).collect()
+    Ok(parse(&path.display().to_string(), &text, Quoting::Compose)?
+        .into_iter()
+        .filter_map(variable)
+        .collect())
 }
 
-/// With `is_raw`, a value is the rest of its line. An error never quotes the text, which may hold secrets.
-pub(super) fn parse(file: &str, text: &str, is_raw: bool) -> Result<Vec<Assignment>, String> {
+/// An error never quotes the text, which may hold secrets.
+pub(super) fn parse(file: &str, text: &str, quoting: Quoting) -> Result<Vec<Assignment>, String> {
     if text.contains('\0') {
         return Err(format!("{file}: a variable must not contain NUL; save the file as UTF-8"));
     }
@@ -67,7 +93,7 @@ pub(super) fn parse(file: &str, text: &str, is_raw: bool) -> Result<Vec<Assignme
             [name] | ["export", name] if is_name(name) => name.to_owned(),
             _ => return Err(format!("{file}:{line}: expected NAME=VALUE")),
         };
-        let value = value.map(|text| split_value(text, is_raw)).transpose();
+        let value = value.map(|text| split_value(text, quoting)).transpose();
         let (value, after) = value.map_err(|problem| format!("{file}:{line}: {problem}"))?.unzip();
         rest = after.unwrap_or(rest);
         all.push(Assignment { line, name, value });
@@ -77,8 +103,15 @@ pub(super) fn parse(file: &str, text: &str, is_raw: bool) -> Result<Vec<Assignme
 const QUOTES: [char; 2] = ['"', '\''];
 
 /// Returns the first value and the text after it.
-fn split_value(text: &str, is_raw: bool) -> Result<(Value, &str), &'static str> {
+fn split_value(text: &str, quoting: Quoting) -> Result<(Value, &str), &'static str> {
     let (mut value, mut rest) = (Value::default(), text.trim_start_matches([' ', '\t']));
+    if quoting == Quoting::Node
+        && let Some((inside, after)) = split_node_value(rest)
+    {
+        value.push(inside, true);
+        return Ok((value, after));
+    }
+    let is_raw = quoting == Quoting::Raw;
     if is_raw || !rest.starts_with(QUOTES) {
         let (line, rest) = text.split_once('\n').unwrap_or((text, ""));
         let comment = [" #", "\t#"].iter().filter_map(|start| line.find(start)).min();
@@ -101,6 +134,19 @@ fn split_value(text: &str, is_raw: bool) -> Result<(Value, &str), &'static str> 
     }
     value.push(suffix, false);
     Ok((value, rest))
+}
+
+/// Reads the forms that Compose lacks: backticks, and a line such as `"{"a": 1}"`.
+fn split_node_value(text: &str) -> Option<(&str, &str)> {
+    if let Some(inside) = text.strip_prefix('`') {
+        return inside.split_once('`');
+    }
+    let quote = text.chars().next().filter(|first| QUOTES.contains(first))?;
+    let (line, rest) = text.split_once('\n').unwrap_or((text, ""));
+    let inside = line[1..].split('#').next()?.trim_end().strip_suffix(quote)?;
+    let has_bare_quote =
+        inside.match_indices(quote).any(|(index, _)| !inside[..index].ends_with('\\'));
+    has_bare_quote.then_some((inside, rest))
 }
 
 /// Adds the quoted string at the start of `text`, and returns the text after it.

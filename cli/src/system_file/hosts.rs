@@ -208,21 +208,24 @@ impl Context<'_> {
             ("upgrade", host.upgrade.is_some()),
             ("setup", host.setup.is_some()),
             ("cwd", host.cwd.is_some()),
-            ("expand", host.expand),
         ];
         Invalid::reject_without("a `command`", &command_keys)?;
-        let init = host.init.as_ref().map(|file| self.directory.join(file));
+        let mut init = host.init.as_ref().map(|file| self.directory.join(file));
         if let Some(file) = init.as_ref().filter(|file| !file.is_file()) {
             return Err(Invalid::at(
                 "init",
                 format!("{} is not a file{}", file.display(), near::file(file)),
             ));
         }
+        let script = init.take_if(|_| host.expand).map(|file| crate::text_file::read(&file));
+        let script = script.transpose().map_err(|problem| Invalid::at("init", problem))?;
+        let script = script.map(|text| self.variables.expanded(&text, host));
         let settings = host.settings.iter().map(|(name, value)| (name, value.to_string()));
         let mounts = paths::mounts(host, self.directory, &mut Vec::new())?.into_iter();
         let prepared = match service {
             Service::Postgres => {
                 let server = init.iter().fold(Postgres::new(), Postgres::init_file);
+                let server = script.iter().fold(server, Postgres::init_sql);
                 let server =
                     mounts.fold(server, |server, (source, target)| server.mount(source, target));
                 settings
@@ -231,6 +234,7 @@ impl Context<'_> {
             }
             Service::Mysql => {
                 let server = init.iter().fold(MySql::new(), MySql::init_file);
+                let server = script.iter().fold(server, MySql::init_sql);
                 let server =
                     mounts.fold(server, |server, (source, target)| server.mount(source, target));
                 settings
@@ -242,6 +246,7 @@ impl Context<'_> {
             }
             Service::Redis => {
                 let server = init.iter().fold(Redis::new(), Redis::init_file);
+                let server = script.iter().fold(server, Redis::init_commands);
                 let server =
                     mounts.fold(server, |server, (source, target)| server.mount(source, target));
                 settings
@@ -256,11 +261,10 @@ impl Context<'_> {
         // A secret is never searched for references.
         let literal =
             |value: &str| if host.expand { value.replace("${", "$${") } else { value.into() };
-        let mut from_file = Vec::new();
-        for (name, value) in self.variables.of_env_file(host) {
-            let is_secret = host.secrets.contains(name);
-            program = program.env(name, if is_secret { literal(value) } else { value.clone() });
-            from_file.push(name);
+        let of_files = self.variables.of_files(host);
+        for (name, value) in &of_files {
+            let is_final = host.secrets.contains(name) || host.env_from.contains_key(name);
+            program = program.env(name, if is_final { literal(value) } else { value.clone() });
         }
         for (name, value) in &host.env {
             let value = value.to_string();
@@ -270,12 +274,12 @@ impl Context<'_> {
             }
             program = program.env(name, value);
         }
-        for name in host.secrets.iter().filter(|name| !from_file.contains(name)) {
+        for name in host.secrets.iter().filter(|name| !of_files.contains_key(*name)) {
             let value =
                 self.variables.value(name).map_err(|error| Invalid::at("secrets", error))?;
             program = program.env(name, literal(&value));
         }
-        if host.expand {
+        if host.expand && host.service.is_none() {
             program = program.expand();
         }
         program = paths::apply(program, host, self.directory)?;

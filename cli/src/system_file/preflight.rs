@@ -8,7 +8,6 @@ use holdover::system::AnySystem;
 use holdover::world::{Sight, SightKind};
 use holdover_mcp_agents::{OWN_ANSWER, SAFE_TO_RETRY};
 
-use super::agents;
 use super::baseline::Baseline;
 use super::system::ProgramSystem;
 use crate::Problem;
@@ -69,9 +68,7 @@ pub(super) fn warnings(
     system: &ProgramSystem,
 ) -> impl Iterator<Item = String> {
     system
-        .agents
-        .iter()
-        .flat_map(agents::Agents::warnings)
+        .warnings()
         .chain(baseline.warning())
         .chain(baseline.comparison_warnings())
         .chain(effect_warning(baseline))

@@ -114,7 +114,7 @@ fn event_rule(rule: &Rule, mapping: &mut Mapping) -> Result<Option<EventRule>, I
     }
     let command_keys = [
         ("env", !rule.env.is_empty()),
-        ("env-file", rule.env_file.is_some()),
+        ("env-file", !rule.env_file.is_empty()),
         ("secrets", !rule.secrets.is_empty()),
         ("expand", rule.expand),
         ("cwd", rule.cwd.is_some()),

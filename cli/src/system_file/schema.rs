@@ -120,8 +120,12 @@ pub(super) struct Host {
     /// Environment variables.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,
-    /// A file of NAME=VALUE lines. `env` takes precedence.
-    pub(super) env_file: Option<PathBuf>,
+    /// Files of NAME=VALUE lines. A later file takes precedence, and `env` over all.
+    #[serde(default)]
+    pub(super) env_file: Names,
+    /// Single variables whose values are read from other files. They take precedence over `env-file`.
+    #[serde(default)]
+    pub(super) env_from: BTreeMap<String, Reference>,
     /// Replaces `${NAME}` in commands and variables with the host's variable, such as HOSTNAME.
     #[serde(default)]
     pub(super) expand: bool,
@@ -231,6 +235,49 @@ pub(super) struct ToolCall {
     /// The arguments. Strings may contain placeholders, such as "{call}" and "{from TOOL FIELD}".
     #[serde(default)]
     pub(super) arguments: serde_json::Map<String, serde_json::Value>,
+}
+
+/// The place of a value in a dotenv file or a Compose file.
+#[derive(
+    Clone, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, Deserialize, JsonSchema,
+)]
+#[serde(deny_unknown_fields, expecting = "a table such as { file = \".env\", name = \"API_KEY\" }")]
+pub(super) struct Reference {
+    pub(super) file: String,
+    /// The variable's name in that file.
+    pub(super) name: String,
+    /// The service that has the variable, if it is a Compose file.
+    pub(super) service: Option<String>,
+    /// The dialect of a dotenv file. The default is Compose's.
+    pub(super) format: Option<EnvFormat>,
+    /// Takes only this part of the value.
+    pub(super) part: Option<ValuePart>,
+}
+
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum EnvFormat {
+    /// A value is the rest of its line.
+    Raw,
+    /// A `$` is literal, except in `${NAME}` and before the name of an earlier variable.
+    Dotenv,
+    /// Like "dotenv", with backticks and quotes within quotes.
+    Node,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum ValuePart {
+    /// A URL's user.
+    User,
+    /// A URL's path, without its first slash.
+    Path,
+    /// The value of this parameter in a URL's query.
+    Query(String),
+    /// A word of a command, counted from 0.
+    Word(usize),
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -620,8 +667,9 @@ pub(super) struct Rule {
     /// Environment variables of the command.
     #[serde(default)]
     pub(super) env: BTreeMap<String, Scalar>,
-    /// A file of NAME=VALUE lines for the command. `env` takes precedence.
-    pub(super) env_file: Option<PathBuf>,
+    /// Files of NAME=VALUE lines for the command. `env` takes precedence.
+    #[serde(default)]
+    pub(super) env_file: Names,
     /// Variables of the command whose values come from holdover's environment and are masked in reports.
     #[serde(default)]
     pub(super) secrets: Names,

@@ -2,19 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::env::{self, VarError};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use holdover::evidence::Secrets;
 use holdover::world::World;
 use serde_json::Value;
 
+use super::convert::ReferenceReader;
 use super::env_file;
 use super::error::Invalid;
-use super::schema::{Command, Host, SystemFile};
+use super::schema::{Command, Host, Reference, Scalar, SystemFile};
 use crate::mcp_config::Server;
 
 /// A shorter value in a file's `env` is more likely a name than a credential.
 const FILE_CHARS_MIN: usize = 8;
+
+/// A host's `env-file` and `env-from`, whose values may refer to those files.
+type Sources = (Vec<String>, BTreeMap<String, Reference>);
 
 /// The values of a file's `secrets`, its env-files, and the credentials in those and in `env` tables.
 #[derive(Clone, Default)]
@@ -22,7 +26,9 @@ pub(super) struct Variables {
     secrets: BTreeMap<String, String>,
     credentials: Vec<(String, String)>,
     /// The variables of each env-file, by its path in the system file.
-    files: BTreeMap<PathBuf, BTreeMap<String, String>>,
+    files: BTreeMap<String, BTreeMap<String, String>>,
+    /// The values of `env-from`.
+    referred: BTreeMap<Sources, BTreeMap<String, String>>,
 }
 
 impl Variables {
@@ -48,7 +54,12 @@ impl Variables {
         let of_hosts = file.host_tables().flat_map(|(.., host)| &host.env);
         let of_tables = of_hosts.chain(file.rules.iter().flat_map(|rule| &rule.env));
         let of_tables = of_tables.map(|(name, value)| (name, value.to_string()));
-        let of_files = resolved.files.values().flatten().map(|(name, value)| (name, value.clone()));
+        let of_files = resolved
+            .files
+            .values()
+            .chain(resolved.referred.values())
+            .flatten()
+            .map(|(name, value)| (name, value.clone()));
         for (name, value) in of_tables.chain(of_files) {
             resolved.credentials.extend(credentials_in(name, &value));
         }
@@ -57,11 +68,12 @@ impl Variables {
 
     /// Adds a host's env-file and secrets.
     fn add(&mut self, given: &Self, host: &Host, directory: &Path) -> Result<(), Invalid> {
-        if let Some(path) = &host.env_file {
+        for path in host.env_file.iter() {
             let variables = env_file::read(&directory.join(path))
                 .map_err(|problem| Invalid::at("env-file", format!("`env-file`: {problem}")))?;
             self.files.insert(path.clone(), variables);
         }
+        self.add_references(given, host, directory)?;
         for Command::Arguments(words) in host.command.iter().chain(&host.upgrade).chain(&host.setup)
         {
             // In an inline script, `token = response.json()` is code.
@@ -72,19 +84,50 @@ impl Variables {
         {
             self.credentials.extend(credentials_in("password", &password.to_string()));
         }
+        let of_files = self.of_files(host);
         for name in host.secrets.iter() {
             let locate = |message| Invalid::at("secrets", message);
             if host.env.contains_key(name) {
                 return Err(locate(format!("{name} is in both `env` and `secrets`; keep one")));
             }
-            let in_file = self.of_env_file(host).find(|(own, _)| *own == name);
-            if let Some(value) = in_file.map(|(_, value)| value.clone()) {
+            if let Some(value) = of_files.get(name).cloned() {
                 self.credentials.push((name.clone(), value));
             } else {
                 let value = given.secret(name, host, directory).map_err(locate)?;
                 self.secrets.insert(name.clone(), value);
             }
         }
+        Ok(())
+    }
+
+    fn add_references(
+        &mut self,
+        given: &Self,
+        host: &Host,
+        directory: &Path,
+    ) -> Result<(), Invalid> {
+        let inherited = host.env_file.iter().flat_map(|path| &self.files[path]);
+        let mut reader = ReferenceReader::new(directory, inherited);
+        let mut values = BTreeMap::new();
+        for (name, reference) in &host.env_from {
+            let locate = |problem: &str| {
+                Invalid::at(name, format!("`env-from.{name}`: {problem}")).within("env-from")
+            };
+            if name.is_empty() || name.contains(['=', '\0']) {
+                return Err(locate("a variable needs a name without `=` or NUL"));
+            } else if host.env.contains_key(name) {
+                return Err(locate("it is in `env` too; keep one"));
+            }
+            let value = match reader.value(reference) {
+                // Another machine lacks the files that Git ignores.
+                Err(problem) if !directory.join(&reference.file).exists() => {
+                    given.value(name).map_err(|unset| format!("{problem}; {unset}"))
+                }
+                value => value,
+            };
+            values.insert(name.clone(), value.map_err(|problem| locate(&problem))?);
+        }
+        self.referred.insert((host.env_file.to_vec(), host.env_from.clone()), values);
         Ok(())
     }
 
@@ -104,12 +147,40 @@ impl Variables {
         configured.map_or_else(|| self.value(name), Ok)
     }
 
-    /// The variables in a host's env-file, if it has one.
-    pub(super) fn of_env_file(
-        &self,
-        host: &Host,
-    ) -> impl Iterator<Item = (&String, &String)> + use<'_> {
-        host.env_file.as_ref().and_then(|path| self.files.get(path)).into_iter().flatten()
+    /// The variables of a host's `env-file` and `env-from`.
+    pub(super) fn of_files(&self, host: &Host) -> BTreeMap<String, String> {
+        let files = host.env_file.iter().filter_map(|path| self.files.get(path));
+        let referred = self.referred.get(&(host.env_file.to_vec(), host.env_from.clone()));
+        files.chain(referred).flat_map(Clone::clone).collect()
+    }
+
+    /// Applies `expand` to a text that is needed before the host starts. An unknown name stays.
+    pub(super) fn expanded(&self, text: &str, host: &Host) -> String {
+        let mut values = self.secrets.clone();
+        values.retain(|name, _| host.secrets.contains(name));
+        values.extend(self.of_files(host));
+        values.extend(host.env.iter().map(|(name, value)| (name.clone(), value.to_string())));
+        let references = values.into_iter().map(|(name, value)| (format!("${{{name}}}"), value));
+        substitute(text, references.chain([("$${".into(), "${".into())]))
+    }
+
+    /// Applies `expand` to `image`, `user`, `cwd` and `settings`.
+    pub(super) fn expand_keys(&self, file: &mut SystemFile) {
+        for host in
+            file.hosts.values_mut().chain(file.clients.values_mut()).filter(|host| host.expand)
+        {
+            let scalar =
+                |value: &Scalar, host: &Host| Scalar::Text(self.expanded(&value.to_string(), host));
+            host.image = host.image.as_ref().map(|image| self.expanded(image, host));
+            host.user = host.user.as_ref().map(|user| scalar(user, host));
+            host.cwd =
+                host.cwd.as_ref().map(|path| self.expanded(&path.to_string_lossy(), host).into());
+            host.settings = host
+                .settings
+                .iter()
+                .map(|(name, value)| (name.clone(), scalar(value, host)))
+                .collect();
+        }
     }
 
     /// Returns a variable's value, from the command line or else from the environment.
@@ -142,7 +213,8 @@ impl Variables {
 
     /// The text that distinguishes two sweeps of one file. Only a hash of it is stored.
     pub(super) fn identity(&self) -> String {
-        let all = self.secrets.iter().chain(self.files.values().flatten());
+        let all =
+            self.secrets.iter().chain(self.files.values().chain(self.referred.values()).flatten());
         all.flat_map(|(name, value)| ["\0", name, "=", value]).collect()
     }
 

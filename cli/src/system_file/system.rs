@@ -164,6 +164,12 @@ impl ProgramSystem {
         Ok(Self { work, ..system })
     }
 
+    /// The warnings that need no run.
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+        let of_tests = self.tests.iter().filter_map(|tests| tests.warning.clone());
+        self.agents.iter().flat_map(Agents::warnings).chain(of_tests)
+    }
+
     /// Applies `--test`. Returns a note if the user has made no choice among several tests.
     pub(super) fn choose_test(&mut self, test: Option<&str>) -> Result<Option<String>, String> {
         match (&self.tests, test) {
@@ -243,6 +249,7 @@ impl ProgramSystem {
         let directory =
             path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
         let variables = Variables::given(given).resolve(&file, directory)?;
+        variables.expand_keys(&mut file);
         // `holdover mcp` may have learnt an API's name from a secret.
         for host in file.hosts.values_mut() {
             host.aliases =

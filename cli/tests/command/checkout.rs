@@ -58,7 +58,7 @@ fn manifests_give_commands_and_stand_ins_and_no_secret_is_copied() {
         "/hosts/worker/env-file": ".env",
         "/hosts/worker/env": {
             "BROKER_URL": "redis://redis:6379",
-            "DATABASE_URL": "mysql://ann:dummy@db:3306/shop",
+            "DATABASE_URL": "mysql://${REF_DATABASE_URL_USER}:dummy@db:3306/${REF_DATABASE_URL_PATH}",
             "STRIPE_KEY": "sk_test_dummy",
         },
         "/hosts/db/service": "mysql",
@@ -100,9 +100,12 @@ services:
         "/hosts/adminer": null,
     });
     let all = assert_converts(&files, &expected);
-    for part in
-        ["services.ui", "services.adminer", "CREATE ROLE \"ann\"", "next: (cd api && npm install)"]
-    {
+    for part in [
+        "services.ui",
+        "services.adminer",
+        "CREATE ROLE \"${REF_DB_USER}\"",
+        "next: (cd api && npm install)",
+    ] {
         assert_has(&all, part);
     }
 }
@@ -183,7 +186,7 @@ fn a_bad_project_is_refused_and_nothing_is_written() {
         (&[("Procfile", "web: a 'b")], "Procfile:1: expected a command"),
         (&[("package.json", "{\n,")], "package.json: key must be a string at line 2"),
         (&[("pyproject.toml", "\n[a")], "pyproject.toml:2: "),
-        (&[procfile, (".env", "DB=postgres://a%22b@h/d")], "the name of a user"),
+        (&[procfile, (".env", "DB=postgres://a;b@h/d")], "the name of a user"),
         (
             &[procfile, (".env", "DB=postgres://a@h/d"), ("holdover-db.sql", "mine")],
             "cannot create holdover-db.sql",

@@ -175,7 +175,7 @@ services:
     );
     assert_has(&report, "Not set, so empty or left out: UNSET\n");
     let expected = toml! {
-        cache = { image = "redis:7", restart = "never", stop-grace = "10s", env = { TAG = "7" } }
+        cache = { image = "redis:${TAG}", restart = "never", stop-grace = "10s", expand = true, env-from = { TAG = { file = "lib/.env", name = "TAG" } } }
         tool = { image = "tool", restart = "never", stop-grace = "10s", volumes = ["/new"], env = { MODE = "493", ON = "yes" } }
         [api]
         image = "api"
@@ -184,7 +184,8 @@ services:
         stop-grace = "10s"
         volumes = ["/one"]
         mounts = { "/lib" = "lib", "/two" = "lib" }
-        env = { B = "two words", BASE = "1", FLAGS = "onset", NESTED = "two words", PRICE = "6", SHELL_WINS = "shell" }
+        env = { BASE = "1", FLAGS = "onset", PRICE = "6", SHELL_WINS = "shell" }
+        env-from = { B = { file = ".env", name = "B" }, NESTED = { file = ".env", name = "B" } }
     };
     assert_eq!(system(folder.path()).1["hosts"], Value::from(expected));
 }
@@ -213,7 +214,7 @@ services:
     let report = run(folder.path(), "init --from .", &[("API_TOKEN", "hidden-t")]);
     let (text, _) = system(folder.path());
     assert!(!(report.clone() + &text).contains("hidden"), "{report}{text}");
-    assert_has(&report, "from .env before each run: X, Y_2 (there Y), Z\n");
+    assert_has(&report, "from this shell before each run: API_TOKEN\n");
 
     // The host runs on the machine's files, so that the test needs no image.
     let text = text.replace("image = \"api\"\n", "").replace("# [clients", "[clients");
@@ -222,10 +223,10 @@ services:
         "command = ['sh', '-c', 'sleep 1; echo event=done']",
     );
     fs::write(folder.path().join("holdover.toml"), text.replace("# after =", "after =")).unwrap();
-    let exports = [("X", "x"), ("Y_2", "y"), ("Z", "z"), ("API_TOKEN", "t"), ("ONE_KEY", "1")];
+    let exports = [("API_TOKEN", "t")];
     assert_has(
         &run(folder.path(), "run holdover.toml", &exports),
-        "x x t postgres://me:y+db:5432/${literal} another value 1 hidden_2 two words z",
+        "hidden_x hidden_x t postgres://me:hidden_y+db:5432/${literal} another value hidden_1 hidden_2 two words hidden_z",
     );
 }
 

@@ -113,16 +113,21 @@ fn assert_no_output_leaks(service: &str) {
         "replay OUT/plan.toml --json --html OUT/run.html --trace OUT/trace.json --perfetto OUT/perfetto.json",
         &[],
     );
-    run(
-        "sweep --focus /orders --seeds 3 -j1 --fail-fast --no-shrink --save OUT/seeds --store OUT --json --html OUT/sweep.html \
-         --junit OUT/junit.xml --jsonl OUT/results.jsonl",
-        &[],
-    );
+    let mut names = vec!["plan.toml", "run.html", "trace.json", "perfetto.json"];
+    // A sweep reports a run in the same way for every store, so only the cheapest gets one.
+    if service == "redis" {
+        run(
+            "sweep --focus /orders --seeds 3 -j1 --fail-fast --no-shrink --save OUT/seeds --store OUT --json --html OUT/sweep.html \
+             --junit OUT/junit.xml --jsonl OUT/results.jsonl",
+            &[],
+        );
+        names.extend(["sweep.html", "junit.xml", "summary.md", "shard-1-of-1.json"]);
+    }
     for (name, content) in files_in(out.path()) {
         assert_nothing_planted(&name, &content);
     }
     // The search proves something only if the outputs have the row.
-    for name in "plan.toml run.html trace.json perfetto.json sweep.html junit.xml summary.md shard-1-of-1.json".split(' ') {
+    for name in names {
         let content = fs::read_to_string(out.path().join(name)).unwrap();
         assert!(content.contains("smtp_password"), "{name}: {content:.2000}");
     }
@@ -137,10 +142,17 @@ fn no_output_has_a_credential_from_any_source() {
 }
 
 #[test]
-#[ignore = "slow: run by `.ci/slow`"]
-fn no_output_has_a_credential_from_an_sql_server() {
-    if is_installed(MySql::new().locate().and(Postgres::new().locate())) {
+fn no_output_has_a_credential_from_mysql() {
+    require_python!();
+    if is_installed(MySql::new().locate()) {
         assert_no_output_leaks("mysql");
+    }
+}
+
+#[test]
+fn no_output_has_a_credential_from_postgres() {
+    require_python!();
+    if is_installed(Postgres::new().locate()) {
         assert_no_output_leaks("postgres");
     }
 }

@@ -164,3 +164,23 @@ fn shards_split_their_packs_and_find_the_pause_that_matters() {
         sites["sites"].as_array().unwrap().iter().map(|site| site["core_faults"].as_u64().unwrap());
     assert_eq!(merged["core_faults"]["tried"], counts.sum::<u64>());
 }
+
+#[test]
+fn a_name_that_a_script_reads_as_code_gets_a_warning() {
+    for (script, name, warns) in [
+        ("echo ${test}", "a; true", true),
+        ("echo '${test}'", "O'Neil's", true),
+        ("echo \"a ${test}\"", "pay[$5]", true),
+        ("echo '${test}'", "pay[two mugs, $5]", false),
+        ("echo ${test}", "tests/a.py::pay", false),
+        ("echo \"$TEST\"", "O'Neil; $5", false),
+    ] {
+        let command = json!(["sh", "-ec", format!("{script}; echo event=done")]);
+        let system = format!(
+            "[clients.tests]\ncommand = {command}\nenv.TEST = '${{test}}'\neach = [{name:?}]"
+        );
+        let [out, error] = output(&project(&system, &[]), "run", 0);
+        assert_eq!(error.contains("add env = { TEST"), warns, "{script}: {error}");
+        assert_eq!(out.lines().any(|line| line.ends_with(&format!("| {name}"))), !warns, "{out}");
+    }
+}

@@ -153,6 +153,8 @@ fn bad_values_are_refused_at_their_line() {
         ("cwd = 'nowhere'", "`cwd`: ./nowhere is not a directory"),
         ("env-file = 'nowhere'", "`env-file`: ./nowhere"),
         ("env-file = 'variables'", "variables:3: expected NAME=VALUE"),
+        ("env-from.A = { file = 'nowhere', name = 'A' }", "the variable A is not set"),
+        ("env-from.A = { file = 'variables', name = 'A' }", "variables:3: expected NAME=VALUE"),
         ("env.A = '${B}'", "`env.A`: the host has no variable B"),
         ("env = { A = '${B}', B = '${A}' }", "form a cycle"),
         ("upgrade = ['sh', '${A']", "`upgrade`: expected a variable's name"),

@@ -51,6 +51,7 @@ mod pictures;
 mod plan_directories;
 mod preconditions;
 mod prepared_data;
+mod private_values;
 mod proxy_faults;
 mod races;
 mod readiness;

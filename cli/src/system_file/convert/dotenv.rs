@@ -3,14 +3,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::super::env_file::{self, Assignment};
-use super::interpolation::{Interpolator, Scope, Variable};
+use super::super::env_file::{self, Assignment, Quoting};
+use super::super::schema::{EnvFormat, Reference};
+use super::interpolation::{Interpolator, Scope, Variable, split_name};
 use super::location::shown;
 
-/// Adds a file's variables to `variables`. References look in `outer` first. With `is_raw`, quotes
-/// and `$` have no meaning. An error never quotes a value.
+/// Adds a file's variables to `variables`. References look in `outer` first. Without a format, the file
+/// is read as Compose does. An error never quotes a value.
 pub(super) fn read(
-    (path, is_raw): (&Path, bool),
+    (path, format): (&Path, Option<EnvFormat>),
     variables: &mut Scope,
     outer: &Scope,
     interpolator: &mut Interpolator,
@@ -18,17 +19,41 @@ pub(super) fn read(
     let text = crate::text_file::read(path)?;
     let file = shown(path);
     interpolator.charge(text.len())?;
-    for Assignment { line, name, value } in env_file::parse(&file, &text, is_raw)? {
+    let quoting = match format {
+        None | Some(EnvFormat::Dotenv) => Quoting::Compose,
+        Some(EnvFormat::Raw) => Quoting::Raw,
+        Some(EnvFormat::Node) => Quoting::Node,
+    };
+    for Assignment { line, name, value } in env_file::parse(&file, &text, quoting)? {
         let variable = if let Some(value) = value {
-            let value = interpolator.text(&value.template, &name, &[outer, variables]);
+            let template =
+                value.template(|after| format.is_none() || is_reference(after, variables));
+            let value = interpolator.private_text(&template, (&file, &name), &[outer, variables]);
             let value = value.map_err(|problem| format!("{file}:{line}: {problem}"))?;
-            Some(Variable { name: name.clone(), value, file: Some(file.clone()) })
+            let source = Reference {
+                file: file.clone(),
+                name: name.clone(),
+                format,
+                ..Reference::default()
+            };
+            Some(Variable { name: name.clone(), value, source: Some(source) })
         } else {
             outer.get(&name).cloned()
         };
         variables.extend(variable.map(|variable| (name, variable)));
     }
     Ok(())
+}
+
+/// Whether the text after a `$` is meant as a reference. Libraries differ on a bare `$`, which keys and hashes contain.
+fn is_reference(after: &str, earlier: &Scope) -> bool {
+    let Some(inside) = after.strip_prefix('{') else {
+        return earlier.contains_key(split_name(after).0);
+    };
+    let (name, rest) = split_name(inside);
+    !name.is_empty()
+        && ["}", ":-", "-", ":+"].iter().any(|next| rest.starts_with(next))
+        && rest.contains('}')
 }
 
 /// Returns the file to read for one that Compose names.

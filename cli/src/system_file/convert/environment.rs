@@ -1,18 +1,20 @@
-//! Converts a service's variables and commands, and keeps their credentials as references.
+//! Converts a service's variables and commands, and keeps their secrets as references.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use super::super::env_file;
+use super::super::schema::{EnvFormat, Reference};
 use super::dotenv;
 use super::interpolation::{Interpolator, Part, Scope, Variable};
 use super::keys::{Keys, NO_EQUIVALENT, Omission};
-use super::location::shown;
+use super::location::{relative, shown};
 use super::long_syntax::one_or_many;
+use super::reference::ReferenceReader;
 
-/// A service's variables, with placeholders for credentials.
+/// A service's variables, with placeholders for secrets.
 #[derive(Clone, Default)]
 pub(super) struct Environment {
     pub(super) values: BTreeMap<String, String>,
@@ -25,7 +27,8 @@ pub(super) struct Environment {
 #[derive(Default)]
 pub(super) struct References {
     pub(super) env: BTreeMap<String, String>,
-    pub(super) env_file: Option<PathBuf>,
+    pub(super) env_files: Vec<String>,
+    pub(super) env_from: BTreeMap<String, Reference>,
     pub(super) secrets: BTreeSet<String>,
     pub(super) expand: bool,
 }
@@ -54,7 +57,7 @@ impl Environment {
                 outer.entry(name.clone()).or_insert(Variable {
                     name: name.clone(),
                     value,
-                    file: None,
+                    source: None,
                 });
             } else {
                 interpolator.unset.insert(name.clone());
@@ -76,8 +79,13 @@ impl Environment {
                 );
                 continue;
             }
-            dotenv::read((&path, is_raw), &mut of_files, &outer, interpolator)
-                .map_err(|error| format!("{}: {error}", service.omission("env_file", "").key))?;
+            dotenv::read(
+                (&path, is_raw.then_some(EnvFormat::Raw)),
+                &mut of_files,
+                &outer,
+                interpolator,
+            )
+            .map_err(|error| format!("{}: {error}", service.omission("env_file", "").key))?;
             omissions.extend(entry.rest(NO_EQUIVALENT));
             files.push(path);
         }
@@ -89,81 +97,160 @@ impl Environment {
         Ok(Self { values, files, guessed: BTreeSet::new() })
     }
 
-    /// Rewrites `words` for the system file. `exports` collects the secrets that the shell must provide.
+    /// Rewrites `words` for a system file in `directory`. `exports` collects the secrets that the shell must provide.
     pub(super) fn refer(
         &self,
         words: Vec<&mut String>,
+        directory: &Path,
         interpolator: &Interpolator,
         exports: &mut Scope,
     ) -> Result<References, String> {
-        let (env_file, in_file) = self.best_file(interpolator).unzip();
-        let in_file = in_file.unwrap_or_default();
-        let mut host = References { env_file, ..References::default() };
-        let mut name_of = |secret: &Variable| {
-            let is_own = |value: &String| matches!(interpolator.parts(value)[..], [Part::Secret(own)] if own == secret);
-            let stem = secret.name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
-            let (mut name, mut number) = (stem.clone(), 1);
-            // The name must not have another value on this host, or in the shell.
-            while !self.values.get(&name).is_none_or(is_own)
-                || in_file
-                    .get(&name)
-                    .or(exports.get(&name).map(|known| &known.value))
-                    .is_some_and(|value| *value != secret.value)
+        let mut host = References::default();
+        let mut in_files = BTreeMap::new();
+        for path in &self.files {
+            // The variables of any other file are referred to one by one.
+            if let Ok(file) = env_file::read(path)
+                && file.keys().all(|name| self.values.contains_key(name))
             {
-                number += 1;
-                name = format!("{stem}_{number}");
+                in_files.extend(file);
+                host.env_files.push(relative(path, directory));
             }
-            if !in_file.contains_key(&name) {
-                exports.insert(name.clone(), secret.clone());
-            }
-            host.secrets.insert(name.clone());
-            name
+        }
+        let reader = ReferenceReader::new(directory, in_files.iter());
+        let mut referrer = Referrer {
+            values: &self.values,
+            in_files,
+            directory,
+            reader,
+            interpolator,
+            exports,
+            host,
         };
         let mut env = self.values.clone();
-        env.retain(|name, value| match interpolator.parts(value)[..] {
-            [Part::Secret(secret)] if secret.name == *name => name_of(secret) != *name,
-            _ => in_file.get(name) != Some(value) || value.contains("${"),
-        });
+        env.retain(|name, value| !referrer.provide(name, value));
         let mut texts: Vec<_> = env.values_mut().collect();
         texts.extend(words);
         let expand = texts.iter().any(|text| interpolator.has_secret(text));
-        for text in texts.into_iter().filter(|_| expand) {
-            let mut template = String::new();
-            for part in interpolator.parts(text) {
-                match part {
-                    Part::Text(text) => template.push_str(&text.replace("${", "$${")),
-                    Part::Secret(secret) if template.ends_with('$') => {
-                        let name = &secret.name;
-                        return Err(format!(
-                            "a system file cannot have a `$` just before the secret {name}"
-                        ));
-                    }
-                    Part::Secret(secret) => template.extend(["${", &name_of(secret), "}"]),
-                }
+        if expand {
+            for text in texts {
+                *text = referrer.template(text)?;
             }
-            *text = template;
         }
-        Ok(References { env, expand, ..host })
+        Ok(References { env, expand, ..referrer.host })
+    }
+}
+
+/// Finds a source for each secret of one host: an `env-file`, then `env-from`, then the shell.
+struct Referrer<'a> {
+    values: &'a BTreeMap<String, String>,
+    /// What the host gets from `env-file`.
+    in_files: BTreeMap<String, String>,
+    directory: &'a Path,
+    reader: ReferenceReader<'a>,
+    interpolator: &'a Interpolator,
+    exports: &'a mut Scope,
+    host: References,
+}
+
+impl Referrer<'_> {
+    /// Tries to give the host a variable without `env`.
+    fn provide(&mut self, name: &str, text: &str) -> bool {
+        let interpolator = self.interpolator;
+        let value = interpolator.reveal(text);
+        // `expand` would change a `${` in an env-file.
+        let is_in_file = self.in_files.get(name) == Some(&value) && !value.contains("${");
+        let Some(secret) = interpolator.only_secret(text) else {
+            return is_in_file && !interpolator.has_secret(text);
+        };
+        if !is_in_file {
+            let Some(reference) = self.reference(secret) else {
+                return secret.name == name && self.export(secret) == name;
+            };
+            self.host.env_from.insert(name.into(), reference);
+        }
+        self.mask(name, secret);
+        true
     }
 
-    /// A host has one `env-file`. This picks the file that gives the most variables their final value,
-    /// secrets first; `env` corrects the others.
-    fn best_file(
-        &self,
-        interpolator: &Interpolator,
-    ) -> Option<(PathBuf, BTreeMap<String, String>)> {
-        let read =
-            self.files.iter().filter_map(|path| Some((path.clone(), env_file::read(path).ok()?)));
-        let usable =
-            read.filter(|(_, file)| file.keys().all(|name| self.values.contains_key(name)));
-        usable.max_by_key(|(_, file)| {
-            let right = file
-                .iter()
-                .filter(|(name, value)| interpolator.reveal(&self.values[*name]) == **value);
-            (
-                right.clone().filter(|(name, value)| self.values[*name] != **value).count(),
-                right.count(),
-            )
-        })
+    fn mask(&mut self, name: &str, secret: &Variable) {
+        if self.interpolator.is_credential(secret) {
+            self.host.secrets.insert(name.into());
+        }
     }
+
+    /// Returns a reference only if following it gives the same value.
+    fn reference(&mut self, secret: &Variable) -> Option<Reference> {
+        let source = secret.source.clone()?;
+        let file = relative(&std::path::absolute(&source.file).ok()?, self.directory);
+        let reference = Reference { file, ..source };
+        (self.reader.value(&reference).ok()? == secret.value).then_some(reference)
+    }
+
+    fn is_own(&self, name: &str, secret: &Variable) -> bool {
+        self.values
+            .get(name)
+            .is_some_and(|text| self.interpolator.only_secret(text) == Some(secret))
+    }
+
+    fn export(&mut self, secret: &Variable) -> String {
+        // The name must not have another value on this host, or in the shell.
+        let name = free_name(&secret.name, |name| {
+            let known =
+                self.in_files.get(name).or(self.exports.get(name).map(|known| &known.value));
+            (self.is_own(name, secret) || !self.values.contains_key(name))
+                && known.is_none_or(|value| *value == secret.value)
+        });
+        if !self.in_files.contains_key(&name) {
+            self.exports.insert(name.clone(), secret.clone());
+        }
+        self.host.secrets.insert(name.clone());
+        name
+    }
+
+    /// The variable that stands for a secret within a longer text.
+    fn name_of(&mut self, secret: &Variable) -> String {
+        let Some(reference) = self.reference(secret) else { return self.export(secret) };
+        if self.is_own(&secret.name, secret) && identifier(&secret.name) == secret.name {
+            return secret.name.clone();
+        }
+        // The program sees this variable too, and must not take a database's `PORT` for its own.
+        let name = free_name(&format!("REF_{}", secret.name.to_ascii_uppercase()), |name| {
+            !self.values.contains_key(name)
+                && self.host.env_from.get(name).is_none_or(|known| *known == reference)
+        });
+        self.host.env_from.insert(name.clone(), reference);
+        self.mask(&name, secret);
+        name
+    }
+
+    fn template(&mut self, text: &str) -> Result<String, String> {
+        let mut template = String::new();
+        for part in self.interpolator.parts(text) {
+            match part {
+                Part::Text(text) => template.push_str(&text.replace("${", "$${")),
+                Part::Secret(Variable { name, .. }) if template.ends_with('$') => {
+                    return Err(format!(
+                        "a system file cannot have a `$` just before a reference to {name}"
+                    ));
+                }
+                Part::Secret(secret) => template.extend(["${", &self.name_of(secret), "}"]),
+            }
+        }
+        Ok(template)
+    }
+}
+
+fn identifier(name: &str) -> String {
+    name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")
+}
+
+fn free_name(wanted: &str, is_free: impl Fn(&str) -> bool) -> String {
+    let stem = identifier(wanted);
+    let mut name = stem.clone();
+    let mut number = 1;
+    while !is_free(&name) {
+        number += 1;
+        name = format!("{stem}_{number}");
+    }
+    name
 }

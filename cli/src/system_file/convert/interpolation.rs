@@ -1,9 +1,17 @@
-//! Replaces `${NAME}` in a Compose file. A credential is replaced by a placeholder, not its value.
+//! Replaces `${NAME}` in a Compose file. A secret is replaced by a placeholder, not its value.
+//!
+//! Every value of an env-file or of a file that Git ignores is a secret. One of the shell is a secret if it looks like a
+//! credential. For the others, that look only decides whether reports mask them.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover::evidence::Secrets;
+use holdover_wire::field_name::{has_random_run, may_name_credential};
 use serde_json::Value;
+
+use super::super::schema::{Reference, ValuePart};
+use super::value_part;
 
 /// Surrounds the index of a secret in interpolated text. No input may contain it.
 const PLACEHOLDER: char = '\0';
@@ -13,16 +21,32 @@ const DEPTH_MAX: usize = 32;
 /// Bounds the work on variables, `include` and `extends`, each of which can multiply text.
 const WORK_BYTES_MAX: usize = 16 << 20;
 
-/// A value from outside the Compose files.
-#[derive(Clone, PartialEq)]
+/// A value from outside the committed Compose files.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Variable {
     pub(super) name: String,
     pub(super) value: String,
-    /// The file that sets it, unless the shell does.
-    pub(super) file: Option<String>,
+    /// Where a file sets it, unless the shell does. The path starts at the current directory.
+    pub(super) source: Option<Reference>,
+}
+
+impl Variable {
+    pub(super) fn plain(name: &str, value: &str) -> Self {
+        Self { name: name.into(), value: value.into(), source: None }
+    }
+
+    pub(super) fn origin(&self) -> &str {
+        self.source.as_ref().map_or("this shell", |source| &source.file)
+    }
 }
 
 pub(super) type Scope = BTreeMap<String, Variable>;
+
+pub(super) fn shell() -> Scope {
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some(Variable::plain(name.to_str()?, value.to_str()?)));
+    variables.map(|variable| (variable.name.clone(), variable)).collect()
+}
 
 pub(super) enum Part<'a> {
     Text(&'a str),
@@ -37,7 +61,14 @@ pub(super) struct Interpolator {
     pub(super) unset: BTreeSet<String>,
     /// A fresh checkout lacks its dotenv files, so their examples are read instead.
     pub(super) is_for_checkout: bool,
+    /// The private file that is being read. A word after a `$` may be a part of a key there, so no message has it.
+    pub(super) private_file: Option<String>,
+    /// The private values that have lost such a word, each as "NAME in FILE".
+    pub(super) incomplete: BTreeSet<String>,
+    /// What was taken from secrets and private files for keys that cannot have references.
+    pub(super) copied: RefCell<BTreeSet<String>>,
     secrets: Vec<Variable>,
+    indices: BTreeMap<Variable, usize>,
     work_bytes: usize,
 }
 
@@ -116,6 +147,23 @@ impl Interpolator {
         Ok(result)
     }
 
+    /// Returns the real value of the variable `name` in a private file.
+    pub(super) fn private_text(
+        &mut self,
+        text: &str,
+        (file, name): (&str, &str),
+        scopes: &[&Scope],
+    ) -> Result<String, String> {
+        let outer = self.private_file.replace(file.into());
+        let result = self.text(text, name, scopes);
+        self.private_file = outer;
+        let result = result?;
+        if self.secrets_in(&result).any(|secret| self.is_credential(secret)) {
+            self.credentials.insert(name.into());
+        }
+        Ok(self.reveal(&result))
+    }
+
     fn append(
         &mut self,
         result: &mut String,
@@ -169,6 +217,9 @@ impl Interpolator {
             (Some('-'), None) | (Some('+'), Some(_)) => {
                 self.append(result, argument.as_str(), context)?;
             }
+            (Some('?'), None) if self.private_file.is_some() => {
+                return Err("it requires a variable that is not set; write `$$` for a `$`".into());
+            }
             (Some('?'), None) => {
                 let hint = argument.as_str();
                 let colon = if hint.is_empty() { "" } else { ": " };
@@ -176,10 +227,19 @@ impl Interpolator {
                     "set the variable {name} in the shell or in .env{colon}{hint}"
                 ));
             }
-            (None, None) => drop(self.unset.insert(name.into())),
+            (None, None) => match &self.private_file {
+                Some(file) => {
+                    _ = self.incomplete.insert(format!(
+                        "{} in {file}",
+                        if context.key.is_empty() { "a list" } else { context.key }
+                    ))
+                }
+                None => _ = self.unset.insert(name.into()),
+            },
             (_, None) => {}
             (_, Some(variable)) => {
-                if is_credential(context.key) || expects_credential(result, context.after) {
+                self.charge(variable.value.len())?;
+                if may_name_credential(context.key) || expects_credential(result, context.after) {
                     self.credentials.insert(name.into());
                 }
                 result.push_str(&self.value(variable));
@@ -188,21 +248,70 @@ impl Interpolator {
         Ok(())
     }
 
-    /// Returns a variable's value, or a placeholder if it looks like a credential.
-    pub(super) fn value(&mut self, variable: &Variable) -> String {
-        let Variable { name, value, .. } = variable;
-        let is_secret =
-            self.credentials.contains(name) || is_credential(name) || contains_credential(value);
-        let is_hidden = value.split(PLACEHOLDER).step_by(2).all(str::is_empty);
-        if is_hidden || !is_secret {
-            return value.clone();
+    pub(super) fn is_credential(&self, Variable { name, value, source }: &Variable) -> bool {
+        let is_random =
+            has_random_run(value) && value.contains(|letter: char| letter.is_ascii_digit());
+        self.credentials.contains(name)
+            || may_name_credential(name)
+            || contains_credential(value)
+            || source.is_some() && is_random
+    }
+
+    /// Takes the word `name` of a command for a credential if it follows an option such as `--token`.
+    pub(super) fn note_option(&mut self, previous: &str, name: &str) {
+        if previous.starts_with('-') && !previous.contains('=') && may_name_credential(previous) {
+            self.credentials.insert(name.into());
         }
-        let secret = Variable { value: self.reveal(value), ..variable.clone() };
-        let index = self.secrets.iter().position(|known| *known == secret).unwrap_or_else(|| {
+    }
+
+    /// Returns a variable's value, or a placeholder if it is a secret.
+    pub(super) fn value(&mut self, variable: &Variable) -> String {
+        let is_secret = variable.source.is_some() || self.is_credential(variable);
+        let is_hidden = variable.value.split(PLACEHOLDER).step_by(2).all(str::is_empty);
+        if is_hidden || !is_secret {
+            return variable.value.clone();
+        }
+        let secret = Variable { value: self.reveal(&variable.value), ..variable.clone() };
+        let index = self.indices.entry(secret.clone()).or_insert_with(|| {
             self.secrets.push(secret);
             self.secrets.len() - 1
         });
         format!("{PLACEHOLDER}{index}{PLACEHOLDER}")
+    }
+
+    /// Returns a part of a URL, with a placeholder for whatever comes from a file's secret.
+    pub(super) fn url_part(&mut self, url: &str, part: &ValuePart) -> Option<String> {
+        let value = value_part::of(&self.reveal(url), part)?;
+        let direct = value_part::of(url, part).filter(|text| self.reveal(text) == value);
+        if direct.is_some() {
+            return direct;
+        }
+        let whole = self
+            .secrets_in(url)
+            .find(|secret| value_part::of(&secret.value, part).as_ref() == Some(&value))
+            .cloned();
+        match whole {
+            Some(whole) => Some(self.value(&part_of(&whole, part, value))),
+            // As in `${SERVER_URL}/shop`.
+            None => {
+                value_part::of(&format!("://{url}"), part).filter(|text| self.reveal(text) == value)
+            }
+        }
+    }
+
+    /// Splits a word that is only a file's secret, such as `$FLAGS`, as Compose would.
+    pub(super) fn split(&mut self, word: &str) -> Option<Vec<String>> {
+        let whole = self.only_secret(word).filter(|secret| secret.source.is_some())?.clone();
+        let (words, _) = super::words::split(&whole.value)?;
+        let mut previous = String::new();
+        let mut hidden = Vec::new();
+        for (index, value) in words.into_iter().enumerate() {
+            let variable = part_of(&whole, &ValuePart::Word(index), value);
+            self.note_option(&previous, &variable.name);
+            hidden.push(self.value(&variable));
+            previous = variable.value;
+        }
+        Some(hidden)
     }
 
     pub(super) fn parts<'a>(&'a self, text: &'a str) -> Vec<Part<'a>> {
@@ -217,11 +326,40 @@ impl Interpolator {
             .collect()
     }
 
-    pub(super) fn has_secret(&self, text: &str) -> bool {
-        self.parts(text).iter().any(|part| matches!(part, Part::Secret(_)))
+    fn secrets_in<'a>(&'a self, text: &'a str) -> impl Iterator<Item = &'a Variable> {
+        self.parts(text).into_iter().filter_map(|part| match part {
+            Part::Secret(secret) => Some(secret),
+            Part::Text(_) => None,
+        })
     }
 
-    /// Replaces placeholders with their values, for text such as a path, which is no credential.
+    pub(super) fn has_secret(&self, text: &str) -> bool {
+        self.secrets_in(text).next().is_some()
+    }
+
+    /// The secret that is the whole of a text.
+    pub(super) fn only_secret<'a>(&'a self, text: &'a str) -> Option<&'a Variable> {
+        if let [Part::Secret(secret)] = self.parts(text)[..] { Some(secret) } else { None }
+    }
+
+    /// Replaces placeholders with `${NAME}`, for a message.
+    pub(super) fn shown(&self, text: &str) -> String {
+        let pieces = self.parts(text).into_iter().map(|part| match part {
+            Part::Text(text) => text.into(),
+            Part::Secret(secret) => format!("${{{}}}", secret.name),
+        });
+        pieces.collect()
+    }
+
+    /// Reveals a port, a path or a name that the system file needs itself, and lists its secrets for the user.
+    pub(super) fn copy(&self, text: &str) -> String {
+        let names =
+            self.secrets_in(text).map(|secret| format!("{} in {}", secret.name, secret.origin()));
+        self.copied.borrow_mut().extend(names);
+        self.reveal(text)
+    }
+
+    /// Replaces placeholders with their values, for a decision. The result must not be written or printed.
     pub(super) fn reveal(&self, text: &str) -> String {
         let pieces = self.parts(text).into_iter().map(|part| match part {
             Part::Text(text) => text,
@@ -231,7 +369,15 @@ impl Interpolator {
     }
 }
 
-fn split_name(text: &str) -> (&str, &str) {
+fn part_of(whole: &Variable, part: &ValuePart, value: String) -> Variable {
+    Variable {
+        name: format!("{}_{}", whole.name, value_part::suffix(part)),
+        value,
+        source: whole.source.clone().map(|source| Reference { part: Some(part.clone()), ..source }),
+    }
+}
+
+pub(super) fn split_name(text: &str) -> (&str, &str) {
     if text.starts_with(|first: char| first.is_ascii_digit()) {
         return ("", text);
     }
@@ -248,20 +394,13 @@ fn closing_brace(text: &str) -> Option<usize> {
     balanced.or_else(|| text.rfind('}'))
 }
 
-/// Wider than the test for masking, because a needless reference costs little.
-fn is_credential(name: &str) -> bool {
-    let word = name.rsplit(['_', '-', '.']).next().unwrap_or_default().to_ascii_uppercase();
-    let has_suffix = ["DSN", "PASS", "PW", "SALT"].iter().any(|suffix| word.ends_with(suffix));
-    name != "PWD" && (has_suffix || name.ends_with("WEBHOOK_URL") || Secrets::is_credential(name))
-}
-
 /// Recognises a URL with a password, a private key, and settings such as `user=a password=b`.
 fn contains_credential(value: &str) -> bool {
     let mut settings =
         value.split([' ', ';', '&', '?', ',']).filter_map(|word| word.split_once('='));
     Secrets::password_in(value).is_some()
         || value.contains("PRIVATE KEY")
-        || settings.any(|(name, _)| is_credential(name))
+        || settings.any(|(name, _)| may_name_credential(name))
 }
 
 /// Recognises the place after `PASSWORD=` or `--token `, and that of a URL's password.
@@ -271,7 +410,7 @@ fn expects_credential(before: &str, after: &str) -> bool {
     let last_word = label.rsplit(|letter| !is_name(letter)).next().unwrap_or_default();
     let assigned = before.split_once('=').filter(|(name, _)| name.chars().all(is_name));
     let url = before.rsplit_once("://").map(|(_, start)| format!("://{start}\n{after}"));
-    is_credential(last_word)
-        || assigned.is_some_and(|(name, _)| is_credential(name))
+    may_name_credential(last_word)
+        || assigned.is_some_and(|(name, _)| may_name_credential(name))
         || url.as_deref().and_then(Secrets::password_in).is_some_and(|text| text.contains('\n'))
 }

@@ -60,9 +60,14 @@ impl Keys {
         key: &str,
         interpolator: &Interpolator,
     ) -> Result<Option<String>, String> {
+        Ok(self.hidden_text(key)?.map(|text| interpolator.copy(&text)))
+    }
+
+    /// Like [`text`](Self::text), for a key that can have references.
+    pub(super) fn hidden_text(&mut self, key: &str) -> Result<Option<String>, String> {
         match self.take(key) {
             Value::Null => Ok(None),
-            Value::String(text) => Ok((!text.is_empty()).then(|| interpolator.reveal(&text))),
+            Value::String(text) => Ok((!text.is_empty()).then_some(text)),
             _ => Err(self.expected(key, "a single value")),
         }
     }
@@ -87,7 +92,7 @@ impl Keys {
         interpolator: &Interpolator,
     ) -> Result<Vec<String>, String> {
         let value = self.take(key);
-        Ok(self.words(key, value)?.iter().map(|word| interpolator.reveal(word)).collect())
+        Ok(self.words(key, value)?.iter().map(|word| interpolator.copy(word)).collect())
     }
 
     pub(super) fn words(&self, key: &str, value: Value) -> Result<Vec<String>, String> {

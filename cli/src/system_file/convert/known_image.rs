@@ -28,11 +28,12 @@ pub(super) enum Fidelity {
 }
 
 pub(super) fn replace(service: &mut Service, interpolator: &Interpolator, fidelity: Fidelity) {
-    let Some(kind) = kind_of(service, fidelity) else { return };
+    let image = interpolator.reveal(&service.image);
+    let Some(kind) = kind_of(service, &image, fidelity) else { return };
     let mut preset = Preset::new(kind);
     let mut losses = Vec::new();
     if kind == Kind::Smtp {
-        if service.image.contains("inbucket") {
+        if image.contains("inbucket") {
             preset.accept_mail_on(2500);
         }
     } else {
@@ -41,7 +42,7 @@ pub(super) fn replace(service: &mut Service, interpolator: &Interpolator, fideli
         losses.extend(read_mounts(service, &mut preset));
     }
     if fidelity == Fidelity::Exact {
-        losses.extend(preset.init_script().err().map(|_| "environment".into()));
+        losses.extend(preset.init_script(interpolator).err().map(|_| "environment".into()));
         if !losses.is_empty() {
             let keys = losses.join(", ");
             return service
@@ -58,7 +59,10 @@ pub(super) fn replace(service: &mut Service, interpolator: &Interpolator, fideli
         Kind::Redis => "the installed Redis",
         Kind::Smtp | Kind::Http | Kind::Stripe | Kind::Model => "a stand-in",
     };
-    service.guess(format!("{replacement} can replace the image {}", service.image));
+    service.guess(format!(
+        "{replacement} can replace the image {}",
+        interpolator.shown(&service.image)
+    ));
     service
         .mounts
         .retain(|mount| preset.scripts.iter().any(|path| path.starts_with(&mount.target)));
@@ -68,8 +72,8 @@ pub(super) fn replace(service: &mut Service, interpolator: &Interpolator, fideli
     service.runner = Runner::Preset(preset);
 }
 
-fn kind_of(service: &Service, fidelity: Fidelity) -> Option<Kind> {
-    let path = service.image.trim_start_matches("docker.io/").trim_start_matches("library/");
+fn kind_of(service: &Service, image: &str, fidelity: Fidelity) -> Option<Kind> {
+    let path = image.trim_start_matches("docker.io/").trim_start_matches("library/");
     let image = path.rsplit('/').next()?.split([':', '@']).next()?;
     let name = if service.build.is_some() { &service.name } else { image };
     if MAIL_CATCHERS.contains(&name) {
@@ -103,7 +107,10 @@ fn read_login(service: &Service, interpolator: &Interpolator, preset: &mut Prese
         if value.is_empty() || preset.kind == Kind::Postgres && key.starts_with("PASSWORD") {
             continue;
         }
-        if key.ends_with("_FILE") || key == "INITDB_ARGS" || interpolator.has_secret(value) {
+        // A script cannot escape a value that it refers to.
+        let is_secret_password =
+            matches!(key, "PASSWORD" | "ROOT_PASSWORD") && interpolator.has_secret(value);
+        if key.ends_with("_FILE") || key == "INITDB_ARGS" || is_secret_password {
             losses.push(format!("environment.{name}"));
         } else {
             given.insert(key, value.as_str());
@@ -112,15 +119,15 @@ fn read_login(service: &Service, interpolator: &Interpolator, preset: &mut Prese
     let value = |key| given.get(key).copied();
     if preset.kind == Kind::Postgres {
         let user = value("USER").unwrap_or("postgres");
-        preset.users.insert(user.into(), String::new());
-        preset.add_database(value("DB").unwrap_or(user));
+        preset.add_user(user, "", interpolator);
+        preset.add_database(value("DB").unwrap_or(user), interpolator);
     } else {
         for (user, key) in [(Some("root"), "ROOT_PASSWORD"), (value("USER"), "PASSWORD")] {
-            preset
-                .users
-                .extend(user.map(|user| (user.into(), value(key).unwrap_or_default().into())));
+            if let Some(user) = user {
+                preset.add_user(user, value(key).unwrap_or_default(), interpolator);
+            }
         }
-        preset.add_database(value("DATABASE").unwrap_or_default());
+        preset.add_database(value("DATABASE").unwrap_or_default(), interpolator);
     }
     losses
 }
@@ -137,7 +144,8 @@ fn read_command(
     match settings(service.command.as_deref().unwrap_or_default()) {
         Some(settings)
             if !settings.iter().any(|(name, value)| {
-                interpolator.has_secret(name) || interpolator.has_secret(value)
+                // A secret may hold further options.
+                interpolator.has_secret(name) || interpolator.reveal(value).contains(" -")
             }) =>
         {
             preset.settings.extend(settings);

@@ -15,7 +15,7 @@ pub(super) struct Base<'a> {
 impl Base<'_> {
     /// Like Compose, it removes `..` without following links.
     pub(super) fn path(&self, text: &str) -> PathBuf {
-        let text = self.interpolator.reveal(text);
+        let text = self.interpolator.copy(text);
         let in_home = Path::new(&text).strip_prefix("~").ok().zip(std::env::home_dir());
         let joined =
             in_home.map_or_else(|| self.directory.join(&text), |(rest, home)| home.join(rest));

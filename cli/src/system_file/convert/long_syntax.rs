@@ -30,7 +30,7 @@ pub(super) fn service(base: &Base<'_>, service: &mut Table) -> Result<(), String
         for (index, item) in items.drain(..).enumerate() {
             let locate = |expected| format!("{key}[{index}]: expected {expected}");
             let (name, fields) = entry(base, key, item).map_err(locate)?;
-            let name = base.interpolator.reveal(&name);
+            let name = base.interpolator.copy(&name);
             if matches!(key.as_str(), "volumes" | "secrets" | "configs") {
                 yaml::replace(&mut table, &name);
             }
@@ -60,7 +60,7 @@ fn entry(base: &Base<'_>, key: &str, item: Value) -> Result<(String, Value), &'s
         }
         ("networks", Value::String(name)) => return Ok((name, Value::Null)),
         ("depends_on" | "networks", _) => return Err("a name"),
-        ("volumes", Value::String(text)) => volume(&base.interpolator.reveal(&text))?.into(),
+        ("volumes", Value::String(text)) => volume(&base.interpolator.copy(&text))?.into(),
         (_, Value::String(name)) => json!({ "source": name }),
         (_, table @ Value::Object(_)) => table,
         _ => return Err("text or a mapping"),

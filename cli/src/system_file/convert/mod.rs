@@ -2,10 +2,14 @@
 //!
 //! Both become a `System` of Compose's services. `preset` replaces the images of known servers, and `checkout`
 //! replaces the project's own images with commands.
+//!
+//! A private value travels as a placeholder of `interpolation`. `environment` writes a reference in its place, which
+//! `reference` follows whenever the system file is loaded.
 
 mod checkout;
 mod dotenv;
 mod environment;
+mod git;
 mod interpolation;
 mod keys;
 mod known_image;
@@ -13,11 +17,14 @@ mod location;
 mod long_syntax;
 mod output;
 mod preset;
+mod private_compose;
 mod project;
+mod reference;
 mod service;
 mod storage;
 mod system;
 mod topology;
+mod value_part;
 mod words;
 mod yaml;
 
@@ -25,6 +32,7 @@ use crate::Problem;
 use crate::conversion::{Conversion, Converted};
 use interpolation::Interpolator;
 use output::one_line;
+pub(super) use reference::ReferenceReader;
 use system::System;
 
 /// Reads a project's files. It runs nothing and writes nothing.

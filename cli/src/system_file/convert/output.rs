@@ -75,6 +75,7 @@ impl Output {
         preset: &Preset,
         place: &Place,
         script: Option<&str>,
+        references: References,
         directory: &Path,
     ) {
         let header = self.header(service, place);
@@ -83,6 +84,7 @@ impl Output {
         self.list("aliases", &place.aliases);
         self.set("port", preset.port.map(u32::from));
         self.set("idempotency.header", preset.idempotency_header);
+        self.variables(&header, references);
         self.table(&format!("{header}.settings"), preset.settings.clone().into_iter());
         self.mounts(&header, service, directory);
     }
@@ -115,7 +117,7 @@ impl Output {
             "forward",
             Some(forwards.collect::<toml::Table>()).filter(|table| !table.is_empty()),
         );
-        self.variables(&header, references, directory);
+        self.variables(&header, references);
     }
 
     /// `compose` is the command for this project, and `directory` that of the system file.
@@ -162,15 +164,28 @@ impl Output {
         self.set("stop-grace", service.stop_grace.clone().or(default_grace));
         let volumes = service.mounts.iter().filter(|mount| mount.source.is_none());
         self.list("volumes", volumes.map(|mount| mount.target.to_string_lossy()));
-        self.variables(&header, references, directory);
+        self.variables(&header, references);
         self.mounts(&header, service, directory);
     }
 
-    fn variables(&mut self, header: &str, references: References, directory: &Path) {
-        self.set("env-file", references.env_file.map(|path| relative(&path, directory)));
+    fn variables(&mut self, header: &str, references: References) {
+        match &references.env_files[..] {
+            [file] => self.set("env-file", Some(file.as_str())),
+            files => self.list("env-file", files),
+        }
         self.list("secrets", references.secrets);
         self.set("expand", references.expand.then_some(true));
         self.table(&format!("{header}.env"), references.env.into_iter());
+        if !references.env_from.is_empty() {
+            self.line(&format!("[{header}.env-from]"));
+        }
+        for (name, reference) in references.env_from {
+            let is_bare =
+                name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+            // Unlike TOML's own strings, one of JSON is always a valid key.
+            let key = if is_bare { name } else { serde_json::Value::from(name).to_string() };
+            self.set(&key, Some(Value::try_from(reference).expect("a reference is a table")));
+        }
     }
 
     fn mounts(&mut self, header: &str, service: &Service, directory: &Path) {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 pub(super) use super::super::schema::Service as Kind;
+use super::interpolation::Interpolator;
 
+/// Its users, databases and settings have placeholders for secrets.
 pub(super) struct Preset {
     pub(super) kind: Kind,
     /// Each user's password. PostgreSQL's preset accepts any.
@@ -54,19 +56,27 @@ impl Preset {
         }
     }
 
-    pub(super) fn add_database(&mut self, name: &str) {
-        if !name.is_empty() && !self.databases.iter().any(|known| known == name) {
-            self.databases.push(name.into());
+    pub(super) fn add_user(&mut self, name: &str, password: &str, interpolator: &Interpolator) {
+        self.users.insert(spelling(name, self.users.keys(), interpolator), password.into());
+    }
+
+    pub(super) fn add_database(&mut self, name: &str, interpolator: &Interpolator) {
+        let name = spelling(name, self.databases.iter(), interpolator);
+        if !name.is_empty() && !self.databases.contains(&name) {
+            self.databases.push(name);
         }
     }
 
     /// Returns the `init` script, unless the preset's own user and database suffice.
-    pub(super) fn init_script(&self) -> Result<Option<String>, String> {
+    pub(super) fn init_script(
+        &self,
+        interpolator: &Interpolator,
+    ) -> Result<Option<String>, String> {
         // The commands of psql and mariadb have quoting rules of their own, so other names are refused.
         let is_plain = |letter: char| letter.is_alphanumeric() || "_-.@/+ ".contains(letter);
         let scripts = self.scripts.iter().map(|path| path.to_string_lossy().into_owned());
         let mut names = self.users.keys().chain(&self.databases).cloned().chain(scripts);
-        if !names.all(|name| name.chars().all(is_plain)) {
+        if !names.all(|name| interpolator.reveal(&name).chars().all(is_plain)) {
             return Err(
                 "the name of a user, database or script may have only letters, digits, spaces and `_-.@/+`".into()
             );
@@ -115,4 +125,15 @@ impl Preset {
         }
         lines
     }
+}
+
+/// Several secrets may stand for one name, which a script must create once, or never if the server has it.
+fn spelling<'a>(
+    name: &str,
+    known: impl Iterator<Item = &'a String>,
+    interpolator: &Interpolator,
+) -> String {
+    let real = interpolator.reveal(name);
+    let mut all = known.map(String::as_str).chain(["postgres", "root"]);
+    all.find(|other| interpolator.reveal(other) == real).unwrap_or(name).into()
 }

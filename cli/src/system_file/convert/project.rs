@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::dotenv;
-use super::interpolation::{Interpolator, Scope, Variable};
+use super::interpolation::{self, Interpolator, Scope, Variable};
 use super::location::{Base, shown};
 use super::long_syntax::{self, one_or_many};
 use super::yaml::{self, Table};
+use super::{dotenv, git, private_compose};
 
 /// In Compose's order of preference.
 const FILES: [&str; 4] =
@@ -55,14 +55,10 @@ pub(super) fn load(files: &[PathBuf], interpolator: &mut Interpolator) -> Result
     let here = env::current_dir().map_err(|error| format!("the current directory: {error}"))?;
     let first = Base { directory: &here, interpolator }.path(&files[0].to_string_lossy());
     let directory = first.parent().unwrap_or(&here);
-    let shell = env::vars_os().filter_map(|(name, value)| {
-        let (name, value) = (name.into_string().ok()?, value.into_string().ok()?);
-        Some((name.clone(), Variable { name, value, file: None }))
-    });
     let mut loader = Loader { interpolator };
-    let mut scope = loader.scope(&shell.collect(), directory, Vec::new())?;
+    let mut scope = loader.scope(&interpolation::shell(), directory, Vec::new())?;
     let name = loader.name(files, directory, &scope)?;
-    let variable = Variable { name: PROJECT_NAME.into(), value: name.clone(), file: None };
+    let variable = Variable::plain(PROJECT_NAME, &name);
     scope.insert(PROJECT_NAME.into(), variable);
     let mut tree = loader.merged(files, directory, &scope, 0)?;
     tree.remove("name");
@@ -91,9 +87,14 @@ impl Loader<'_> {
         }
         let mut scope = Scope::new();
         for file in files {
-            dotenv::read((&file, false), &mut scope, outer, self.interpolator)?;
+            dotenv::read((&file, None), &mut scope, outer, self.interpolator)?;
         }
-        scope.extend(outer.clone());
+        for (name, variable) in outer {
+            // A shell may have loaded the same file, as with direnv.
+            if scope.get(name).is_none_or(|own| own.value != variable.value) {
+                scope.insert(name.clone(), variable.clone());
+            }
+        }
         Ok(scope)
     }
 
@@ -112,9 +113,9 @@ impl Loader<'_> {
                 name = if own.is_empty() { name } else { own };
             }
         }
-        let given = scope.get(PROJECT_NAME).map(|variable| &variable.value);
-        let given = given.filter(|name| !name.is_empty()).unwrap_or(&name);
-        let mut name = self.interpolator.reveal(given).to_ascii_lowercase();
+        let given = scope.get(PROJECT_NAME).map(|variable| self.interpolator.value(variable));
+        let given = given.filter(|name| !name.is_empty()).unwrap_or(name);
+        let mut name = self.interpolator.copy(&given).to_ascii_lowercase();
         name.retain(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
         match name.trim_start_matches(['-', '_']) {
             "" => Err(format!(
@@ -127,16 +128,24 @@ impl Loader<'_> {
 
     fn documents(&mut self, file: &Path) -> Result<Vec<Value>, String> {
         let text = crate::text_file::read(file)?;
-        let documents =
-            self.interpolator.charge(text.len() + 4096).and_then(|()| yaml::parse(&text));
+        let documents = self
+            .interpolator
+            .charge(text.len() + 4096)
+            .and_then(|()| yaml::parse(&text, git::ignores(file)));
         documents.map_err(|error| format!("{}: {error}", shown(file)))
     }
 
     /// Returns the interpolated documents of a file, in the long syntax.
     fn read(&mut self, file: &Path, directory: &Path, scope: &Scope) -> Result<Vec<Table>, String> {
         let documents = self.documents(file)?;
+        let private_file = git::ignores(file).then(|| shown(file));
         let prepare = |mut document| {
+            if let Some(file) = &private_file {
+                private_compose::hide(&mut document, file, scope, self.interpolator)?;
+            }
+            self.interpolator.private_file.clone_from(&private_file);
             self.interpolator.tree(&mut document, ("", ""), scope)?;
+            self.interpolator.private_file = None;
             let Value::Object(mut document) = document else {
                 return Err("expected a mapping with `services`".to_owned());
             };

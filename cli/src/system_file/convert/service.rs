@@ -83,7 +83,7 @@ pub(super) struct Build {
     pub(super) dockerfile: PathBuf,
 }
 
-/// A service in the terms of a system file. Its commands have placeholders for credentials.
+/// A service in the terms of a system file. Its commands, image, user and directory have placeholders for secrets.
 #[derive(Default)]
 pub(super) struct Service {
     /// The name in the Compose file.
@@ -138,13 +138,13 @@ impl Service {
         });
         let is_built = build.is_some();
         let built_image = is_built.then(|| format!("{}-{name}", context.project));
-        let image = keys.text("image", interpolator)?.or(built_image);
+        let image = keys.hidden_text("image")?.or(built_image);
         let mut service = Self {
             name: name.into(),
             image: image.ok_or_else(|| keys.expected("image", "an `image` or a `build`"))?,
             build,
-            user: keys.text("user", interpolator)?,
-            cwd: keys.text("working_dir", interpolator)?,
+            user: keys.hidden_text("user")?,
+            cwd: keys.hidden_text("working_dir")?,
             ..Self::default()
         };
         let omissions = &mut service.omissions;
@@ -190,27 +190,28 @@ impl Service {
         &mut self,
         keys: &mut Keys,
         key: &str,
-        interpolator: &Interpolator,
+        interpolator: &mut Interpolator,
     ) -> Result<Option<Vec<String>>, String> {
         match keys.take(key) {
             Value::Null => Ok(None),
             Value::String(text) => {
                 let unfinished = || keys.expected(key, "closed quotes, and no `\\` at the end");
                 let (words, is_cut) = words::split(&text).ok_or_else(unfinished)?;
-                if is_cut {
+                let real = words::split(&interpolator.reveal(&text));
+                if is_cut || real.as_ref().is_some_and(|(_, is_cut)| *is_cut) {
                     self.omit(
                         key,
                         "Compose ignores everything from the first shell operator; use `sh -c`",
                     );
                 }
-                let revealed = words.iter().map(|word| interpolator.reveal(word)).collect();
-                if words::split(&interpolator.reveal(&text)) != Some((revealed, is_cut)) {
+                let split = real.and_then(|(real, _)| split_secrets(&words, &real, interpolator));
+                if split.is_none() {
                     self.omit(
                         key,
                         "a secret stays one word, but Compose would split or unquote it",
                     );
                 }
-                Ok(Some(words))
+                Ok(Some(split.unwrap_or(words)))
             }
             list => keys.words(key, list).map(Some),
         }
@@ -306,9 +307,11 @@ impl Service {
                     "clients reach every port by the host's name, and none is published",
                 );
             }
-            self.port = self.port.or_else(|| ports.iter().find_map(tcp_port));
-            self.published_port =
-                self.published_port.or_else(|| ports.iter().find_map(published_port));
+            self.port =
+                self.port.or_else(|| ports.iter().find_map(|item| tcp_port(item, interpolator)));
+            self.published_port = self
+                .published_port
+                .or_else(|| ports.iter().find_map(|item| published_port(item, interpolator)));
         }
         Ok(())
     }
@@ -373,12 +376,33 @@ impl Service {
     }
 }
 
+/// Splits the secrets among `words` until they stand for the `real` words.
+fn split_secrets(
+    words: &[String],
+    real: &[String],
+    interpolator: &mut Interpolator,
+) -> Option<Vec<String>> {
+    let mut split = Vec::new();
+    for word in words {
+        if real.get(split.len()) == Some(&interpolator.reveal(word)) {
+            split.push(word.clone());
+        } else {
+            split.extend(interpolator.split(word)?);
+        }
+    }
+    split.iter().map(|word| interpolator.reveal(word)).eq(real.iter().cloned()).then_some(split)
+}
+
 /// The container's side of an item of `ports` or `expose`.
-fn tcp_port(item: &Value) -> Option<u16> {
+fn tcp_port(item: &Value, interpolator: &Interpolator) -> Option<u16> {
     let text = item.get("target").unwrap_or(item).as_str().filter(|_| item["protocol"] != "udp")?;
+    let text = interpolator.copy(text.rsplit(':').next()?);
     text.rsplit(':').next()?.trim_end_matches("/tcp").parse().ok().filter(|port| *port != 0)
 }
 
-fn published_port(item: &Value) -> Option<u16> {
-    item["published"].as_str().or_else(|| item.as_str()?.rsplit(':').nth(1))?.parse().ok()
+fn published_port(item: &Value, interpolator: &Interpolator) -> Option<u16> {
+    match item["published"].as_str() {
+        Some(port) => interpolator.reveal(port).parse().ok(),
+        None => interpolator.reveal(item.as_str()?).rsplit(':').nth(1)?.parse().ok(),
+    }
 }

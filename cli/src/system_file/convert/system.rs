@@ -1,12 +1,13 @@
 //! The services of a project, as read from its Compose files and written as a system file.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use holdover::events::text::shell_word;
 use serde_json::{Value, json};
 
 use super::super::names::HOSTS_MAX;
+use super::environment::{Environment, References};
 use super::interpolation::{Interpolator, Scope};
 use super::keys::{Keys, NO_EQUIVALENT, Omission};
 use super::output::{Output, one_line};
@@ -178,34 +179,21 @@ impl System {
         let places = topology::arrange(&mut self.services, &self.inactive, &mut names)?;
         let (mut hosts, mut exports) = (Output::default(), Scope::new());
         for (service, place) in self.services.iter_mut().zip(&places) {
-            if let Some(preset) = service.preset() {
-                let script =
-                    preset.init_script().map_err(|error| format!("{}: {error}", service.name))?;
-                let script = script.map(|text| (format!("{stem}-{}.sql", place.host), text));
-                hosts.preset(
-                    service,
-                    preset,
-                    place,
-                    script.as_ref().map(|(name, _)| &**name),
-                    directory,
-                );
-                scripts.extend(script);
-                continue;
-            }
-            if !service.environment.guessed.is_empty() {
-                let names = Vec::from_iter(service.environment.guessed.clone()).join(", ");
-                service.guess(format!("the value of {names}"));
-            }
-            let commands =
-                [&mut service.entrypoint, &mut service.command, &mut service.health_check];
-            let words = commands.into_iter().flatten().flatten().collect();
-            let references = service.environment.refer(words, interpolator, &mut exports);
-            let references =
-                references.map_err(|error| format!("services.{}: {error}", service.name))?;
-            if let Runner::Checkout(local) = &service.runner {
-                hosts.process(service, local, place, references, directory);
-            } else {
-                hosts.image(service, place, references, (&self.compose, directory));
+            let referred = refer(service, directory, interpolator, &mut exports);
+            let (references, script) =
+                referred.map_err(|error| format!("services.{}: {error}", service.name))?;
+            match &service.runner {
+                Runner::Preset(preset) => {
+                    let name = script.is_some().then(|| format!("{stem}-{}.sql", place.host));
+                    hosts.preset(service, preset, place, name.as_deref(), references, directory);
+                    scripts.extend(name.zip(script));
+                }
+                Runner::Checkout(local) => {
+                    hosts.process(service, local, place, references, directory)
+                }
+                Runner::Image => {
+                    hosts.image(service, place, references, (&self.compose, directory))
+                }
             }
         }
         let mut task = None;
@@ -279,11 +267,24 @@ impl System {
             let names: Vec<_> = interpolator.unset.iter().map(String::as_str).collect();
             remarks.push(format!("Not set, so empty or left out: {}", names.join(", ")));
         }
+        for (text, names) in [
+            (
+                "A `$` names a variable that is not set, so a part is left out of",
+                &interpolator.incomplete,
+            ),
+            (
+                "Ports, paths and names cannot be references, so check what is copied of",
+                &*interpolator.copied.borrow(),
+            ),
+        ] {
+            if !names.is_empty() {
+                remarks.push(format!("{text}: {}", Vec::from_iter(names.clone()).join(", ")));
+            }
+        }
         let mut by_source = BTreeMap::<_, Vec<_>>::new();
         for (name, secret) in exports {
             let renamed = format!("{name} (there {})", secret.name);
-            let names =
-                by_source.entry(secret.file.as_deref().unwrap_or("this shell")).or_default();
+            let names = by_source.entry(secret.origin()).or_default();
             names.push(if *name == secret.name { name.clone() } else { renamed });
         }
         remarks.extend(by_source.iter().map(|(source, names)| {
@@ -343,4 +344,30 @@ impl System {
         );
         lines.iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n")
     }
+}
+
+/// Replaces the placeholders of a service with references. Also returns a preset's `init` script.
+fn refer(
+    service: &mut Service,
+    directory: &Path,
+    interpolator: &Interpolator,
+    exports: &mut Scope,
+) -> Result<(References, Option<String>), String> {
+    if let Runner::Preset(preset) = &mut service.runner {
+        let mut script = preset.init_script(interpolator)?;
+        let texts = preset.settings.values_mut().chain(&mut script).collect();
+        let references = Environment::default().refer(texts, directory, interpolator, exports)?;
+        return Ok((references, script));
+    }
+    if !service.environment.guessed.is_empty() {
+        let names = Vec::from_iter(service.environment.guessed.clone()).join(", ");
+        service.guess(format!("the value of {names}"));
+    }
+    let commands = [&mut service.entrypoint, &mut service.command, &mut service.health_check];
+    let mut texts: Vec<_> = commands.into_iter().flatten().flatten().collect();
+    if matches!(service.runner, Runner::Image) {
+        texts.push(&mut service.image);
+        texts.extend(service.user.iter_mut().chain(&mut service.cwd));
+    }
+    Ok((service.environment.refer(texts, directory, interpolator, exports)?, None))
 }

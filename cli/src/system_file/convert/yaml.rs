@@ -15,7 +15,7 @@ const DELETE: char = '\0';
 const NODES_MAX: usize = 100_000;
 
 /// Returns each document. The parser limits the nesting and the expansion of aliases.
-pub(super) fn parse(text: &str) -> Result<Vec<Value>, String> {
+pub(super) fn parse(text: &str, is_private: bool) -> Result<Vec<Value>, String> {
     let options = serde_saphyr::options! {
         budget: serde_saphyr::budget! { max_nodes: NODES_MAX, enforce_alias_anchor_ratio: false },
         // Scalars are read as in Compose's parser.
@@ -27,7 +27,13 @@ pub(super) fn parse(text: &str) -> Result<Vec<Value>, String> {
         with_snippet: false,
     };
     let documents: Vec<Node> = serde_saphyr::from_str_multiple_with_options(text, options)
-        .map_err(|error| error.render_with_formatter(&UserMessageFormatter))?;
+        .map_err(|error| match error.location() {
+            // The parser's message may quote a part of a value, as the alias in `*abc`.
+            Some(place) if is_private => {
+                format!("invalid YAML at line {}, column {}", place.line(), place.column())
+            }
+            _ => error.render_with_formatter(&UserMessageFormatter),
+        })?;
     Ok(documents.into_iter().map(|Node(value)| value).collect())
 }
 

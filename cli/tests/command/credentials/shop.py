@@ -43,11 +43,12 @@ def execute(script: str) -> None:
 def sign_up() -> None:
     print(sys.argv, [os.environ[name] for name in ["LICENCE", "API_KEY", "QUEUE"]], "redis://:dummyPrinted@cache")
     print('{"event": "set", "pwd": "dummyEvent", "name": "api_key", "value": "dummyEventValue"}', flush=True)
-    post("api", "/accounts?pin=dummyQ", '{"pwd": "dummyBody"}', "Authorization: dummyA\r\n")
+    post("api", "/accounts?pin=dummyQ", '{"pwd": "dummyBody"}', "Authorization: dummyA\r\nCookie: a=1; b=dummyCookie\r\n")
     # The login is `dummyMail` in Base64.
     talk("mail", 25, "", "EHLO shop\r\n", "AUTH LOGIN\r\n", "YW5u\r\n", "ZHVtbXlNYWls\r\n", "QUIT\r\n")
     if STORE == "redis":
         talk("redis", 6379, *map(redis, ["AUTH default dummyLogin", "HSET ann password dummyHash", "HGETALL ann"]))
+        talk("redis", 6379, *map(redis, ["SETEX session:dummy4Xk29Qz7Lm3Pw 999 dummyData", "GET sess_dummy5Xk29Qz7"]))
     execute("SELECT * FROM users")
 
 
@@ -63,7 +64,7 @@ def serve() -> None:
                     is_new = False
                     sign_up()
                 execute(INSERT)
-            peer.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+            peer.sendall(b"HTTP/1.1 200 OK\r\nSet-Cookie: id=dummySet\r\nContent-Length: 0\r\n\r\n")
 
 
 def order() -> None:

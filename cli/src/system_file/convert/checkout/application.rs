@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::super::interpolation::Interpolator;
 use super::super::service::{Role, Service};
 use super::manifest::Manifest;
 use super::source_code::{self, SourceCode};
@@ -109,6 +110,11 @@ impl Process {
             .get(name)
             .map(String::as_str)
             .filter(|value| !value.is_empty())
+    }
+
+    /// Like [`variable`](Self::variable), without placeholders.
+    pub(super) fn revealed(&self, name: &str, interpolator: &Interpolator) -> Option<String> {
+        self.variable(name).map(|value| interpolator.reveal(value))
     }
 
     /// The variables that it has, and those that its code reads.

@@ -1,12 +1,13 @@
 //! Gives a process its database, Redis and mail server, and points its variables at them.
 //!
 //! A setting is either a URL, or a group of variables with one prefix, such as `DB_HOST` and `DB_USER`. Users and
-//! databases keep their names. A password is never copied, because the system file is committed.
+//! databases keep their names. A password is replaced, and the other parts of a secret URL become references.
 
-use holdover::evidence::Secrets;
+use holdover_wire::field_name::may_name_credential;
 use percent_encoding::percent_decode_str;
 use url::Url;
 
+use super::super::super::schema::ValuePart;
 use super::super::interpolation::Interpolator;
 use super::super::preset::{Kind, Preset};
 use super::super::service::{Role, Runner};
@@ -121,9 +122,10 @@ impl Backing {
     /// The variable that chooses it, with a URL or as `DB_ENGINE=mysql` does.
     fn sign_in_variables(&self, process: &Process, interpolator: &Interpolator) -> Option<String> {
         let chooses = |(name, value): &(&String, &String)| {
+            let value = interpolator.reveal(value);
             is_engine_setting(name)
                 && self.schemes.contains(&value.rsplit('.').next().unwrap_or_default())
-                || self.url(&interpolator.reveal(value)).is_some()
+                || self.url(&value).is_some()
         };
         let (name, _) = process.service.environment.values.iter().find(chooses)?;
         Some(format!("the variable {name}"))
@@ -160,13 +162,19 @@ pub(super) fn add_presets(
         .map(|backing| (backing, backing.sign_in_variables(process, interpolator)))
         .collect();
     signs.extend(BACKINGS.iter().map(|backing| (backing, backing.sign_in_code(application))));
-    let has_sqlite_url =
-        process.service.environment.values.values().any(|value| value.starts_with("sqlite:"));
+    let has_sqlite_url = process
+        .service
+        .environment
+        .values
+        .values()
+        .any(|value| interpolator.reveal(value).starts_with("sqlite:"));
     if process.role == Role::Migration && !application.has_manifest() && !has_sqlite_url {
         signs.push((&BACKINGS[0], Some("the Procfile's migration".into())));
     }
     let mut variables = process.service.environment.values.iter();
-    if variables.any(|(name, value)| is_engine_setting(name) && value.contains("sqlite")) {
+    if variables.any(|(name, value)| {
+        is_engine_setting(name) && interpolator.reveal(value).contains("sqlite")
+    }) {
         signs.retain(|(backing, _)| !Preset::new(backing.kind).is_sql());
     }
     for (backing, sign) in signs {
@@ -192,7 +200,7 @@ pub(super) fn connect(
     process: &mut Process,
     application: &Application,
     system: &mut System,
-    interpolator: &Interpolator,
+    interpolator: &mut Interpolator,
 ) {
     let hosts: Vec<_> = system.services.iter().map(|service| service.name.clone()).collect();
     let published = system.published_presets();
@@ -230,12 +238,17 @@ struct Link<'a> {
     published: &'a [(u16, String)],
     preset: &'a mut Preset,
     process: &'a mut Process,
-    interpolator: &'a Interpolator,
+    interpolator: &'a mut Interpolator,
 }
 
 impl Link<'_> {
     fn value(&self, name: &str) -> Option<String> {
-        self.process.variable(name).map(|value| self.interpolator.reveal(value))
+        self.process.revealed(name, self.interpolator)
+    }
+
+    /// The value with its placeholders.
+    fn hidden(&self, name: &str) -> Option<String> {
+        self.process.variable(name).map(String::from)
     }
 
     fn is_other_host(&self, name: &str, port: Option<u16>) -> bool {
@@ -275,7 +288,9 @@ impl Link<'_> {
             }
             has_group = true;
             for (name, (_, field)) in fields.iter().filter(|(_, (own, _))| own == group) {
-                if let Some(value) = self.new_value(*field, self.value(name)) {
+                if let Some(value) = self.new_value(*field, self.hidden(name))
+                    && self.value(name).as_ref() != Some(&value)
+                {
                     self.process.set(name, &value);
                 }
             }
@@ -286,15 +301,18 @@ impl Link<'_> {
     fn new_value(&mut self, field: Field, old: Option<String>) -> Option<String> {
         match field {
             Field::Host => Some(self.host.into()),
-            Field::Port => Some(self.port(old.and_then(|port| port.parse().ok())).to_string()),
+            Field::Port => Some(
+                self.port(old.and_then(|port| self.interpolator.reveal(&port).parse().ok()))
+                    .to_string(),
+            ),
             Field::User if self.preset.is_sql() => {
                 let user = old.unwrap_or_else(|| self.usual_user());
-                self.preset.users.insert(user.clone(), PASSWORD.into());
+                self.preset.add_user(&user, PASSWORD, self.interpolator);
                 Some(user)
             }
             Field::Database if self.preset.is_sql() => {
                 let database = old.unwrap_or_else(|| self.usual_database());
-                self.preset.add_database(&database);
+                self.preset.add_database(&database, self.interpolator);
                 Some(database)
             }
             Field::Password if self.preset.is_sql() => {
@@ -325,7 +343,7 @@ impl Link<'_> {
                 continue;
             };
             if !self.is_other_host(url.host_str().unwrap_or_default(), url.port()) {
-                let new = self.new_url(&url);
+                let new = self.new_url(&url, &self.hidden(name).unwrap_or_default());
                 self.process.set(name, &new);
                 has_url = true;
             }
@@ -333,27 +351,45 @@ impl Link<'_> {
         has_url
     }
 
-    fn new_url(&mut self, old: &Url) -> String {
+    /// Returns the user or the path of a URL, unless it is empty. A script cannot decode a reference, so an encoded
+    /// secret counts as empty too.
+    fn name_in(&mut self, hidden: &str, part: &ValuePart) -> Option<String> {
+        let name = self.interpolator.url_part(hidden, part)?;
+        let is_encoded =
+            self.interpolator.has_secret(&name) && self.interpolator.reveal(&name).contains('%');
+        (!name.is_empty() && !is_encoded).then_some(name)
+    }
+
+    /// `hidden` is the text of `old` with its placeholders.
+    fn new_url(&mut self, old: &Url, hidden: &str) -> String {
         let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
         let mut login = String::new();
-        let mut path = old.path().to_owned();
+        let mut path = self.name_in(hidden, &ValuePart::Path);
         if self.preset.is_sql() {
-            let user =
-                if old.username().is_empty() { self.usual_user() } else { old.username().into() };
-            if path.len() <= 1 {
-                path = format!("/{}", self.usual_database());
-            }
-            self.preset.users.insert(decode(&user), PASSWORD.into());
-            self.preset.add_database(&decode(path.trim_start_matches('/')));
+            let user = self.name_in(hidden, &ValuePart::User).unwrap_or_else(|| self.usual_user());
+            let database = path.get_or_insert_with(|| self.usual_database());
+            self.preset.add_user(&decode(&user), PASSWORD, self.interpolator);
+            self.preset.add_database(&decode(database), self.interpolator);
             login = format!("{user}:{PASSWORD}@");
         }
-        let is_kept = |option: &&str| {
-            let name = option.split('=').next().unwrap_or_default();
-            !["", "host", "channel_binding"].contains(&name)
-                && !name.starts_with("ssl")
-                && !Secrets::is_credential(name)
+        let path = match path {
+            Some(path) => format!("/{path}"),
+            None if old.path().is_empty() => String::new(),
+            None => "/".into(),
         };
-        let options: Vec<_> = old.query().unwrap_or_default().split('&').filter(is_kept).collect();
+        let mut options = Vec::new();
+        for (name, _) in
+            old.query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='))
+        {
+            if !["", "host", "channel_binding"].contains(&name)
+                && !name.starts_with("ssl")
+                && !may_name_credential(name)
+                && let Some(value) =
+                    self.interpolator.url_part(hidden, &ValuePart::Query(name.into()))
+            {
+                options.push(format!("{name}={value}"));
+            }
+        }
         let query =
             if options.is_empty() { String::new() } else { format!("?{}", options.join("&")) };
         let scheme = old.scheme().replace("rediss", "redis");
@@ -365,7 +401,7 @@ impl Link<'_> {
     fn add_urls(&mut self, names: &[String], is_connected: bool, application: &Application) {
         let is_sql = self.preset.is_sql();
         // Prisma's migrations bypass a pooler with this one.
-        if let Some(url) = self.value("DATABASE_URL")
+        if let Some(url) = self.hidden("DATABASE_URL")
             && is_sql
             && is_connected
             && names.iter().any(|name| name == PRISMA_DIRECT_URL)
@@ -387,7 +423,7 @@ impl Link<'_> {
         let Ok(blank) = Url::parse(&format!("{}://host", self.scheme(application))) else { return };
         for name in names {
             if self.value(name).is_none_or(|value| value.starts_with("sqlite")) {
-                let url = self.new_url(&blank);
+                let url = self.new_url(&blank, "");
                 self.process.set(name, &url);
             }
         }

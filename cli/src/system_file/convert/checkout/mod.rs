@@ -45,7 +45,7 @@ pub(super) fn read(
     let (mut system, mut interpolator) = read_compose(&compose_files, profiles);
     system.name = root.file_name().map_or("app".into(), |name| name.to_string_lossy().into());
     let mut applications = Application::find(&root, &mut system.notes)?;
-    let mut processes = processes::find(&root, &mut applications, &mut system)?;
+    let mut processes = processes::find(&root, &mut applications, &mut system, &interpolator)?;
     if processes.iter().all(|process| process.role == Role::Migration) {
         return Ok(None);
     }
@@ -61,9 +61,9 @@ pub(super) fn read(
     }
     for process in &mut processes {
         let application = &applications[&process.directory];
-        backing::connect(process, application, &mut system, &interpolator);
+        backing::connect(process, application, &mut system, &mut interpolator);
         sdks::connect(process, application, &mut system);
-        variables::add_required(process, application);
+        variables::add_required(process, application, &interpolator);
         let read = application.files.iter().chain(&process.service.environment.files);
         files.extend(read.map(|file| shown(file)));
         for step in conventions::installation(application) {
@@ -73,7 +73,7 @@ pub(super) fn read(
         }
     }
     system.label = Vec::from_iter(files).join(", ");
-    let mut services = processes::finish(processes, &applications, &mut system);
+    let mut services = processes::finish(processes, &applications, &mut system, &interpolator);
     services.append(&mut system.services);
     system.services = services;
     drop_unused_images(&mut system, &interpolator);

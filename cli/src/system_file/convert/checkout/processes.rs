@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::super::git;
+use super::super::interpolation::Interpolator;
 use super::super::keys::Omission;
 use super::super::location::shown;
 use super::super::service::{Condition, Dependency, Local, Role, Runner, Service};
@@ -18,6 +20,7 @@ pub(super) fn find(
     root: &Path,
     applications: &mut Applications,
     system: &mut System,
+    interpolator: &Interpolator,
 ) -> Result<Vec<Process>, String> {
     let ranked = applications.values().filter_map(|application| {
         Some((
@@ -27,10 +30,13 @@ pub(super) fn find(
         ))
     });
     let main = ranked.min().map_or(root, |(.., directory)| directory).to_owned();
-    let mut processes = of_compose(&main, applications, system);
+    let mut processes = of_compose(&main, applications, system, interpolator);
     let application = applications.get_mut(&main).expect("the root is always listed");
     if application.has_file("Procfile") {
         application.files.push(main.join("Procfile"));
+        if git::ignores(&main.join("Procfile")) {
+            system.notes.push("Git ignores the Procfile, but its commands are copied. Check them for credentials.".into());
+        }
         apply_procfile(application, &mut processes, system)?;
     }
     for process in processes.iter_mut().filter(|process| process.role != Role::Migration) {
@@ -52,12 +58,17 @@ pub(super) fn find(
     Ok(processes)
 }
 
-fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> Vec<Process> {
+fn of_compose(
+    main: &Path,
+    applications: &Applications,
+    system: &mut System,
+    interpolator: &Interpolator,
+) -> Vec<Process> {
     // A worker often names the image that the server builds.
     let builds: BTreeMap<_, _> = system
         .services
         .iter()
-        .filter_map(|service| Some((service.image.clone(), service.build.clone()?)))
+        .filter_map(|service| Some((interpolator.reveal(&service.image), service.build.clone()?)))
         .collect();
     let dependencies = system.services.iter().flat_map(|service| &service.dependencies);
     let one_off: Vec<_> = dependencies
@@ -66,7 +77,7 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
         .collect();
     let mut processes = Vec::new();
     for mut service in std::mem::take(&mut system.services) {
-        let build = service.build.as_ref().or(builds.get(&service.image));
+        let build = service.build.as_ref().or(builds.get(&interpolator.reveal(&service.image)));
         let application = build.and_then(|build| {
             let own = [build.dockerfile.parent()?, &build.context].into_iter();
             let candidates = own.chain(main.starts_with(&build.context).then_some(main));
@@ -90,15 +101,16 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
         let words = service.command.as_ref().or(service.entrypoint.as_ref());
         let line =
             words.map(|words| command_line::join(words)).or(dockerfile.line).unwrap_or_default();
-        if line.split([' ', '-']).any(|word| word == "flower") {
+        let real = real_line(&line, interpolator);
+        if real.split([' ', '-']).any(|word| word == "flower") {
             system.leave_out(&service.name, "it only monitors Celery");
             continue;
         }
         let role = if one_off.contains(&service.name) {
             Role::Migration
-        } else if service.port.or(command_line::port(&line)).is_some() {
+        } else if service.port.or(command_line::port(&real)).is_some() {
             Role::Web
-        } else if command_line::steps(&line)
+        } else if command_line::steps(&real)
             .last()
             .is_some_and(|step| command_line::is_migration(step))
         {
@@ -115,11 +127,20 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
             service.omit("entrypoint", "it belongs to the image");
         }
         let is_portable =
-            command_line::is_portable(&command_line::direct(&line, &application.manifest));
+            command_line::is_portable(&command_line::direct(&real, &application.manifest));
         let line = if is_portable { line } else { String::new() };
         processes.push(Process { service, role, directory: application.directory.clone(), line });
     }
     processes
+}
+
+/// A line as it would read without placeholders, which are always quoted. It only serves decisions.
+fn real_line(line: &str, interpolator: &Interpolator) -> String {
+    if interpolator.has_secret(line) {
+        interpolator.reveal(&line.replace('\'', ""))
+    } else {
+        line.into()
+    }
 }
 
 /// A Procfile replaces the commands of its directory's services, which keep their variables. A worker is recognised by its
@@ -299,6 +320,7 @@ pub(super) fn finish(
     mut processes: Vec<Process>,
     applications: &Applications,
     system: &mut System,
+    interpolator: &Interpolator,
 ) -> Vec<Service> {
     let awaits_image = |process: &Process| {
         let mut images =
@@ -325,7 +347,7 @@ pub(super) fn finish(
     for mut process in processes {
         if process.role == Role::Web {
             let application = &applications[&process.directory];
-            choose_port(&mut process, application);
+            choose_port(&mut process, application, interpolator);
         }
         let Process { mut service, role, directory, line } = process;
         let mut forwards = BTreeMap::new();
@@ -355,7 +377,9 @@ pub(super) fn finish(
         service.mounts.retain(|mount| {
             mount.source.is_none()
                 && !directory.starts_with(&mount.target)
-                && values.values().any(|value| value.contains(&*mount.target.to_string_lossy()))
+                && values.values().any(|value| {
+                    interpolator.reveal(value).contains(&*mount.target.to_string_lossy())
+                })
         });
         service.runner = Runner::Checkout(Local { role, directory, forwards });
         services.push(service);
@@ -381,11 +405,12 @@ fn migrate_on_server(processes: &mut Vec<Process>, system: &mut System) {
     }
 }
 
-fn choose_port(process: &mut Process, application: &Application) {
+fn choose_port(process: &mut Process, application: &Application, interpolator: &Interpolator) {
     process.line = command_line::on_all_addresses(&process.line);
     let names = ["PORT", "APP_PORT", "SERVER_PORT", "HTTP_PORT"];
-    let of_variable = names.iter().find_map(|name| process.variable(name)?.parse().ok());
-    let of_command = command_line::port(&process.line);
+    let of_variable =
+        names.iter().find_map(|name| interpolator.copy(process.variable(name)?).parse().ok());
+    let of_command = command_line::port(&real_line(&process.line, interpolator));
     let stated = of_command.or(of_variable).or(process.service.port).filter(|port| *port != 0);
     let port = stated.unwrap_or_else(|| conventions::port(application, &process.line));
     let line = command_line::with_port(&process.line, port);

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::super::super::schema::EnvFormat;
 use super::super::dotenv;
 use super::super::interpolation::{Interpolator, Scope};
 use super::super::location::shown;
@@ -23,9 +24,11 @@ pub(super) fn add_dotenv(
     if environment.files.is_empty()
         && let Some(path) = candidates.into_iter().find(|path| path.is_file())
     {
+        let is_node = process.directory.join("package.json").is_file();
+        let format = if is_node { EnvFormat::Node } else { EnvFormat::Dotenv };
         let mut variables = Scope::new();
         dotenv::read(
-            (Path::new(&shown(&path)), false),
+            (Path::new(&shown(&path)), Some(format)),
             &mut variables,
             &Scope::new(),
             interpolator,
@@ -42,7 +45,11 @@ pub(super) fn add_dotenv(
     Ok(())
 }
 
-pub(super) fn add_required(process: &mut Process, application: &Application) {
+pub(super) fn add_required(
+    process: &mut Process,
+    application: &Application,
+    interpolator: &Interpolator,
+) {
     if application.code().needs_python_path {
         process.set("PYTHONPATH", "src");
     }
@@ -56,7 +63,8 @@ pub(super) fn add_required(process: &mut Process, application: &Application) {
         process.set("RAILS_ENV", "production");
     }
     for name in process.variable_names(application) {
-        let value = process.variable(&name);
+        let value = process.revealed(&name, interpolator);
+        let value = value.as_deref();
         match name.trim_start_matches("DJANGO_").trim_start_matches("FLASK_") {
             "SECRET_KEY" | "SECRET_KEY_BASE" | "SESSION_SECRET" | "JWT_SECRET" | "AUTH_SECRET"
             | "NEXTAUTH_SECRET"
