@@ -114,8 +114,8 @@ fn assert_no_output_leaks(service: &str) {
         &[],
     );
     let mut names = vec!["plan.toml", "run.html", "trace.json", "perfetto.json"];
-    // A sweep reports a run in the same way for every store, so only the cheapest gets one.
-    if service == "redis" {
+    // A sweep reports a run in the same way for every store, so the slow test covers that for SQL.
+    if service != "postgres" {
         run(
             "sweep --focus /orders --seeds 3 -j1 --fail-fast --no-shrink --save OUT/seeds --store OUT --json --html OUT/sweep.html \
              --junit OUT/junit.xml --jsonl OUT/results.jsonl",
@@ -142,6 +142,7 @@ fn no_output_has_a_credential_from_any_source() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn no_output_has_a_credential_from_mysql() {
     require_python!();
     if is_installed(MySql::new().locate()) {

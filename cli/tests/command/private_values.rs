@@ -95,8 +95,9 @@ fn no_way_through_a_compose_file_copies_a_value() {
         ("command: sh show.sh $WORDS \"$WORDS\"", "", "<><><><><-zq><zq><-zq zq>"),
     ];
     for (public, private, expected) in cases {
-        let public =
-            format!("services: {{web: {{<<: {{build: ., command: sh show.sh}}, {public}}}}}");
+        let public = format!(
+            "services: {{web: {{<<: {{build: ., env_file: empty.env, command: sh show.sh}}, {public}}}}}"
+        );
         let private = format!("services: {{web: {{{private}}}}}");
         let files = [
             ("compose.yaml", &*public),
@@ -104,6 +105,8 @@ fn no_way_through_a_compose_file_copies_a_value() {
             (".gitignore", "*.yaml\n!compose.yaml"),
             (".env", "A=zq1\nB=zq2\nD=zq4\nWORDS=-zq zq"),
             ("more.env", "B=zq3\nBARE\nC=${A}/zq$zq\nD=\"'zq'\""),
+            // Without an `env_file`, a checkout gets all of `.env`.
+            ("empty.env", ""),
             ("requirements.txt", ""),
         ];
         for source in [".", "compose.yaml"] {
