@@ -119,6 +119,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         (None, None) if !results.blind_rules().is_empty() => {
             format!("PARTIAL {name}: {effort}; a rule lacks the receipts that it needs")
         }
+        (None, None) if results.unread_state().next().is_some() => {
+            format!("PARTIAL {name}: {effort}; some of its state could not be read")
+        }
         (None, None) if has_unjudged_race => {
             format!("PARTIAL {name}: {effort}; its race was not judged")
         }
