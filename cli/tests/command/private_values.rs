@@ -152,3 +152,60 @@ fn a_port_or_a_path_is_copied_and_listed() {
     assert_has(&run(folder.path(), "init --from .", &[]), "copied of: DATA in .env, PORT in .env");
     assert_eq!(json!(system(folder.path()).1)["hosts"]["a"]["volumes"], json!(["/data"]));
 }
+
+#[test]
+fn a_command_with_private_words_is_still_adapted() {
+    for (public, private, expected) in [
+        (
+            "uvicorn a:b --host $HOST --port $PORT $RELOAD",
+            "",
+            "uvicorn a:b --host 0.0.0.0 --port 81",
+        ),
+        ("gunicorn -b localhost:$PORT", "", "gunicorn -b 0.0.0.0:81"),
+        ("sh -c 'a $FLAGS'", "", "sh -c a ${REF_FLAGS}"),
+        (
+            "a",
+            "command: zq runserver 127.0.0.1:81",
+            "${REF_COMMAND_0} runserver 0.0.0.0:81 --noreload",
+        ),
+        ("a", "command: npm start", "node a.js"),
+    ] {
+        let public = format!(
+            "services: {{web: {{build: ., env_file: empty.env, expose: [81], command: {public:?}}}}}"
+        );
+        let private = format!("services: {{web: {{{private}}}}}");
+        let files = [
+            ("compose.yaml", &*public),
+            ("compose.override.yaml", &private),
+            (".gitignore", "*.override.*"),
+            (".env", "HOST=127.0.0.1\nPORT=81\nRELOAD=--reload\nFLAGS=-zq zq"),
+            ("empty.env", ""),
+            ("package.json", r#"{"scripts": {"start": "node a.js"}}"#),
+        ];
+        let table = json!(system(convert(".", &files, &[]).path()).1);
+        let web = &table["hosts"]["web"];
+        let words: Vec<String> = serde_json::from_value(web["command"].clone()).unwrap();
+        assert_eq!(words.join(" "), expected);
+        assert_eq!(web["ready"]["port"], 81);
+    }
+}
+
+#[test]
+fn a_private_command_that_is_copied_or_unsuitable_gets_a_warning() {
+    let folder = project(&[
+        (
+            "compose.yaml",
+            "services: {a: {build: .}, b: {build: ., command: sh -c 'a && b runserver 127.0.0.1:81'}}",
+        ),
+        ("Dockerfile", "CMD npm start"),
+        ("package.json", r#"{"scripts": {"start": "node a.js"}}"#),
+        (".gitignore", "*"),
+    ]);
+    let report = run(folder.path(), "init --from .", &[]);
+    for part in
+        ["Git ignores Dockerfile", "Git ignores package.json", "The command of b is private"]
+    {
+        assert_has(&report, part);
+    }
+    assert_eq!(json!(system(folder.path()).1)["hosts"]["b"]["ready"]["port"], 81);
+}

@@ -229,10 +229,8 @@ impl Interpolator {
             }
             (None, None) => match &self.private_file {
                 Some(file) => {
-                    _ = self.incomplete.insert(format!(
-                        "{} in {file}",
-                        if context.key.is_empty() { "a list" } else { context.key }
-                    ))
+                    let key = if context.key.is_empty() { "a list" } else { context.key };
+                    self.incomplete.insert(format!("{key} in {file}"));
                 }
                 None => _ = self.unset.insert(name.into()),
             },
@@ -357,6 +355,18 @@ impl Interpolator {
             self.secrets_in(text).map(|secret| format!("{} in {}", secret.name, secret.origin()));
         self.copied.borrow_mut().extend(names);
         self.reveal(text)
+    }
+
+    /// Reveals the secrets whose values are public, apart from credentials.
+    pub(super) fn reveal_if(&self, text: &str, is_public: impl Fn(&str) -> bool) -> String {
+        let pieces = self.parts(text).into_iter().map(|part| match part {
+            Part::Text(text) => text.into(),
+            Part::Secret(secret) if is_public(&secret.value) && !self.is_credential(secret) => {
+                secret.value.clone()
+            }
+            Part::Secret(secret) => format!("{PLACEHOLDER}{}{PLACEHOLDER}", self.indices[secret]),
+        });
+        pieces.collect()
     }
 
     /// Replaces placeholders with their values, for a decision. The result must not be written or printed.

@@ -29,11 +29,11 @@ pub(super) fn entries(service: &mut Value) -> Vec<Entry<'_>> {
                 }));
             }
             ("command" | "entrypoint" | "image" | "user" | "working_dir", value) => {
-                all.extend(words(key, value, 0))
+                all.extend(words(key, value, 0));
             }
             // The first item of a list is `CMD` or the like.
             ("healthcheck", value) => {
-                all.extend(value.get_mut("test").into_iter().flat_map(|test| words(key, test, 1)))
+                all.extend(value.get_mut("test").into_iter().flat_map(|test| words(key, test, 1)));
             }
             _ => {}
         }

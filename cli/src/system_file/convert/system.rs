@@ -189,10 +189,10 @@ impl System {
                     scripts.extend(name.zip(script));
                 }
                 Runner::Checkout(local) => {
-                    hosts.process(service, local, place, references, directory)
+                    hosts.process(service, local, place, references, directory);
                 }
                 Runner::Image => {
-                    hosts.image(service, place, references, (&self.compose, directory))
+                    hosts.image(service, place, references, (&self.compose, directory));
                 }
             }
         }

@@ -136,7 +136,11 @@ pub(super) fn is_portable(line: &str) -> bool {
 
 /// Removes launchers and reloaders, which slow down each run and keep signals from the server.
 pub(super) fn direct(line: &str, manifest: &Manifest) -> String {
-    let line = without_launchers(line, manifest, 0).replace("fastapi dev", "fastapi run");
+    without_reloader(&without_launchers(line, manifest, 0))
+}
+
+pub(super) fn without_reloader(line: &str) -> String {
+    let line = line.replace("fastapi dev", "fastapi run");
     let mut words: Vec<_> = line.split(' ').filter(|word| *word != "--reload").collect();
     if let Some(index) = words.iter().position(|word| *word == "runserver")
         && !words.contains(&"--noreload")
@@ -183,11 +187,14 @@ fn without_launchers(line: &str, manifest: &Manifest, depth: usize) -> String {
     join_like(line, &steps(line).iter().map(convert).collect::<Vec<_>>())
 }
 
+/// Replaces each quoted string, escape and separator with `_`.
+pub(super) fn without_quoted(line: &str) -> String {
+    SEPARATOR.replace_all(line, "_").into()
+}
+
 fn is_compound(step: &str) -> bool {
     // Quoted text has no syntax, apart from a substituted command.
-    step.contains('`')
-        || step.contains("$(")
-        || COMPOUND.is_match(&SEPARATOR.replace_all(step, "_"))
+    step.contains('`') || step.contains("$(") || COMPOUND.is_match(&without_quoted(step))
 }
 
 fn is_simple(step: &str) -> bool {

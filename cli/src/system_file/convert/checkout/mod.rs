@@ -8,6 +8,7 @@ mod backing;
 mod command_line;
 mod conventions;
 mod manifest;
+mod private_line;
 mod process_files;
 mod processes;
 mod sdks;

@@ -13,7 +13,10 @@ use super::application::{Application, Applications, Process};
 use super::command_line;
 use super::conventions::{self, Convention};
 use super::manifest::read_text;
+use super::private_line;
 use super::process_files::{self, Dockerfile};
+
+const UWSGI_FILES: [&str; 2] = ["uwsgi.ini", "docker/uwsgi.ini"];
 
 /// Takes the project's own services out of `system`.
 pub(super) fn find(
@@ -34,9 +37,7 @@ pub(super) fn find(
     let application = applications.get_mut(&main).expect("the root is always listed");
     if application.has_file("Procfile") {
         application.files.push(main.join("Procfile"));
-        if git::ignores(&main.join("Procfile")) {
-            system.notes.push("Git ignores the Procfile, but its commands are copied. Check them for credentials.".into());
-        }
+        warn_if_ignored(&main.join("Procfile"), system);
         apply_procfile(application, &mut processes, system)?;
     }
     for process in processes.iter_mut().filter(|process| process.role != Role::Migration) {
@@ -47,6 +48,9 @@ pub(super) fn find(
         let is_used = processes.iter().any(|process| process.directory == application.directory);
         if is_used || application.directory == main && application.server_rank().is_some() {
             complete(application, &mut processes, system)?;
+            for name in UWSGI_FILES.into_iter().chain(["package.json"]) {
+                warn_if_ignored(&application.directory.join(name), system);
+            }
         } else if application.server_rank().is_some() {
             let reason =
                 "it may be a further server, but neither a Procfile nor Compose starts it".into();
@@ -99,9 +103,13 @@ fn of_compose(
             service.port = service.port.or(dockerfile.port);
         }
         let words = service.command.as_ref().or(service.entrypoint.as_ref());
-        let line =
-            words.map(|words| command_line::join(words)).or(dockerfile.line).unwrap_or_default();
-        let real = real_line(&line, interpolator);
+        let line = if let Some(words) = words {
+            private_line::join(words, &application.manifest, interpolator)
+        } else {
+            warn_if_ignored(&build.dockerfile, system);
+            dockerfile.line.unwrap_or_default()
+        };
+        let real = private_line::real(&line, interpolator);
         if real.split([' ', '-']).any(|word| word == "flower") {
             system.leave_out(&service.name, "it only monitors Celery");
             continue;
@@ -134,12 +142,14 @@ fn of_compose(
     processes
 }
 
-/// A line as it would read without placeholders, which are always quoted. It only serves decisions.
-fn real_line(line: &str, interpolator: &Interpolator) -> String {
-    if interpolator.has_secret(line) {
-        interpolator.reveal(&line.replace('\'', ""))
-    } else {
-        line.into()
+/// A system file cannot refer to the commands of a Procfile, a Dockerfile or a manifest.
+fn warn_if_ignored(file: &Path, system: &mut System) {
+    let note = format!(
+        "Git ignores {}, but its commands may be copied. Check them for credentials.",
+        shown(file)
+    );
+    if file.is_file() && git::ignores(file) && !system.notes.contains(&note) {
+        system.notes.push(note);
     }
 }
 
@@ -285,8 +295,7 @@ fn complete(
 
 fn workers(application: &Application, processes: &[Process]) -> Result<Vec<Convention>, String> {
     let mut workers = Vec::new();
-    let settings =
-        ["uwsgi.ini", "docker/uwsgi.ini"].into_iter().find(|name| application.has_file(name));
+    let settings = UWSGI_FILES.into_iter().find(|name| application.has_file(name));
     if let Some(name) = settings
         && !processes.iter().any(|process| process.line.contains("uwsgi"))
     {
@@ -348,6 +357,12 @@ pub(super) fn finish(
         if process.role == Role::Web {
             let application = &applications[&process.directory];
             choose_port(&mut process, application, interpolator);
+            if private_line::needs_edit(&process.line, interpolator) {
+                system.notes.push(format!(
+                    "The command of {} is private, so it is not adapted. Make it listen on 0.0.0.0, without a reloader.",
+                    process.service.name
+                ));
+            }
         }
         let Process { mut service, role, directory, line } = process;
         let mut forwards = BTreeMap::new();
@@ -368,7 +383,7 @@ pub(super) fn finish(
         if role != Role::Migration && !awaited_by_migration.contains(&service.name) {
             service.dependencies.extend(migrations.iter().map(|name| Dependency::ready(name)));
         }
-        service.command = Some(command_line::words(&line));
+        service.command = Some(private_line::words(&line, interpolator));
         service.entrypoint = None;
         service.health_check = None;
         service.restart = "never";
@@ -410,9 +425,11 @@ fn choose_port(process: &mut Process, application: &Application, interpolator: &
     let names = ["PORT", "APP_PORT", "SERVER_PORT", "HTTP_PORT"];
     let of_variable =
         names.iter().find_map(|name| interpolator.copy(process.variable(name)?).parse().ok());
-    let of_command = command_line::port(&real_line(&process.line, interpolator));
+    let of_command = private_line::port(&process.line, interpolator);
     let stated = of_command.or(of_variable).or(process.service.port).filter(|port| *port != 0);
-    let port = stated.unwrap_or_else(|| conventions::port(application, &process.line));
+    let port = stated.unwrap_or_else(|| {
+        conventions::port(application, &private_line::real(&process.line, interpolator))
+    });
     let line = command_line::with_port(&process.line, port);
     if stated.is_none() && line == process.line {
         process.service.guess(format!("it listens on 0.0.0.0:{port}"));
