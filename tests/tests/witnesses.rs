@@ -93,7 +93,7 @@ const NEAR_MISSES: [(Takeover, &str); 9] = [
     ),
     (
         |resource, worker, epoch| {
-            info!(target = "holdover", resource, worker, epoch, "takeover-complete")
+            info!(target = "holdover", resource, worker, epoch, "takeover-complete");
         },
         "Write `target: \"holdover\"`, with a colon",
     ),

@@ -141,10 +141,10 @@ fn cautious_likelihood(name: &str) -> Option<Likelihood> {
         .min()
 }
 
-fn likelihood_in(list: &[Entry], words: &[String]) -> Option<Likelihood> {
+fn likelihood_in(entries: &[Entry], words: &[String]) -> Option<Likelihood> {
     let last = words.last()?;
     let joined = words.concat();
-    let found = list.iter().filter(|(word, place, _)| match place {
+    let found = entries.iter().filter(|(word, place, _)| match place {
         Place::Anywhere => joined.contains(word),
         Place::End => joined.ends_with(word),
         Place::LastWord => last == word,
@@ -194,7 +194,8 @@ pub fn may_be_credential(name: &str, value: &str) -> bool {
 /// Whether a value with this name, or the part of a key that follows it, lets its holder in.
 pub fn grants_access(name: &str) -> bool {
     let name = split(name).concat();
-    let endings = ["token", "session", "sessionid", "apikey", "recoverycode", "backupcode"];
+    let endings =
+        ["token", "session", "sessionid", "sessid", "apikey", "recoverycode", "backupcode"];
     matches!(&*name, "sess" | "sid")
         || endings.iter().any(|ending| name.trim_end_matches('s').ends_with(ending))
 }

@@ -112,7 +112,7 @@ fn session_after(bytes: &[u8], separator: usize, name: &str) -> Option<Range<usi
         if !bytes.get(start)?.is_ascii_alphanumeric() && !b"_.".contains(&bytes[start]) {
             return None;
         }
-        bytes[start..].iter().take_while(|byte| !b"\r\n\"'`\\".contains(byte)).count()
+        cookies_length(&bytes[start..])
     } else {
         bytes[start..]
             .iter()
@@ -120,6 +120,20 @@ fn session_after(bytes: &[u8], separator: usize, name: &str) -> Option<Range<usi
             .count()
     };
     (length > 0).then_some(start..start + length)
+}
+
+/// A list of cookies ends with its line, or with the string that it is printed in. A value may have quotes of its own.
+fn cookies_length(bytes: &[u8]) -> usize {
+    let mut end = 0;
+    loop {
+        end += bytes[end..].iter().take_while(|byte| !b"\r\n\"'`\\".contains(byte)).count();
+        let Some(inside) = bytes[end..].strip_prefix(b"\"") else { return end };
+        let length = inside.iter().take_while(|byte| !b"\r\n\" ,;".contains(byte)).count();
+        if !bytes[..end].ends_with(b"=") || inside.get(length) != Some(&b'"') {
+            return end;
+        }
+        end += length + 2;
+    }
 }
 
 /// The value of each field that is a credential.
@@ -301,7 +315,12 @@ mod tests {
             r"b'GET / HTTP/1.1\r\nCookie: #\r\n'",
             "{'HTTP_COOKIE': '#', 'set-cookie': ['#', '#']}",
         ];
-        let sessions = ["SETEX shop:session:# 60", "/a?sid=#&b=1", "{'cookies': {'any': '#'}}"];
+        let sessions = [
+            "SETEX shop:session:# 60",
+            "/a?sid=#&b=1",
+            "/a?PHPSESSID=#",
+            "{'cookies': {'any': '#'}}",
+        ];
         for (texts, value) in [(&cookies[..], "a=b; c=d"), (&sessions, "dummy4Xk29Qz7")] {
             for text in texts {
                 let concealed = text.replace('#', MARKER);
@@ -309,6 +328,7 @@ mod tests {
                 assert_eq!(conceal(&concealed), concealed);
             }
         }
+        assert_eq!(conceal(r#"> Cookie: a="b"; c=d"#), format!("> Cookie: {MARKER}"));
         let plain = "session=7 session:* sessions:6379 cookie=oat session: closed";
         assert_eq!(conceal(plain), plain);
     }

@@ -203,7 +203,7 @@ mod tests {
 
     #[test]
     fn a_journal_of_sqlite_has_its_database_beside_it() {
-        let read = |path: &str| (path == "/shop").then_some(&sqlite::MAGIC[..]);
+        let read = |path: &str| (path == "/shop").then_some(sqlite::MAGIC);
         assert!(FilePath::new("/shop-journal", "").is_of_system(read));
         assert!(!FilePath::new("/sales-journal", "").is_of_system(read));
     }
