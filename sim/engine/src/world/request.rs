@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use holdover_events::event::EventKind;
 use holdover_events::event::line::Field;
 
 use super::active::Delivery;
@@ -11,6 +12,7 @@ pub(crate) use super::channel::is_isolated;
 use super::config::RunEnd;
 use super::context::{self, Core};
 use super::effect::StallId;
+use super::receipt_site::{SiteFlaw, StrayReceipt};
 use crate::evidence::{Evidence, Portable, Unsaid};
 
 /// Defines a function for each request, which returns `None` outside a simulation, and `serve`.
@@ -70,10 +72,26 @@ requests! { |core, host|
         let decoders = &core.settings.decoders;
         let events = events.into_iter().map(|event| event.import(decoders)).collect();
         let unsaid = unsaid.map(|(names, source)| {
-            Arc::new(Unsaid { fields: names.into_iter().filter_map(Field::named).collect(), source })
+            Unsaid { fields: names.into_iter().filter_map(Field::named).collect(), source }
         });
-        core.emit(host, events, unsaid.as_ref());
+        record(core, host, events, unsaid);
     }
+
+    fn note_stray_receipt(source: String, kind: EventKind, event: Option<Portable>, flaw: SiteFlaw) -> () {
+        let event = event.and_then(|event| event.import(&core.settings.decoders).known().cloned());
+        core.history.receipt_sites.strays.push(StrayReceipt { source, kind, event, flaw });
+    }
+}
+
+/// A logged receipt has an `unsaid` for its source, even if it omits no field.
+fn record(core: &mut Core, host: usize, events: Vec<Evidence>, unsaid: Option<Unsaid>) {
+    if let Some(Unsaid { source, .. }) = &unsaid {
+        for event in events.iter().filter_map(Evidence::known) {
+            core.history.receipt_sites.add(source, event);
+        }
+    }
+    let unsaid = unsaid.filter(|unsaid| !unsaid.fields.is_empty()).map(Arc::new);
+    core.emit(host, events, unsaid.as_ref());
 }
 
 pub(super) fn emit(events: Vec<Evidence>, unsaid: Option<Unsaid>) {
@@ -83,7 +101,7 @@ pub(super) fn emit(events: Vec<Evidence>, unsaid: Option<Unsaid>) {
         });
         emit_portable(events.into_iter().map(Portable::from).collect(), unsaid);
     } else {
-        context::with_current(|core, host| core.emit(host, events, unsaid.map(Arc::new).as_ref()));
+        context::with_current(|core, host| record(core, host, events, unsaid));
     }
 }
 

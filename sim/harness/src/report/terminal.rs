@@ -9,6 +9,7 @@ use std::time::Duration;
 use holdover_events::text::{one_line, printable};
 
 use crate::count::counted;
+use crate::evidence::Secrets;
 use crate::interface::Interface;
 use crate::plan::{Expected, Plan};
 use crate::report::explanation::Analysis;
@@ -16,7 +17,9 @@ use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
 use crate::report::{Page, timeline};
+use crate::rule::Demand;
 use crate::rule::account::Account;
+use crate::rule::witness::Witnesses;
 use crate::run::{FailureSite, Finding};
 use crate::search::Origin;
 use crate::sweep::divergence::Clues;
@@ -27,6 +30,7 @@ use crate::sweep::{
 };
 use crate::system::AnySystem;
 use crate::trace::conversation::{EPISODES_MAX, nearest_faults};
+use crate::world::ReceiptSites;
 
 /// The lines of a failure's report that has requests or output.
 const REPORT_LINES_MAX: usize = 60;
@@ -386,15 +390,27 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
 
 /// The things that a handwritten plan did not test although it held.
 fn handwritten_gaps(system: &AnySystem, shown: &Shown) -> String {
-    let rules = system.rules(&shown.saved.plan.work).unwrap_or_default().demands();
-    let unheard = rules
-        .iter()
-        .filter(|rule| shown.run.finding.is_none() && is_unheard(&shown.run, &rule.name))
-        .map(|rule| {
-            format!("rule {}: not checked, because it never received its event", rule.name)
-        });
-    let gaps = unheard.chain(shown.examination().map(|stale| stale.to_string()));
-    gaps.map(|line| one_line(&line) + "\n").collect()
+    let rules = system.rules(&shown.saved.plan.work).unwrap_or_default();
+    // The records of a finished run are already masked.
+    let witnesses = Witnesses::of(
+        rules.claims(),
+        &shown.run.records,
+        &ReceiptSites::default(),
+        &Secrets::default(),
+    );
+    let mut gaps = Vec::new();
+    if shown.run.finding.is_none() {
+        for Demand { name, .. } in rules.demands() {
+            let reason = if is_unheard(&shown.run, &name) {
+                Some("it never received its event".into())
+            } else {
+                witnesses.gap(&name).map(|gap| gap.reason(system.interface()))
+            };
+            gaps.extend(reason.map(|reason| format!("rule {name}: not checked, because {reason}")));
+        }
+    }
+    gaps.extend(shown.examination().map(|stale| stale.to_string()));
+    gaps.iter().map(|line| one_line(line) + "\n").collect()
 }
 
 /// Reports replayed plans as a table, followed by the number that reproduced.

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::super::git;
+use super::super::interpolation::Interpolator;
 use super::super::keys::Omission;
 use super::super::location::shown;
 use super::super::service::{Condition, Dependency, Local, Role, Runner, Service};
@@ -11,13 +13,17 @@ use super::application::{Application, Applications, Process};
 use super::command_line;
 use super::conventions::{self, Convention};
 use super::manifest::read_text;
+use super::private_line;
 use super::process_files::{self, Dockerfile};
+
+const UWSGI_FILES: [&str; 2] = ["uwsgi.ini", "docker/uwsgi.ini"];
 
 /// Takes the project's own services out of `system`.
 pub(super) fn find(
     root: &Path,
     applications: &mut Applications,
     system: &mut System,
+    interpolator: &Interpolator,
 ) -> Result<Vec<Process>, String> {
     let ranked = applications.values().filter_map(|application| {
         Some((
@@ -27,10 +33,11 @@ pub(super) fn find(
         ))
     });
     let main = ranked.min().map_or(root, |(.., directory)| directory).to_owned();
-    let mut processes = of_compose(&main, applications, system);
+    let mut processes = of_compose(&main, applications, system, interpolator);
     let application = applications.get_mut(&main).expect("the root is always listed");
     if application.has_file("Procfile") {
         application.files.push(main.join("Procfile"));
+        warn_if_ignored(&main.join("Procfile"), system);
         apply_procfile(application, &mut processes, system)?;
     }
     for process in processes.iter_mut().filter(|process| process.role != Role::Migration) {
@@ -41,6 +48,9 @@ pub(super) fn find(
         let is_used = processes.iter().any(|process| process.directory == application.directory);
         if is_used || application.directory == main && application.server_rank().is_some() {
             complete(application, &mut processes, system)?;
+            for name in UWSGI_FILES.into_iter().chain(["package.json"]) {
+                warn_if_ignored(&application.directory.join(name), system);
+            }
         } else if application.server_rank().is_some() {
             let reason =
                 "it may be a further server, but neither a Procfile nor Compose starts it".into();
@@ -52,12 +62,17 @@ pub(super) fn find(
     Ok(processes)
 }
 
-fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> Vec<Process> {
+fn of_compose(
+    main: &Path,
+    applications: &Applications,
+    system: &mut System,
+    interpolator: &Interpolator,
+) -> Vec<Process> {
     // A worker often names the image that the server builds.
     let builds: BTreeMap<_, _> = system
         .services
         .iter()
-        .filter_map(|service| Some((service.image.clone(), service.build.clone()?)))
+        .filter_map(|service| Some((interpolator.reveal(&service.image), service.build.clone()?)))
         .collect();
     let dependencies = system.services.iter().flat_map(|service| &service.dependencies);
     let one_off: Vec<_> = dependencies
@@ -66,7 +81,7 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
         .collect();
     let mut processes = Vec::new();
     for mut service in std::mem::take(&mut system.services) {
-        let build = service.build.as_ref().or(builds.get(&service.image));
+        let build = service.build.as_ref().or(builds.get(&interpolator.reveal(&service.image)));
         let application = build.and_then(|build| {
             let own = [build.dockerfile.parent()?, &build.context].into_iter();
             let candidates = own.chain(main.starts_with(&build.context).then_some(main));
@@ -88,17 +103,22 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
             service.port = service.port.or(dockerfile.port);
         }
         let words = service.command.as_ref().or(service.entrypoint.as_ref());
-        let line =
-            words.map(|words| command_line::join(words)).or(dockerfile.line).unwrap_or_default();
-        if line.split([' ', '-']).any(|word| word == "flower") {
+        let line = if let Some(words) = words {
+            private_line::join(words, &application.manifest, interpolator)
+        } else {
+            warn_if_ignored(&build.dockerfile, system);
+            dockerfile.line.unwrap_or_default()
+        };
+        let real = private_line::real(&line, interpolator);
+        if real.split([' ', '-']).any(|word| word == "flower") {
             system.leave_out(&service.name, "it only monitors Celery");
             continue;
         }
         let role = if one_off.contains(&service.name) {
             Role::Migration
-        } else if service.port.or(command_line::port(&line)).is_some() {
+        } else if service.port.or(command_line::port(&real)).is_some() {
             Role::Web
-        } else if command_line::steps(&line)
+        } else if command_line::steps(&real)
             .last()
             .is_some_and(|step| command_line::is_migration(step))
         {
@@ -115,11 +135,22 @@ fn of_compose(main: &Path, applications: &Applications, system: &mut System) -> 
             service.omit("entrypoint", "it belongs to the image");
         }
         let is_portable =
-            command_line::is_portable(&command_line::direct(&line, &application.manifest));
+            command_line::is_portable(&command_line::direct(&real, &application.manifest));
         let line = if is_portable { line } else { String::new() };
         processes.push(Process { service, role, directory: application.directory.clone(), line });
     }
     processes
+}
+
+/// A system file cannot refer to the commands of a Procfile, a Dockerfile or a manifest.
+fn warn_if_ignored(file: &Path, system: &mut System) {
+    let note = format!(
+        "Git ignores {}, but its commands may be copied. Check them for credentials.",
+        shown(file)
+    );
+    if file.is_file() && git::ignores(file) && !system.notes.contains(&note) {
+        system.notes.push(note);
+    }
 }
 
 /// A Procfile replaces the commands of its directory's services, which keep their variables. A worker is recognised by its
@@ -264,8 +295,7 @@ fn complete(
 
 fn workers(application: &Application, processes: &[Process]) -> Result<Vec<Convention>, String> {
     let mut workers = Vec::new();
-    let settings =
-        ["uwsgi.ini", "docker/uwsgi.ini"].into_iter().find(|name| application.has_file(name));
+    let settings = UWSGI_FILES.into_iter().find(|name| application.has_file(name));
     if let Some(name) = settings
         && !processes.iter().any(|process| process.line.contains("uwsgi"))
     {
@@ -299,6 +329,7 @@ pub(super) fn finish(
     mut processes: Vec<Process>,
     applications: &Applications,
     system: &mut System,
+    interpolator: &Interpolator,
 ) -> Vec<Service> {
     let awaits_image = |process: &Process| {
         let mut images =
@@ -325,7 +356,13 @@ pub(super) fn finish(
     for mut process in processes {
         if process.role == Role::Web {
             let application = &applications[&process.directory];
-            choose_port(&mut process, application);
+            choose_port(&mut process, application, interpolator);
+            if private_line::needs_edit(&process.line, interpolator) {
+                system.notes.push(format!(
+                    "The command of {} is private, so it is not adapted. Make it listen on 0.0.0.0, without a reloader.",
+                    process.service.name
+                ));
+            }
         }
         let Process { mut service, role, directory, line } = process;
         let mut forwards = BTreeMap::new();
@@ -346,7 +383,7 @@ pub(super) fn finish(
         if role != Role::Migration && !awaited_by_migration.contains(&service.name) {
             service.dependencies.extend(migrations.iter().map(|name| Dependency::ready(name)));
         }
-        service.command = Some(command_line::words(&line));
+        service.command = Some(private_line::words(&line, interpolator));
         service.entrypoint = None;
         service.health_check = None;
         service.restart = "never";
@@ -355,7 +392,9 @@ pub(super) fn finish(
         service.mounts.retain(|mount| {
             mount.source.is_none()
                 && !directory.starts_with(&mount.target)
-                && values.values().any(|value| value.contains(&*mount.target.to_string_lossy()))
+                && values.values().any(|value| {
+                    interpolator.reveal(value).contains(&*mount.target.to_string_lossy())
+                })
         });
         service.runner = Runner::Checkout(Local { role, directory, forwards });
         services.push(service);
@@ -381,13 +420,16 @@ fn migrate_on_server(processes: &mut Vec<Process>, system: &mut System) {
     }
 }
 
-fn choose_port(process: &mut Process, application: &Application) {
+fn choose_port(process: &mut Process, application: &Application, interpolator: &Interpolator) {
     process.line = command_line::on_all_addresses(&process.line);
     let names = ["PORT", "APP_PORT", "SERVER_PORT", "HTTP_PORT"];
-    let of_variable = names.iter().find_map(|name| process.variable(name)?.parse().ok());
-    let of_command = command_line::port(&process.line);
+    let of_variable =
+        names.iter().find_map(|name| interpolator.copy(process.variable(name)?).parse().ok());
+    let of_command = private_line::port(&process.line, interpolator);
     let stated = of_command.or(of_variable).or(process.service.port).filter(|port| *port != 0);
-    let port = stated.unwrap_or_else(|| conventions::port(application, &process.line));
+    let port = stated.unwrap_or_else(|| {
+        conventions::port(application, &private_line::real(&process.line, interpolator))
+    });
     let line = command_line::with_port(&process.line, port);
     if stated.is_none() && line == process.line {
         process.service.guess(format!("it listens on 0.0.0.0:{port}"));
