@@ -23,6 +23,12 @@ pub(super) fn further_requests(
     reference: &History,
 ) -> Option<usize> {
     let names = passed_names(number, write, reference)?;
+    // Servers also pass on the quantity that a client has ordered.
+    let mut of_clients =
+        reference.operations.iter().filter(|call| call.host.kind == HostKind::Client);
+    if of_clients.any(|call| !names.is_disjoint(&names_of(number, &call.sent))) {
+        return None;
+    }
     let issuers: BTreeSet<_> = server_writes(reference)
         .filter(|call| names.is_subset(&names_of(number, &call.returned)))
         .map(Operation::site_name)

@@ -134,6 +134,7 @@ fn the_only_number_of_a_handler_may_count_attempts_if_servers_pass_it_on() {
         ("PUT /fence epoch=4", "", "PUT /rule value=20&epoch=4", 5, "repeated?"),
         ("POST /tokens", "token=4", "PUT /rule value=20&token=4", 5, "repeated?"),
         ("POST /tokens", "token=4", "PUT /rule value=20&token=4", 8, "repeated"),
+        ("POST /reserve mugs=4", "", "POST /ship mugs=4", 5, "repeated"),
         ("POST /seats by=web-4", "", "POST /tickets by=web-4", 5, "repeated"),
         ("POST /seats", "", "POST /tickets seats=4", 5, "repeated"),
         ("PUT /event seats=4", "", "POST /tickets row=4", 5, "repeated"),
@@ -142,7 +143,7 @@ fn the_only_number_of_a_handler_may_count_attempts_if_servers_pass_it_on() {
     ] {
         let side = |number: u32, attempts: usize| {
             run(&[&format!("counters: id number, 1 {number}")], |script| {
-                script.request("POST /orders mug", Works, |script| {
+                script.request("POST /orders mugs=4", Works, |script| {
                     for _ in 0..attempts {
                         script.request_between(["web", "store"], request, |script| {
                             script.sql("store", "UPDATE counters SET number | next", 1);
