@@ -143,7 +143,7 @@ fn tenure(event: &Event) -> Option<(&str, Epoch)> {
     Some((event.resource()?.as_str(), holder(event)?.1))
 }
 
-/// Whether this is an effect whose holder is in none of its resource's grants. Such an effect fences nobody.
+/// Whether this is an effect whose holder is in none of its resource's grants. Such an effect raises no fence.
 fn is_ungranted_effect(event: &Event, events: &[&Event]) -> bool {
     let is_own_grant = |other: &&&Event| {
         other.kind() == EventKind::LeaseGranted && other.resource() == event.resource()
