@@ -260,3 +260,13 @@ fn a_selected_rule_that_is_not_claimed_earns_no_pass() {
     let sweep = logging(|| effect(1)).rule(selected).sweep().runs(1);
     assert_verdict(&sweep, "PARTIAL", &["the guarantee does not claim it"]);
 }
+
+#[test]
+fn runs_that_fail_before_any_outcome_do_not_show_that_operations_settle() {
+    let stale = || {
+        let intent_hash = format!("sha256:{:064}", 1);
+        info!(target: "holdover", operation_id = "op-1", intent_hash, resource = RESOURCE, "operation-claimed");
+        write_after(takeover, 1);
+    };
+    assert_verdict(&sweep(fence(), stale), "FAILS", &["not checked: every-operation-settles"]);
+}

@@ -63,6 +63,8 @@ pub enum Need {
     SecondGrant,
     /// An effect that expected a version.
     ConditionalEffect,
+    /// A final status of an operation, or an answer to a request.
+    Settlement,
 }
 
 impl Need {
@@ -71,6 +73,7 @@ impl Need {
         match self {
             Self::Receipt(kind) | Self::BesideEffect(kind, _) | Self::Takeover(kind) => kind,
             Self::Expiry | Self::Revocation => EventKind::LeaseEnded,
+            Self::Settlement => EventKind::StatusChanged,
             Self::SecondGrant => EventKind::LeaseGranted,
             Self::ConditionalEffect => EventKind::EffectCommitted,
         }
@@ -79,10 +82,7 @@ impl Need {
     /// Whether the events of one run are a witness. Their order does not matter, because a bug may change it.
     pub fn is_met_by(self, events: &[&Event]) -> bool {
         let of_kind = |kind| events.iter().copied().filter(move |event| event.kind() == kind);
-        let mut own = of_kind(self.kind()).peekable();
-        if own.peek().is_none() {
-            return false;
-        }
+        let mut own = of_kind(self.kind());
         let beside_effects = |link: Link| {
             let mut values: Vec<_> =
                 of_kind(EventKind::EffectCommitted).map(|effect| link.value(effect)).collect();
@@ -95,7 +95,12 @@ impl Need {
                 .any(|end| matches!(end, Event::LeaseEnded { cause, .. } if causes.contains(cause)))
         };
         match self {
-            Self::Receipt(_) => true,
+            Self::Receipt(_) => own.next().is_some(),
+            Self::Settlement => {
+                own.any(
+                    |status| matches!(status, Event::StatusChanged { to, .. } if to.is_settled()),
+                ) || of_kind(EventKind::IntentAnswered).next().is_some()
+            }
             Self::BesideEffect(_, link) => beside_effects(link).next().is_some(),
             Self::Takeover(_) => {
                 let mut tenures: Vec<_> = events.iter().copied().filter_map(tenure).collect();
@@ -210,10 +215,10 @@ impl InvariantId {
             Self::RejectionLeavesNoTrace => vec![of_resource(EventKind::EffectRejected)],
             Self::DurableEvidence => vec![of_operation(EventKind::Reconciled)],
             Self::ApprovalBound => vec![Need::Receipt(EventKind::ApprovalGranted)],
-            Self::OneOperationPerIntent
-            | Self::AtMostOneEffect
-            | Self::NoPayloadInEvidence
-            | Self::EveryOperationSettles => Vec::new(),
+            Self::OneOperationPerIntent | Self::AtMostOneEffect | Self::NoPayloadInEvidence => {
+                Vec::new()
+            }
+            Self::EveryOperationSettles => vec![Need::Settlement],
         }
     }
 }

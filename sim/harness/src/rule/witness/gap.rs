@@ -68,6 +68,7 @@ fn absence(need: Need) -> String {
             "no resource with effects has a `lease-ended` with the cause `released` or `revoked`"
                 .into()
         }
+        Need::Settlement => "no `intent-answered` or final `status-changed` was logged".into(),
         Need::SecondGrant => "no resource has a second `lease-granted`".into(),
         Need::ConditionalEffect => "no `effect-committed` has an `expected` version".into(),
     }
@@ -84,7 +85,7 @@ fn remedy(need: Need, interface: Interface) -> Option<String> {
         ),
         Need::Expiry => Some(disclaim(Setting::NoExpiry)),
         Need::Revocation => Some(disclaim(Setting::NoRevocation)),
-        Need::Receipt(_) | Need::BesideEffect(..) | Need::SecondGrant | Need::ConditionalEffect => {
+        Need::Receipt(_) | Need::BesideEffect(..) | Need::SecondGrant | Need::ConditionalEffect | Need::Settlement => {
             None
         }
     }
