@@ -17,7 +17,7 @@ pub(super) struct Repetition {
     pub(super) words: Words,
 }
 
-/// One for each attempt that has failed or is a copy, whoever has sent the other.
+/// One for each attempt that has failed or is a copy, regardless of which host sent the other.
 pub(super) fn keyed(run: &History) -> Vec<Repetition> {
     let call = |request: &ClientRequest| &run.operations[request.call];
     let arrived =
