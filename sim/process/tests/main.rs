@@ -10,6 +10,7 @@ mod calls;
 mod clocks;
 mod containers;
 mod containment;
+mod cores;
 mod cpython;
 mod failures;
 mod faults;

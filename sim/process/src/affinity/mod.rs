@@ -1,19 +1,26 @@
 //! Keeps a world and its programs on one core.
 //!
 //! Only one of their threads runs at a time, and a switch across cores costs several times more
-//! than one within a core.
+//! than one within a core. The kernel cannot move a bound world to an idle core, so the processes of one machine,
+//! such as the tests of cargo-nextest, also avoid each other's cores.
+
+mod marks;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
 
+use marks::Marks;
+
 const THIS_THREAD: Pid = Pid::from_raw(0);
 
 static CORES: Mutex<BTreeMap<usize, Core>> = Mutex::new(BTreeMap::new());
+
+static MARKS: LazyLock<Marks> = LazyLock::new(Marks::open);
 
 struct Core {
     worlds: usize,
@@ -44,12 +51,14 @@ impl Pin {
         let worlds = |core: usize| cores.get(&core).map_or(0, |one| one.worlds);
         let is_inherited = allowed == only(current)? && worlds(current) > 0;
         let usable = if is_inherited { cores[&current].allowed_before } else { allowed };
+        let load = |core: usize| worlds(core) + usize::from(MARKS.is_used_elsewhere(core));
         let core = (0..CpuSet::count())
             .filter(|core| usable.is_set(*core) == Ok(true))
-            .min_by_key(|core| (worlds(*core), *core != current))?;
+            .min_by_key(|core| (load(*core), *core != current))?;
         sched_setaffinity(THIS_THREAD, &only(core)?).ok()?;
         let worlds = worlds(core) + 1;
         cores.insert(core, Core { worlds, allowed_before: usable });
+        MARKS.set(core, true);
         let pin = Rc::new(Self { core, allowed });
         CURRENT.set(Rc::downgrade(&pin));
         Some(pin)
@@ -65,7 +74,10 @@ fn only(core: usize) -> Option<CpuSet> {
 impl Drop for Pin {
     fn drop(&mut self) {
         let mut cores = CORES.lock().unwrap_or_else(PoisonError::into_inner);
-        cores.entry(self.core).and_modify(|core| core.worlds -= 1);
+        if let Some(core) = cores.get_mut(&self.core) {
+            core.worlds -= 1;
+            MARKS.set(self.core, core.worlds > 0);
+        }
         let _ = sched_setaffinity(THIS_THREAD, &self.allowed);
     }
 }
