@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::os::unix::fs::FileExt as _;
 use std::sync::{Mutex, PoisonError};
 use std::{io, iter};
 
@@ -31,7 +32,8 @@ pub(super) fn cached(status: &FileStat, open: impl FnOnce() -> io::Result<File>)
         return offsets.clone();
     }
     let Ok(file) = open() else { return Vec::new() };
-    let (offsets, mut cache) = (scan(&ReadCache::new(file)).unwrap_or_default(), cache());
+    let offsets = scan(&file).unwrap_or_default();
+    let mut cache = cache();
     if cache.len() == CACHED_FILES_MAX {
         cache.clear();
     }
@@ -39,11 +41,13 @@ pub(super) fn cached(status: &FileStat, open: impl FnOnce() -> io::Result<File>)
     offsets
 }
 
-fn scan(data: &ReadCache<File>) -> Option<Vec<u64>> {
-    let file = ElfFile64::<Endianness, _>::parse(data).ok()?;
+fn scan(source: &File) -> Option<Vec<u64>> {
+    let data = ReadCache::new(source);
+    let file = ElfFile64::<Endianness, _>::parse(&data).ok()?;
     let mut offsets = Vec::new();
     for section in file.sections().filter(|section| section.kind() == SectionKind::Text) {
-        let (code, address) = (section.data().ok()?, section.address());
+        let code = &read_section(source, &section)?;
+        let address = section.address();
         for found in matches(code, random_opcode::PATTERN) {
             let function_start = || {
                 let function = function_at(&file, address.wrapping_add(found as u64))?;
@@ -54,13 +58,25 @@ fn scan(data: &ReadCache<File>) -> Option<Vec<u64>> {
             }
         }
     }
-    (!offsets.is_empty() && !checks_its_code(&file)).then_some(offsets)
+    (!offsets.is_empty() && !checks_its_code(source, &file)).then_some(offsets)
 }
 
-fn checks_its_code<'a>(file: &impl object::Object<'a>) -> bool {
-    let constants = file.section_by_name(".rodata").and_then(|section| section.data().ok());
+/// In a debug build, `ReadCache` clears its buffer byte by byte, which is slow for the megabytes of an interpreter.
+fn read_section<'a>(source: &File, section: &impl object::ObjectSection<'a>) -> Option<Vec<u8>> {
+    let (offset, length) = section.file_range().unwrap_or_default();
+    if length > source.metadata().ok()?.len() {
+        return None;
+    }
+    let mut bytes = vec![0; length as usize];
+    source.read_exact_at(&mut bytes, offset).ok()?;
+    Some(bytes)
+}
+
+fn checks_its_code<'a>(source: &File, file: &impl object::Object<'a>) -> bool {
+    let constants =
+        file.section_by_name(".rodata").and_then(|section| read_section(source, &section));
     let message = INTEGRITY_MESSAGE.join(" ");
-    matches(constants.unwrap_or_default(), message.as_bytes()).next().is_some()
+    matches(&constants.unwrap_or_default(), message.as_bytes()).next().is_some()
 }
 
 /// The first address of the function that contains `address`, by the call frame information.
