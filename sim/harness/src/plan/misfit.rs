@@ -36,11 +36,22 @@ impl From<String> for Misfit {
 /// Deserializes a workload.
 pub(crate) fn read<W: DeserializeOwned>(data: &Value) -> Result<W, Misfit> {
     // Every run reads its workload, so the slower path tracking is used only after a failure.
-    W::deserialize(data).or_else(|_| serde_path_to_error::deserialize(data)).map_err(|error| {
-        let is_of_field = error.path().iter().next().is_some();
-        let field = is_of_field.then(|| error.path().to_string());
-        Misfit { field, problem: error.into_inner().to_string() }
+    W::deserialize(data).map_err(|error| Misfit {
+        field: refused_field(data, |data| W::deserialize(data).is_ok()),
+        problem: error.to_string(),
     })
+}
+
+/// The path at which `accepts` fails. It is not generic, because path tracking is slow to compile for each type.
+fn refused_field(
+    data: &Value,
+    accepts: fn(&mut dyn erased_serde::Deserializer<'_>) -> bool,
+) -> Option<String> {
+    let mut track = serde_path_to_error::Track::new();
+    let tracked = serde_path_to_error::Deserializer::new(data, &mut track);
+    accepts(&mut <dyn erased_serde::Deserializer<'_>>::erase(tracked));
+    let path = track.path();
+    path.iter().next().is_some().then(|| path.to_string())
 }
 
 /// Returns the line of `field` in a TOML document, or of the nearest enclosing table.
