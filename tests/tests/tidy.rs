@@ -411,7 +411,7 @@ const REQUIRED_CRATES: &[(&str, &[&str])] = &[
     ("sim/wire", &["holdover-events"]),
     ("sim/engine", &["holdover-events", "holdover-wire"]),
     ("sim/standin", &["holdover-wire"]),
-    ("sim/history", &["holdover-engine", "holdover-standin", "holdover-wire"]),
+    ("sim/history", &["holdover-events", "holdover-standin", "holdover-wire"]),
     ("sim/tls", &["holdover-engine"]),
     ("unchanged", &["holdover-engine"]),
     (

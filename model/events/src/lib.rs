@@ -10,6 +10,8 @@
 //! * [`invariant`]: the built-in invariants.
 //! * [`design`]: the guarantees that select which invariants apply.
 
+#[doc(hidden)]
+pub mod clock_range;
 pub mod design;
 pub mod envelope;
 pub mod event;

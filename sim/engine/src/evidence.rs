@@ -34,7 +34,9 @@ use serde::{Deserialize, Serialize, Serializer};
 #[doc(hidden)]
 pub use credential::conceal_urls;
 #[doc(hidden)]
-pub use field::{announces_credential, conceal, is_setting_value};
+pub use field::{conceal, is_setting_value};
+#[doc(hidden)]
+pub use holdover_wire::field_name::announces_credential;
 #[doc(hidden)]
 pub use secret::Secrets;
 pub(crate) use transfer::Decoders;

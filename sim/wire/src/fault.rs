@@ -9,6 +9,9 @@ use crate::store_error::StoreError;
 /// The value of `Retry-After` in the response to a rejected request.
 pub const RETRY_AFTER: Duration = Duration::from_secs(1);
 
+/// The time for which a race holds a write back. It is within most timeouts.
+pub const RACE_HOLD_US: u64 = 900_000;
+
 /// The status of a request that is still unanswered when its outage ends.
 pub const GATEWAY_TIMEOUT: u16 = 504;
 

@@ -179,6 +179,11 @@ pub fn is_credential(name: &str, value: &str) -> bool {
     likelihood(&words).is_some_and(|likelihood| value_confirms(likelihood, &words, value))
 }
 
+/// Whether a word within data, such as `smtp_password` in a row of settings, says that a credential is beside it.
+pub fn announces_credential(word: &str) -> bool {
+    suggests_credential(word) && (is_credential_setting(word) || is_credential(word, "any"))
+}
+
 /// Like [`suggests_credential`], with the higher degree of caution.
 pub fn may_name_credential(name: &str) -> bool {
     name != "PWD" && cautious_likelihood(name).is_some()

@@ -43,7 +43,7 @@ pub use self::{
     access::{Access, Change},
     codec::{Codec, Frame, FrameKind, Side, StreamId},
     connection::{Connection, Paired},
-    fault::{GATEWAY_TIMEOUT, Harm, RETRY_AFTER, RequestFault},
+    fault::{GATEWAY_TIMEOUT, Harm, RACE_HOLD_US, RETRY_AFTER, RequestFault},
     http::{RequestPart, graphql},
     interceptor::{Intercepted, Interceptor},
     interceptor_detector::InterceptorDetector,

@@ -9,7 +9,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use holdover_wire::field_name::{self, is_credential, is_credential_setting, suggests_credential};
+use holdover_wire::field_name::{self, is_credential, suggests_credential};
 use serde_json::Value;
 
 use super::credential;
@@ -52,11 +52,6 @@ pub(super) fn conceal_json(parent: &str, name: &str, value: &Value) -> Value {
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
     }
-}
-
-/// Whether a word within data, such as `smtp_password` in a row of settings, says that a credential is beside it.
-pub fn announces_credential(word: &str) -> bool {
-    suggests_credential(word) && (is_credential_setting(word) || is_credential(word, "any"))
 }
 
 /// Whether a field, such as `option_value`, leaves it to another one to say what it holds.

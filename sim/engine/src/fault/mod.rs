@@ -54,17 +54,18 @@ pub mod words;
 
 use serde::{Deserialize, Serialize};
 
-pub use clock_range::ClockRange;
+pub(crate) use clock_range::clock_range;
 pub use cut::Cut;
 pub use describe::{FOR_EVER_US, Microseconds};
 pub use disk::DiskFault;
 pub use gone::GoneFault;
+pub use holdover_events::clock_range::ClockRange;
+#[doc(hidden)]
+pub use holdover_wire::RACE_HOLD_US;
 #[doc(hidden)]
 pub use holdover_wire::{Outage, OutageKind};
 pub use kind::FaultKind;
 pub use name::FaultName;
-#[doc(hidden)]
-pub use proxy::RACE_HOLD_US;
 pub use proxy::{ProxyFault, ProxyFaultKind};
 pub use trigger::Trigger;
 pub use unit::ExecutionUnit;

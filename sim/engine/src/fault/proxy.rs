@@ -6,7 +6,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use holdover_wire::{Harm, Outage, OutageKind, RequestFault, StoreError};
+use holdover_wire::{Harm, Outage, OutageKind, RACE_HOLD_US, RequestFault, StoreError};
 
 use super::{DiskFault, FOR_EVER_US, Fault, FaultKind, Microseconds};
 
@@ -18,10 +18,6 @@ const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
 
 /// The minutes of a quiet period and the seconds of a lag. A plan lasts at most a day.
 const LENGTHS: RangeInclusive<u16> = 1..=1_380;
-
-/// The time for which a race holds a write back. It is within most timeouts.
-#[doc(hidden)]
-pub const RACE_HOLD_US: u64 = 900_000;
 
 /// The time that a race adds to each write to a file. A commit makes several.
 const RACE_WRITE_US: u64 = 100_000;

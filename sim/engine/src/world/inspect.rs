@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{
     FiredFault, HostFacts, Moment, Pulse, ReceiptSites, Record, Sight, Watches, World, host,
 };
-use crate::fault::ClockRange;
+use crate::fault::{ClockRange, clock_range};
 
 impl World {
     /// Returns the progress counter for a watchdog thread.
@@ -115,7 +115,7 @@ impl World {
     /// Returns the readings that any wall clock can have had so far.
     #[doc(hidden)]
     pub fn clock_range(&self) -> ClockRange {
-        ClockRange::of(self.now(), self.faults_fired().into_iter().map(|fired| fired.fault))
+        clock_range(self.now(), self.faults_fired().into_iter().map(|fired| fired.fault))
     }
 
     /// Returns the number of steps so far: queue entries processed plus host activations.

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::sync::Arc;
 
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 
 use super::anomaly::{Anomaly, Excuse};
 use super::outcome::{Halt, NotJudged, Outcome};

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use holdover_engine::fault::RACE_HOLD_US;
+use holdover_wire::RACE_HOLD_US;
 
 use super::anomaly::{Anomaly, Evidence, Excuse, Stake};
 use super::look::{Check, Look, Place};

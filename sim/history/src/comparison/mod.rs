@@ -18,7 +18,7 @@ use std::ops::Range;
 
 use diffy::{DiffOptions, Line};
 
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 pub use record::replace_words;
 pub(crate) use record::{RecordMasks, hide_replicas, is_generated, mask_times};
 use row::{Row, shape};

@@ -7,7 +7,7 @@ use super::row::{self, Cell, Row, shape};
 use super::time::unix_s;
 use super::tree::{Node, divide};
 use super::value::{time_length, uuid_length};
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 
 /// A number this near to the clock is taken for a Unix time.
 const NEAR_S: u64 = 400 * 86_400;

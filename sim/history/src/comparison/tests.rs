@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
+use fastrand::Rng;
 use jiff::Timestamp;
-use rand_chacha::ChaCha8Rng;
-use rand_core::Rng as _;
 
 use super::value::{Kind, time_length};
 use super::{ClockRange, Reference, Sample};
-use holdover_engine::random::{Seed, between, choose};
 
 const RUNS: u64 = 6;
 
@@ -21,27 +19,29 @@ fn sample(output: &str) -> Sample<'_> {
     (output, hour())
 }
 
-fn uuid(random: &mut ChaCha8Rng) -> String {
-    let hex = format!("{:016x}{:016x}", random.next_u64(), random.next_u64());
+fn uuid(random: &mut Rng) -> String {
+    let hex = format!("{:016x}{:016x}", random.u64(..), random.u64(..));
     [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
 }
 
 /// Replaces each `$uuid`, `$time`, `$unix` and `$token` with a new value.
 fn fill(template: &str, seed: u64) -> String {
-    let random = &mut Seed(seed).stream("values");
+    let random = &mut Rng::with_seed(seed);
     let mut pieces = template.split('$');
     let mut text = pieces.next().unwrap().to_owned();
     for piece in pieces {
         let (name, rest) =
             piece.split_at(piece.find(|c: char| !c.is_alphabetic()).unwrap_or(piece.len()));
-        let second = between(random, 0, 59);
+        let second = random.u64(0..=59);
         let value = match name {
             "uuid" => uuid(random),
             "time" => {
-                format!("2026-01-01 00:{:02}:{second:02}.{}+00", seed % 60, random.next_u32() >> 12)
+                format!("2026-01-01 00:{:02}:{second:02}.{}+00", seed % 60, random.u32(..) >> 12)
             }
             "unix" => (1_767_225_600 + seed * 60 + second).to_string(),
-            _ => (0..21).map(|_| char::from(*choose(random, b"abcdefXYZ0123456789-_"))).collect(),
+            _ => (0..21)
+                .map(|_| char::from(*random.choice(b"abcdefXYZ0123456789-_").unwrap()))
+                .collect(),
         };
         text.extend([&value, rest]);
     }
@@ -261,11 +261,11 @@ fn rows_without_a_key_have_bounds_of_their_own() {
 #[test]
 fn jitter_and_numeric_ids_are_not_wrong_times() {
     for seed in 0..100 {
-        let random = &mut Seed(seed).stream("jitter");
+        let random = &mut Rng::with_seed(seed);
         let mut print = |at_s: i64| {
-            let jittered = expiry("%FT%TZ", at_s + between(random, 0, 7_200).cast_signed());
+            let jittered = expiry("%FT%TZ", at_s + random.u64(0..=7_200).cast_signed());
             let snowflake = ((400_000_000 + at_s) * 1_000) << 22;
-            format!("{jittered} | {} | {snowflake}", between(random, 1 << 30, 1 << 33))
+            format!("{jittered} | {} | {snowflake}", random.u64(1 << 30..=1 << 33))
         };
         let reference = learn_times(&mut print);
         for at_s in [0, 30, 3_000, DAY_S] {
@@ -317,10 +317,10 @@ fn print(rows: &[(u64, u64)], notation: u64) -> String {
 #[test]
 fn generated_values_never_hide_a_duplicated_missing_or_changed_row() {
     for seed in 0..300 {
-        let random = &mut Seed(seed).stream("rows");
+        let random = &mut Rng::with_seed(seed);
         let notation = seed % 6;
-        let count = if notation == 5 { between(random, 5, 8) } else { between(random, 1, 8) };
-        let rows: Vec<_> = (0..count).map(|order| (order, between(random, 1, 3) * 100)).collect();
+        let count = if notation == 5 { random.u64(5..=8) } else { random.u64(1..=8) };
+        let rows: Vec<_> = (0..count).map(|order| (order, random.u64(1..=3) * 100)).collect();
         let output = |rows: &[(u64, u64)], run: u64| {
             let mut rows = rows.to_vec();
             // Half of the systems have a race that reverses their rows.
@@ -335,7 +335,7 @@ fn generated_values_never_hide_a_duplicated_missing_or_changed_row() {
         assert!(reference.has_stable_value(), "seed {seed}");
         for run in RUNS..RUNS + 4 {
             assert_eq!(reference.compare(&output(&rows, run), hour()), Ok(()), "seed {seed}");
-            let index = usize::try_from(between(random, 0, count - 1)).unwrap();
+            let index = usize::try_from(random.u64(..count)).unwrap();
             let mut wrong = [rows.clone(), rows.clone(), rows.clone(), rows.clone()];
             wrong[0].push(rows[index]);
             wrong[1].remove(index);
@@ -381,11 +381,13 @@ fn any_text_equals_the_outputs_that_it_was_learned_from() {
         "\0",
     ];
     for seed in 0..3_000 {
-        let random = &mut Seed(seed).stream("text");
-        let base: Vec<_> = (0..between(random, 1, 14)).map(|_| *choose(random, &tokens)).collect();
+        let random = &mut Rng::with_seed(seed);
+        let base: Vec<_> =
+            (0..random.u64(1..=14)).map(|_| *random.choice(&tokens).unwrap()).collect();
         let mut vary = || {
-            let pick =
-                |token| if between(random, 0, 9) == 0 { *choose(random, &tokens) } else { token };
+            let pick = |token| {
+                if random.u64(0..=9) == 0 { *random.choice(&tokens).unwrap() } else { token }
+            };
             base.iter().copied().map(pick).collect::<String>()
         };
         let [one, two, three, other] = [vary(), vary(), vary(), vary()];

@@ -8,7 +8,7 @@ use jiff::tz::Offset;
 use jiff::{Timestamp, fmt::strtime};
 
 use super::value::Kind;
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 
 /// The notations that `Kind::Time` has besides RFC 3339. Each is tried on the start of a value.
 const NOTATIONS: [&str; 6] = [

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::row::{Cell, Row, shape};
 use super::time::Times;
 use super::value::Mask;
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 
 /// These bound the recursion and the quadratic choice of a key, for very wide rows.
 const DEPTH_MAX: usize = 64;

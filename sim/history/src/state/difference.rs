@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover_engine::evidence::announces_credential;
+use holdover_wire::field_name::announces_credential;
 
 use super::collection::{CollectionId, State, Value};
 use super::files;

@@ -15,7 +15,7 @@ use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::time::Duration;
 
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 
 use super::{
     Anomaly, Complaint, DefaultRule, Driver, Excuse, Halt, Output, PartialOutput, Place, ReadRows,

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use holdover_engine::fault::ClockRange;
+use holdover_events::clock_range::ClockRange;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::Offset;
