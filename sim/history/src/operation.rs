@@ -6,6 +6,8 @@ use bytes::Bytes;
 use holdover_standin::WebhookStyle;
 use holdover_wire::{Access, Change, Request, ResponseClass, expects_redelivery};
 
+use crate::text::request_line;
+
 /// The part that a host plays.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HostKind {
@@ -135,9 +137,14 @@ impl Operation {
         self.is_work && self.writes
     }
 
-    /// Whether its server has to take a copy of it for the same request.
+    /// Whether it is a webhook or has an idempotency key, by which its server can recognise a copy at any time.
     pub fn expects_redelivery(&self) -> bool {
         self.webhook.is_some() || expects_redelivery(self.sent.iter().map(|data| &**data))
+    }
+
+    /// Whether it is a write that HTTP defines as idempotent.
+    pub fn has_idempotent_method(&self) -> bool {
+        matches!(request_line(&self.sent), Some(("PUT" | "DELETE", _)))
     }
 
     /// The name of the other end.

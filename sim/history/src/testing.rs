@@ -156,6 +156,13 @@ impl Script {
         self.respond(index, response);
     }
 
+    /// A proxy's copy of a request of `user`.
+    pub(crate) fn copy(&mut self, text: &str, handle: impl FnOnce(&mut Self) -> &'static str) {
+        let index = self.observed.operations.len();
+        self.retry(text, handle);
+        self.observed.operations[index].delivery.is_retry = false;
+    }
+
     /// A webhook of `api` to `web`.
     pub(crate) fn webhook(&mut self, body: &str, handle: impl FnOnce(&mut Self)) {
         let (index, _) = self.send_http(["api", "web"], &format!("POST /hooks {body}"));

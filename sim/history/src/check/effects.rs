@@ -12,7 +12,7 @@ use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::{OutsideWrite, landed};
-use crate::rules::{self, Breach, Violation, data, duplicates, keys, once, stale};
+use crate::rules::{self, Breach, Violation, copies, data, duplicates, keys, once, stale};
 
 pub(super) struct Effects {
     /// Whether some stand-in has `same-data`.
@@ -189,8 +189,9 @@ impl<'a> Comparison<'a> {
                 baseline.runs.iter().all(|early| count(early) < count(&lasting))
             })
         };
-        let is_keyed = run.retries.iter().all(|retry| run.operations[*retry].expects_redelivery());
-        run.has_write_since(write, from_ns) && (is_keyed || !is_usually_late())
+        let counts_once =
+            run.retries.iter().all(|retry| copies::counts_once(run, &run.operations[*retry]));
+        run.has_write_since(write, from_ns) && (counts_once || !is_usually_late())
     }
 
     /// The fields that end as in no reference. `None` if they cannot be compared.

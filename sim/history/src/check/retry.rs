@@ -6,9 +6,9 @@
 //! | --- | --- | --- |
 //! | Once | Did everything | Did nothing |
 //! | Late | Did nothing | Did everything, after the client's other requests |
-//! | Twice, unless the request has a key | Did everything | Counted as a second request |
+//! | Twice, unless it is [the same request](copies) | Did everything | Counted as a second request |
 //!
-//! A retry may also be refused while nothing is done, unless its key was used up. Otherwise the other checks' rules say
+//! A retry may also be refused while nothing is done, unless the same request is refused as a duplicate. Otherwise the other checks' rules say
 //! how the run differs from the nearest reference, in the tables and routes that the request changes.
 
 use std::collections::BTreeSet;
@@ -159,7 +159,7 @@ struct Comparison<'a> {
     least: &'a Arc<History>,
     /// The tables that they change.
     tables: BTreeSet<TableId>,
-    is_keyed: bool,
+    counts_once: bool,
 }
 
 impl Comparison<'_> {
@@ -195,10 +195,10 @@ impl Comparison<'_> {
             let reference = Reference::Retried { plain, source: once, requests };
             references.get(reference).ok_or(NotJudged::NoReference)
         };
-        let is_keyed = requests.iter().all(|request| request.expects_redelivery());
+        let counts_once = retries.iter().all(|retry| copies::counts_once(run, retry));
         let twice = &again(once, sources)?;
         let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
-        if !is_keyed && is_right(twice) {
+        if !counts_once && is_right(twice) {
             let is_settled = !hides_second_payment([once, twice], baseline);
             return Ok(Outcome { is_settled, ..Outcome::default() });
         }
@@ -214,7 +214,7 @@ impl Comparison<'_> {
         match answer {
             Answer::Refused | Answer::Unusable if has_done_nothing => return settled,
             Answer::Conflict if is_right(least) => return settled,
-            Answer::AlreadyDone if !is_keyed && is_right(least) => return settled,
+            Answer::AlreadyDone if !counts_once && is_right(least) => return settled,
             Answer::Unusable => return Err(NotJudged::Unanswered),
             Answer::Accepted | Answer::AlreadyDone | Answer::Conflict | Answer::Refused => {}
         }
@@ -232,9 +232,10 @@ impl Comparison<'_> {
                     return Err(NotJudged::SeveralOutcomes);
                 }
                 for some in parts(sources) {
-                    let are_keyed =
-                        some.iter().any(|call| once.operations[*call].expects_redelivery());
-                    if !are_keyed && is_right(&*again(once, &some)?) {
+                    let may_count_twice = sources.iter().zip(&retries).all(|(source, retry)| {
+                        !some.contains(source) || !copies::counts_once(run, retry)
+                    });
+                    if may_count_twice && is_right(&*again(once, &some)?) {
                         return settled;
                     }
                 }
@@ -248,7 +249,7 @@ impl Comparison<'_> {
             tables = &tables - &rows::drifting_tables(references).unwrap_or_default();
         }
         let comparison =
-            Comparison { failed, look, references, baseline, run, least, tables, is_keyed };
+            Comparison { failed, look, references, baseline, run, least, tables, counts_once };
         let mut anomalies = comparison.against_nearest([once, late, twice])?;
         if answer == Answer::Conflict && has_done_nothing {
             anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
@@ -274,7 +275,7 @@ impl Comparison<'_> {
         for (other, compared) in
             [(late, Compared::WithLateRequests), (twice, Compared::WithRetries)]
         {
-            let is_allowed = !self.is_keyed || compared != Compared::WithRetries;
+            let is_allowed = !self.counts_once || compared != Compared::WithRetries;
             if is_allowed && anomalies.iter().any(Anomaly::is_suspect) {
                 let others = self.against(other, compared)?;
                 if is_milder(&others, &anomalies) {
@@ -306,7 +307,12 @@ impl Comparison<'_> {
             if let Evidence::Rows { violation, .. } = &anomaly.evidence
                 && missing.is_empty()
                 && anomaly.is_suspect()
-                && retries::is_unseen_rest(&violation.table, self.run, self.baseline, self.is_keyed)
+                && retries::is_unseen_rest(
+                    &violation.table,
+                    self.run,
+                    self.baseline,
+                    self.counts_once,
+                )
             {
                 anomaly.excuse = Some(Excuse::RecordedState);
             }

@@ -1,6 +1,6 @@
 //! Chooses the references for a run's rows.
 //!
-//! A copy of a request without a key or a signature is a second request. Its reference delivers the two in sequence.
+//! If a copy is a [second request](copies), its reference delivers the two in sequence.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ impl RowReferences {
                 let request = second.original?;
                 let serial =
                     references.get(Reference::WithCopy { plain: &found.most, run, request })?;
-                let copies = copies::second_requests(&serial);
+                let copies = copies::of_proxies(&serial);
                 if copies.is_empty() {
                     return None;
                 }

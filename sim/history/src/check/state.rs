@@ -124,7 +124,7 @@ impl FinalState {
         };
         let circumstances = Circumstances {
             is_race: self.race.is_some(),
-            is_keyed: chosen.is_keyed,
+            counts_once: chosen.counts_once,
             has_excuse: look.has_excuse,
             has_clock_step: look.status.has_clock_step,
         };

@@ -22,7 +22,7 @@ pub(super) struct StateReferences {
     /// The reference without a failed request that was not sent again.
     pub(super) least: Option<Arc<History>>,
     pub(super) retry: Option<Arc<Retried>>,
-    pub(super) is_keyed: bool,
+    pub(super) counts_once: bool,
     /// The most that a difference from these can weigh.
     pub(super) weight_max: Weight,
 }
@@ -39,7 +39,7 @@ fn get(references: &dyn References, reference: Reference<'_>) -> Result<Arc<Hist
 
 impl StateReferences {
     fn among(all: Vec<(Arc<History>, Compared)>) -> Self {
-        Self { all, least: None, retry: None, is_keyed: false, weight_max: Weight::Failure }
+        Self { all, least: None, retry: None, counts_once: false, weight_max: Weight::Failure }
     }
 
     pub(super) fn of_race(run: &History, race: &Race, references: &dyn References) -> Choice {
@@ -158,16 +158,16 @@ impl StateReferences {
         let latest = latest.ok_or(NotJudged::NoReference)?;
         let again =
             |plain| get(references, Reference::Retried { plain, source: once, requests: &sources });
-        let is_keyed = requests.iter().all(|request| request.expects_redelivery());
+        let counts_once = latest.iter().all(|retry| copies::counts_once(run, retry));
         let twice = again(once)?;
-        if !is_keyed && is_right(&twice) {
+        if !counts_once && is_right(&twice) {
             return Ok(None);
         }
         let least = least()?;
         let late = again(&least)?;
         let firsts: Vec<_> = sources.iter().map(|call| &once.operations[*call]).collect();
         let answer = retry::answer(&latest, &firsts, [&twice, &late]);
-        let is_owed = answer == Answer::Accepted || answer == Answer::AlreadyDone && is_keyed;
+        let is_owed = answer == Answer::Accepted || answer == Answer::AlreadyDone && counts_once;
         if is_right(&late) || !is_owed && is_right(&least) {
             return Ok(None);
         }
@@ -179,7 +179,7 @@ impl StateReferences {
             (Arc::clone(once), Compared::WithFailedRequests),
             (late, Compared::WithLateRequests),
         ];
-        if !is_keyed {
+        if !counts_once {
             all.push((twice, Compared::WithRetries));
         }
         if answer == Answer::Refused {
@@ -191,6 +191,6 @@ impl StateReferences {
         // A lock may last for longer than the user waits.
         let weight_max =
             if answer == Answer::Conflict { Weight::Question } else { Weight::Failure };
-        Ok(Some(Self { all, least: None, retry, is_keyed, weight_max }))
+        Ok(Some(Self { all, least: None, retry, counts_once, weight_max }))
     }
 }

@@ -1,16 +1,63 @@
-//! The copies of requests that a proxy has sent.
+//! Whether a repetition is the same request, which counts once, or a second request, which a server may carry out too.
 //!
-//! A copy with an idempotency key, or that of a webhook, is the same request again. Any other is a *second request*,
-//! which a correct server may carry out too.
+//! A webhook or a request with an idempotency key is always the same request. So is a `PUT` or a `DELETE`, unless another
+//! write comes between its attempts. For example, `PUT /cart` rightly fills the cart again after `POST /checkout` has
+//! emptied it. It does not matter whether the client, a proxy or holdover repeats it.
 
 use std::collections::BTreeMap;
 
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
+use crate::text::words_of;
 
-/// A copy that is a request of its own.
+/// Whether two attempts at a request, in either order, must count once.
+pub(crate) fn is_same_request(history: &History, attempt: &Operation, other: &Operation) -> bool {
+    attempt.expects_redelivery()
+        || attempt.has_idempotent_method() && !has_write_between(history, attempt, other)
+}
+
+/// Whether a copy that a proxy or holdover has sent is [the same request](is_same_request) as its original.
+pub(crate) fn counts_once(history: &History, copy: &Operation) -> bool {
+    match original_of(history, copy) {
+        Some(original) => is_same_request(history, copy, &history.operations[original]),
+        None => copy.expects_redelivery(),
+    }
+}
+
+/// Whether another write, of a client or to the same server, may have been carried out between two attempts.
+fn has_write_between(history: &History, attempt: &Operation, other: &Operation) -> bool {
+    let from_ns = attempt.at_ns.min(other.at_ns);
+    let until_ns = attempt.end_ns().max(other.end_ns());
+    let server = attempt.peer.as_ref().map(|peer| &peer.role);
+    let words = words_of(&attempt.sent);
+    history.operations.iter().any(|call| {
+        let is_to_same_server = call.peer.as_ref().map(|peer| &peer.role) == server;
+        // A client's request is open during the attempts that a server makes for it.
+        let are_of_clients =
+            call.host.kind == HostKind::Client && attempt.host.kind == HostKind::Client;
+        call.is_write()
+            && (is_to_same_server || are_of_clients)
+            && call.delivery.arrived_ns.is_some_and(|arrived_ns| arrived_ns < until_ns)
+            && from_ns < call.end_ns()
+            && words_of(&call.sent) != words
+    })
+}
+
+/// The index of the request that a copy repeats.
+fn original_of(history: &History, copy: &Operation) -> Option<usize> {
+    let originals = history.operations.iter().enumerate().filter(|(_, call)| {
+        call.delivery.packet.is_some() && call.host.name == copy.host.name && call.sent == copy.sent
+    });
+    let nearest = originals
+        .min_by_key(|(_, call)| (call.at_ns > copy.at_ns, call.at_ns.abs_diff(copy.at_ns)));
+    nearest.map(|(index, _)| index)
+}
+
+/// A proxy's copy of a write.
 #[derive(Clone, Copy, Debug)]
-pub struct SecondRequest {
+pub struct ProxyCopy {
+    /// Its index among the operations.
+    call: usize,
     /// The index of the request that it repeats, if that was found.
     pub original: Option<usize>,
     /// Whether it repeats a client's request, rather than a server's.
@@ -19,31 +66,31 @@ pub struct SecondRequest {
     pub is_carried_out: bool,
 }
 
-/// The second requests of a run, apart from those to stand-ins and the [retries](super::retries).
-pub fn second_requests(history: &History) -> Vec<SecondRequest> {
+/// The proxies' copies that are requests of their own.
+pub fn second_requests(history: &History) -> Vec<ProxyCopy> {
+    let mut copies = of_proxies(history);
+    copies.retain(|copy| !counts_once(history, &history.operations[copy.call]));
+    copies
+}
+
+/// The copies of a run, apart from those to stand-ins and the [retries](super::retries).
+pub(crate) fn of_proxies(history: &History) -> Vec<ProxyCopy> {
     let operations = &history.operations;
     let is_copy = |call: &Operation| {
         call.kind == Kind::Call
             && call.delivery.packet.is_none()
             && call.is_write()
             && !call.goes_to(HostKind::StandIn)
-            && !call.expects_redelivery()
     };
     let copies = operations
         .iter()
         .enumerate()
         .filter(|(index, call)| is_copy(call) && !history.retries.contains(index));
     let requests = copies.map(|(index, copy)| {
-        let originals = operations.iter().enumerate().filter(|(_, call)| {
-            call.delivery.packet.is_some()
-                && call.host.name == copy.host.name
-                && call.sent == copy.sent
-        });
-        let nearest = originals
-            .min_by_key(|(_, call)| (call.at_ns > copy.at_ns, call.at_ns.abs_diff(copy.at_ns)));
-        let original = nearest.map(|(place, _)| place);
+        let original = original_of(history, copy);
         let is_applied = |place: usize| history.outcomes[place].is_applied;
-        SecondRequest {
+        ProxyCopy {
+            call: index,
             original,
             is_of_client: copy.host.kind == HostKind::Client,
             is_carried_out: is_applied(index) && original.is_some_and(is_applied),

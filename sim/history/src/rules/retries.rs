@@ -4,7 +4,7 @@
 //! unless the client has repeated or superseded it. The run must then end as a reference does that has the request once, or
 //! twice in sequence. For example, a debit lands, its credit does not, and the retry debits again. No reference has that.
 //!
-//! A request with an idempotency key is carried out only once. Only HTTP/1 requests are sent again, and no webhook,
+//! [The same request](super::copies) is carried out only once. Only HTTP/1 requests are sent again, and no webhook,
 //! because its provider does that.
 
 use holdover_standin::words;
@@ -219,12 +219,12 @@ pub fn has_done_nothing(run: &History, [least, once]: [&History; 2], baseline: &
 /// Whether a failed attempt has only added these rows, and no read of the workload shows them.
 ///
 /// Reads are not sent again. One counts as showing a row if its response has a value that the row has from a client. A
-/// second copy of a finished row is no mere rest if it has an amount, is a parent, or `is_keyed` against just that.
+/// second copy of a finished row is no mere rest if it has an amount, is a parent, or its request `counts_once`.
 pub fn is_unseen_rest(
     table: &TableDifference,
     run: &History,
     baseline: &Baseline,
-    is_keyed: bool,
+    counts_once: bool,
 ) -> bool {
     let mut shown = Words::new();
     for usual in baseline.runs.iter().take(1) {
@@ -239,7 +239,7 @@ pub fn is_unseen_rest(
         let mut tokens = row.values.iter().flatten().flat_map(|value| words::tokens(value));
         row.usual.is_none()
             && !tokens.any(|word| shown.contains(word))
-            && !(row.is_copy && (is_keyed || is_parent || has_amount(row, run)))
+            && !(row.is_copy && (counts_once || is_parent || has_amount(row, run)))
     };
     table.rows.iter().all(is_unseen)
 }

@@ -8,6 +8,7 @@ mod records;
 mod renaming;
 mod retry;
 mod rows;
+mod same_request;
 mod same_result;
 mod states;
 

@@ -36,7 +36,7 @@ fn record(text: &str) -> Record {
 }
 
 /// `records` have `;` between them.
-fn ending(records: &str, write: impl FnOnce(&mut Script)) -> Arc<History> {
+pub(super) fn ending(records: &str, write: impl FnOnce(&mut Script)) -> Arc<History> {
     let mut run = history(&[], write);
     let records = records.split_terminator(';').map(record).collect();
     run.state = Some(State::new(records, 1_767_225_600, &["worker-1".into(), "worker-2".into()]));
@@ -283,7 +283,7 @@ fn a_token_may_have_any_punctuation_but_must_exist() {
 }
 
 #[test]
-fn a_clients_own_retry_with_a_key_may_leave_no_second_copy() {
+fn a_clients_own_retry_of_the_same_request_may_leave_no_second_copy() {
     let keyed = r#"POST /orders {"item":"mug","idempotency_key":"k"}"#;
     for (request, record, is_served, expected) in [
         (keyed, "order:ID=mug", true, "fails: same-data"),
@@ -293,6 +293,9 @@ fn a_clients_own_retry_with_a_key_may_leave_no_second_copy() {
         (keyed, "access:ID=/orders", true, "asks: same-data"),
         (keyed, "/data/ID.csv=mug", true, "asks: same-data"),
         (keyed, "/data/ID.csv=mug", false, "notes: same-data"),
+        ("PUT /orders/7 mug", "order:ID=mug", true, "fails: same-data"),
+        ("PUT /orders/7 mug", "order:7=mug", true, ""),
+        ("PUT /orders/7 mug", "/data/ID.csv=mug", true, "asks: same-data"),
         (DEPOSIT, "order:ID=mug", true, "notes: same-data"),
     ] {
         let attempts = |records: &str, links: &[Link]| {

@@ -12,10 +12,11 @@ use holdover_wire::Change;
 use super::claims::Claims;
 use super::task::Task;
 use crate::history::History;
+use crate::operation::Operation;
 use crate::rows::mask::id_of;
 use crate::rows::varying::day_of;
 use crate::rows::{RowDifference, RowWrite, TableDifference, kinds, suggests_log};
-use crate::text::{request_line, response_status};
+use crate::text::response_status;
 
 /// Whether a table is named like a log, and each task that writes it has other work.
 pub(in crate::rules) fn is_log(history: &History, role: &str, path: &str) -> bool {
@@ -52,8 +53,7 @@ pub(super) fn is_annotation(
         }
         let task = Task::of(reference, write);
         let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;
-        let method = task.request.and_then(|request| request_line(&request.sent));
-        matches!(method, Some(("PUT" | "DELETE", _)))
+        task.request.is_some_and(Operation::has_idempotent_method)
             && (task.other_writes().any(is_right) || task.earlier.iter().any(is_replaced))
     };
     only_adds && !has_amount() && kinds::writes_to(reference, table).any(is_by_product)

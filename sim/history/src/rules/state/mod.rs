@@ -54,8 +54,8 @@ pub enum StateBreach {
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub struct Circumstances {
     pub is_race: bool,
-    /// Whether holdover has sent a request again that has an idempotency key.
-    pub is_keyed: bool,
+    /// Whether holdover has sent a request again that [counts once](super::copies).
+    pub counts_once: bool,
     /// Whether another check has excused some missing work, or has asked about the run.
     pub has_excuse: bool,
     /// Whether a clock was set, so that data may have expired.

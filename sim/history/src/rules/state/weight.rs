@@ -271,7 +271,7 @@ impl Scale<'_> {
 
     /// The result for a collection that has everything of the reference, and more.
     fn of_additions(&self, id: &CollectionId, fields: &[FieldDifference]) -> (StateBreach, Weight) {
-        let Circumstances { is_race, is_keyed, .. } = self.circumstances;
+        let Circumstances { is_race, counts_once, .. } = self.circumstances;
         let is_copy = fields.iter().any(|field| field.is_copy)
             && fields
                 .iter()
@@ -285,7 +285,7 @@ impl Scale<'_> {
         let may_be_log = suggests_log(id.local(&id.pattern))
             || fields.iter().all(|field| suggests_log(&list(field)));
         let is_known = self.states[1].collections.contains_key(id);
-        let is_rest = self.run.has_failed_attempt() && !(is_copy && is_keyed);
+        let is_rest = self.run.has_failed_attempt() && !(is_copy && counts_once);
         // A job is still in the queue into which its request has put it, or in a list through which it passes without faults.
         if id.source == Source::Key
             && has_item
@@ -318,7 +318,7 @@ impl Scale<'_> {
 
     /// The weight of a second, whole copy of a key or a file, which a failed attempt may have left.
     fn of_copy(&self, id: &CollectionId, fields: &[FieldDifference]) -> Weight {
-        let weights = repetition::keyed(self.run).into_iter().map(|request| {
+        let weights = repetition::all(self.run).into_iter().map(|request| {
             let values = fields.iter().flat_map(|field| &field.own);
             let mut words = values.flat_map(|value| words::tokens(&value.timeless));
             let has_its_data = words.any(|word| word.len() > 1 && request.words.contains(word));
