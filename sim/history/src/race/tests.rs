@@ -43,6 +43,26 @@ fn held_calls(texts: &[&str]) -> String {
     labels.collect::<Vec<_>>().join(", ")
 }
 
+/// The statements of a handler that are held for another request to it.
+fn held_statements(calls: &str) -> String {
+    let text = format!("POST /a; {calls}");
+    let run = run(&[&text, &text]);
+    let [held, rival] = pair(&run).map(|contender| Footprint::of(contender, &|_, _| true));
+    let windows = held.table_windows(&rival).into_iter();
+    windows.map(|window| run.operations[window.held].label()).collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn a_read_after_the_handlers_own_write_opens_a_window_if_a_write_follows() {
+    let recomputes = "db INSERT transfers; db SELECT transfers; db UPDATE accounts";
+    assert_eq!(held_statements(recomputes), "UPDATE accounts");
+    assert_eq!(held_statements("db INSERT transfers; db UPDATE accounts; db SELECT transfers"), "");
+    assert_eq!(
+        held_statements(&format!("{recomputes}; db SELECT limits; db UPDATE limits")),
+        "UPDATE limits, UPDATE accounts"
+    );
+}
+
 #[test]
 fn a_key_is_raced_only_after_a_read_and_against_its_own_writers() {
     let rewrite = "POST /a; cache GET n:1; cache HSET n:1 f 2?";

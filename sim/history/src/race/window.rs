@@ -31,11 +31,20 @@ pub struct Window {
     pub shared_count: usize,
     /// Whether the data looks like a session or a rate limit, which even reads write.
     pub is_unlikely: bool,
+    /// Whether the contender had changed the table before its read. It then often has a lock, so other windows come first.
+    pub follows_own_change: bool,
 }
 
 impl Window {
     pub(super) fn at(write: usize, rival_call: Option<usize>, shared_count: usize) -> Self {
-        Self { write, held: write, rival_call, shared_count, is_unlikely: false }
+        Self {
+            write,
+            held: write,
+            rival_call,
+            shared_count,
+            is_unlikely: false,
+            follows_own_change: false,
+        }
     }
 }
 
@@ -166,7 +175,7 @@ impl<'a> Footprint<'a> {
         updates.any(|(table, _)| names.contains(table))
     }
 
-    /// The windows in which a rival could make this contender's write stale. They are in order.
+    /// The windows in which a rival could make this contender's write stale. The likelier ones come first.
     pub fn table_windows(&self, rival: &Footprint<'_>) -> Vec<Window> {
         let mut tables: BTreeSet<_> = rival.written.iter().map(|(table, _)| table).collect();
         // A rival that was refused has only read what this one wrote. At another time, it might write any table that this one reads.
@@ -177,12 +186,15 @@ impl<'a> Footprint<'a> {
         }
         let mut windows = Vec::new();
         for table in tables {
-            windows.extend(self.reads_of(table).filter_map(|read| self.window(read, table, rival)));
+            windows.extend(self.windows_of(table, rival));
         }
-        windows.sort_by_key(|window| (window.held, Reverse(window.shared_count)));
+        windows.sort_by_key(|window| {
+            (window.held, window.follows_own_change, Reverse(window.shared_count))
+        });
         windows.dedup_by_key(|window| window.held);
         windows.extend(self.file_window(rival));
         windows.splice(..0, self.disorder_window(rival));
+        windows.sort_by_key(|window| window.follows_own_change);
         windows
     }
 
@@ -208,16 +220,23 @@ impl<'a> Footprint<'a> {
         writes.iter().any(|write| self.written.iter().any(|(_, call)| write.call == Some(*call)))
     }
 
-    /// The last and the first read of a table before the contender changes it. Either may be the one that decides.
-    fn reads_of(&self, table: &str) -> impl Iterator<Item = &Statement> {
+    /// The windows after the reads of a table. Before the contender changes it, the last or the first read may be the one
+    /// that decides. A later read can be stale too, as a sum is that has the contender's new row and lacks the rival's.
+    fn windows_of(&self, table: &str, rival: &Footprint<'_>) -> Vec<Window> {
         let operations = &self.contender.history.operations;
         let mut changes = self.written.iter().filter(|(own, call)| {
             own == table && !operations[*call].is_idle && !self.contender.is_claim(*call)
         });
         let changed_at = changes.next().map_or(usize::MAX, |(_, call)| *call);
         let reads = self.statements.iter().filter(|one| one.is_read && one.names.contains(table));
-        let reads: Vec<_> = reads.filter(|read| read.call < changed_at).collect();
-        [reads.last().copied(), reads.first().copied()].into_iter().flatten()
+        let before: Vec<_> = reads.clone().filter(|read| read.call < changed_at).collect();
+        let after = reads.filter(|read| read.call > changed_at);
+        let deciding = [before.last(), before.first()].into_iter().flatten().copied().chain(after);
+        let windows = deciding.filter_map(|read| {
+            let follows_own_change = read.call > changed_at;
+            Some(Window { follows_own_change, ..self.window(read, table, rival)? })
+        });
+        windows.collect()
     }
 
     /// The first write after a read is held, because it has not locked the rival out of any row yet.

@@ -242,6 +242,7 @@ fn add_best(pairs: &[[&Entrant<'_>; 2]], source: Source, chosen: &mut Vec<Candid
     all.sort_by_key(|(held, rival, window)| {
         (
             window.is_unlikely,
+            window.follows_own_change,
             Reverse(window.shared_count),
             held.start_ns().abs_diff(rival.start_ns()),
         )
