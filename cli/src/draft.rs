@@ -1,6 +1,6 @@
 //! The report of a sweep in progress, which can be published at any moment.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::thread;
 
 use holdover::search::Shard;
@@ -18,6 +18,7 @@ pub(crate) struct Draft {
     pub(crate) unshrunk: UnshrunkPlans,
     pub(crate) part: Option<(Identity, Shard)>,
     pub(crate) journal: Option<Journal>,
+    plan_directory: PathBuf,
     reports: Reports,
 }
 
@@ -33,6 +34,7 @@ impl Draft {
             unshrunk: UnshrunkPlans::new(folder),
             part: None,
             journal: None,
+            plan_directory: folder.into(),
             reports: reports.clone(),
         };
         Pending::new(draft, Self::publish)
@@ -40,7 +42,7 @@ impl Draft {
 
     /// Prints the failures that have not been reported yet, then writes all reports.
     pub(crate) fn publish(self) -> Result<Verdict, Problem> {
-        let Self { mut results, unshrunk, part, journal, reports } = self;
+        let Self { mut results, unshrunk, part, journal, plan_directory, reports } = self;
         if thread::panicking() {
             results.note_panic();
         }
@@ -64,6 +66,7 @@ impl Draft {
             }
             results.classes.push(class);
         }
+        results.save_questions(&plan_directory, None, &reports::replay_command);
         let json = |results: &Results| match part.clone() {
             Some((identity, shard)) => {
                 ShardFile::new(identity, shard, ShardState::Finished(results.clone().into()))

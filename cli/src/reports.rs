@@ -115,7 +115,7 @@ pub(crate) fn replay_instructions(file: &Path) -> String {
     format!("saved as {}\nreplay with: {}", file.display(), replay_command(file))
 }
 
-fn replay_command(file: &Path) -> String {
+pub(crate) fn replay_command(file: &Path) -> String {
     let program = std::env::current_exe().ok();
     let program = program.as_deref().and_then(Path::file_stem).and_then(OsStr::to_str);
     format!(

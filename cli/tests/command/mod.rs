@@ -53,6 +53,7 @@ mod preconditions;
 mod prepared_data;
 mod private_values;
 mod proxy_faults;
+mod questions;
 mod races;
 mod readiness;
 mod recording;

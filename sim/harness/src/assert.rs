@@ -81,7 +81,8 @@ impl Sweep {
     /// The failing plan is shrunk and saved in the [corpus](Self::corpus), where it becomes a
     /// regression test. Without a corpus it is saved in `holdover/` under Cargo's target directory.
     /// The report includes the command that replays it. Under GitHub Actions, failures are also
-    /// printed as annotations.
+    /// printed as annotations. The plan of each question is saved in `holdover/questions/` under the
+    /// target directory.
     ///
     /// These environment variables apply:
     ///
@@ -131,7 +132,7 @@ impl Sweep {
                 || case::of_corpus(&replayed, |one| !one.has_failed()),
                 JobReport::of_cases,
             );
-            panic!("FAILED on a saved plan\n{shown}{page}{}", replay_command(&failed.file));
+            panic!("FAILED on a saved plan\n{shown}{page}{}", replay_line(&failed.file));
         }
         if !replayed.is_empty() {
             println!("{}", terminal::corpus(&replayed));
@@ -152,6 +153,11 @@ impl Sweep {
         let (outcome, mut results) = execution.finish(false);
         results.add_corpus(&replayed);
         results.other_systems = other_systems;
+        if !results.questions().is_empty() {
+            // A test that passes must not change the checkout, so these plans stay out of the corpus.
+            let directory = directory::choose(Some(&default_plan_directory()));
+            results.save_questions(&directory, Some(&test_command()), &question_command);
+        }
         // A nondeterministic run cannot be shrunk.
         let mut failure = results.divergence_report().map(|report| report + "\n");
         if failure.is_none() {
@@ -216,7 +222,7 @@ impl Sweep {
         for replayed in &saved {
             let (file, rule) = (one_line(&replayed.file.to_string_lossy()), one_line(rule));
             let warning = replayed.shown.saved.program_warning().map(|line| line + "\n");
-            let again = warning.unwrap_or_default() + &replay_command(&replayed.file);
+            let again = warning.unwrap_or_default() + &replay_line(&replayed.file);
             assert!(
                 replayed.standing().is_refound(),
                 "plan {file} no longer breaks {rule}\n{again}"
@@ -352,17 +358,19 @@ impl Sweep {
     /// The directory in which failing plans are saved.
     fn plan_directory(&self) -> PathBuf {
         let named = self.corpus.clone();
-        directory::choose(Some(
-            &named.unwrap_or_else(|| cargo::target_directory().join("holdover")),
-        ))
+        directory::choose(Some(&named.unwrap_or_else(default_plan_directory)))
     }
+}
+
+fn default_plan_directory() -> PathBuf {
+    cargo::target_directory().join("holdover")
 }
 
 /// Returns the path of a plan that has been saved, and the instructions for replaying it.
 fn instructions(saved: &SavedPlan, file: Result<PathBuf, PlanError>) -> (PathBuf, String) {
     match file {
         Ok(file) => {
-            let again = format!("saved as {}\n{}", file.display(), replay_command(&file));
+            let again = format!("saved as {}\n{}", file.display(), replay_line(&file));
             (file, again)
         }
         // Print the plan so that it is not lost.
@@ -375,10 +383,20 @@ fn instructions(saved: &SavedPlan, file: Result<PathBuf, PlanError>) -> (PathBuf
     }
 }
 
+fn replay_line(file: &Path) -> String {
+    format!("replay with: {}", replay_command(file))
+}
+
+/// The replay of a question passes, and libtest hides the output of such a test.
+fn question_command(file: &Path) -> String {
+    let separator = if test_name().is_some() { "" } else { " --" };
+    format!("{}{separator} --nocapture", replay_command(file))
+}
+
 /// The shell command that replays a saved plan in the current test.
 fn replay_command(file: &Path) -> String {
     let file = one_line(&shell_word(&file.to_string_lossy()));
-    format!("replay with: {REPLAY}={file} {}", test_command())
+    format!("{REPLAY}={file} {}", test_command())
 }
 
 /// The shell command that runs the current test, and selects its current sweep for a replay.

@@ -16,10 +16,15 @@ pub const DEFAULT: &str = "seeds";
 /// The directory that takes the place of a project's own [`DEFAULT`].
 const SUBSTITUTE: &str = "holdover-seeds";
 
+/// The subdirectory for the plans of questions, which are no part of the corpus.
+pub(crate) const QUESTIONS: &str = "questions";
+
 /// What a directory entry says about the directory's owner.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Entry {
     Plan,
+    /// The directory [`QUESTIONS`], without any data.
+    Questions,
     /// A `.toml` file without a readable key. It is a damaged plan, unless there is data beside it.
     Unreadable,
     /// A hidden file or a README, which either owner may have.
@@ -37,7 +42,9 @@ pub fn choose(named: Option<&Path>) -> PathBuf {
         target_env = "gnu",
         any(target_arch = "x86_64", target_arch = "aarch64")
     ))]
-    holdover_process::reserve_for_plans(&directory);
+    for reserved in [&directory, &directory.join(QUESTIONS)] {
+        holdover_process::reserve_for_plans(reserved);
+    }
     directory
 }
 
@@ -58,7 +65,9 @@ fn resolve(directory: &Path, is_named: bool) -> PathBuf {
     // Saving reports a directory that cannot be read.
     let paths = list(directory).unwrap_or_default();
     let entries: Vec<_> = paths.iter().map(|path| Entry::of(path)).collect();
-    let has_plans = entries.iter().any(|entry| matches!(entry, Entry::Plan | Entry::Unreadable));
+    let has_plans = entries
+        .iter()
+        .any(|entry| matches!(entry, Entry::Plan | Entry::Questions | Entry::Unreadable));
     let is_left_alone = if directory.is_file() || entries.contains(&Entry::Data) {
         true
     } else if has_plans {
@@ -116,6 +125,10 @@ impl Entry {
             file::read(path).map_or(Self::Unreadable, |text| Self::of_toml(&text))
         } else if name.starts_with('.') || name.starts_with("README") {
             Self::Neutral
+        } else if name == QUESTIONS
+            && list(path).is_ok_and(|paths| paths.iter().all(|path| Self::of(path) != Self::Data))
+        {
+            Self::Questions
         } else {
             Self::Data
         }
@@ -172,8 +185,10 @@ mod tests {
 
     #[test]
     fn plans_go_to_seeds_unless_the_project_uses_it() {
-        let cases: [(Files<'_>, &str); 12] = [
+        let cases: [(Files<'_>, &str); 14] = [
             (&[], DEFAULT),
+            (&[("seeds/questions/a.toml", PLAN)], DEFAULT),
+            (&[("seeds/questions/quiz.js", "")], SUBSTITUTE),
             (&[("seeds/a.toml", PLAN)], DEFAULT),
             (&[("seeds/a.toml", PLAN), ("seeds/.gitkeep", ""), ("seeds/README.md", "")], DEFAULT),
             (&[("seeds/a.toml", PLAN), ("holdover-seeds/b.toml", PLAN)], DEFAULT),

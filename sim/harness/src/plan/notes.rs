@@ -19,10 +19,11 @@ pub(crate) enum Note {
     ChangedProgram,
     Retimed,
     Examined,
+    Asked,
 }
 
 impl Note {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Test,
         Self::Architecture,
         Self::Program,
@@ -30,6 +31,7 @@ impl Note {
         Self::ChangedProgram,
         Self::Retimed,
         Self::Examined,
+        Self::Asked,
     ];
 
     pub(super) fn prefix(self) -> &'static str {
@@ -41,6 +43,7 @@ impl Note {
             Self::ChangedProgram => "changed program: ",
             Self::Retimed => "retimed from format 1: ",
             Self::Examined => "examined: ",
+            Self::Asked => "asked in the replay: ",
         }
     }
 

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
+use super::questions::{self, Asked};
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::sweep::records::{ClassRecord, DivergenceRecord, ReplayRecord};
@@ -195,19 +196,21 @@ pub fn sweep<'a>(
 }
 
 /// The report of a replay, with the keys `status`, `nearby_runs` and `reason` of its
-/// [examination](Shown::examination).
+/// [examination](Shown::examination), and any `questions`.
 #[derive(Clone, Debug, Serialize)]
 pub struct Examined<R> {
     #[serde(flatten)]
     report: R,
     #[serde(flatten)]
     examination: Option<Examination>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    questions: Vec<Asked>,
 }
 
 impl<R> Examined<R> {
     /// Adds the examination of `shown` to its report.
     pub fn new(report: R, shown: &Shown) -> Self {
-        Self { report, examination: shown.examination() }
+        Self { report, examination: shown.examination(), questions: questions::of_replay(shown) }
     }
 }
 

@@ -16,7 +16,7 @@ use crate::report::explanation::Analysis;
 use crate::report::page::Ink;
 use crate::report::summary::notes;
 use crate::report::transcript::Transcript;
-use crate::report::{Page, timeline};
+use crate::report::{Page, questions, timeline};
 use crate::rule::Demand;
 use crate::rule::account::Account;
 use crate::rule::witness::Witnesses;
@@ -349,13 +349,17 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
         None => run_details(system, shown, page),
     };
     text += &page.lines(&notes(&system_caveats(system)));
+    let asked: String = questions::of_replay(shown).iter().map(questions::Asked::text).collect();
+    text += &printable(&asked);
     let is_unchecked = shown.is_stale() || divergence.is_some();
     let held = if is_unchecked {
         "not checked"
     } else if shown.is_known() {
         "a known failure"
-    } else {
+    } else if asked.is_empty() {
         "everything held"
+    } else {
+        "an open question"
     };
     let verdict = run.finding.as_ref().map_or(held, |finding| finding.class());
     let _ = writeln!(text, "digest {}\nverdict {}", hex::encode(run.digest), one_line(verdict));

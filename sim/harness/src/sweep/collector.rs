@@ -11,6 +11,7 @@ use sha2::{Digest, Sha256};
 
 use super::counts::Counts;
 use super::digests::RunDigests;
+use super::questions::QuestionPlans;
 use super::records::DivergenceRecord;
 use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
@@ -36,6 +37,7 @@ pub(super) struct Summary {
     reached: Vec<usize>,
     activity: Activity,
     remarks: Remarks,
+    question_plans: QuestionPlans,
     feedback: Feedback,
     divergence: Option<Divergence>,
     /// A sentence for the report of the divergence.
@@ -66,6 +68,7 @@ impl Summary {
             reached,
             activity,
             remarks: Remarks::default(),
+            question_plans: QuestionPlans::default(),
             feedback: Feedback::default(),
             divergence,
             advice: None,
@@ -83,6 +86,10 @@ impl Summary {
 
     pub(super) fn with_remarks(self, remarks: Remarks) -> Self {
         Self { remarks, ..self }
+    }
+
+    pub(super) fn with_question_plans(self, question_plans: QuestionPlans) -> Self {
+        Self { question_plans, ..self }
     }
 
     /// Marks a run whose finding did not recur.
@@ -312,6 +319,7 @@ impl Collector {
         activity.impacts.extend(activity.impact.take().map(|impact| (run, impact)));
         counts.situations.add_activity(activity);
         counts.situations.remarks.add(summary.remarks);
+        counts.situations.question_plans.add(summary.question_plans);
         self.digests.update(digest);
         if let Some(digests) = run_digests {
             digests.push(digest);

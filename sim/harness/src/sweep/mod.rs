@@ -33,6 +33,7 @@ mod injection;
 mod into_sweep;
 mod once;
 mod outcome;
+pub(crate) mod questions;
 pub(crate) mod records;
 mod remarks;
 pub(crate) mod results;

@@ -9,13 +9,15 @@ use std::thread;
 
 use super::collector::{Collector, Summary};
 use super::confirmation::Confirmation;
+use super::questions::QuestionPlans;
 use super::remarks::RemarkWatch;
-use super::shown::anchored;
+use super::shown::{anchored, save_run};
 use super::{Divergence, Sweep, divergence};
 use crate::plan::Plan;
 use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::search::{Origin, Search, Survey};
+use crate::stand_in::question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::wire::Capture;
@@ -207,7 +209,7 @@ impl Shared {
             let repeat = |plan: &Plan| watched(&sweep.system.uncached(), plan, None).0;
             let diverges = if needs_confirmation && run.finding.as_ref().is_some_and(is_new) {
                 let _chore = sweep.system.chores().begin(Chore::Confirmation);
-                let anchored = capture.map(|capture| anchored(&plan, &run, &capture));
+                let anchored = capture.as_ref().map(|capture| anchored(&plan, &run, capture));
                 let again = repeat(anchored.as_ref().unwrap_or(&plan));
                 let is_same = divergence::are_same(&run, &again);
                 if is_same && let Some(anchored) = anchored {
@@ -225,13 +227,26 @@ impl Shared {
                     (sweep.hosts)(world, &plan);
                 })
             });
-            (feedback, advice, divergence)
+            let questions = OpenQuestion::among(&activity.stand_ins);
+            let mut question_plans = QuestionPlans::default();
+            if !questions.is_empty() {
+                // Runs without programs are cheap, so only those with a question record their sites.
+                let capture = capture.unwrap_or_else(|| {
+                    let capture = Capture::default();
+                    watched(&sweep.system, &plan, Some(&capture));
+                    capture
+                });
+                let saved = save_run(&sweep.system, &anchored(&plan, &run, &capture), &run);
+                question_plans = QuestionPlans::of_run(questions, &saved);
+            }
+            (feedback, advice, divergence, question_plans)
         });
         if examined.is_none() && run.finding.is_none() {
             return None;
         }
-        let (feedback, advice, divergence) = examined.unwrap_or_default();
-        let summary = Summary::new(origin, plan, run, (reached, activity), divergence);
+        let (feedback, advice, divergence, question_plans) = examined.unwrap_or_default();
+        let summary = Summary::new(origin, plan, run, (reached, activity), divergence)
+            .with_question_plans(question_plans);
         Some(summary.with_feedback(feedback).with_advice(advice).with_remarks(remarks.finish()))
     }
 }

@@ -7,12 +7,14 @@ use super::confirmation::Confirmation;
 use super::divergence::origin::{Recorder, Recording};
 use super::examination::{self, Examination, Examiner, PlanStatus};
 use super::injection::Injections;
+use super::questions::ReplayedQuestions;
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::rule::{KnownFailure, is_subscription_of};
-use crate::run::{Finding, Run, watchdog};
+use crate::run::{Activity, Finding, Run, watchdog};
+use crate::stand_in::question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::{Capture, Site};
 use crate::world::World;
@@ -196,15 +198,16 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan, injections: Injections| {
         let watch = move |world: &mut World| injections.attach(world);
-        let first = run_traced(&system.uncached(), plan, hosts, hang_after, watch)?;
+        let (first, activity) = run_traced(&system.uncached(), plan, hosts, hang_after, watch)?;
         repeat(first, system, plan, hosts, hang_after)
+            .map(|(run, divergence)| (run, divergence, activity))
     };
     let mut saved = super::retime::retime(system, saved, hosts, hang_after);
     // Drops the result of an earlier replay.
     Note::Examined.write(&mut saved.told, None);
     saved.plan = complete(Completer { system, hosts, hang_after }, &saved)?;
     let injections = Injections::default();
-    let (mut run, mut divergence) = run_twice(&saved.plan, injections.clone())?;
+    let (mut run, mut divergence, mut activity) = run_twice(&saved.plan, injections.clone())?;
     if saved.records_programs()
         && let Some(world) = rebuild(system, &saved.plan, run.finding.as_ref())
     {
@@ -216,7 +219,7 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
         let (examination, failing) = examiner.examine(&saved, &run);
         examination.record_in(&mut saved);
         if let Some(plan) = failing {
-            (run, divergence) = run_twice(&plan, Injections::default())?;
+            (run, divergence, activity) = run_twice(&plan, Injections::default())?;
             // The nearby run has just failed, so a pass shows that the system is nondeterministic.
             let unexplained =
                 run.finding.is_none().then_some(Divergence { seed: plan.seed, first: None });
@@ -228,6 +231,8 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
             Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
         }
     }
+    let all = OpenQuestion::among(&activity.stand_ins);
+    ReplayedQuestions { all, interface: system.interface() }.record_in(&mut saved);
     Ok(Shown { saved, run, divergence })
 }
 
@@ -304,7 +309,8 @@ pub(super) fn run_anchoring(
 ) -> Result<(Recording, Plan), PlanError> {
     let capture = Capture::default();
     let tap = capture.clone();
-    let recording = run_traced(system, plan, hosts, hang_after, move |world| tap.attach(world))?;
+    let (recording, _) =
+        run_traced(system, plan, hosts, hang_after, move |world| tap.attach(world))?;
     let anchored = anchored(plan, &recording.run, &capture);
     Ok((recording, anchored))
 }
@@ -326,15 +332,15 @@ fn run_traced(
     hosts: Install,
     hang_after: Duration,
     watch: impl FnOnce(&mut World) + Send + 'static,
-) -> Result<Recording, PlanError> {
+) -> Result<(Recording, Activity), PlanError> {
     let (of_hosts, recorder) = (plan.clone(), Recorder::default());
     let attached = recorder.clone();
-    let run = watchdog::run(system, plan, hang_after, move |world| {
+    let (run, activity) = watchdog::run_with_activity(system, plan, hang_after, move |world| {
         attached.attach(world);
         watch(world);
         hosts(world, &of_hosts);
     })?;
-    Ok(recorder.finish(run))
+    Ok((recorder.finish(run), activity))
 }
 
 /// Runs a plan again, and compares that run with the `first`.
@@ -348,7 +354,7 @@ pub(super) fn repeat(
     if matches!(first.run.finding, Some(Finding::Hang { .. })) {
         return Ok((first.run, None));
     }
-    let second = run_traced(system, plan, hosts, hang_after, |_| ())?;
+    let (second, _) = run_traced(system, plan, hosts, hang_after, |_| ())?;
     let divergence = (!divergence::are_same(&first.run, &second.run))
         .then(|| Divergence { seed: plan.seed, first: Difference::of_runs(&first, &second) });
     Ok((Run { trace: Vec::new(), ..first.run }, divergence))

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use holdover_history::check::Harm;
 use serde::{Deserialize, Serialize};
 
+use super::questions::QuestionPlans;
 use super::remarks::Remarks;
 use crate::run::impact::Impact;
 use crate::run::{Activity, FailureSite};
@@ -35,6 +36,8 @@ pub struct Tally {
     activity: Option<Activity>,
     #[serde(default)]
     pub(super) remarks: Remarks,
+    #[serde(default, skip_serializing_if = "QuestionPlans::is_empty")]
+    pub(super) question_plans: QuestionPlans,
 }
 
 impl Tally {
@@ -47,6 +50,7 @@ impl Tally {
             first_runs: vec![None; situations.len()],
             activity: Some(Activity::default()),
             remarks: Remarks::default(),
+            question_plans: QuestionPlans::default(),
         }
     }
 
@@ -106,6 +110,7 @@ impl Tally {
     pub(super) fn add(&mut self, other: &Self) {
         self.add_activity(other.activity.clone().unwrap_or_default());
         self.remarks.add(other.remarks.clone());
+        self.question_plans.add(other.question_plans.clone());
         for (total, more) in self.occurrences.iter_mut().zip(&other.occurrences) {
             *total = total.map(|total| total + more.unwrap_or(0));
         }

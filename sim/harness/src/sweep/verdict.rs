@@ -15,7 +15,7 @@ use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
 use crate::stand_in::facts::Fact;
-use crate::stand_in::question::Question;
+use crate::stand_in::question::OpenQuestion;
 use crate::stand_in::{DefaultRule, Role};
 
 /// The rule of three bounds nothing with fewer seeds.
@@ -316,20 +316,8 @@ impl Results {
             && self.stand_in_facts().all(|(.., fact)| *fact != Fact::Received(Role::Effect))
     }
 
-    /// The open questions, each after its stand-in and operation. Of the runs that raise one, it has the one with
-    /// the fewest faults.
-    pub(crate) fn questions(&self) -> Vec<(&str, &str, &Question)> {
-        let mut all = Vec::new();
-        for (host, operation, fact) in self.stand_in_facts() {
-            if let Fact::Question(question) = fact {
-                all.push((host.as_str(), operation.as_str(), &**question));
-            }
-        }
-        all.sort_by_key(|(host, operation, question)| {
-            (*host, *operation, question.doubt, question.faults.len())
-        });
-        all.dedup_by_key(|(host, operation, question)| (*host, *operation, question.doubt));
-        all
+    pub(crate) fn questions(&self) -> Vec<OpenQuestion> {
+        OpenQuestion::among(self.stand_in_facts())
     }
 
     /// Whether a sweep without failures has left something open, so that it must not say that its rules hold.
@@ -383,7 +371,7 @@ impl Results {
 
     /// Whether only a guess keeps a rule from being broken.
     pub(crate) fn is_in_question(&self, rule: &str) -> bool {
-        self.questions().iter().any(|(.., question)| question.rule == rule)
+        self.questions().iter().any(|open| open.question.rule == rule)
     }
 
     /// The number of runs with faults that a rule could judge, if it compares them with references.

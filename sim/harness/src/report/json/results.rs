@@ -35,7 +35,7 @@ struct Report<'a> {
     shortfall: Option<String>,
     rules: Vec<RuleReport<'a>>,
     known: Vec<KnownReport<'a>>,
-    questions: Vec<Asked<'a>>,
+    questions: Vec<Asked>,
     undecoded: Vec<&'a UndecodedLink>,
     left_out: Vec<crate::report::databases::LeftOut<'a>>,
     /// The number of runs in which a client that may fail did so, or hung.
@@ -125,6 +125,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
     let findings = results.failures.iter().map(|failure| failure.finding.as_str());
     let replayed = results.corpus.iter().map(|replay| replay.found.as_str());
     let saved_plans = results.corpus.iter().map(|replay| Examined {
+        questions: Vec::new(),
         report: PlanFile { file: &replay.file },
         examination: replay.examination.clone(),
     });

@@ -1,0 +1,136 @@
+//! The plans that replay a sweep's questions.
+//!
+//! They are saved apart from the corpus, because a question is no regression test. Each topic has one file, which a
+//! later sweep replaces.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use holdover_events::text::file_stem;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use super::Results;
+use crate::interface::Interface;
+use crate::plan::notes::Note;
+use crate::plan::{PlanError, SavedPlan, directory};
+use crate::stand_in::question::OpenQuestion;
+use crate::wire::Labels;
+
+/// The plan of a run that has raised a question.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct QuestionPlan {
+    open: OpenQuestion,
+    /// Its faults and their sites, in words.
+    pub(crate) faults: Vec<String>,
+    /// The text of its file, so that a merge needs no system.
+    toml: String,
+    /// The file, or the reason why it could not be written.
+    #[serde(skip)]
+    pub(crate) saved: Option<Result<QuestionFile, String>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct QuestionFile {
+    pub(crate) path: String,
+    pub(crate) replay_command: String,
+}
+
+impl QuestionPlan {
+    fn save(&mut self, directory: &Path, test_command: Option<&str>) -> Result<PathBuf, PlanError> {
+        let mut saved = SavedPlan::from_toml("a question's plan", &self.toml)?;
+        if let Some(command) = test_command {
+            saved.record_test(command);
+            self.toml = saved.to_toml();
+        }
+        // Several tests may sweep systems of one name.
+        let hash = Sha256::digest(format!("{:?}", (self.open.topic(), saved.test_command())));
+        let path = directory.join(format!(
+            "{}-{}-{}.toml",
+            file_stem(&saved.system),
+            file_stem(&self.open.question.rule),
+            hex::encode(&hash[..4])
+        ));
+        fs::create_dir_all(directory)
+            .map_err(|error| PlanError::File { file: directory.display().to_string(), error })?;
+        saved.save_again(&path)?;
+        Ok(path)
+    }
+}
+
+/// One plan for each topic.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(super) struct QuestionPlans(Vec<QuestionPlan>);
+
+impl QuestionPlans {
+    pub(super) fn of_run(questions: Vec<OpenQuestion>, saved: &SavedPlan) -> Self {
+        let labels = Labels::default();
+        let plans = questions.into_iter().map(|open| QuestionPlan {
+            open,
+            faults: saved.plan.faults.iter().map(|planned| labels.describe(planned)).collect(),
+            toml: saved.to_toml(),
+            saved: None,
+        });
+        Self(plans.collect())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Keeps the plans of the questions that reports show, whatever the order of runs and shards.
+    pub(super) fn add(&mut self, more: Self) {
+        fn rank(plan: &QuestionPlan) -> impl Ord {
+            (plan.open.rank(), plan.faults.len(), &plan.toml)
+        }
+        self.0.extend(more.0);
+        self.0.sort_by(|plan, other| rank(plan).cmp(&rank(other)));
+        self.0.dedup_by(|plan, other| plan.open.topic() == other.open.topic());
+    }
+}
+
+impl Results {
+    /// Saves the plan of each question below the directory of failing plans. `test_command` runs the sweep's Rust test.
+    ///
+    /// A question does not fail a sweep, so neither does an error here. The reports name it.
+    #[doc(hidden)]
+    pub fn save_questions(
+        &mut self,
+        plan_directory: &Path,
+        test_command: Option<&str>,
+        replay_command: &dyn Fn(&Path) -> String,
+    ) {
+        for plan in &mut self.counts.situations.question_plans.0 {
+            let path = plan.save(&plan_directory.join(directory::QUESTIONS), test_command);
+            let file = path.map(|path| QuestionFile {
+                path: path.display().to_string(),
+                replay_command: replay_command(&path),
+            });
+            plan.saved = Some(file.map_err(|error| error.to_string()));
+        }
+    }
+
+    /// `None` for a single run, and for the shards of earlier releases.
+    pub(crate) fn question_plan(&self, open: &OpenQuestion) -> Option<&QuestionPlan> {
+        self.counts.situations.question_plans.0.iter().find(|plan| plan.open == *open)
+    }
+}
+
+/// The questions of a replay. `Shown` cannot gain a field, so a note on its copy of the plan carries them.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct ReplayedQuestions {
+    pub(crate) all: Vec<OpenQuestion>,
+    pub(crate) interface: Interface,
+}
+
+impl ReplayedQuestions {
+    pub(crate) fn recorded_in(saved: &SavedPlan) -> Self {
+        let note = Note::Asked.read(&saved.told).next();
+        note.and_then(|note| serde_json::from_str(note).ok()).unwrap_or_default()
+    }
+
+    pub(super) fn record_in(&self, saved: &mut SavedPlan) {
+        let note = if self.all.is_empty() { None } else { serde_json::to_string(self).ok() };
+        Note::Asked.write(&mut saved.told, note);
+    }
+}
