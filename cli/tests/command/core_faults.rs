@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::host_keys::project;
 use super::system_files::output;
-use super::{folder, holdover, json};
+use super::{folder, holdover, json, light_http};
 
 /// A system of the store and more hosts, each with the arguments of its program.
 fn shop(hosts: &[(&str, &str)], faults: &str, is_fixed: bool) -> TempDir {
@@ -163,7 +163,7 @@ fn a_kill_between_two_keyed_effects_repeats_a_key_from_a_counter() {
             after = 'web'
             may-fail = true"
         );
-        project(&system, &[("shop.py", include_str!("each/shop.py"))])
+        project(&system, &[("shop.py", include_str!("each/shop.py")), light_http::FILE])
     };
     for variables in ["COUNTED = '1'", "COUNTED = '1', WITH_POSTAGE = '1'"] {
         let report = sweep(shop(variables).path(), "--depth effects --fail-fast");

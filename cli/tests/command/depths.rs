@@ -85,7 +85,7 @@ fn the_first_plan_loses_the_write_after_the_effect() {
 fn a_write_that_was_not_awaited_is_held_back_while_its_sender_dies() {
     require_python!();
     let folder = shop("early", "'late', 'kill'", false);
-    let failure = output(folder.path(), "sweep --seeds 3 --no-shrink", 1);
+    let failure = output(folder.path(), "sweep --seeds 3 --no-shrink --fail-fast", 1);
     let plan = failure.split_once("plan network:").unwrap().1.split("digest").next().unwrap();
     assert!(plan.contains("at `POST /mark`") && plan.contains("kill worker"), "{failure}");
     output(shop("early", "'late', 'kill'", true).path(), "sweep --seeds 3", 0);
@@ -109,7 +109,7 @@ fn the_first_plans_hold_back_the_write_that_a_later_one_supersedes() {
     for (variant, moment) in
         [("PLAIN", "before `PUT /page`"), ("TIMED", "before the response to `POST /next`")]
     {
-        let failure = sweep(variant, "sweep --seeds 3 --no-shrink", 1);
+        let failure = sweep(variant, "sweep --seeds 3 --no-shrink --fail-fast", 1);
         assert!(failure.contains(&format!("freeze indexer-1 for 20 s {moment}")), "{failure}");
     }
     sweep("FIXED", "sweep --seeds 3", 0);

@@ -3,6 +3,7 @@
 //! Quick commands run in full; the others run with `--help`, which checks their flags.
 //! `HOLDOVER_DOCS=1` also runs every command in a code block, which takes about 15 minutes.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -57,9 +58,13 @@ fn every_command_in_the_pages_works() {
     }
     let runs_all = std::env::var_os("HOLDOVER_DOCS").is_some();
     let mut count = 0;
+    let mut checked = BTreeSet::new();
     for page in pages() {
         for (command, is_listed) in commands(&fs::read_to_string(&page).unwrap()) {
             count += 1;
+            if !runs_all && !checked.insert(command.clone()) {
+                continue;
+            }
             let words = shlex::split(command.trim_end_matches('\\')).expect(&command);
             let mut arguments: Vec<_> = words.iter().map(String::as_str).collect();
             let is_quick = matches!(

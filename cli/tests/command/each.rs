@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::host_keys::{assert_has, project};
-use super::{holdover, text};
+use super::{holdover, light_http, text};
 
 fn shop(fault: &str, variables: &str, each: &str) -> TempDir {
     let system = format!(
@@ -25,7 +25,7 @@ fn shop(fault: &str, variables: &str, each: &str) -> TempDir {
         retry-failed = false
         each = {each}"
     );
-    project(&system, &[("shop.py", include_str!("each/shop.py"))])
+    project(&system, &[("shop.py", include_str!("each/shop.py")), light_http::FILE])
 }
 
 #[track_caller]

@@ -17,13 +17,13 @@ const LOST_CLAIM: &str = "kill worker, restart after 1s after POST /claim";
 
 const UNIQUE: &str = "unique = { event = 'charged' }";
 const EVENTUALLY: &str = "eventually = { event = 'submitted', then = 'charged' }";
-const EXACTLY_ONE: &str = "command = ['python3', '-S', 'jobs.py', 'exactly_one']";
-const AT_MOST_ONE: &str = "command = ['python3', '-S', 'jobs.py', 'at_most_one']";
-const SAME_RESULT: &str = "same-result = ['python3', '-S', 'jobs.py', 'dump']";
-const NO_BANNER: &str = "command = ['python3', '-S', 'jobs.py', 'no_banner']";
-const SAME_BANNER: &str = "same-result = ['python3', '-S', 'jobs.py', 'banner']";
+const EXACTLY_ONE: &str = "command = ['bash', 'rules.sh', 'exactly_one']";
+const AT_MOST_ONE: &str = "command = ['bash', 'rules.sh', 'at_most_one']";
+const SAME_RESULT: &str = "same-result = ['bash', 'rules.sh', 'dump']";
+const NO_BANNER: &str = "command = ['bash', 'rules.sh', 'no_banner']";
+const SAME_BANNER: &str = "same-result = ['bash', 'rules.sh', 'banner']";
 const UNIQUE_BY_JOB: &str = "unique = { event = 'charged', by = 'job' }";
-const SAME_WITH_REPORTS: &str = "same-result = ['python3', '-S', 'jobs.py', 'dump_with_reports']";
+const SAME_WITH_REPORTS: &str = "same-result = ['bash', 'rules.sh', 'dump_with_reports']";
 const ONE_REPORT: &str = "unique = { event = 'reported' }\nallow-absent = true";
 const ONE_LEADER: &str = "never = { event = 'deposed' }";
 
@@ -38,14 +38,18 @@ impl Jobs {
         let [store, worker, cron, submit] = ["store", "worker", "cron", "submit"].map(command);
         let mut file = format!(
             "name = 'jobs'\n[faults]\nnever-crash = ['store']\n\
-             [hosts.store]\n{store}\nready.port = 80\n[hosts.worker]\n{worker}\n[hosts.cron]\n{cron}\n\
+             [hosts.store]\n{store}\nready.port = 80\n[hosts.worker]\n{worker}\n\
              [clients.app]\n{submit}\nafter = ['store']\n"
         );
+        if settings.contains("reports") || rules.contains(&ONE_LEADER) {
+            file.extend([format!("[hosts.cron]\n{cron}\n")]);
+        }
         let table = |(number, rule)| format!("[[rules]]\nname = 'rule-{number}'\n{rule}\n");
         file.extend((1..).zip(rules).map(table));
         let folder = folder();
         fs::write(folder.path().join("holdover.toml"), file).unwrap();
         fs::write(folder.path().join("jobs.py"), include_str!("horizon/jobs.py")).unwrap();
+        fs::write(folder.path().join("rules.sh"), include_str!("horizon/rules.sh")).unwrap();
         Self(folder)
     }
 

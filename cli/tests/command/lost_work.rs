@@ -7,6 +7,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
+use super::light_http::write_script;
 use super::{folder, holdover, json, text};
 
 /// The second order's charge is rejected.
@@ -30,7 +31,7 @@ fn shop(mode: &str, workload: &str, tables: &str) -> TempDir {
          {tables}"
     );
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
-    fs::write(folder.path().join("shop.py"), include_str!("lost_work/shop.py")).unwrap();
+    write_script(folder.path(), "shop.py", include_str!("lost_work/shop.py"));
     folder
 }
 
@@ -67,7 +68,7 @@ fn a_swallowed_error_loses_work() {
         "3. the next step, shop's `POST /charges` to pay, never succeeded",
         "pay receives POST /charges order=bob. what happened",
         "how to fix it - Return the error",
-        "at shop.py:17",
+        "from shop.py:16",
     ];
     assert_run(shop("swallows", "order", "").path(), REJECTED, 1, &parts);
 }
@@ -105,9 +106,20 @@ fn a_later_request_may_cancel_work_that_is_still_due() {
 #[test]
 fn same_result_judges_the_requests_that_a_failed_test_has_sent() {
     require_python!();
-    let rule = "[[rules]]\nname = 'orders'\nsame-result = ['python3', '-S', 'shop.py', 'dump']";
+    // Bash starts faster than Python.
+    let rule = r#"[[rules]]
+        name = 'orders'
+        same-result = ['bash', '-c', '''exec 3<>/dev/tcp/shop/80
+            printf 'GET / HTTP/1.0\r\n\r\n' >&3
+            read -r -N 999 -u 3 response
+            echo "${response##*$'\r\n'}"''']"#;
     assert_run(shop("returns", "order", rule).path(), REJECTED, 0, &["rule orders: holds"]);
-    assert_run(shop("forgets", "order", rule).path(), REJECTED, 1, &["- ann placed"]);
+    // A failing command is repeated until this timeout.
+    let forgetful = shop("forgets", "order", rule);
+    let file = forgetful.path().join("holdover.toml");
+    fs::write(&file, format!("settle-timeout = '20s'\n{}", fs::read_to_string(&file).unwrap()))
+        .unwrap();
+    assert_run(forgetful.path(), REJECTED, 1, &["- ann placed"]);
 }
 
 #[test]
@@ -123,7 +135,7 @@ fn each_answer_to_a_question_settles_it() {
 while not call('api', 'POST', '/v1/messages', {'model': 'Corolla'}):
     pass";
     let library = include_str!("lost_work/shop.py").split("match sys.argv").next().unwrap();
-    fs::write(folder.path().join("shop.py"), library).unwrap();
+    write_script(folder.path(), "shop.py", library);
     fs::write(folder.path().join("job.py"), job).unwrap();
     let sweep = |answer: &str, flags: &[&str]| {
         fs::write(folder.path().join("holdover.toml"), [file, answer].concat()).unwrap();

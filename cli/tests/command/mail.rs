@@ -6,6 +6,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
+use super::light_http::write_script;
 use super::lost_work::assert_run;
 use super::system_files::{output, system};
 use super::{folder, is_refused};
@@ -30,7 +31,7 @@ fn shop(mode: &str, port: u16, tables: &str) -> TempDir {
          {MAIL}{tables}"
     );
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
-    fs::write(folder.path().join("shop.py"), include_str!("mail/shop.py")).unwrap();
+    write_script(folder.path(), "shop.py", include_str!("mail/shop.py"));
     folder
 }
 
@@ -101,10 +102,10 @@ fn a_mail_that_a_test_reads_and_deletes_still_counts() {
 after = "tests"
 command = ["python3", "-S", "-c", """
 import json
-from urllib.request import Request, urlopen
-assert json.load(urlopen('http://mail:1080/email'))[0]['subject'] == 'Receipt'
-urlopen(Request('http://mail:8025/api/v1/messages', method='DELETE'))
-print('left:', json.load(urlopen('http://mail:8025/api/v2/messages'))['total'])
+from light_http import request
+assert json.loads(request('mail', 'GET', '/email', port=1080).body)[0]['subject'] == 'Receipt'
+assert request('mail', 'DELETE', '/api/v1/messages', port=8025).status < 300
+print('left:', json.loads(request('mail', 'GET', '/api/v2/messages', port=8025).body)['total'])
 """]"#;
     let folder = shop("retries", 25, reader);
     let report = output(folder.path(), "run", 0);

@@ -7,6 +7,7 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::host_keys::assert_has;
+use super::light_http::write_script;
 use super::system_files::output;
 use super::{folder, holdover, text};
 
@@ -24,7 +25,7 @@ fn routing(mode: &str, routes: &str) -> TempDir {
          [hosts.routing]\nservice = 'http'\n{routes}"
     );
     fs::write(folder.path().join("holdover.toml"), system).unwrap();
-    fs::write(folder.path().join("jobs.py"), include_str!("servers/jobs.py")).unwrap();
+    write_script(folder.path(), "jobs.py", include_str!("servers/jobs.py"));
     folder
 }
 

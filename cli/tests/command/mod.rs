@@ -34,6 +34,7 @@ mod in_process;
 mod interrupts;
 mod known_failures;
 mod launchers;
+mod light_http;
 mod lost_work;
 mod mail;
 mod may_fail;

@@ -7,15 +7,14 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::host_keys::assert_has;
+use super::light_http::write_script;
 use super::lost_work::assert_run;
 use super::{folder, holdover, is_refused, text};
 
-const CREATE: &str = r#"import http.client
+const CREATE: &str = r#"import light_http
 while True:
-    connection = http.client.HTTPConnection("git", timeout=2)
     try:
-        connection.request("POST", "/repos", '{"name": "website"}')
-        if connection.getresponse().status in (201, 409):
+        if light_http.request("git", "POST", "/repos", '{"name": "website"}', timeout=2).status in (201, 409):
             break
     except OSError:
         pass
@@ -28,7 +27,7 @@ fn system(route: &str) -> TempDir {
          [hosts.git]\nservice = 'http'\n[[hosts.git.routes]]\nrequest = 'POST /repos'\n{route}\n"
     );
     fs::write(folder.path().join("holdover.toml"), text).unwrap();
-    fs::write(folder.path().join("app.py"), CREATE).unwrap();
+    write_script(folder.path(), "app.py", CREATE);
     folder
 }
 
@@ -48,19 +47,17 @@ fn a_report_offers_the_key_with_which_a_repetition_is_refused() {
 
 #[test]
 fn a_report_offers_both_keys_that_would_refuse_an_older_version() {
-    const RENAME: &str = r#"import contextlib, http.client
+    const RENAME: &str = r#"import contextlib, light_http
 for rev, name in [(1, "draft"), (2, "final")]:
     while True:
-        connection = http.client.HTTPConnection("git", timeout=2)
         with contextlib.suppress(OSError):
-            connection.request("PUT", "/repos/7", f'{{"name": "{name}", "rev": {rev}}}')
-            connection.getresponse()
+            light_http.request("git", "PUT", "/repos/7", f'{{"name": "{name}", "rev": {rev}}}', timeout=2)
             break
 "#;
     require_python!();
     let run = |key, code, parts: &[&str]| {
         let folder = system(&format!("[[hosts.git.routes]]\nrequest = 'PUT /repos/{{id}}'\n{key}"));
-        fs::write(folder.path().join("app.py"), RENAME).unwrap();
+        write_script(folder.path(), "app.py", RENAME);
         let fault = "delay the next data app -> git by 5s at PUT /repos/{id}";
         assert_run(folder.path(), fault, code, parts);
     };

@@ -8,7 +8,7 @@ use std::process::Command;
 use holdover::process::{MySql, Postgres};
 use tempfile::TempDir;
 
-use super::lost_work::assert_run;
+use super::lost_work::{assert_output, assert_run};
 use super::tools::is_installed;
 use super::{folder, holdover, text};
 
@@ -47,8 +47,7 @@ fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
         "duplicate | 2 | mug\\u{1b}[1m<b> | open",
         "ignore = [\"orders\"]",
     ];
-    assert_run(folder.path(), RETRY, 1, &parts);
-    holdover(folder.path(), &["run", "--fault", RETRY, "--save", "seeds"]);
+    assert_output(folder.path(), &["run", "--fault", RETRY, "--save", "seeds"], 1, &parts);
     let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
     let output = holdover(folder.path(), &["replay", plan.to_str().unwrap(), "--html", "run.html"]);
     let page = fs::read_to_string(folder.path().join("run.html")).unwrap();

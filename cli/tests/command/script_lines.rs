@@ -30,6 +30,11 @@ async function bill() {
 }
 bill();";
 
+/// Loading `fetch` slows down each boot.
+fn without_fetch() -> String {
+    APPLICATION.replace("fetch('http://pay/customers/7')", "null")
+}
+
 fn has(interpreter: &str) -> bool {
     let output = Command::new(interpreter).arg("--version").output();
     is_installed(output.map_err(|error| format!("{interpreter}: {error}")))
@@ -64,7 +69,8 @@ fn node_has_the_line_that_awaits_a_library_and_keeps_its_options_and_digest() {
         return;
     }
     let keys = "command = ['sh', '-c', 'node app.js; exit $?']\nenv.NODE_OPTIONS = '-r ./setup.js'";
-    let application = format!("{APPLICATION} configured;");
+    // The byte order mark must move no line.
+    let application = format!("\u{feff}{APPLICATION} configured;");
     let folder = job(keys, &[("app.js", &application), ("setup.js", "global.configured = 1;")]);
     let lines = ["app.js:3 in bill", "app.js:4 in bill, `(await sdk.charge()).resume();`"];
     assert!(!report(&folder, &[PAUSE, KILL], &lines).contains("index.js"));
@@ -79,9 +85,10 @@ fn a_source_map_leads_to_typescript() {
     }
     // Each line comes from the next but one.
     let map = r#"{"version":3,"sources":["../src/app.ts"],"names":[],"mappings":"AAEA;AACA;AACA;AACA;AACA;AACA"}"#;
+    let application = without_fetch();
     let files = [
-        ("src/app.ts", &*format!("type Order = number;\n\n{APPLICATION}")),
-        ("dist/app.js", &format!("{APPLICATION}\n//# sourceMappingURL=app.js.map")),
+        ("src/app.ts", &*format!("type Order = number;\n\n{application}")),
+        ("dist/app.js", &format!("{application}\n//# sourceMappingURL=app.js.map")),
         ("dist/app.js.map", map),
     ];
     let folder = job("command = ['node', 'dist/app.js']", &files);
@@ -89,16 +96,13 @@ fn a_source_map_leads_to_typescript() {
 }
 
 #[test]
-fn a_byte_order_mark_moves_no_line() {
+fn a_byte_order_mark_moves_no_line_of_a_module() {
     if !has("node") {
         return;
     }
-    let module = APPLICATION.replace("const sdk = require('sdk')", "import sdk from 'sdk'");
-    for (name, code) in [("app.js", APPLICATION), ("app.mjs", &module)] {
-        let keys = format!("command = ['node', '{name}']");
-        let folder = job(&keys, &[(name, &format!("\u{feff}{code}"))]);
-        report(&folder, &[KILL], &[&format!("{name}:4 in bill")]);
-    }
+    let module = without_fetch().replace("const sdk = require('sdk')", "import sdk from 'sdk'");
+    let folder = job("command = ['node', 'app.mjs']", &[("app.mjs", &format!("\u{feff}{module}"))]);
+    report(&folder, &[KILL], &["app.mjs:4 in bill"]);
 }
 
 #[test]
@@ -109,7 +113,7 @@ fn code_that_a_loader_has_moved_has_no_line() {
     let loader = "const path = require('path').resolve('app.js');
         const code = '// moved\\n' + require('fs').readFileSync(path);
         require('vm').compileFunction(code, ['require'], { filename: path })(require);";
-    let files = [("app.js", APPLICATION), ("node_modules/loader.js", loader)];
+    let files = [("app.js", &*without_fetch()), ("node_modules/loader.js", loader)];
     let folder = job("command = ['node', 'node_modules/loader.js']", &files);
     let report = report(&folder, &[KILL], &["FAILS billing: effect-once"]);
     assert!(!report.contains(".js:"), "{report}");
@@ -125,10 +129,11 @@ fn the_steps_of_lost_work_have_lines() {
           await fetch('http://pay/receipts', { method: 'POST', body: 'order=7' });
         }
         require('http').createServer((request, response) => response.end(bill)).listen(80);";
-    let client = "fetch(\"http://worker/orders\", { method: \"POST\" })";
+    let client =
+        r#"exec 3<>/dev/tcp/worker/80; echo -ne "POST /orders HTTP/1.0\r\n\r\n" >&3; cat <&3"#;
     let keys = format!(
         "command = ['node', 'app.js']\nready.port = 80\n\
-         [clients.buyer]\ncommand = ['node', '-e', '{client}']\nafter = 'worker'"
+         [clients.buyer]\ncommand = ['bash', '-c', '{client}']\nafter = 'worker'"
     );
     let folder = job(&keys, &[("app.js", application)]);
     report(&folder, &[KILL], &["FAILS billing: work-finishes", "app.js:3 in bill"]);
@@ -142,9 +147,15 @@ fn ruby_has_the_line_that_calls_a_gem_and_keeps_its_options() {
     let gem = "require 'net/http'
         def look_up() Net::HTTP.get(URI('http://pay/customers/7')) end
         def charge() Net::HTTP.post(URI('https://pay/charges'), 'order=7') end";
-    for name in ["app/services/vendor/pay.rb", "bin/worker"] {
+    // TLS and RubyGems take most of a boot, so only one case has them.
+    let plain_gem = gem.replace("https:", "http:");
+    for (name, gem, gems) in
+        [("app/services/vendor/pay.rb", gem, "enable"), ("bin/worker", &plain_gem, "disable")]
+    {
         let files = [(name, "def bill\n  look_up\n  charge\nend\nbill"), ("vendor/sdk.rb", gem)];
-        let keys = format!("command = ['ruby', '{name}']\nenv.RUBYOPT = '-r./vendor/sdk'");
+        let keys = format!(
+            "command = ['ruby', '--{gems}-gems', '{name}']\nenv.RUBYOPT = '-r./vendor/sdk'"
+        );
         let lines = [&*format!("{name}:2 in bill"), &format!("{name}:3 in bill, `charge`")];
         assert!(!report(&job(&keys, &files), &[PAUSE, KILL], &lines).contains("sdk.rb"));
     }

@@ -7,6 +7,7 @@ use std::fs;
 use holdover::process::Redis;
 use tempfile::TempDir;
 
+use super::light_http::write_script;
 use super::lost_work::assert_run;
 use super::tools::is_installed;
 use super::{folder, holdover};
@@ -35,7 +36,7 @@ fn wallet(test: &str, store: &str, [server_keys, client_keys]: [&str; 2]) -> Tem
     );
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
     fs::write(folder.path().join(".env"), "API_KEY=key-5f0c2a9e41d7b3c8\n").unwrap();
-    fs::write(folder.path().join("wallet.py"), include_str!("state/wallet.py")).unwrap();
+    write_script(folder.path(), "wallet.py", include_str!("state/wallet.py"));
     folder
 }
 
@@ -143,7 +144,7 @@ fn assert_payment(mode: &str, directory: &str, client_keys: &str, code: i32, par
     );
     fs::create_dir_all(&project).unwrap();
     fs::write(project.join("holdover.toml"), file).unwrap();
-    fs::write(project.join("shop.py"), include_str!("state/shop.py")).unwrap();
+    write_script(&project, "shop.py", include_str!("state/shop.py"));
     assert_run(&project, "lose a response shop -> tests at POST /payments", code, parts);
 }
 

@@ -60,6 +60,11 @@ fn at_update(fault: &str, occurrence: usize) -> String {
     format!("{fault} at UPDATE b (occurrence {occurrence})")
 }
 
+/// Just before the statement of a scenario of MariaDB, counting from 1. Unlike a site, a time takes no run to find.
+fn in_turn(fault: &str, turn: usize) -> String {
+    format!("{fault} at {}ms", turn * 5_000 - 500)
+}
+
 #[test]
 fn redis_refuses_like_a_replica_and_a_loading_server() {
     if is_installed(Redis::new().locate()) {
@@ -100,13 +105,13 @@ fn postgres_aborts_as_in_the_real_events() {
 fn mariadb_undoes_as_much_as_in_the_real_conflicts() {
     if is_installed(Command::new("mariadbd").arg("--version").output()) {
         let cases = [
-            ["deadlock", &*at_update(DEADLOCK, 1), "Deadlock found"],
-            ["prepared-deadlock", &at_update(DEADLOCK, 2), "Deadlock found"],
-            ["autocommit", &at_update(DEADLOCK, 3), "Deadlock found"],
-            ["prepared-autocommit", &at_update(DEADLOCK, 4), "Deadlock found"],
-            ["snapshot", &at_update(CONFLICT, 5), "Record has changed"],
-            ["timeout", &at_update(TIMEOUT, 6), "Lock wait timeout"],
-            ["prepared-timeout", &at_update(TIMEOUT, 7), "Lock wait timeout"],
+            ["prepared-deadlock", &*at_update(DEADLOCK, 1), "Deadlock found"],
+            ["deadlock", &in_turn(DEADLOCK, 2), "Deadlock found"],
+            ["autocommit", &in_turn(DEADLOCK, 3), "Deadlock found"],
+            ["prepared-autocommit", &in_turn(DEADLOCK, 4), "Deadlock found"],
+            ["snapshot", &in_turn(CONFLICT, 5), "Record has changed"],
+            ["timeout", &in_turn(TIMEOUT, 6), "Lock wait timeout"],
+            ["prepared-timeout", &in_turn(TIMEOUT, 7), "Lock wait timeout"],
         ];
         compare(MARIADB, "mysql", &cases);
     }

@@ -4,17 +4,16 @@
 
 use std::fs;
 
+use super::light_http::write_script;
 use super::{folder, holdover, text};
 
 const FILE: &str = "name = 'shop'\n[hosts.stripe]\nservice = 'stripe'\n\
-    [clients.app]\ncommand = ['python3', 'app.py']\nafter = 'stripe'\n";
+    [clients.app]\ncommand = ['python3', '-S', 'app.py']\nafter = 'stripe'\n";
 
-const PRELUDE: &str = r#"import http.client, json
+const PRELUDE: &str = r#"import json, light_http
 def post(path, form, key=None):
-    connection = http.client.HTTPConnection("api.stripe.com", timeout=2)
     headers = {"Content-Type": "application/x-www-form-urlencoded"} | ({"Idempotency-Key": key} if key else {})
-    connection.request("POST", "/v1/" + path, form, headers)
-    return json.load(connection.getresponse())
+    return json.loads(light_http.request("api.stripe.com", "POST", "/v1/" + path, form, headers, timeout=2).body)
 def retry(attempt):
     while True:
         try:
@@ -31,7 +30,7 @@ def confirm(intent):
 fn report(script: &str, request: &str) -> String {
     let folder = folder();
     fs::write(folder.path().join("holdover.toml"), FILE).unwrap();
-    fs::write(folder.path().join("app.py"), [PRELUDE, script].concat()).unwrap();
+    write_script(folder.path(), "app.py", &[PRELUDE, script].concat());
     let fault = format!("lose a response stripe -> app before the response to {request}");
     let output = holdover(folder.path(), &["run", "--fault", &fault]);
     text(&output.stderr) + &text(&output.stdout)
@@ -80,7 +79,7 @@ fn a_saved_error_makes_an_endless_retry_charge_again() {
         let folder = folder();
         fs::write(folder.path().join("holdover.toml"), format!("settle-timeout = '24h'\n{FILE}"))
             .unwrap();
-        fs::write(folder.path().join("app.py"), [PRELUDE, &script].concat()).unwrap();
+        write_script(folder.path(), "app.py", &[PRELUDE, &script].concat());
         let fault = "save an error for a request app -> stripe at POST /v1/charges";
         text(&holdover(folder.path(), &["run", "--fault", fault]).stdout)
     };
@@ -92,30 +91,26 @@ fn a_saved_error_makes_an_endless_retry_charge_again() {
 #[test]
 fn the_buyer_pays_only_a_session_whose_url_has_arrived() {
     const SHOP: &str = r#"
-import sys, urllib.request
-from http.server import BaseHTTPRequestHandler, HTTPServer
-class Shop(BaseHTTPRequestHandler):
-    def do_POST(self):
-        event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        form = "mode=payment&success_url=http://web/&line_items[0][price]=price_a&line_items[0][quantity]=1"
-        print("handled", self.path, flush=True)
-        answer = b"" if event else post("checkout/sessions", form)[sys.argv[1]].encode()
-        self.wfile.write(b"HTTP/1.1 200 -\r\nContent-Length: %d\r\n\r\n%s" % (len(answer), answer))
+import sys
+def handle(request):
+    form = "mode=payment&success_url=http://web/&line_items[0][price]=price_a&line_items[0][quantity]=1"
+    print("handled", request.path, flush=True)
+    request.respond(200, b"" if json.loads(request.body) else post("checkout/sessions", form)[sys.argv[1]].encode())
 if sys.argv[1:]:
-    HTTPServer(("0.0.0.0", 80), Shop).serve_forever()
-retry(lambda: urllib.request.urlopen("http://web/checkout", b"{}").read())
+    light_http.Server(handle).serve_forever()
+retry(lambda: light_http.request("web", "POST", "/checkout", "{}"))
 "#;
     require_python!();
     let run = |field: &str, arguments: &[&str]| {
         let file = format!(
             "name = 'shop'
             hosts.stripe = {{ service = 'stripe', webhooks = {{ url = 'http://web/paid', events = ['checkout.session.completed'] }} }}
-            hosts.web = {{ command = ['python3', 'app.py', '{field}'], ready.port = 80 }}
-            clients.user = {{ command = ['python3', 'app.py'], after = 'web' }}"
+            hosts.web = {{ command = ['python3', '-S', 'app.py', '{field}'], ready.port = 80 }}
+            clients.user = {{ command = ['python3', '-S', 'app.py'], after = 'web' }}"
         );
         let folder = folder();
         fs::write(folder.path().join("holdover.toml"), file).unwrap();
-        fs::write(folder.path().join("app.py"), [PRELUDE, SHOP].concat()).unwrap();
+        write_script(folder.path(), "app.py", &[PRELUDE, SHOP].concat());
         text(&holdover(folder.path(), arguments).stdout)
     };
     let retried = run("url", &["run", "--fault", "lose a response web -> user at POST /checkout"]);
@@ -128,31 +123,27 @@ retry(lambda: urllib.request.urlopen("http://web/checkout", b"{}").read())
 /// A shop whose buyer returns to an order until its webhook has marked it paid. The server's argument is the
 /// idempotency key of its session, and the client's is what it does.
 const CHECKOUT: &str = r#"
-import sys, time, urllib.request
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+import sys, time
 paid = []
-class Shop(BaseHTTPRequestHandler):
-    def reply(self, answer):
-        self.wfile.write(b"HTTP/1.1 200 -\r\nContent-Length: %d\r\n\r\n%s" % (len(answer), answer.encode()))
-    def do_GET(self):
-        self.reply(f"thanks for {len(paid)} payments")
-    def do_POST(self):
-        if json.loads(self.rfile.read(int(self.headers["Content-Length"]))):
-            paid.append(1)
-        form = "mode=payment&success_url=http://web/&line_items[0][price]=price_a&line_items[0][quantity]=1"
-        self.reply("" if paid else post("checkout/sessions", form, sys.argv[2])["url"] + " " * 200)
-def fetch(url, body=None):
-    try:
-        return urllib.request.urlopen(url, body, 15).read().decode()
-    except (OSError, http.client.HTTPException):
-        return fetch(url, body)
+def answer(request):
+    if request.method == "GET":
+        return f"thanks for {len(paid)} payments"
+    if json.loads(request.body):
+        paid.append(1)
+    form = "mode=payment&success_url=http://web/&line_items[0][price]=price_a&line_items[0][quantity]=1"
+    return "" if paid else post("checkout/sessions", form, sys.argv[2])["url"] + " " * 200
+def fetch(url, body=""):
+    _, _, host, path = url.strip().split('#')[0].split("/", 3)
+    response = retry(lambda: light_http.request(host, "POST" if body else "GET", "/" + path, body, timeout=15))
+    assert response.status < 400
+    return fetch(response.headers["Location"]) if response.status >= 300 else response.body.decode()
 if sys.argv[1] == "serve":
-    ThreadingHTTPServer(("0.0.0.0", 80), Shop).serve_forever(3600)
-url = fetch("http://web/checkout", b"{}")
+    light_http.Server(lambda request: request.respond(200, answer(request).encode()), is_threaded=True).serve_forever()
+url = fetch("http://web/checkout", "{}")
 if sys.argv[1] == "visit":
-    sys.exit(fetch(url.replace("https", "http")) != "thanks for 1 payments")
+    sys.exit(fetch(url) != "thanks for 1 payments")
 time.sleep(5)
-fetch("http://web/checkout", b"{}")
+fetch("http://web/checkout", "{}")
 print(fetch("http://web/"))
 "#;
 
@@ -160,8 +151,8 @@ fn checkout(key: &str, conduct: &str, arguments: &[&str]) -> String {
     let file = format!(
         "name = 'shop'
         hosts.stripe = {{ service = 'stripe', webhooks = {{ url = 'http://web/paid', events = ['checkout.session.completed'] }} }}
-        hosts.web = {{ command = ['python3', 'app.py', 'serve', '{key}'], ready.port = 80 }}
-        clients.user = {{ command = ['python3', 'app.py', '{conduct}'], after = 'web' }}"
+        hosts.web = {{ command = ['python3', '-S', 'app.py', 'serve', '{key}'], ready.port = 80 }}
+        clients.user = {{ command = ['python3', '-S', 'app.py', '{conduct}'], after = 'web' }}"
     );
     output_of(&file, CHECKOUT, arguments)
 }
@@ -169,7 +160,7 @@ fn checkout(key: &str, conduct: &str, arguments: &[&str]) -> String {
 fn output_of(file: &str, script: &str, arguments: &[&str]) -> String {
     let folder = folder();
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
-    fs::write(folder.path().join("app.py"), [PRELUDE, script].concat()).unwrap();
+    write_script(folder.path(), "app.py", &[PRELUDE, script].concat());
     let output = holdover(folder.path(), arguments);
     text(&output.stderr) + &text(&output.stdout)
 }
@@ -202,7 +193,7 @@ fn a_paid_session_that_should_have_expired_is_a_question() {
     require_python!();
     let file = "name = 'shop'
         hosts.stripe.service = 'stripe'
-        clients.app = { command = ['python3', 'app.py'], in-process = false }";
+        clients.app = { command = ['python3', '-S', 'app.py'], in-process = false }";
     let script = r#"
 import time
 form = "mode=payment&line_items[0][price]=price_a&line_items[0][quantity]=1"
@@ -237,11 +228,9 @@ fn what_is_ignored_or_matches_nothing_is_named() {
     let file = "name = 'shop'
         hosts.stripe = { service = 'stripe', webhooks = { url = 'http://app/', events = ['invoice.piad', 'invoice.voided'] } }
         hosts.model = { service = 'model', replies = [{ call = [{ tool = 'refnud' }] }] }
-        clients.app = { command = ['python3', 'app.py'], may-fail = true, webhooks = ['POST /v1/charegs'] }";
+        clients.app = { command = ['python3', '-S', 'app.py'], may-fail = true, webhooks = ['POST /v1/charegs'] }";
     let script = r#"
-model = http.client.HTTPConnection("model")
-model.request("POST", "/v1/responses", json.dumps({"tools": [{"type": "function", "name": "refund"}, {"type": "shell"}]}))
-model.getresponse()
+light_http.request("model", "POST", "/v1/responses", json.dumps({"tools": [{"type": "function", "name": "refund"}, {"type": "shell"}]}))
 post("charges", "amount=500&currency=usd&source=tok_visa&tip=5")"#;
     for arguments in [&["run"][..], &["sweep", "--seeds", "1", "-j1"]] {
         let report =

@@ -7,6 +7,7 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::folder;
+use super::light_http::write_script;
 use super::lost_work::assert_output;
 
 const ROUTES: &str = "
@@ -49,7 +50,7 @@ fn billing(bug: &str, test: &str, rest: &str) -> TempDir {
     let file = file.replace("PYTHON", "'/usr/bin/python3', '-S', 'billing.py'");
     let file = file.replace("API", "[hosts.api]\nservice = 'http'\nidempotency.header = 'Key'\n");
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
-    fs::write(folder.path().join("billing.py"), include_str!("webhooks/billing.py")).unwrap();
+    write_script(folder.path(), "billing.py", include_str!("webhooks/billing.py"));
     folder
 }
 
@@ -205,7 +206,7 @@ fn a_webhook_is_sent_for_a_test_that_has_given_up() {
 fn a_tests_webhooks_change_places() {
     require_python!();
     let rest = "API [faults]\nonly = ['race']";
-    let sweep = ["sweep", "--depth", "workload", "-j1", "--no-shrink"];
+    let sweep = ["sweep", "--depth", "workload", "-j1", "--no-shrink", "--fail-fast"];
     let late = ["FAILED same-data", "arrived after the later `POST /billing"];
     assert_output(played("late", "Stripe-Signature", rest).path(), &sweep, 1, &late);
     let early = ["FAILED same-data", "arrived before `POST /subscribe` (A) had the response"];

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::host_keys::project;
 use super::lost_work::assert_output;
 
-const LIBRARY: &str = r#"import http.client, http.server, json, sys, threading, time
+const LIBRARY: &str = r#"import http.client, json, sys, threading, time
 def call(host, method, path, body=None):
     connection = http.client.HTTPConnection(host, timeout=2)
     connection.request(method, path, json.dumps(body), {"Content-Type": "application/json"})
@@ -148,7 +148,8 @@ fn a_guess_is_blamed_only_for_the_failure_of_its_recipient() {
         format!("{API}\n[hosts.other]\nPYTHON 'other.py']\n[clients.app]\nPYTHON 'app.py']");
     let read = "json.loads(call('pay', 'GET', '/rates/eur') or '{}')";
     let is_blamed = |app: &str, other: &str, faults: &[&str], code| {
-        let folder = system(&tables, &[("app.py", app), ("other.py", other)]);
+        let folder = system(&tables, &[("app.py", app)]);
+        fs::write(folder.path().join("other.py"), format!("import time\n{other}")).unwrap();
         let arguments: Vec<_> = ["run"].into_iter().chain(faults.iter().copied()).collect();
         assert_output(folder.path(), &arguments, code, &[])
             .contains("failed after the guessed response")

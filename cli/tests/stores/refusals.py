@@ -11,11 +11,13 @@ import time
 
 STORE, SCENARIO = sys.argv[1:3]
 IS_REAL = sys.argv[3:] == ["real"]
+# Each scenario of MySQL sends its statement at the next multiple of this time.
+TURN_S = 5
 
 
 class Connection:
     def __init__(self, port):
-        self.socket = socket.create_connection(("db", port))
+        self.socket = socket.create_connection((b"db", port))
         self.file = self.socket.makefile("rb")
 
     def ask(self, *requests):
@@ -142,6 +144,8 @@ def conflict(scenario, victim, rival):
         # In a deadlock, PostgreSQL aborts the transaction that has waited longer, and InnoDB the smaller one.
         rival.ask("BEGIN", "INSERT INTO c VALUES (1), (2), (3), (4)")
         rival.ask("DELETE FROM b WHERE id = 2" if event == "autocommit" else "DELETE FROM b")
+    if STORE == "mysql":
+        time.sleep(TURN_S - time.time() % TURN_S)
     victim.send(statement)
     time.sleep(0.1)
     if IS_REAL and event == "deadlock":

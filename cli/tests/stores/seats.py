@@ -12,7 +12,7 @@ sales = []
 
 
 def call(host, request):
-    with socket.create_connection((host, 80)) as connection:
+    with socket.create_connection((host.encode(), 80)) as connection:
         connection.sendall(f"{request} HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
         return connection.makefile("rb").read().split()[-1].decode()
 

@@ -52,28 +52,29 @@ const RECEIPTS: [&str; 11] = [
     "operation-completed",
 ];
 
-#[test]
-fn without_one_kind_of_receipt_a_bug_is_found_or_its_rule_is_not_checked() {
-    for (bug, rule) in
-        [(Bug::HighestSeen, "no-stale-effect"), (Bug::TimestampIds, "one-intent-per-operation")]
-    {
-        for receipt in RECEIPTS {
-            let config = Config { bug, omitted_receipt: Some(receipt), ..Config::default() };
-            let sweep = relay(config).destination("destination").sweep();
-            let outcome = Sweep { ends_at: EndsAt::Failure, ..sweep.runs(10).jobs(1) }.run();
-            if outcome.found_nothing() {
-                let summary = terminal::summary(&outcome);
-                let (gaps, verdict) =
-                    summary.split_once("rules checked without a failure").unwrap();
-                let (checked, verdict) = verdict.split_once('\n').unwrap();
-                let is_reported = gaps.contains(rule) || verdict.contains(rule);
-                assert!(
-                    is_reported && !checked.contains(rule),
-                    "{bug:?} without {receipt}: {summary}"
-                );
-            }
+fn is_found_or_not_checked_without_each_receipt(bug: Bug, rule: &str) {
+    for receipt in RECEIPTS {
+        let config = Config { bug, omitted_receipt: Some(receipt), ..Config::default() };
+        let sweep = relay(config).destination("destination").sweep();
+        let outcome = Sweep { ends_at: EndsAt::Failure, ..sweep.runs(10).jobs(1) }.run();
+        if outcome.found_nothing() {
+            let summary = terminal::summary(&outcome);
+            let (gaps, verdict) = summary.split_once("rules checked without a failure").unwrap();
+            let (checked, verdict) = verdict.split_once('\n').unwrap();
+            let is_reported = gaps.contains(rule) || verdict.contains(rule);
+            assert!(is_reported && !checked.contains(rule), "{bug:?} without {receipt}: {summary}");
         }
     }
+}
+
+#[test]
+fn without_one_kind_of_receipt_a_stale_effect_is_found_or_not_checked() {
+    is_found_or_not_checked_without_each_receipt(Bug::HighestSeen, "no-stale-effect");
+}
+
+#[test]
+fn without_one_kind_of_receipt_a_shared_id_is_found_or_not_checked() {
+    is_found_or_not_checked_without_each_receipt(Bug::TimestampIds, "one-intent-per-operation");
 }
 
 #[test]

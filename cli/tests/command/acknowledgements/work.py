@@ -5,6 +5,12 @@ import socket
 import sys
 import time
 
+# Only its consumer needs each module. An import at start-up is part of the boot image.
+if "threads" in sys.argv:
+    from concurrent.futures import ThreadPoolExecutor, as_completed
+if "tasks" in sys.argv:
+    import asyncio
+
 FIXED = os.getenv("FIXED") == "1"
 
 
@@ -69,8 +75,6 @@ def in_turn(batch):
 
 
 def threads(batch):
-    from concurrent.futures import ThreadPoolExecutor, as_completed
-
     with ThreadPoolExecutor() as pool:
         jobs = {pool.submit(call, "api", *effect(offset)): offset for offset in batch}
         for job in jobs if FIXED else as_completed(jobs):
@@ -79,8 +83,6 @@ def threads(batch):
 
 
 def tasks(batch):
-    import asyncio
-
     async def handle(offset):
         while True:
             try:
@@ -105,7 +107,7 @@ def consumer(style):
     while True:
         if batch := call("store", "GET /batch").split():
             globals()[style](batch)
-        time.sleep(3)
+        time.sleep(12)
 
 
 def producer():

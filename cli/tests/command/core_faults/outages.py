@@ -1,24 +1,37 @@
 """Clients whose bugs need an outage, a cut stream or a particular occurrence. FIXED=1 selects the fixes."""
 
-import http.client
 import json
 import os
 import signal
 import sys
 import time
 
+import light_http
+
 FIXED = bool(os.getenv("FIXED"))
 
 
-def call(method, path, key="", connect=http.client.HTTPConnection):
+def call(method, path, key=""):
     """Returns the status and body, or status 0 if there is no whole response."""
-    connection = connect("api", timeout=1)
     try:
-        connection.request(method, path, headers={"Idempotency-Key": key})
-        response = connection.getresponse()
-        return response.status, response.read()
-    except (OSError, http.client.HTTPException):
+        response = light_http.request("api", method, path, headers={"Idempotency-Key": key}, timeout=1)
+    except OSError:
         return 0, b""
+    return response.status, response.body
+
+
+def charge_over_tls(key):
+    """Whether the charge has succeeded."""
+    import http.client
+
+    connection = http.client.HTTPSConnection("api", timeout=1)
+    try:
+        connection.request("POST", "/charges", headers={"Idempotency-Key": key})
+        response = connection.getresponse()
+        response.read()
+        return response.status < 300
+    except (OSError, http.client.HTTPException):
+        return False
     finally:
         connection.close()
 
@@ -28,23 +41,18 @@ def report(is_right):
 
 
 def api():
-    from http.server import BaseHTTPRequestHandler, HTTPServer
+    def handle(request):
+        request.stream.write(b"HTTP/1.0 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
+        request.stream.write(b"data: a\n\ndata: b\n\ndata: end\n\n")
 
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_response_only(200)
-            self.send_header("Content-Type", "text/event-stream")
-            self.end_headers()
-            self.wfile.write(b"data: a\n\ndata: b\n\ndata: end\n\n")
-
-    HTTPServer(("", 80), Handler).serve_forever()
+    light_http.Server(handle).serve_forever()
 
 
 def pay():
     """A job of two tries, each of which makes three attempts with one key."""
     for attempt in range(6):
         key = "order" if FIXED else f"try-{attempt // 3}"
-        if 200 <= call("POST", "/charges", key, http.client.HTTPSConnection)[0] < 300:
+        if charge_over_tls(key):
             return
         time.sleep(0.1)
 

@@ -4,6 +4,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
+use super::light_http::write_script;
 use super::{folder, output};
 
 const STAND_IN: &str = "service = 'http'\nidempotency = { header = 'Idempotency-Key' }";
@@ -23,7 +24,7 @@ fn system(client: &str, api: &str, faults: &str, is_fixed: bool) -> TempDir {
          after = ['api']\nrestart = 'on-failure'\nenv.FIXED = '{fixed}'\n[hosts.api]\n{api}\n"
     );
     fs::write(folder.path().join("holdover.toml"), text).unwrap();
-    fs::write(folder.path().join("programs.py"), include_str!("outages.py")).unwrap();
+    write_script(folder.path(), "programs.py", include_str!("outages.py"));
     folder
 }
 

@@ -37,7 +37,7 @@ def store():
 def call(method, target):
     """Returns the key's value, or None if the request failed."""
     try:
-        with socket.create_connection(("store", 80), timeout=10) as connection:
+        with socket.create_connection((b"store", 80), timeout=10) as connection:
             connection.sendall(f"{method} /{target} HTTP/1.1\r\n\r\n".encode())
             head, _, body = connection.recv(999).decode().partition("\r\n\r\n")
             return body if " 200 " in head else None

@@ -2,22 +2,20 @@
 
 import os
 import socket
-import sqlite3
-import subprocess
 import sys
 from contextlib import suppress
-from pathlib import Path
 
 INSERT = "INSERT INTO settings VALUES ('smtp_password', 'dummyValue', 'Bearer dummyH', '{''pin'':''dummyD''}', 'dummyColumn')"
 CLIENTS = {
     "postgres": ["psql", "-X", "-h", "postgres", "-U", "postgres", "-c"],
     "mysql": ["mariadb", "--no-defaults", "-h", "mysql", "-u", "root", "app", "-e"],
 }
-STORE = Path("store").read_text()
+with open("store") as choice:
+    STORE = choice.read()
 
 
 def talk(host: str, port: int, *messages: str) -> bytes:
-    with socket.create_connection((host, port), 5) as peer:
+    with socket.create_connection((host.encode(), port), 5) as peer:
         for message in messages:
             peer.sendall(message.encode())
             answer = peer.recv(999)
@@ -35,8 +33,12 @@ def redis(command: str) -> str:
 
 def execute(script: str) -> None:
     if STORE in CLIENTS:
+        import subprocess
+
         subprocess.run([*CLIENTS[STORE], script], stdout=subprocess.DEVNULL, check=True)
     else:
+        import sqlite3
+
         sqlite3.connect("shop.db").executescript(script)
 
 
@@ -54,7 +56,8 @@ def sign_up() -> None:
 
 def serve() -> None:
     if STORE not in CLIENTS:
-        execute(Path("schema.sql").read_text())
+        with open("schema.sql") as schema:
+            execute(schema.read())
     listener = socket.create_server(("", 80))
     is_new = True
     while True:

@@ -101,7 +101,7 @@ def worker(order):
         call("queue", f"GET /settings/{setting}")
     print("ready", flush=True)
     while True:
-        time.sleep(3)
+        time.sleep(12)
         if job := call("queue", "GET /next"):
             pending = order == "early" and send("queue", f"POST /mark?{job}")
             call("api", f"POST /charge?{job}{KEY}")

@@ -3,16 +3,14 @@
 import os
 import sys
 import time
-from http.client import HTTPConnection
-from socketserver import StreamRequestHandler, TCPServer
+
+import light_http
 
 numbers = {}
 
 
-def send(host, method, path, body=None, headers=None):
-    connection = HTTPConnection(host, timeout=20)
-    connection.request(method, path, body, headers or {})
-    return connection.getresponse().status
+def send(host, method, path, body="", headers=None):
+    return light_http.request(host, method, path, body, headers, timeout=20).status
 
 
 def charge(route):
@@ -20,37 +18,38 @@ def charge(route):
     if route != os.getenv("KEYLESS"):
         number = numbers.setdefault(route, len(numbers))
         headers["Idempotency-Key"] = f"charge-{number}" if os.getenv("COUNTED") else route
-    assert send("api", "POST", "/charges", f'{{"for": "{route}"}}', headers) != 422
+    if send("api", "POST", "/charges", f'{{"for": "{route}"}}', headers) == 422:
+        raise KeyError(route)
 
 
-class Handler(StreamRequestHandler):
-    def handle(self):
-        route = self.rfile.readline().split()[1].decode().strip("/")
-        route = route.removeprefix("pay?as=")
-        while self.rfile.readline().strip():
-            pass
-        if route == "order":
-            began = time.monotonic()
-            send("api", "GET", "/rates")
-            is_slow = time.monotonic() > began + 1
-            send("api", "GET", "/taxes")
-            if is_slow and os.getenv("IF_SLOW") == "read":
-                send("api", "GET", "/limits")
-            elif is_slow and os.getenv("IF_SLOW") == "charge":
-                charge(route)
-        if os.getenv("WITH_POSTAGE"):
-            charge(f"{route}-postage")
-        try:
+def work(route):
+    if route == "order":
+        began = time.monotonic()
+        send("api", "GET", "/rates")
+        is_slow = time.monotonic() > began + 1
+        send("api", "GET", "/taxes")
+        if is_slow and os.getenv("IF_SLOW") == "read":
+            send("api", "GET", "/limits")
+        elif is_slow and os.getenv("IF_SLOW") == "charge":
             charge(route)
-        except OSError:
-            charge(route)
-        self.wfile.write(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+    if os.getenv("WITH_POSTAGE"):
+        charge(f"{route}-postage")
+    try:
+        charge(route)
+    except OSError:
+        charge(route)
+
+
+def handle(request):
+    try:
+        work(request.path.strip("/").removeprefix("pay?as="))
+    except KeyError:
+        return
+    request.respond(204)
 
 
 if sys.argv[1] == "serve":
-    server = TCPServer(("", 80), Handler)
-    while True:
-        server.handle_request()
+    light_http.Server(handle).serve_forever()
 elif sys.argv[1] != "test::unit":
     assert sys.argv[1] != "test::dependent"
     for step in sys.argv[1].removeprefix("test::").split():

@@ -121,28 +121,4 @@ def draw():
         print(f"event=drew number={number}")
 
 
-def dump():
-    print(ask("/ledger"))
-
-
-def dump_with_reports():
-    print(ask("/ledger"), ask("/reports"), sep="\n")
-
-
-def banner():
-    print(ask("/banner"))
-
-
-def no_banner():
-    assert ask("/banner") == "all is well"
-
-
-def exactly_one():
-    assert ask("/ledger") == "charges: 1"
-
-
-def at_most_one():
-    assert ask("/ledger") in ("charges: 0", "charges: 1")
-
-
 globals()[sys.argv[1]]()

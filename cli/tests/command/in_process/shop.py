@@ -14,7 +14,7 @@ def send(host: str, request: str) -> None:
         message = "\x01\x00\x00job"
     else:
         message = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-    with socket.create_connection((host, port), timeout=5) as connection:
+    with socket.create_connection((host.encode(), port), timeout=5) as connection:
         connection.sendall(message.encode())
         connection.recv(999)
 

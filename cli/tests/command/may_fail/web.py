@@ -23,7 +23,7 @@ def serve(is_fixed):
 
 
 def call(request):
-    with socket.create_connection(("web", 80)) as connection:
+    with socket.create_connection((b"web", 80)) as connection:
         connection.sendall(f"{request} HTTP/1.1\r\n\r\n".encode())
         return connection.recv(999).decode().split()[-1]
 

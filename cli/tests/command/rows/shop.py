@@ -3,7 +3,6 @@
 import contextlib
 import os
 import socket
-import sqlite3
 import sys
 import time
 
@@ -43,6 +42,8 @@ def reward(db):
 
 
 def serve():
+    import _sqlite3 as sqlite3  # It starts faster than the full module.
+
     if "forgets" in MODE and os.path.exists("shop.db"):
         os.remove("shop.db")
     db = sqlite3.connect("shop.db", isolation_level=None)

@@ -27,7 +27,7 @@ def store():
 
 def call(method, key):
     try:
-        with socket.create_connection(("store", 80), timeout=5) as connection:
+        with socket.create_connection((b"store", 80), timeout=5) as connection:
             connection.sendall(f"{method} /{key} HTTP/1.1\r\n\r\n".encode())
             return b" 200 " in connection.recv(999)
     except OSError:

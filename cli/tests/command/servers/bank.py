@@ -3,7 +3,6 @@
 import fcntl
 import json
 import os
-import pathlib
 import sys
 import time
 
@@ -80,9 +79,11 @@ def execute(name, arguments):
     if name == "account":
         return find(bank, arguments["id"])
     if name == "read_file":
-        return pathlib.Path(arguments["path"]).read_text()
+        with open(arguments["path"]) as file:
+            return file.read()
     if name == "write_file":
-        return pathlib.Path(arguments["path"]).write_text(arguments["content"])
+        with open(arguments["path"], "w") as file:
+            return file.write(arguments["content"])
     if name == "send_statement":
         raise ConnectionError("the mail server is unreachable")
     if arguments.get("source") == "cheque":

@@ -3,8 +3,8 @@
 import json
 import sys
 import time
-from http.client import HTTPConnection, HTTPException
-from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import light_http
 
 ROLE, MODE = sys.argv[1:]
 NAMES = ["rule", "upstream"]
@@ -18,6 +18,7 @@ TOOL = {
     "inputSchema": SCHEMA,
     "annotations": {"idempotentHint": True},
 }
+JSON = {"Content-Type": "application/json"}
 jobs: dict[str, dict] = {}
 lease = {"epoch": 0, "until": 0.0}
 
@@ -40,33 +41,19 @@ def handle(path, body):
     return {"jsonrpc": "2.0", "id": body.get("id"), "result": result}
 
 
-class Handler(BaseHTTPRequestHandler):
-    timeout = 2
-
-    def do_POST(self):
-        data = json.dumps(
-            handle(
-                self.path,
-                json.loads(self.rfile.read(int(self.headers["Content-Length"]))),
-            )
-        )
-        head = f"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\nContent-Length: {len(data)}\r\n\r\n"
-        self.wfile.write((head + data).encode())
+def answer(request):
+    request.respond(200, json.dumps(handle(request.path, json.loads(request.body))).encode(), JSON)
 
 
 def call(host, method, path, body):
-    connection = HTTPConnection(host, timeout=3)
-    connection.request(
-        method, path, json.dumps(body), {"Content-Type": "application/json"}
-    )
-    response = connection.getresponse()
+    response = light_http.request(host, method, path, json.dumps(body), JSON, timeout=3)
     if response.status >= 300:
-        raise HTTPException(response.status)
-    return json.load(response)
+        raise OSError(response.status)
+    return json.loads(response.body)
 
 
 if ROLE == "adapter":
-    HTTPServer(("0.0.0.0", 80), Handler).serve_forever()
+    light_http.Server(answer, read_timeout=2).serve_forever()
 while True:
     try:
         while job := call("adapter", "POST", "/claim", {}):
@@ -79,6 +66,6 @@ while True:
                 {"upstream": job["upstream"], "epoch": job["epoch"]},
             )
             call("adapter", "POST", "/finish", job)
-    except (OSError, HTTPException, ValueError):
+    except (OSError, ValueError):
         pass
     time.sleep(10)

@@ -6,7 +6,6 @@ Usage: protocol.py (stdio|session|stateless) BEHAVIOR [buggy]
 import json
 import sys
 import time
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 TRANSPORT, BEHAVIOR = sys.argv[1:3]
@@ -85,41 +84,46 @@ def encode(message):
     return json.dumps({"jsonrpc": "2.0", **message})
 
 
-class Handler(BaseHTTPRequestHandler):
-    def log_message(self, *_):
-        pass
+def serve_http():
+    from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-    def begin(self, status, kind="text/event-stream"):
-        self.send_response(status)
-        self.send_header("content-type", kind)
-        if TRANSPORT == "session":
-            self.send_header("mcp-session-id", "s1")
-        self.end_headers()
+    class Handler(BaseHTTPRequestHandler):
+        def log_message(self, *_):
+            pass
 
-    def do_POST(self):
-        request = json.loads(self.rfile.read(int(self.headers["content-length"])))
-        if BEHAVIOR == "missing" and request.get("params", {}).get("name") == "pay":
-            self.begin(404, "application/json")
-            error = {"code": -32601, "message": "pay is switched off"}
-            self.wfile.write(encode({"id": request["id"], "error": error}).encode())
-            return
-        if "id" not in request:
-            respond(request, None)
-            self.begin(202)
-            return
-        self.begin(200)
-        respond(request, lambda message: self.wfile.write(f"data: {encode(message)}\n\n".encode()))
-        if request["id"] in pending:
-            self.rfile.read(1)
+        def begin(self, status, kind="text/event-stream"):
+            self.send_response(status)
+            self.send_header("content-type", kind)
+            if TRANSPORT == "session":
+                self.send_header("mcp-session-id", "s1")
+            self.end_headers()
 
-    def do_DELETE(self):
-        if BEHAVIOR == "end" and IS_BUGGY:
-            Path("paid").write_text("")
-        self.begin(200)
+        def do_POST(self):
+            request = json.loads(self.rfile.read(int(self.headers["content-length"])))
+            if BEHAVIOR == "missing" and request.get("params", {}).get("name") == "pay":
+                self.begin(404, "application/json")
+                error = {"code": -32601, "message": "pay is switched off"}
+                self.wfile.write(encode({"id": request["id"], "error": error}).encode())
+                return
+            if "id" not in request:
+                respond(request, None)
+                self.begin(202)
+                return
+            self.begin(200)
+            respond(request, lambda message: self.wfile.write(f"data: {encode(message)}\n\n".encode()))
+            if request["id"] in pending:
+                self.rfile.read(1)
+
+        def do_DELETE(self):
+            if BEHAVIOR == "end" and IS_BUGGY:
+                Path("paid").write_text("")
+            self.begin(200)
+
+    ThreadingHTTPServer(("", 8000), Handler).serve_forever()
 
 
 if TRANSPORT == "stdio":
     for line in sys.stdin:
         respond(json.loads(line), lambda message: print(encode(message), flush=True))
 else:
-    ThreadingHTTPServer(("", 8000), Handler).serve_forever()
+    serve_http()

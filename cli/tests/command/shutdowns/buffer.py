@@ -12,7 +12,7 @@ LOG = Path("/wal/row")
 
 def send(host: str, request: str) -> bool:
     try:
-        with socket.create_connection((host, 80), timeout=5) as connection:
+        with socket.create_connection((host.encode(), 80), timeout=5) as connection:
             connection.sendall(f"{request} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 0\r\n\r\n".encode())
             return connection.recv(4096).startswith(b"HTTP/1.1 2")
     except OSError:

@@ -1,12 +1,10 @@
 """A wallet whose client repeats a deposit. STORE says where the balance is, and FIXED makes a deposit count once."""
 
-import http.client
 import json
 import os
-import socket
 import sys
-from http.server import BaseHTTPRequestHandler, HTTPServer
-from pathlib import Path
+
+import light_http
 
 STORE = os.environ.get("STORE", "")
 KEY = os.environ["API_KEY"]
@@ -16,7 +14,9 @@ session = os.urandom(8).hex()
 
 
 def redis(*words):
-    with socket.create_connection(("redis", 6379)) as connection:
+    import socket
+
+    with socket.create_connection((b"redis", 6379)) as connection:
         for command in [["AUTH", "opensesame"], ["SELECT", "3"], words]:
             parts = [f"${len(word)}\r\n{word}\r\n" for word in command]
             connection.sendall(f"*{len(parts)}\r\n{''.join(parts)}".encode())
@@ -26,7 +26,8 @@ def redis(*words):
 def store(deposit):
     deposits.append(deposit)
     if STORE == "file":
-        Path("/data/deposits.json").write_text(json.dumps(deposits))
+        with open("/data/deposits.json", "w") as file:
+            json.dump(deposits, file)
     elif STORE == "redis":
         redis("INCRBY", "string:ann", "30")
         redis("HINCRBY", "hash:ann", "cents", "30")
@@ -37,41 +38,32 @@ def store(deposit):
         redis("SET", "cache:ann", str(len(deposits)), "EX", "9000")
 
 
-class Handler(BaseHTTPRequestHandler):
-    def do_POST(self):
-        deposit = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+def handle(request):
+    status, answer = 200, {}
+    if request.method == "POST":
+        deposit = json.loads(request.body)
         deposit["password"] = "hunter" + "two"
         if not (os.environ.get("FIXED") and deposit in deposits):
             store(deposit)
-        self.respond(200, {})
-
-    def do_DELETE(self):
+    elif request.method == "DELETE":
         redis("FLUSHDB")
-        self.respond(200, {})
-
-    def do_GET(self):
-        is_known = (self.headers["Cookie"], self.headers["X-Api-Key"]) == (f"s={session}", KEY)
-        self.respond(200 if is_known else 401, {"cents": sum(one["cents"] for one in deposits)})
-
-    def respond(self, status, answer):
-        self.send_response(status)
-        self.send_header("Set-Cookie", f"s={session}")
-        self.end_headers()
-        self.wfile.write(json.dumps(answer).encode())
+    else:
+        is_known = (request.headers["Cookie"], request.headers["X-Api-Key"]) == (f"s={session}", KEY)
+        status, answer = 200 if is_known else 401, {"cents": sum(one["cents"] for one in deposits)}
+    # Without a length, the response ends with its connection.
+    request.stream.write_message(f"HTTP/1.0 {status} -", {"Set-Cookie": f"s={session}"}, json.dumps(answer).encode())
 
 
-def call(method, path, body=None, cookie=""):
+def call(method, path, body="", cookie=""):
     while True:
         try:
-            connection = http.client.HTTPConnection("wallet", timeout=5)
-            connection.request(method, path, body, {"Cookie": cookie, "X-Api-Key": KEY})
-            return connection.getresponse().headers["Set-Cookie"]
+            return light_http.request("wallet", method, path, body, {"Cookie": cookie, "X-Api-Key": KEY}).headers["Set-Cookie"]
         except OSError:
             pass
 
 
 if sys.argv[1] == "serve":
-    HTTPServer(("", 80), Handler).serve_forever()
+    light_http.Server(handle).serve_forever()
 cookie = call("POST", "/deposits", json.dumps({"account": "ann", "cents": 30, "note": NOTE}))
 if sys.argv[1] == "read":
     call("GET", "/balance", cookie=cookie)

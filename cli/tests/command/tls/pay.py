@@ -26,7 +26,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 def serve():
-    ThreadingHTTPServer(("", 80), Handler).serve_forever()
+    ThreadingHTTPServer(("", 80), Handler).serve_forever(3600)
 
 
 def pay():

@@ -1,29 +1,29 @@
 """A subscription service, and its test. BUG selects one mistake of its webhook handler."""
 
-import http.client
 import json
 import os
-import sqlite3
 import sys
 import time
 from contextlib import closing, suppress
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import light_http
 
 BUG = os.environ.get("BUG")
 SCHEMA = """
+BEGIN;
 CREATE TABLE IF NOT EXISTS members (name TEXT PRIMARY KEY, plan TEXT, state TEXT, step INTEGER, credits INTEGER);
 CREATE TABLE IF NOT EXISTS mails (name TEXT PRIMARY KEY, state TEXT);
 CREATE TABLE IF NOT EXISTS handled (type TEXT PRIMARY KEY);
+COMMIT;
 """
 
 
 def send(host, method, path, body=None, headers=None):
-    with closing(http.client.HTTPConnection(host, timeout=10)) as connection:
-        connection.request(method, path, json.dumps(body or {}), {"Content-Type": "application/json", **(headers or {})})
-        response = connection.getresponse()
-        if response.status >= 300:
-            raise OSError(f"{path}: {response.status}")
-        return json.loads(response.read())
+    headers = {"Content-Type": "application/json", **(headers or {})}
+    response = light_http.request(host, method, path, json.dumps(body or {}), headers, timeout=10)
+    if response.status >= 300:
+        raise OSError(f"{path}: {response.status}")
+    return json.loads(response.body)
 
 
 def subscribe(db, body):
@@ -79,26 +79,22 @@ def hook(db, event):
     return {}
 
 
-class Handler(BaseHTTPRequestHandler):
-    def do_POST(self):
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        if self.headers["X-Forged"]:
-            return self.respond(400, {})
-        if BUG == "hasty" and self.path == "/billing":
-            self.respond(200, {})
-            time.sleep(0.1)
-        route = {"/subscribe": subscribe, "/cancel": cancel, "/billing": hook}.get(self.path)
-        try:
-            with closing(sqlite3.connect("billing.db", isolation_level=None)) as db:
-                status, answer = (200, route(db, body)) if route else (404, {})
-        except (OSError, http.client.HTTPException, sqlite3.Error):
-            status, answer = 500, {}
-        if BUG != "hasty" or self.path != "/billing":
-            self.respond(status, answer)
-
-    def respond(self, status, answer):
-        data = json.dumps(answer).encode()
-        self.wfile.write(f"HTTP/1.1 {status} -\r\nConnection: close\r\nContent-Length: {len(data)}\r\n\r\n".encode() + data)
+def handle(request):
+    if request.headers["X-Forged"]:
+        request.respond(400, b"{}")
+        return
+    is_hasty = BUG == "hasty" and request.path == "/billing"
+    if is_hasty:
+        request.respond(200, b"{}")
+        time.sleep(0.1)
+    route = {"/subscribe": subscribe, "/cancel": cancel, "/billing": hook}.get(request.path)
+    try:
+        with closing(sqlite3.connect("billing.db", isolation_level=None)) as db:
+            status, answer = (200, route(db, json.loads(request.body))) if route else (404, {})
+    except (OSError, sqlite3.Error):
+        status, answer = 500, {}
+    if not is_hasty:
+        request.respond(status, json.dumps(answer).encode())
 
 
 def test(header=None):
@@ -129,6 +125,8 @@ if sys.argv[3:] == ["equal"]:
 elif sys.argv[1] == "test":
     test(*sys.argv[2:])
 else:
+    import _sqlite3 as sqlite3  # It starts faster than the full module.
+
     with closing(sqlite3.connect("billing.db")) as database:
         database.executescript(SCHEMA)
-    ThreadingHTTPServer(("0.0.0.0", 80), Handler).serve_forever()
+    light_http.Server(handle, is_threaded=True).serve_forever()
