@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
-use crate::text::words_of;
+use crate::text::{body_of, request_line, words_of};
 
 /// Whether two attempts at a request, in either order, must count once.
 pub(crate) fn is_same_request(history: &History, attempt: &Operation, other: &Operation) -> bool {
@@ -27,9 +27,8 @@ pub(crate) fn counts_once(history: &History, copy: &Operation) -> bool {
 /// Whether another write, of a client or to the same server, may have been carried out between two attempts.
 fn has_write_between(history: &History, attempt: &Operation, other: &Operation) -> bool {
     let from_ns = attempt.at_ns.min(other.at_ns);
-    let until_ns = attempt.end_ns().max(other.end_ns());
+    let until_ns = last_seen_ns(attempt).max(last_seen_ns(other));
     let server = attempt.peer.as_ref().map(|peer| &peer.role);
-    let words = words_of(&attempt.sent);
     history.operations.iter().any(|call| {
         let is_to_same_server = call.peer.as_ref().map(|peer| &peer.role) == server;
         // A client's request is open during the attempts that a server makes for it.
@@ -38,9 +37,23 @@ fn has_write_between(history: &History, attempt: &Operation, other: &Operation) 
         call.is_write()
             && (is_to_same_server || are_of_clients)
             && call.delivery.arrived_ns.is_some_and(|arrived_ns| arrived_ns < until_ns)
-            && from_ns < call.end_ns()
-            && words_of(&call.sent) != words
+            && from_ns < last_seen_ns(call)
+            && !asks_the_same(call, attempt)
+            && !asks_the_same(call, other)
     })
+}
+
+/// A request without a response may arrive long after it was sent.
+fn last_seen_ns(call: &Operation) -> u64 {
+    call.end_ns().max(call.delivery.arrived_ns.unwrap_or(0))
+}
+
+/// Headers do not count, because a retry may have new credentials. The words include those of the query.
+fn asks_the_same(call: &Operation, other: &Operation) -> bool {
+    call.host.name == other.host.name
+        && request_line(&call.sent) == request_line(&other.sent)
+        && body_of(&call.sent) == body_of(&other.sent)
+        && words_of(&call.sent) == words_of(&other.sent)
 }
 
 /// The index of the request that a copy repeats.

@@ -13,7 +13,8 @@ const WRITES_MAX: usize = 4;
 const TABLES_MAX: usize = 2;
 
 pub(super) const REMEDY: &str = "Make the request all or nothing: put its writes in one transaction, and store that an \
-    effect is due before you make it. A retry must finish what the first attempt has left, under the same idempotency key.";
+    effect is due before you make it. A retry must finish what the first attempt has left, under the same idempotency key. \
+    A repeated PUT or DELETE must skip the work that is done.";
 
 /// Lines of evidence, each after a line break.
 pub(super) fn evidence(retried: &Retried, secrets: &Secrets) -> String {

@@ -151,4 +151,5 @@ fn after_another_write_only_a_key_makes_it_the_same_request() {
     assert!(!is_second(PUT, "POST /checkout", LosesRequest));
     assert!(!is_second(PUT, "GET /grants", Works));
     assert!(!is_second(KEYED, "POST /checkout", Works));
+    assert!(is_second("PUT /order [1,2]", "PUT /order [2,1]", Works));
 }
