@@ -9,8 +9,15 @@ import _thread
 
 
 class Headers(dict):
-    def __missing__(self, name):
-        return self.get(name.lower())
+    """Names have no case, and a missing header is `None`."""
+
+    def get(self, name, default=None):
+        return super().get(name.lower(), default)
+
+    __getitem__ = get
+
+    def __contains__(self, name):
+        return super().__contains__(name.lower())
 
 
 class Stream:
