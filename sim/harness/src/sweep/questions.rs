@@ -10,7 +10,6 @@ use holdover_events::text::file_stem;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::Results;
 use crate::interface::Interface;
 use crate::plan::notes::Note;
 use crate::plan::{PlanError, SavedPlan, directory};
@@ -87,20 +86,14 @@ impl QuestionPlans {
         self.0.sort_by(|plan, other| rank(plan).cmp(&rank(other)));
         self.0.dedup_by(|plan, other| plan.open.topic() == other.open.topic());
     }
-}
 
-impl Results {
-    /// Saves the plan of each question below the directory of failing plans. `test_command` runs the sweep's Rust test.
-    ///
-    /// A question does not fail a sweep, so neither does an error here. The reports name it.
-    #[doc(hidden)]
-    pub fn save_questions(
+    pub(super) fn save(
         &mut self,
         plan_directory: &Path,
         test_command: Option<&str>,
         replay_command: &dyn Fn(&Path) -> String,
     ) {
-        for plan in &mut self.counts.situations.question_plans.0 {
+        for plan in &mut self.0 {
             let path = plan.save(&plan_directory.join(directory::QUESTIONS), test_command);
             let file = path.map(|path| QuestionFile {
                 path: path.display().to_string(),
@@ -110,9 +103,8 @@ impl Results {
         }
     }
 
-    /// `None` for a single run, and for the shards of earlier releases.
-    pub(crate) fn question_plan(&self, open: &OpenQuestion) -> Option<&QuestionPlan> {
-        self.counts.situations.question_plans.0.iter().find(|plan| plan.open == *open)
+    pub(super) fn get(&self, open: &OpenQuestion) -> Option<&QuestionPlan> {
+        self.0.iter().find(|plan| plan.open == *open)
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::counts::Counts;
 use super::digests::RunDigests;
 use super::outcome;
+use super::questions::QuestionPlan;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
@@ -18,6 +20,7 @@ use crate::interface::Interface;
 use crate::rule::KnownFailure;
 use crate::run::{FailureSite, Finding, Reach};
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
+use crate::stand_in::question::OpenQuestion;
 use crate::system::Scope;
 
 /// The settings of a sweep, on which all of its shards agree.
@@ -343,5 +346,23 @@ impl Results {
 
     pub(crate) fn failures_of(&self, finding: &str) -> usize {
         self.failures.iter().filter(|failure| failure.finding == finding).count()
+    }
+
+    /// Saves the plan of each question below the directory of failing plans. `test_command` runs the sweep's Rust test.
+    ///
+    /// A question does not fail a sweep, so neither does an error here. The reports name it.
+    #[doc(hidden)]
+    pub fn save_questions(
+        &mut self,
+        plan_directory: &Path,
+        test_command: Option<&str>,
+        replay_command: &dyn Fn(&Path) -> String,
+    ) {
+        self.counts.situations.question_plans.save(plan_directory, test_command, replay_command);
+    }
+
+    /// `None` for a single run, and for the shards of earlier releases.
+    pub(crate) fn question_plan(&self, open: &OpenQuestion) -> Option<&QuestionPlan> {
+        self.counts.situations.question_plans.get(open)
     }
 }
