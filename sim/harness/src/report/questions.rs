@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::count::counted;
 use crate::interface::Interface;
-use crate::stand_in::question::OpenQuestion;
+use crate::stand_in::open_question::OpenQuestion;
 use crate::sweep::questions::{QuestionPlan, ReplayedQuestions};
 use crate::sweep::{Results, Shown};
 

@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use crate::interface::Interface;
 use crate::plan::notes::Note;
 use crate::plan::{PlanError, SavedPlan, directory};
-use crate::stand_in::question::OpenQuestion;
+use crate::stand_in::open_question::OpenQuestion;
 use crate::wire::Labels;
 
 /// The plan of a run that has raised a question.

@@ -20,7 +20,7 @@ use crate::interface::Interface;
 use crate::rule::KnownFailure;
 use crate::run::{FailureSite, Finding, Reach};
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
-use crate::stand_in::question::OpenQuestion;
+use crate::stand_in::open_question::OpenQuestion;
 use crate::system::Scope;
 
 /// The settings of a sweep, on which all of its shards agree.

@@ -17,7 +17,7 @@ use crate::plan::Plan;
 use crate::run::Finding;
 use crate::run::watchdog::{self, Busy, Watchdog};
 use crate::search::{Origin, Search, Survey};
-use crate::stand_in::question::OpenQuestion;
+use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::wire::Capture;

@@ -14,7 +14,7 @@ use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::rule::{KnownFailure, is_subscription_of};
 use crate::run::{Activity, Finding, Run, watchdog};
-use crate::stand_in::question::OpenQuestion;
+use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::{Capture, Site};
 use crate::world::World;

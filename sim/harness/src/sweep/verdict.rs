@@ -15,7 +15,7 @@ use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
 use crate::stand_in::facts::Fact;
-use crate::stand_in::question::OpenQuestion;
+use crate::stand_in::open_question::OpenQuestion;
 use crate::stand_in::{DefaultRule, Role};
 
 /// The rule of three bounds nothing with fewer seeds.
