@@ -4,6 +4,7 @@
 //! * A `Connection` detects the protocol and pairs responses with requests, in bounded memory.
 //! * A `Transcript` arranges a recorded connection into turns and transactions.
 //! * A `Vocabulary` learns from all requests of a run which of them are one operation.
+//! * `Cells` are the values of an SQL call, which are decoded only on request.
 //! * `RequestFault` is the table of what a proxy can do to a request.
 //! * An `Interceptor` does that on a connection that must stay open.
 
@@ -11,6 +12,7 @@ mod access;
 mod body;
 mod bounded_map;
 mod buffer;
+mod cells;
 mod codec;
 mod connection;
 mod fault;
@@ -41,6 +43,7 @@ pub use self::outage::{Outage, OutageKind};
 #[doc(hidden)]
 pub use self::{
     access::{Access, Change},
+    cells::{Cell, Cells, DecodeCells},
     codec::{Codec, Frame, FrameKind, Side, StreamId},
     connection::{Connection, Paired},
     fault::{GATEWAY_TIMEOUT, Harm, RACE_HOLD_US, RETRY_AFTER, RequestFault},

@@ -14,6 +14,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     is_store: false,
     has_statements: false,
     access: None,
+    cells: None,
     is_multiplexed: false,
     faults: &[],
     detect: |client, _| match (client.trim_ascii_start(), Scanner::default().end(client)) {

@@ -13,6 +13,7 @@ pub mod smtp;
 use std::sync::Arc;
 
 use crate::access::Access;
+use crate::cells::DecodeCells;
 use crate::codec::{Codec, Detection};
 use crate::fault::RequestFault;
 use crate::interceptor::Interceptor;
@@ -32,6 +33,8 @@ pub struct Protocol {
     pub has_statements: bool,
     /// Without it, its requests do not count as writes to rows. Redis has [`redis::accesses`] instead.
     pub access: Option<DecodeAccess>,
+    /// Decodes the values of its statements.
+    pub cells: Option<DecodeCells>,
     /// Whether its streams are independent. Otherwise, the requests of one instant are one pipeline, and
     /// a fault can take a request only on an idle connection.
     pub is_multiplexed: bool,

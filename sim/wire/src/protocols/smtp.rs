@@ -32,6 +32,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     is_store: false,
     has_statements: false,
     access: None,
+    cells: None,
     is_multiplexed: false,
     faults: &[],
     detect,

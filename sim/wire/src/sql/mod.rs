@@ -1,13 +1,16 @@
 //! SQL statements, labelled by verb and table.
 
 pub(crate) mod access;
+pub(crate) mod cells;
 pub(crate) mod conflicts;
 pub(crate) mod isolation;
 mod lexer;
+pub(crate) mod literal;
 mod locks;
 pub(crate) mod mysql;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tokens;
 
 use crate::access::Change;
 use crate::request::{Boundary, Request};

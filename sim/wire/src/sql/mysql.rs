@@ -1,6 +1,7 @@
 //! MySQL's dialect, reduced to the statements that the parent module labels.
 
 use super::lexer::{self, VALUE, quoted_length};
+use super::literal::{control_character, unquoted};
 use super::{is, statement};
 use crate::access::Change;
 use crate::request::Request;
@@ -11,18 +12,35 @@ const MODIFIERS: [&str; 6] =
 
 /// `has_escapes` is false in the mode `NO_BACKSLASH_ESCAPES`.
 pub(crate) fn request(query: &[u8], has_escapes: bool) -> Request {
-    let words = lexer::words(&with_standard_quotes(&String::from_utf8_lossy(query), has_escapes));
+    let query = String::from_utf8_lossy(query);
+    let words = lexer::words(&with_standard_quotes(&query, has_escapes, |_| String::new()));
     let words = with_uniform_values(&words);
     let statements = words.split(|word| *word == ";").filter_map(mysql_statement).collect();
     Request::pipeline(statements).unwrap_or_else(|| Request::new("empty query", true))
 }
 
-/// Empties strings, removes comments and puts names in double quotes.
-fn with_standard_quotes(mut rest: &str, has_escapes: bool) -> String {
+/// The words of a query, with standard strings. They must never reach a label.
+pub(super) fn words_with_values(query: &str, has_escapes: bool) -> Vec<String> {
+    let content = |quoted: &str| {
+        unquoted(quoted, has_escapes.then_some(control_character)).replace('\'', "''")
+    };
+    lexer::words_with_values(&with_standard_quotes(query, has_escapes, content))
+}
+
+/// Replaces the `content` of strings, removes comments and puts names in double quotes.
+fn with_standard_quotes(
+    mut rest: &str,
+    has_escapes: bool,
+    content: impl Fn(&str) -> String,
+) -> String {
     let mut text = String::new();
     while let Some(first) = rest.chars().next() {
         let (length, replacement) = match rest.as_bytes() {
-            bytes @ [b'\'' | b'"', ..] => (quoted_length(bytes, has_escapes), "'' "),
+            bytes @ [b'\'' | b'"', ..] => {
+                let length = quoted_length(bytes, has_escapes);
+                text.extend(["'", &content(&rest[..length])]);
+                (length, "' ")
+            }
             bytes @ [b'`', ..] => {
                 let length = quoted_length(bytes, false);
                 text.extend(["\"", &rest[..length].replace(['`', '"'], "")]);

@@ -1,5 +1,6 @@
 //! Every codec, on conversations between real drivers and real servers.
 
+mod cells;
 mod chunks;
 mod edge_cases;
 mod messages;

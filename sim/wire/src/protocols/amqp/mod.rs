@@ -20,6 +20,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: false,
     access: None,
+    cells: None,
     is_multiplexed: true,
     faults: &[],
     detect: |client, _| Detection::of_prefix(PREFACE, client),

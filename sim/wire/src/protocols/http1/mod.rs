@@ -24,6 +24,7 @@ pub const PROTOCOL: Protocol = Protocol {
     is_store: false,
     has_statements: false,
     access: None,
+    cells: None,
     is_multiplexed: false,
     faults: RequestFault::HTTP,
     detect: |client, _| match reader::has_request_line(client) {

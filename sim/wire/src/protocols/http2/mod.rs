@@ -22,6 +22,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     is_store: false,
     has_statements: false,
     access: None,
+    cells: None,
     is_multiplexed: true,
     faults: RequestFault::HTTP,
     detect: |client, _| Detection::of_prefix(PREFACE, client),

@@ -23,6 +23,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: true,
     access: Some(Request::access),
+    cells: None,
     is_multiplexed: false,
     faults: &[],
     // A handshake is shorter than 64 KiB, which rules out other protocols by the fourth byte.

@@ -19,19 +19,19 @@ const PING: u8 = 0x0e;
 const CHANGE_USER: u8 = 0x11;
 const BINLOG_DUMP: u8 = 0x12;
 const REGISTER_REPLICA: u8 = 0x15;
-const STMT_PREPARE: u8 = 0x16;
-const STMT_EXECUTE: u8 = 0x17;
-const STMT_SEND_LONG_DATA: u8 = 0x18;
+pub(super) const STMT_PREPARE: u8 = 0x16;
+pub(super) const STMT_EXECUTE: u8 = 0x17;
+pub(super) const STMT_SEND_LONG_DATA: u8 = 0x18;
 const STMT_CLOSE: u8 = 0x19;
 const STMT_RESET: u8 = 0x1a;
 const SET_OPTION: u8 = 0x1b;
-const STMT_FETCH: u8 = 0x1c;
+pub(super) const STMT_FETCH: u8 = 0x1c;
 const BINLOG_DUMP_GTID: u8 = 0x1e;
 const RESET_CONNECTION: u8 = 0x1f;
-const STMT_BULK_EXECUTE: u8 = 0xfa;
+pub(super) const STMT_BULK_EXECUTE: u8 = 0xfa;
 
 /// MariaDB's clients use this id to execute a statement in the same round trip that prepares it.
-const LATEST_STATEMENT: u32 = u32::MAX;
+pub(super) const LATEST_STATEMENT: u32 = u32::MAX;
 
 #[derive(Default)]
 pub(super) struct Commands {

@@ -12,9 +12,20 @@ pub(super) fn take_integer(bytes: &mut &[u8]) -> Option<u64> {
     }
 }
 
-fn take_string<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+pub(super) fn take_string<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = take_integer(bytes)?.try_into().ok()?;
     bytes.split_off(..length)
+}
+
+/// Removes a value of the binary protocol.
+pub(super) fn take_value<'a>(bytes: &mut &'a [u8], kind: u8) -> Option<&'a [u8]> {
+    match kind {
+        1 => bytes.split_off(..1),         // TINY
+        2 | 13 => bytes.split_off(..2),    // SHORT, YEAR
+        3 | 4 | 9 => bytes.split_off(..4), // LONG, FLOAT, INT24
+        5 | 8 => bytes.split_off(..8),     // DOUBLE, LONGLONG
+        _ => take_string(bytes),
+    }
 }
 
 /// The text of a query that starts with attributes, as it does from MySQL 8.0.23 on.
@@ -31,13 +42,7 @@ pub(super) fn after_attributes(mut bytes: &[u8]) -> Option<&[u8]> {
         types.extend((nulls[index / 8] >> (index % 8) & 1 == 0).then_some(kind));
     }
     for kind in types {
-        match kind {
-            1 => bytes.split_off(..1),         // TINY
-            2 | 13 => bytes.split_off(..2),    // SHORT, YEAR
-            3 | 4 | 9 => bytes.split_off(..4), // LONG, FLOAT, INT24
-            5 | 8 => bytes.split_off(..8),     // DOUBLE, LONGLONG
-            _ => take_string(&mut bytes),
-        }?;
+        take_value(&mut bytes, kind)?;
     }
     Some(bytes)
 }

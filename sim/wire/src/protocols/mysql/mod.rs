@@ -2,10 +2,12 @@
 //!
 //! The crates for it implement one end, and convert every value. An observer only needs to count packets.
 
+mod cells;
 mod commands;
 mod encoding;
 mod refusal;
 mod results;
+mod value;
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -29,6 +31,7 @@ pub(super) const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: true,
     access: Some(crate::sql::access::of),
+    cells: Some(cells::decode),
     is_multiplexed: false,
     faults: &[
         Refuse(StoreError::Deadlock),

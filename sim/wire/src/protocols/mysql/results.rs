@@ -45,7 +45,7 @@ pub(super) enum Expected {
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum Position {
+pub(super) enum Position {
     #[default]
     Start,
     /// Before this many more packets that describe parameters or columns.
@@ -69,7 +69,7 @@ pub(super) struct Results {
     pub(super) status: u16,
     /// The id of the latest prepared statement.
     pub(super) statement_id: u32,
-    position: Position,
+    pub(super) position: Position,
     earlier: Vec<Response>,
     rows: Sha256,
 }

@@ -3,9 +3,11 @@
 //! The crates that parse these messages are server frameworks. A label needs only a message's tag,
 //! length and first two strings.
 
+mod cells;
 mod client;
 mod refusal;
 mod results;
+mod value;
 
 use std::collections::BTreeMap;
 
@@ -38,6 +40,7 @@ pub const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: true,
     access: Some(sql::access::of),
+    cells: Some(cells::decode),
     is_multiplexed: false,
     faults: &[
         Refuse(StoreError::Deadlock),
@@ -256,9 +259,6 @@ fn parameters(mut rest: &[u8]) -> Option<Vec<&[u8]>> {
     let format_count = usize::from(rest.try_get_u16().ok()?);
     rest.split_off(..format_count * size_of::<u16>())?;
     let count = rest.try_get_u16().ok()?;
-    let value = |_| {
-        let length = usize::try_from(rest.try_get_i32().ok()?).unwrap_or(0);
-        rest.split_off(..length)
-    };
-    (0..count).map(value).collect()
+    let values = value::take_values(&mut rest, count.into())?;
+    Some(values.into_iter().map(Option::unwrap_or_default).collect())
 }

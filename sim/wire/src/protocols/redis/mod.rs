@@ -32,6 +32,7 @@ pub const PROTOCOL: Protocol = Protocol {
     is_store: true,
     has_statements: false,
     access: None,
+    cells: None,
     is_multiplexed: false,
     faults: &[Refuse(StoreError::Loading), Refuse(StoreError::ReadOnly)],
     detect: |client, _| command::detect(client),
