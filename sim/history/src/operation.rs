@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::WebhookStyle;
-use holdover_wire::{Access, Change, Request, ResponseClass, expects_redelivery};
+use holdover_wire::{Access, Change, DecodeCells, Request, ResponseClass, expects_redelivery};
 
 use crate::text::request_line;
 
@@ -100,6 +100,10 @@ pub struct Delivery {
     pub is_uncommitted: bool,
     /// The kind of its peer, if that only stores data.
     pub store: Option<Store>,
+    /// Decodes the values of its connection, if it is an SQL call.
+    pub decode_cells: Option<DecodeCells>,
+    /// What an SQL server sent just before it, outside a response: a greeting, or the description of a statement.
+    pub preamble: Vec<Bytes>,
     /// The outcome that the peer sent.
     pub served: Option<ResponseClass>,
     /// The response that reached the sender.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_standin::{Api, Definition, Now, Route, WebhookStyle};
-use holdover_wire::{Access, Change, Request, ResponseClass, postgres};
+use holdover_wire::{Access, Cell, Cells, Change, Request, ResponseClass, postgres};
 
 use crate::rows::{Column, Extent, Table};
 use crate::{
@@ -31,13 +31,35 @@ pub(crate) struct Script {
     sites: Vec<(String, String)>,
 }
 
-fn host(name: &str) -> Host {
+pub(crate) fn host(name: &str) -> Host {
     let kind = match name {
         "user" => HostKind::Client,
         "api" | "backup" => HostKind::StandIn,
         _ => HostKind::Server,
     };
     Host { name: name.into(), role: name.into(), kind }
+}
+
+/// Each word after a `|` or in a response is a cell, and `column=value` a named one. A connection has one call.
+fn literal_cells(calls: &[&[u8]], response: &[u8]) -> Vec<Cells> {
+    let cell = |word: &str| match word.split_once('=') {
+        Some((column, value)) => Cell::new(Some(column), value),
+        None => Cell::new(None, word),
+    };
+    let row = |text: &str| text.split_whitespace().map(cell).collect();
+    let [statement] = calls else { panic!("literal statements cannot share a connection") };
+    let statement = String::from_utf8_lossy(statement);
+    let values = row(statement.split_once('|').unwrap_or_default().1);
+    let mut cells = Cells::default();
+    if statement.to_uppercase().starts_with("INSERT") {
+        cells.written.push(values);
+    } else {
+        cells.conditions = values;
+    }
+    if !response.is_empty() && !response.starts_with(b"HTTP/") {
+        cells.returned.push(row(&String::from_utf8_lossy(response)));
+    }
+    vec![cells]
 }
 
 impl Script {
@@ -235,6 +257,7 @@ impl Script {
         let index = self.send([from, "db"], request, statement.into());
         self.observed.operations[index].access = Some(access.into());
         self.observed.operations[index].delivery.store = Some(Store::Sql);
+        self.observed.operations[index].delivery.decode_cells = Some(literal_cells);
         let class = if rows == 0 { ResponseClass::Empty } else { ResponseClass::Success };
         self.answer(index, class, "", Link::Works);
     }
@@ -244,6 +267,7 @@ impl Script {
         self.sql(from, command, results);
         let call = self.observed.operations.last_mut().unwrap();
         call.delivery.store = Some(Store::Other);
+        call.delivery.decode_cells = None;
         call.access = None;
     }
 
@@ -297,7 +321,7 @@ pub(crate) fn baseline(routes: &[Route], write: impl Fn(&mut Script)) -> Baselin
 
 /// `name: column column`, and then each row after a comma. `id` is a serial key, `review` waits for a person, and
 /// `declined` records a failure.
-fn table(text: &str) -> Table {
+pub(crate) fn table(text: &str) -> Table {
     let (name, rest) = text.split_once(": ").unwrap();
     let mut lines = rest.split(", ").map(|line| line.split(' '));
     let column = |name: &str| Column {

@@ -4,6 +4,7 @@ mod access;
 mod tap;
 
 use libc::{EIO, ENOSPC};
+use std::collections::BTreeSet;
 use std::io;
 
 use crate::kernel::error;
@@ -76,6 +77,10 @@ pub(super) struct Disk {
     restores: u32,
     /// The files' number of changes when taps last saw them.
     reported_changes: Option<u64>,
+    /// The files that were written since then, with each thread that did so.
+    writers: BTreeSet<(Inode, u64)>,
+    /// The thread whose turn it is, if the host is a program.
+    pub(super) running_thread: Option<u64>,
 }
 
 struct Write {
@@ -207,6 +212,7 @@ impl Disk {
     pub(super) fn apply_losses(&mut self, now_ns: u64) {
         self.files.world_ns = now_ns;
         self.reported_changes = None;
+        self.writers.clear();
         if let Some(snapshot) = self.at_death.take() {
             self.files.roll_back(snapshot);
         }

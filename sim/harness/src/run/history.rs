@@ -17,7 +17,7 @@ use crate::stand_in::StandIn;
 use crate::stand_in::deliveries::Deliveries;
 use crate::stand_in::sender::call_index;
 use crate::system::webhooks::WebhookSources;
-use crate::wire::{Call, ConnectionId, Request, ResponseClass, site_role};
+use crate::wire::{Call, ConnectionId, PacketThreads, Request, ResponseClass, site_role};
 use crate::world::{HostFacts, Sight, SightKind, Watches, World, nanoseconds};
 
 /// What a run's events and packets do not show.
@@ -26,6 +26,7 @@ pub(super) struct Sights {
     /// The requests to stand-ins that have no event, after their host and time.
     unwatched: Vec<(Arc<str>, u64, Write)>,
     pub(super) deliveries: Deliveries,
+    threads: PacketThreads,
     syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
     stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
 }
@@ -34,7 +35,8 @@ impl Sights {
     pub(super) fn watch(world: &mut World) -> Rc<RefCell<Self>> {
         let sights = Rc::<RefCell<Self>>::default();
         let own = Rc::clone(&sights);
-        let kinds = Watches::of(&[SightKind::Shown, SightKind::Syncs, SightKind::Down]);
+        let kinds =
+            Watches::of(&[SightKind::Shown, SightKind::Leaves, SightKind::Syncs, SightKind::Down]);
         world.watch_only(kinds, move |sight| own.borrow_mut().add(sight));
         sights
     }
@@ -44,6 +46,7 @@ impl Sights {
     }
 
     fn add(&mut self, sight: &Sight<'_>) {
+        self.threads.see(sight);
         match *sight {
             Sight::Shown { at_ns, host, what } => {
                 if let Some(Answered { unwatched: Some(write), .. }) = what.downcast_ref() {
@@ -84,7 +87,7 @@ pub(super) fn of(
     for call in calls {
         places.push(is_own_call(call).then_some(operations.len()));
         if is_own_call(call) {
-            operations.push(converter.operation(call));
+            operations.push(converter.operation(call, &sights.threads));
         }
     }
     let records = world.records();
@@ -159,7 +162,7 @@ impl<'a> Converter<'a> {
         }
     }
 
-    fn operation(&mut self, call: &Call) -> Operation {
+    fn operation(&mut self, call: &Call, threads: &PacketThreads) -> Operation {
         let sender = self.hosts[&*call.client].clone();
         let recipient = self.hosts[&*call.server].clone();
         let is_decoded = call.protocol.is_some();
@@ -193,8 +196,9 @@ impl<'a> Converter<'a> {
             webhook,
             at_ns: call.sent_ns,
             answered_ns: call.response.as_ref().map(|response| response.end_ns),
-            thread: None,
-            responder: None,
+            // The thread that will read a push is not known.
+            thread: if call.is_push { None } else { threads.sender(call) },
+            responder: threads.responder(call),
             sent: vec![call.data.clone()],
             returned: response.map(|response| response.data.clone()).unwrap_or_default(),
             delivery,
@@ -225,6 +229,8 @@ impl<'a> Converter<'a> {
             is_uncommitted: call.is_uncommitted,
             store: store
                 .map(|protocol| if protocol.has_statements { Store::Sql } else { Store::Other }),
+            decode_cells: call.protocol.and_then(|protocol| protocol.cells),
+            preamble: call.preamble.clone(),
             served: call.response.as_ref().map(|response| response.class.clone()),
             reply: call.received.as_ref().map(|response| Reply {
                 at_ns: response.at_ns,

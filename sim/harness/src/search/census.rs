@@ -19,9 +19,11 @@ use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::time::Instant;
-use crate::wire::{Anchors, Capture, Exchange, Label, Labels, Request, ResponseClass};
+use crate::wire::{
+    Anchors, Capture, Exchange, Label, Labels, Request, ResponseClass, RunningThreads,
+};
 use crate::world::guest::{
-    LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, ThreadTurn, Unmodelled, Upgradable,
+    LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, Unmodelled, Upgradable,
 };
 use crate::world::{DiskFiles, Record, Sight, SigtermHandled, Skip, Tapped, World, nanoseconds};
 
@@ -579,8 +581,7 @@ struct Recording {
     senders: BTreeSet<String>,
     /// The programs that are not ready yet.
     unready: BTreeSet<String>,
-    /// The thread that each program is running.
-    running_threads: BTreeMap<String, u64>,
+    running_threads: RunningThreads,
     /// Whether each program now lacks a handler for its stop signal.
     stops_at_once: BTreeMap<String, bool>,
     /// Set once time is skipped, or the run has ended. No fault can be injected that late.
@@ -593,8 +594,8 @@ impl Recording {
             self.census.booting.insert(moment.clone());
         }
         self.census.times_us.insert(moment.clone(), at_ns / 1_000);
-        if let Some(thread) = self.running_threads.get(moment.host()) {
-            self.census.threads.insert(moment.clone(), *thread);
+        if let Some(thread) = self.running_threads.on(moment.host()) {
+            self.census.threads.insert(moment.clone(), thread);
         }
         if moment.ends().is_some_and(|(_, to)| self.stops_at_once.get(to) == Some(&true)) {
             self.census.to_unhandled_stop.insert(moment.clone());
@@ -603,6 +604,7 @@ impl Recording {
     }
 
     fn sees(&mut self, sight: &Sight<'_>) {
+        self.running_threads.see(sight);
         match *sight {
             _ if self.is_closed => {}
             Sight::Point { at_ns, host, name } => {
@@ -660,8 +662,6 @@ impl Recording {
                     self.census.note_line(host, &line.text);
                 } else if let Some(StopsAtOnce(is_so)) = what.downcast_ref() {
                     self.stops_at_once.insert(host.to_owned(), *is_so);
-                } else if let Some(ThreadTurn(thread)) = what.downcast_ref() {
-                    self.running_threads.insert(host.to_owned(), *thread);
                 } else if let Some(used) = what.downcast_ref().filter(|_| !is_inspector(host)) {
                     self.census.unmodelled.insert((role_of(host).to_owned(), *used));
                 } else if let Some(LocalRequest(port)) = what.downcast_ref()

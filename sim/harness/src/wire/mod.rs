@@ -12,6 +12,7 @@ mod role;
 mod site;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod words;
 
 use std::cell::LazyCell;
@@ -34,6 +35,7 @@ pub(crate) use lookup::{KnownSites, Miss};
 pub use role::role_of;
 pub(crate) use role::{ROW_READER, is_named, site_role};
 pub(crate) use site::Site;
+pub(crate) use threads::{PacketThreads, RunningThreads};
 pub(crate) use words::{When, WrittenFault, WrittenSite};
 
 /// The packets of a run, readable even while it hangs.

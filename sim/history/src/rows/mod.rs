@@ -1,5 +1,6 @@
 //! The committed rows of a run's databases, and the writes that changed them.
 
+pub(crate) mod cells;
 mod difference;
 pub(crate) mod housekeeping;
 pub(crate) mod kinds;

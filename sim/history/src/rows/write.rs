@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use holdover_standin::words;
-use holdover_wire::{Access, Change};
+use holdover_wire::{Access, Cell, Cells, Change};
 
-use super::table::{Extent, Row, Table, date_of, names_table};
+use super::table::{Column, Extent, Row, Table, date_of, names_table};
 use crate::operation::{Host, Operation};
 use crate::text::{Words, is_name, surplus, words_of};
 
@@ -31,6 +31,10 @@ pub struct RowWrite {
     pub(crate) shape: String,
     /// The values that look written rather than generated, such as `paid`.
     pub(crate) names: Words,
+    /// For a write to a file: the row's key or else its old values as conditions, and the whole new row.
+    pub(crate) cells: Option<Cells>,
+    /// The writer's thread, if that is known.
+    pub(crate) thread: Option<u64>,
 }
 
 impl RowWrite {
@@ -91,13 +95,21 @@ pub(crate) fn statements(
             access: Arc::clone(access),
             shape: request.shape.clone(),
             names,
+            cells: None,
+            thread: call.thread,
         });
     }
     writes
 }
 
 /// The writes that turn one version of a host's file into the next.
-pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> Vec<RowWrite> {
+pub fn changes(
+    writer: &Host,
+    thread: Option<u64>,
+    before: &[Table],
+    after: &[Table],
+    at_ns: u64,
+) -> Vec<RowWrite> {
     let mut found = Vec::new();
     for table in after.iter().filter(|table| table.extent == Extent::Whole) {
         let earlier = before.iter().find(|earlier| earlier.path == table.path);
@@ -106,7 +118,7 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
             continue;
         }
         let mut removed = surplus(earlier, &table.rows, |row| *row);
-        let mut add = |verb: &str, change, fields: Vec<String>, values: Vec<&String>| {
+        let mut add = |verb: &str, change, fields: Vec<String>, values: Vec<&String>, cells| {
             let access = Access {
                 store: Arc::clone(&table.role),
                 collection: table.path.clone(),
@@ -125,10 +137,13 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
                 shape: access.fields.join(", "),
                 access: access.into(),
                 names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
+                cells: Some(cells),
+                thread,
             });
         };
         for row in surplus(&table.rows, earlier, |row| *row) {
             if let Some(place) = removed.iter().position(|old| has_same_key(table, old, row)) {
+                let cells = row_cells(table, Some(removed[place]), Some(row));
                 let values = table.columns.iter().zip(row).zip(removed.remove(place));
                 let changed = values.filter(|((_, new), old)| new != old);
                 // Whether a time changes depends on the timing.
@@ -137,16 +152,40 @@ pub fn changes(writer: &Host, before: &[Table], after: &[Table], at_ns: u64) -> 
                 });
                 let (columns, values): (Vec<_>, Vec<_>) =
                     changed.map(|((column, new), _)| (column.name.clone(), new)).unzip();
-                add("UPDATE", Change::Set, columns, values.into_iter().flatten().collect());
+                add("UPDATE", Change::Set, columns, values.into_iter().flatten().collect(), cells);
             } else {
-                add("INSERT", Change::Add, Vec::new(), row.iter().flatten().collect());
+                let cells = row_cells(table, None, Some(row));
+                add("INSERT", Change::Add, Vec::new(), row.iter().flatten().collect(), cells);
             }
         }
-        for _ in removed {
-            add("DELETE", Change::Delete, Vec::new(), Vec::new());
+        for row in removed {
+            add(
+                "DELETE",
+                Change::Delete,
+                Vec::new(),
+                Vec::new(),
+                row_cells(table, Some(row), None),
+            );
         }
     }
     found
+}
+
+fn row_cells(table: &Table, old: Option<&Row>, new: Option<&Row>) -> Cells {
+    let cells = |row: &Row, is_wanted: fn(&Column) -> bool| -> Vec<Cell> {
+        let values = table.columns.iter().zip(row).filter(|(column, _)| is_wanted(column));
+        values
+            .filter_map(|(column, value)| Some(Cell::new(Some(&column.name), value.as_ref()?)))
+            .collect()
+    };
+    let whole = |row| cells(row, |_| true);
+    let conditions = if table.columns.iter().any(|column| column.is_key) {
+        old.or(new).map(|row| cells(row, |column| column.is_key))
+    } else {
+        old.map(whole)
+    };
+    let written = new.map(whole).into_iter().collect();
+    Cells { conditions: conditions.unwrap_or_default(), written, returned: Vec::new() }
 }
 
 /// In a table without a key, any row may be a version of any other.

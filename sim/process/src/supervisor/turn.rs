@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use holdover_engine::world::guest::{Kernel, ThreadTurn};
+use holdover_engine::world::guest::Kernel;
 use holdover_engine::world::syscall::file::take_delay;
 use nix::errno::Errno;
 use rand_core::Rng as _;
@@ -55,7 +55,7 @@ impl Supervisor {
             self.machine.tasks.threads.remove(&serial).expect("the scheduler chose it");
         self.last = (serial, thread.process);
         kernel.beat();
-        journal::consult(kernel, move |kernel| kernel.show(&ThreadTurn(serial)));
+        journal::consult(kernel, move |kernel| kernel.note_thread_turn(serial));
         let next = self.drive(kernel, &mut thread);
         if let Ok(Next::StageEnd(stage_end)) = next {
             self.machine.tasks.threads.insert(serial, thread);

@@ -1,16 +1,21 @@
 //! A view of a disk's files for observers.
 
+use std::collections::BTreeSet;
+
 use super::node::Kind;
-use super::{Files, ROOT};
+use super::{Files, Inode, ROOT};
 
 /// The files that a host has written.
 #[doc(hidden)]
-pub struct DiskFiles<'a>(pub(crate) &'a Files);
+pub struct DiskFiles<'a> {
+    pub(crate) files: &'a Files,
+    pub(crate) writers: &'a BTreeSet<(Inode, u64)>,
+}
 
 impl<'a> DiskFiles<'a> {
     /// The paths of the files that start with some bytes.
     pub fn starting_with(&self, start: &[u8]) -> Vec<Vec<u8>> {
-        let files = self.0;
+        let files = self.files;
         let is_wanted =
             |kind: &Kind| matches!(kind, Kind::File(file) if file.bytes().starts_with(start));
         let mut paths = Vec::new();
@@ -31,9 +36,15 @@ impl<'a> DiskFiles<'a> {
         paths
     }
 
+    /// The threads of a program that have written to a file since taps last saw the disk.
+    pub fn writers(&self, path: &[u8]) -> Vec<u64> {
+        let Ok(inode) = self.files.find(ROOT, path, true) else { return Vec::new() };
+        self.writers.range((inode, 0)..=(inode, u64::MAX)).map(|(_, thread)| *thread).collect()
+    }
+
     /// The content of a file.
     pub fn read(&self, path: &[u8]) -> Option<&'a [u8]> {
-        Some(self.0.content(self.0.find(ROOT, path, true).ok()?).ok()?.bytes())
+        Some(self.files.content(self.files.find(ROOT, path, true).ok()?).ok()?.bytes())
     }
 }
 

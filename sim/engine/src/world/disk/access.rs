@@ -135,6 +135,7 @@ impl Core {
         disk.files.write(inode, offset, &bytes[..length])?;
         if length > 0 && !is_down {
             disk.last_write = Some(Write { inode, offset, length });
+            disk.writers.extend(disk.running_thread.map(|thread| (inode, thread)));
         }
         self.block(host);
         Ok(length)

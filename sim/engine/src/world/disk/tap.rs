@@ -15,7 +15,8 @@ impl World {
     #[doc(hidden)]
     pub fn read_disk<T>(&self, host: &str, read: impl FnOnce(&DiskFiles<'_>) -> T) -> T {
         let core = self.core.borrow();
-        read(&DiskFiles(&core.hosts[core.host_of(host)].disk.files))
+        let disk = &core.hosts[core.host_of(host)].disk;
+        read(&DiskFiles { files: &disk.files, writers: &disk.writers })
     }
 }
 
@@ -26,8 +27,9 @@ impl Core {
         // A dead process may have written on, and that is undone later.
         if host.disk.reported_changes != Some(change_count) && host.disk.at_death.is_none() {
             host.disk.reported_changes = Some(change_count);
+            let writers = &std::mem::take(&mut host.disk.writers);
             for tap in &mut self.observers.taps.disks {
-                tap(&host.name, self.now_ns, &DiskFiles(&host.disk.files));
+                tap(&host.name, self.now_ns, &DiskFiles { files: &host.disk.files, writers });
             }
         }
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
 
+use super::ThreadTurn;
 use crate::evidence::{Evidence, Unsaid};
 use crate::fault::ExecutionUnit;
 use crate::world::engine::Core;
@@ -204,6 +205,13 @@ impl Kernel {
     /// Replaces the world's [secrets](crate::world::World::secret) in text that is only displayed.
     pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
         self.core.borrow().settings.secrets.mask(text)
+    }
+
+    /// Tells watchers and the disk which thread of a program runs from now on.
+    #[doc(hidden)]
+    pub fn note_thread_turn(&self, thread: u64) {
+        self.core.borrow_mut().hosts[self.host].disk.running_thread = Some(thread);
+        self.show(&ThreadTurn(thread));
     }
 
     /// Passes a value to watchers.

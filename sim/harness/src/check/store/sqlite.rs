@@ -61,6 +61,8 @@ struct Version {
     /// The bytes that were last seen of the database, its log and its journal.
     bytes: [Vec<u8>; 3],
     tables: Vec<Table>,
+    /// The threads that have written to those files since.
+    writers: BTreeSet<u64>,
     /// Whether the bytes are no valid database.
     is_damaged: bool,
     /// Whether its disk has lost power since, so that a change may be no write.
@@ -82,14 +84,18 @@ impl FileWatch {
         for ((_, path), version) in self.versions.iter_mut().filter(|((owner, _), _)| owner == host)
         {
             let has_lost_power = std::mem::take(&mut version.has_lost_power);
-            let bytes = ["", "-wal", "-journal"]
-                .map(|suffix| disk.read(&[path, suffix.as_bytes()].concat()).unwrap_or_default());
+            let paths = ["", "-wal", "-journal"].map(|suffix| [path, suffix.as_bytes()].concat());
+            version.writers.extend(paths.iter().flat_map(|path| disk.writers(path)));
+            let bytes = paths.map(|path| disk.read(&path).unwrap_or_default());
             let [main, log, journal] = bytes;
             let files = sqlite::Files { main, log, journal };
             if version.bytes == bytes || files.has_open_transaction() && !main.is_empty() {
                 continue;
             }
             version.bytes = bytes.map(Vec::from);
+            // The commits of several threads in one instant cannot be told apart.
+            let writers = std::mem::take(&mut version.writers);
+            let thread = if writers.len() == 1 { writers.first().copied() } else { None };
             let name = String::from_utf8_lossy(
                 path.rsplit(|byte| *byte == b'/').next().unwrap_or_default(),
             );
@@ -103,7 +109,8 @@ impl FileWatch {
             let Some(tables) = tables else { continue };
             if !has_lost_power {
                 let writer = Host { name: host.into(), role, kind: HostKind::Server };
-                let changes = rows::changes(&writer, &version.tables, &tables, at_ns).into_iter();
+                let changes =
+                    rows::changes(&writer, thread, &version.tables, &tables, at_ns).into_iter();
                 self.writes.extend(changes.filter(|write| !database.ignores_table(&write.table)));
             }
             version.tables = tables;

@@ -41,6 +41,8 @@ pub(crate) struct Call {
     pub(crate) data: Bytes,
     /// The same without the asterisks that replace secrets, if the system has any.
     pub(super) unmasked: Option<Bytes>,
+    /// See [`Delivery::preamble`](holdover_history::Delivery::preamble).
+    pub(crate) preamble: Vec<Bytes>,
     /// The numbers of the request's packets. `None` for a copy that a proxy has sent.
     pub(crate) packets: Option<RangeInclusive<u64>>,
     pub(crate) sent_ns: u64,
@@ -254,6 +256,7 @@ impl Traffic<'_> {
                 }
                 calls.push(Call {
                     unmasked: None,
+                    preamble: preamble(own, &turn, calls.last()),
                     client: Arc::clone(&first.from),
                     server: Arc::clone(&first.to),
                     connection,
@@ -276,6 +279,17 @@ impl Traffic<'_> {
         }
         calls
     }
+}
+
+/// The packets of an SQL server directly before a turn, unless they answer the `previous` call.
+fn preamble(transcript: &Transcript, turn: &Turn, previous: Option<&Call>) -> Vec<Bytes> {
+    let is_sql = transcript.protocol.is_some_and(|protocol| protocol.cells.is_some());
+    if !is_sql || previous.is_some_and(|call| call.expects_response) {
+        return Vec::new();
+    }
+    let earlier = &transcript.segments[..turn.segments[0]];
+    let latest = earlier.rsplit(|segment| segment.from == Side::Client).next().unwrap_or_default();
+    latest.iter().map(|segment| segment.data.clone()).collect()
 }
 
 /// An injected error stands for the store's own, so the response to its substitute is not shown.
