@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use holdover_wire::{Boundary, ResponseClass};
 
+use crate::cause::flow::{self, Cause, Step};
 use crate::compensation::mark_cancelled;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
@@ -16,6 +17,8 @@ use crate::state::collection::State;
 use crate::text::Words;
 use crate::transaction::transactions;
 use crate::webhook::event::{SentEvent, settle_copies};
+use crate::work::handlers::{self, Act};
+use crate::work::model::Works;
 
 /// What an observer has recorded of a run.
 #[derive(Default)]
@@ -82,6 +85,15 @@ pub struct History {
     stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
     pub(crate) has_failed_client: bool,
     pub(crate) end_ns: u64,
+    pub(crate) derived: Derived,
+}
+
+/// What follows from a history. Each part is computed once, and only if a rule needs it.
+#[derive(Default)]
+pub(crate) struct Derived {
+    causes: OnceLock<Vec<Cause>>,
+    acts: OnceLock<Vec<Act>>,
+    pub(crate) works: OnceLock<Arc<Works>>,
 }
 
 impl History {
@@ -144,7 +156,51 @@ impl History {
             stops_ns,
             has_failed_client,
             end_ns,
+            derived: Derived::default(),
         }
+    }
+
+    /// Each operation with its cause.
+    pub(crate) fn steps(&self) -> Vec<Step<'_>> {
+        let causes = self.derived.causes.get_or_init(|| {
+            flow::steps(&self.operations, self.end_ns).into_iter().map(Cause::of).collect()
+        });
+        causes.iter().zip(&self.operations).map(|(cause, call)| cause.with(call)).collect()
+    }
+
+    pub(crate) fn acts(&self) -> &[Act] {
+        self.derived.acts.get_or_init(|| {
+            handlers::acts(&self.operations, &self.row_writes, |host, span_ns| {
+                self.has_stopped(host, span_ns)
+            })
+        })
+    }
+
+    /// The calls that a server, and those that it calls, may have made for one of this run's requests.
+    pub(crate) fn handling(&self, request: &Operation) -> Vec<&Operation> {
+        let first = self.operations.partition_point(|call| call.at_ns < request.at_ns);
+        let mut calls = Vec::<&Operation>::new();
+        for (call, act) in self.operations.iter().zip(self.acts()).skip(first) {
+            if call.at_ns > request.end_ns() {
+                break;
+            }
+            let mut handled = act.handlers.iter().map(|handler| &self.operations[*handler]);
+            if call.host.kind == HostKind::Server
+                && call.is_work
+                && call.end_ns() <= request.end_ns()
+                && handled.any(|handler| {
+                    [&request].into_iter().chain(&calls).any(|own| std::ptr::eq(*own, handler))
+                })
+            {
+                calls.push(call);
+            }
+        }
+        calls
+    }
+
+    /// The time of the clients' first write. What precedes it only sets the system up.
+    pub(crate) fn start_ns(&self) -> u64 {
+        self.requests.first().map_or(0, |request| request.sending.sent_ns)
     }
 
     /// Whether the clients change something only by their requests to servers, so that a reference can repeat a
@@ -165,6 +221,7 @@ impl History {
             }
         }
         self.tables = Some(tables);
+        self.derived.works.take();
     }
 
     /// The values in the keys of all tables.

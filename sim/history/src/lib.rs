@@ -35,6 +35,7 @@ mod text;
 mod transaction;
 #[doc(hidden)]
 pub mod webhook;
+mod work;
 mod workload;
 
 #[doc(hidden)]

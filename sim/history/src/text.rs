@@ -15,19 +15,22 @@ pub(crate) const ASSUMED_STATES: [&str; 3] = ["failed", "error", "dead"];
 /// A set of runs of letters and digits.
 pub(crate) type Words = BTreeSet<String>;
 
-/// The words of a message. The numbers in HTTP's headers and in the framing of Redis would pass for values, so
-/// they are left out.
+/// The words of a message's [text](text_of).
 pub(crate) fn words_of(packets: &[Bytes]) -> Words {
+    words::tokens(&text_of(packets)).map(Into::into).collect()
+}
+
+/// A message without HTTP's headers and the framing of Redis, whose numbers would pass for values.
+pub(crate) fn text_of(packets: &[Bytes]) -> String {
     let data = packets.concat();
     let text = String::from_utf8_lossy(&data);
-    let text = match text.split_once("\r\n\r\n") {
+    match text.split_once("\r\n\r\n") {
         Some((head, body)) if head.starts_with("HTTP/1.") => body.to_owned(),
         Some((head, body)) if head.contains(" HTTP/1.") => {
             format!("{} {body}", head.split(" HTTP/1.").next().unwrap_or_default())
         }
         _ => text.split_inclusive('\n').filter(|line| !line.starts_with(['$', '*'])).collect(),
-    };
-    words::tokens(&text).map(Into::into).collect()
+    }
 }
 
 /// The bytes after the head of an HTTP/1 message.

@@ -2,8 +2,8 @@
 
 use holdover_history::check::{Anomaly, Evidence, Harm, Stopped};
 use holdover_history::rules::Breach;
-use holdover_history::rules::finishes::Remedy;
 use holdover_history::rules::rows::RowBreach;
+use holdover_history::rules::stoppage::Remedy;
 use holdover_history::{History, Operation, OutsideWrite};
 use serde::{Deserialize, Serialize};
 

@@ -107,6 +107,9 @@ impl Question {
             Doubt::Conflict => format!(
                 "May a retry get a conflict, while its row of `{operation}` on {host} stays unfinished?"
             ),
+            Doubt::Owner => format!(
+                "Does the missing {request} belong to the work that has failed? No id shows whose it is."
+            ),
             Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
             Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
@@ -149,6 +152,7 @@ impl Question {
             | Doubt::LateWork
             | Doubt::Conflict
             | Doubt::RaceResult
+            | Doubt::Owner
             | Doubt::EachHost => {
                 return self.known(interface);
             }
@@ -192,6 +196,7 @@ impl Question {
             | Doubt::Notice
             | Doubt::UnreadStore
             | Doubt::LateWork
+            | Doubt::Owner
             | Doubt::EachHost => self.route_table(host, operation, &EFFECT, interface),
         }
     }

@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 
-use super::flow::{Rhythm, Step, steps};
+use super::flow::{Rhythm, Step};
 use super::job::Job;
 use crate::history::History;
 use crate::operation::{Kind, Operation};
@@ -32,7 +32,7 @@ pub struct ExpiredLock {
 impl ExpiredLock {
     /// The first such lock among the jobs that have made these writes, which are indices of operations.
     pub fn behind(run: &History, writes: &[usize]) -> Option<Self> {
-        let steps = &steps(&run.operations, run.end_ns);
+        let steps = &run.steps();
         writes.iter().find_map(|&write| {
             let claim = claim_of(steps, write)?;
             let first = &steps[claim];
@@ -102,7 +102,7 @@ fn is_same_job(steps: &[Step<'_>], [claim, rival]: [usize; 2], write: usize) -> 
         })
     };
     let [own_ids, rival_ids] = [first, second].map(|claim| {
-        if claim.kind == Kind::Push { claim.values.clone() } else { claim.received_values() }
+        if claim.kind == Kind::Push { (*claim.values).clone() } else { claim.received_values() }
     });
     let is_enqueued_once = |id: &Vec<u8>| {
         let mut sites = BTreeSet::new();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use super::handling::{AFTER_RESPONSE_NS, Handling};
 use super::values::{self, Values};
@@ -31,9 +32,31 @@ pub struct Step<'a> {
     operation: &'a Operation,
     /// Whether it recurs by itself.
     pub rhythm: Rhythm,
-    pub(super) values: Values,
+    pub(super) values: Arc<Values>,
     /// The index of the request that the host was handling.
     pub parent: Option<usize>,
+}
+
+/// A step without its operation, as a history keeps it.
+pub(crate) struct Cause {
+    rhythm: Rhythm,
+    values: Arc<Values>,
+    parent: Option<usize>,
+}
+
+impl Cause {
+    pub(crate) fn of(Step { rhythm, values, parent, .. }: Step<'_>) -> Self {
+        Self { rhythm, values, parent }
+    }
+
+    pub(crate) fn with<'a>(&self, operation: &'a Operation) -> Step<'a> {
+        Step {
+            operation,
+            rhythm: self.rhythm,
+            values: Arc::clone(&self.values),
+            parent: self.parent,
+        }
+    }
 }
 
 impl Deref for Step<'_> {
@@ -52,7 +75,7 @@ impl Step<'_> {
     /// The ids that its response has revealed to its host.
     pub(crate) fn received_values(&self) -> Values {
         let sent: Values = self.sent.iter().flat_map(|data| values::of(data)).collect();
-        &self.values - &sent
+        &*self.values - &sent
     }
 
     /// Whether `later`, a step of this request's recipient, occurs while the request is handled.
@@ -99,7 +122,7 @@ pub fn steps(operations: &[Operation], end_ns: u64) -> Vec<Step<'_>> {
 
 fn step(operation: &Operation) -> Step<'_> {
     let packets = operation.sent.iter().chain(&operation.returned);
-    let values = packets.flat_map(|data| values::of(data)).collect();
+    let values = Arc::new(packets.flat_map(|data| values::of(data)).collect());
     Step { operation, rhythm: Rhythm::Occasional, values, parent: None }
 }
 
@@ -141,8 +164,8 @@ fn drop_constants(steps: &mut [Step<'_>]) {
     let periodic = steps.iter().filter(|step| step.rhythm == Rhythm::Periodic);
     let latest: BTreeMap<_, _> =
         periodic.map(|step| ((&step.host.name, step.site), step)).collect();
-    let constants: Values = latest.values().flat_map(|step| step.values.clone()).collect();
+    let constants: Values = latest.values().flat_map(|step| Values::clone(&step.values)).collect();
     for step in steps {
-        step.values.retain(|value| !constants.contains(value));
+        Arc::make_mut(&mut step.values).retain(|value| !constants.contains(value));
     }
 }

@@ -2,10 +2,10 @@
 //! queue from which that job came.
 //!
 //! Programs do not say why they act, so all of this is inferred from times, threads and shared ids. It orders
-//! the search and explains failures.
+//! the search, explains failures, and shows which write records an effect. [Whose work](crate::work) a step is decides excuses.
 
 mod expiry;
-mod flow;
+pub(crate) mod flow;
 mod handling;
 mod job;
 mod redelivery;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::flow::{Step, steps};
+use super::flow::Step;
 use super::job::Job;
 use crate::history::History;
 use crate::operation::Operation;
@@ -18,7 +18,7 @@ const HOPS_MAX: usize = 4;
 
 /// The second delivery of a request, if it and the first have each caused one of these operations.
 pub fn redelivery_behind<'a>(run: &'a History, writes: &[usize]) -> Option<&'a Operation> {
-    let steps = steps(&run.operations, run.end_ns);
+    let steps = run.steps();
     let requests: BTreeSet<_> =
         writes.iter().flat_map(|write| requests_behind(&steps, *write)).collect();
     let second = requests.iter().find(|second| {

@@ -9,11 +9,12 @@ use crate::history::History;
 use crate::operation::Operation;
 use crate::outside::OutsideWrite;
 use crate::rows::TableDifference;
-use crate::rules::finishes::Stop;
+use crate::rules::missing::Notice;
 use crate::rules::races::RaceViolation;
 use crate::rules::retries::FirstAttempt;
 use crate::rules::rows::{RowBreach, RowViolation};
 use crate::rules::state::StateViolation;
+use crate::rules::stoppage::Stop;
 use crate::rules::{Breach, Doubt};
 
 /// A difference that breaks a rule, unless it has an excuse.
@@ -21,6 +22,8 @@ pub struct Anomaly {
     pub rule: RuleId,
     pub evidence: Evidence,
     pub excuse: Option<Excuse>,
+    /// The works that its excuse covers in later checks. `None` if it is about one work that is not known.
+    pub(super) notices: Option<Vec<Notice>>,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
     /// The retry after which it shows, if it follows one.
@@ -47,6 +50,7 @@ impl Anomaly {
             rule: rule.into(),
             evidence,
             excuse,
+            notices: None,
             may_be_mended: true,
             retry: None,
             cleanup: None,

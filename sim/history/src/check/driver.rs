@@ -16,6 +16,7 @@ use super::look::{Check, LONG_WAIT, Look, Moment, Run, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, Setup, Stage};
+use crate::rules::missing::Notice;
 use crate::rules::{Doubt, keys};
 
 /// An anomaly that has not failed its run. It is a question if its excuse is a guess, and otherwise a note.
@@ -142,10 +143,16 @@ impl Driver {
     }
 
     fn look<'a>(&self, index: usize, run: &'a dyn Run, moment: Moment) -> Look<'a> {
-        let mut others =
-            self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
+        let others = self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
         let mut look = Look::at(run, moment, self.has_finished_jobs);
-        look.has_excuse = others.any(|other| !other.excused.is_empty());
+        for Excused { anomaly, excuse, .. } in others.flat_map(|other| &other.excused) {
+            for notice in anomaly.notices.clone().unwrap_or_else(|| vec![Notice::default()]) {
+                if !look.notices.contains(&notice) {
+                    look.notices.push(notice);
+                }
+            }
+            look.has_question |= matches!(excuse, Excuse::Guess(_));
+        }
         look
     }
 
@@ -377,10 +384,7 @@ impl Ledger {
 
 /// Whether a stand-in lacks a write that the run's requests call for.
 fn lacks_write(anomaly: &Anomaly) -> bool {
-    matches!(anomaly.evidence, Evidence::Missing { .. })
-        || matches!(anomaly.excuse, Some(Excuse::RecordedFailure { .. }))
-        || matches!(
-            (&anomaly.evidence, &anomaly.excuse),
-            (Evidence::Write(_), Some(Excuse::Declared))
-        )
+    let is_owed = anomaly.rule == DefaultRule::WorkFinishes.into()
+        && !matches!(anomaly.excuse, Some(Excuse::OtherResponse(_)));
+    is_owed && matches!(anomaly.evidence, Evidence::Missing { .. } | Evidence::Write(_))
 }

@@ -11,6 +11,7 @@ use super::references::{References, Seed};
 use super::rule::DefaultRule;
 use crate::history::History;
 use crate::rules::cleanup::Cleanup;
+use crate::rules::missing::Notice;
 
 /// In fifths of the settle timeout. Most work recovers in the short wait, and the rest may need a lease to expire.
 pub(super) const SHORT_WAIT: u32 = 1;
@@ -180,8 +181,10 @@ pub struct Look<'a> {
     pub(super) seed: Seed,
     /// Whether an inspecting rule has found the writes of all jobs.
     pub(super) has_finished_jobs: bool,
-    /// Whether a check of another stage has a question or a note.
-    pub(super) has_excuse: bool,
+    /// The works that checks of other stages have excused, or have asked about.
+    pub(super) notices: Vec<Notice>,
+    /// Whether one of those has a question, so that the run needs no further one.
+    pub(super) has_question: bool,
     rows: OnceCell<Option<ReadRows>>,
     state: OnceCell<Option<Arc<History>>>,
 }
@@ -196,7 +199,8 @@ impl<'a> Look<'a> {
             moment,
             seed: Seed::Shared,
             has_finished_jobs,
-            has_excuse: false,
+            notices: Vec::new(),
+            has_question: false,
             rows: OnceCell::new(),
             state: OnceCell::new(),
         }
@@ -211,7 +215,7 @@ impl<'a> Look<'a> {
         let (history, references) = self.run.before(cleanup, retries)?;
         let state = OnceCell::from(Some(Arc::clone(&history)));
         let rows = OnceCell::from(Some(ReadRows { history, is_cut_short: true }));
-        Some((Self { rows, state, ..*self }, references))
+        Some((Self { rows, state, notices: self.notices.clone(), ..*self }, references))
     }
 
     /// A run without faults or skipped time is not compared, because such runs define what is right.
@@ -221,6 +225,10 @@ impl<'a> Look<'a> {
 
     pub(super) fn state(&self) -> Result<&Arc<History>, NotJudged> {
         self.state.get_or_init(|| self.run.read_state()).as_ref().ok_or(NotJudged::UnreadState)
+    }
+
+    pub(super) fn rows_if_read(&self) -> Option<&ReadRows> {
+        self.rows.get()?.as_ref()
     }
 
     pub(super) fn rows(&self) -> Result<&ReadRows, NotJudged> {

@@ -5,15 +5,17 @@ use std::sync::Arc;
 use super::anomaly::{Anomaly, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place};
 use super::outcome::{Halt, NotJudged, Outcome};
-use super::references::{Reference, References, Seed, cancellation, stoppage};
+use super::references::{Reference, References, Seed, cancellation, stoppage, without};
 use super::rule::DefaultRule;
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
-use crate::rules::Doubt;
-use crate::rules::finishes::{self, Ending};
-use crate::rules::rows::{given_up, waiting};
+use crate::rules::finishes;
+use crate::rules::missing::{Cover, Item, Judge, Notice};
+use crate::rules::rows::given_up;
+use crate::rules::stoppage::{self, Ending};
+use crate::rules::{Doubt, is_declared_effect};
 
 const RULE: DefaultRule = DefaultRule::WorkFinishes;
 
@@ -47,22 +49,6 @@ impl Check for LostWork {
         let Evidence::Missing { stopped, .. } = &anomaly.evidence else { return None };
         cancellation(stopped, references)
     }
-}
-
-/// The missing writes of other jobs than those that wait for a person or have failed. `None` if no job does.
-fn beside_waiting_jobs<'a>(
-    look: &Look<'_>,
-    reference: &'a History,
-    missing: &[&OutsideWrite],
-    baseline: &Baseline,
-) -> Option<Vec<&'a OutsideWrite>> {
-    let run = &look.rows().ok()?.history;
-    waiting::unexcused(
-        run,
-        reference,
-        baseline,
-        finishes::all_missing(run, reference, missing, baseline),
-    )
 }
 
 fn compare(
@@ -103,7 +89,7 @@ pub(super) fn explain<'a>(
 ) -> Result<Vec<Anomaly>, NotJudged> {
     let baseline = &references.baseline();
     let mut stoppage = stoppage(references, |usual| {
-        finishes::stoppage_of_effects(run, reference, &missing, baseline, usual)
+        stoppage::stoppage_of_effects(run, reference, &missing, baseline, usual)
     });
     let mut excuse = excuse_of(&stoppage.ending, run);
     if look.status.has_rows
@@ -118,23 +104,35 @@ pub(super) fn explain<'a>(
     }
     // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
     let is_recorded = matches!(excuse, Some(Excuse::RecordedFailure { .. }));
-    let has_several_jobs = || finishes::all_missing(run, reference, &missing, baseline).len() > 1;
-    if (is_recorded || look.moment != Moment::Early)
+    let mut all = finishes::all_missing(run, reference, &missing, baseline);
+    let needs_rows = (is_recorded || look.moment != Moment::Early)
         && look.status.has_rows
-        && (look.settings.has_declared_states() || is_recorded && has_several_jobs())
-        && let Some(others) = beside_waiting_jobs(look, reference, &missing, baseline)
-    {
-        if others.is_empty() {
-            let excuse = excuse.filter(|_| is_recorded && !look.settings.has_declared_states());
-            return Ok(vec![excused(missing[0], excuse.unwrap_or(Excuse::Declared))]);
+        && (look.settings.has_declared_states() || is_recorded && all.len() > 1);
+    let rows = if needs_rows { look.rows().ok() } else { look.rows_if_read() };
+    let with_rows = rows.map_or(run, |rows| &rows.history);
+    let (mut notices, has_ended_row) = given_up::notices(with_rows, reference, baseline);
+    let is_declared = needs_rows && has_ended_row && look.settings.has_declared_states();
+    if is_recorded || is_declared {
+        if is_recorded {
+            notices.extend(stoppage.ending.notices(run));
         }
-        // The write that has recorded a failure is that of another job.
-        excuse = None;
-        missing = others;
-        stoppage = finishes::stoppage_of_effects(run, reference, &missing, baseline, &[]);
-    }
-    if let Some(record @ Excuse::RecordedFailure { .. }) = excuse {
-        return Ok(vec![excused(missing[0], record)]);
+        if notices.is_empty() {
+            notices.push(Notice::default());
+        }
+        let experiment = |calls: &[usize]| without(reference, calls, references);
+        let judge = Judge::new([with_rows, reference], baseline, &notices, &experiment);
+        let cover = |write: &OutsideWrite| judge.cover(&Item::effect(write));
+        let worst = all.iter().map(|write| cover(write)).max().unwrap_or(Cover::Own);
+        if worst == Cover::Own {
+            let excuse = excuse.filter(|_| !is_declared).unwrap_or(Excuse::Declared);
+            return Ok(vec![Anomaly { notices: Some(notices), ..excused(missing[0], excuse) }]);
+        }
+        all.retain(|write| cover(write) == worst);
+        let is_doubtful =
+            worst == Cover::Doubtful && !all.iter().any(|write| is_declared_effect(write));
+        excuse = is_doubtful.then_some(Excuse::Guess(Doubt::Owner));
+        missing = all;
+        stoppage = stoppage::stoppage_of_effects(run, reference, &missing, baseline, &[]);
     }
     if stoppage.stops.is_empty() {
         // Nothing shows where the work has stopped, but it may still finish.
@@ -147,9 +145,10 @@ pub(super) fn explain<'a>(
     }
     let anomalies = stoppage.stops.into_iter().filter_map(|stop| {
         let write = *missing.iter().find(|write| write.call == Some(stop.goal))?;
+        let notices = Some(vec![Notice::of_call(stop.goal, reference)]);
         let stopped = Stopped { stop, run: Arc::clone(run), reference: Arc::clone(reference) };
         let evidence = Evidence::Missing { write: write.clone().into(), stopped };
-        Some(Anomaly::new(RULE, evidence, excuse.clone()))
+        Some(Anomaly { notices, ..Anomaly::new(RULE, evidence, excuse.clone()) })
     });
     Ok(anomalies.collect())
 }
@@ -177,8 +176,8 @@ fn excuse_of(ending: &Ending, run: &History) -> Option<Excuse> {
             let host = Arc::clone(&record.writer.name);
             Excuse::RecordedFailure { label: record.label.clone(), host, is_in_file: true }
         }
-        Ending::Recorded(call) => {
-            let record = &run.operations[call];
+        Ending::Recorded(ref calls) => {
+            let record = &run.operations[calls[0]];
             let host = record.peer.as_ref().map(|peer| Arc::clone(&peer.role)).unwrap_or_default();
             Excuse::RecordedFailure { label: record.label().into(), host, is_in_file: false }
         }

@@ -8,7 +8,8 @@ use crate::alignment::Bound;
 use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
-use crate::rules::finishes::{Ending, Stoppage};
+use crate::rules::stoppage::{Ending, Stoppage};
+use crate::text::response_status;
 
 /// The seed of a reference.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,6 +31,9 @@ pub enum Reference<'a> {
     WithCopy { plain: &'a Arc<History>, run: &'a History, request: usize },
     /// The reference `plain`, at whose end the requests with these indices in `source` are sent. Both have one seed.
     Retried { plain: &'a Arc<History>, source: &'a Arc<History>, requests: &'a [usize] },
+    /// The reference `plain`, whose servers receive none of the clients' calls with these indices. They are the last
+    /// that write.
+    Until { plain: &'a Arc<History>, denied: &'a [usize] },
     /// The shared reference, with its rows at about the run's present time.
     Prolonged,
     /// It has the calls of all the time that the run may reach, including skipped time.
@@ -85,4 +89,35 @@ pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Op
     let first = &run.operations[*stop.overtakers.first()?];
     let is_cancelled = !references.stops_without(run, &stop.overtakers);
     is_cancelled.then(|| Excuse::Cancelled(first.label().into()))
+}
+
+/// The reference `plain` without the clients' calls with these indices.
+///
+/// A test stops at a lost request, so holdover sends the later ones in its place. `None` unless each gets its usual
+/// status, which it may not if it names an id that has changed.
+pub(super) fn without(
+    plain: &Arc<History>,
+    calls: &[usize],
+    references: &dyn References,
+) -> Option<Arc<History>> {
+    let first = *calls.iter().min()?;
+    let received = |run: &History| -> Vec<_> {
+        let all = run.requests.iter().map(|request| request.call);
+        all.filter(|call| run.operations[*call].delivery.served.is_some()).collect()
+    };
+    let (earlier, denied): (Vec<_>, Vec<_>) =
+        received(plain).into_iter().partition(|call| *call < first);
+    let later: Vec<_> = denied.iter().copied().filter(|call| !calls.contains(call)).collect();
+    let status = |run: &History, call: &usize| response_status(&run.operations[*call].returned);
+    if !denied.contains(&first) || later.iter().any(|call| status(plain, call).is_none()) {
+        return None;
+    }
+    let mut made = references.get(Reference::Until { plain, denied: &denied })?;
+    if !later.is_empty() {
+        made =
+            references.get(Reference::Retried { plain: &made, source: plain, requests: &later })?;
+    }
+    let wanted = earlier.iter().chain(&later).map(|call| status(plain, call));
+    let has_same_requests = received(&made).iter().map(|call| status(&made, call)).eq(wanted);
+    has_same_requests.then_some(made)
 }

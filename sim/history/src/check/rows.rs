@@ -9,16 +9,18 @@ use std::sync::Arc;
 use super::anomaly::{Anomaly, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place, ReadRows};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
-use super::references::{Reference, References, Seed, cancellation, stoppage};
+use super::references::{Reference, References, Seed, cancellation, stoppage, without};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::alignment::Alignment;
 use crate::baseline::Baseline;
+use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::{RowWrite, TableDifference, TableId, layout};
+use crate::rows::{RowDifference, RowWrite, TableDifference, TableId, layout};
 use crate::rules::Doubt;
-use crate::rules::finishes::{self, Ending};
+use crate::rules::missing::{Cover, Item, Judge, Notice};
 use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, given_up, times};
+use crate::rules::stoppage::{self, Ending, Stoppage};
 
 #[derive(Default)]
 pub(super) struct Rows {
@@ -90,8 +92,7 @@ impl Rows {
             tables = &tables - &drifting;
             remarks.extend(drifting.into_iter().map(Remark::DriftingTable));
         }
-        let mut judgement =
-            rows::judge(run, compared.bounds(), baseline, &tables).ok_or(NotJudged::UnreadRows)?;
+        let mut judgement = judge(run, &compared, &tables, references)?;
         if !look.moment.follows_skip() {
             self.suspects = Some(tables);
             if let Bounds { most, least: None, .. } = compared.bounds() {
@@ -127,9 +128,19 @@ pub(super) fn anomalies(
     tables: &BTreeSet<TableId>,
 ) -> Result<Vec<Anomaly>, NotJudged> {
     let read = look.rows()?;
-    let judgement = rows::judge(&read.history, compared.bounds(), &references.baseline(), tables);
-    let judgement = judgement.ok_or(NotJudged::UnreadRows)?;
+    let judgement = judge(&read.history, &compared, tables, references)?;
     Ok(Comparison { look, references, read, compared }.anomalies(judgement))
+}
+
+fn judge(
+    run: &History,
+    compared: &RowReferences,
+    tables: &BTreeSet<TableId>,
+    references: &dyn References,
+) -> Result<Judgement, NotJudged> {
+    let experiment = |calls: &[usize]| without(compared.most().0, calls, references);
+    rows::judge(run, compared.bounds(), &references.baseline(), tables, &experiment)
+        .ok_or(NotJudged::UnreadRows)
 }
 
 /// The tables that a fault-free run changes if it lasts as long as this one.
@@ -179,8 +190,16 @@ struct Comparison<'a> {
 
 impl Comparison<'_> {
     fn anomalies(&self, judgement: Judgement) -> Vec<Anomaly> {
-        let Judgement { mut violations, recorded, failed, has_marked_row, reordered, waiting } =
-            judgement;
+        let Judgement {
+            mut violations,
+            recorded,
+            failed,
+            has_marked_row,
+            reordered,
+            waiting,
+            stopped,
+            notices,
+        } = judgement;
         let mut anomalies = Vec::new();
         let given_up =
             violations.iter().filter(|violation| matches!(violation.breach, RowBreach::GivenUp));
@@ -193,28 +212,92 @@ impl Comparison<'_> {
             });
             anomalies.push(self.excused(table, &excuse));
         }
-        for (tables, excuse) in [
-            (recorded, Excuse::RecordedState),
-            (reordered, Excuse::OtherOrder),
-            (waiting, Excuse::Declared),
-        ] {
+        for table in recorded {
+            let mut anomaly = self.excused(table, &Excuse::RecordedState);
+            for notice in anomaly.notices.iter_mut().flatten() {
+                notice.is_unclear = true;
+            }
+            anomalies.push(anomaly);
+        }
+        for (tables, excuse) in [(reordered, Excuse::OtherOrder), (waiting, Excuse::Declared)] {
             anomalies.extend(tables.into_iter().map(|table| self.excused(table, &excuse)));
         }
         if violations.is_empty() && anomalies.is_empty() {
             anomalies.extend(self.excused_by_response());
         }
-        violations.retain(|RowViolation { breach, table, .. }| {
-            self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
-        });
+        violations.retain(|violation| self.has_rule(violation));
         anomalies.extend(
             violations.into_iter().map(|violation| self.anomaly(violation, has_marked_row)),
         );
+        // A failure or a question about the stopped work needs no second one.
+        let is_about_stop = |anomaly: &Anomaly| {
+            matches!(&anomaly.evidence,
+            Evidence::Rows { violation, .. } if matches!(violation.breach, RowBreach::Unfinished(_)))
+        };
+        if !anomalies.iter().any(|anomaly| {
+            anomaly.excuse.is_none() || anomaly.is_suspect() && is_about_stop(anomaly)
+        }) {
+            anomalies.extend(
+                self.bystander(stopped, notices).map(|violation| self.anomaly(violation, true)),
+            );
+        }
         // A table whose state has an anomaly of its own needs no general note.
         anomalies.retain(|anomaly| {
             anomaly.excuse != Some(Excuse::RecordedState)
                 || anomaly.evidence.table().is_none_or(|table| !marked.contains(table))
         });
         anomalies
+    }
+
+    fn has_rule(&self, RowViolation { breach, table, .. }: &RowViolation) -> bool {
+        self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
+    }
+
+    /// The gravest of the `stopped` rows that no failure covers, if some work has given up. `notices` are those of rows.
+    fn bystander(
+        &self,
+        mut stopped: Vec<RowViolation>,
+        mut notices: Vec<Notice>,
+    ) -> Option<RowViolation> {
+        stopped.retain(|violation| self.has_rule(violation));
+        let run = &self.read.history;
+        let baseline = &self.references.baseline();
+        let (reference, _) = self.compared.behind(stopped.first()?);
+        let writes = stopped.iter().filter_map(|violation| violation.write.as_ref());
+        let goals: Vec<_> = writes.filter_map(|write| write.call).collect();
+        if !goals.is_empty() {
+            notices.extend(self.stoppage(reference, &goals).ending.notices(run));
+        }
+        if notices.is_empty() {
+            return None;
+        }
+        let experiment = |calls: &[usize]| without(reference, calls, self.references);
+        let judge = Judge::new([run, reference], baseline, &notices, &experiment);
+        let uncovered = stopped.into_iter().filter_map(|mut violation| {
+            let mut rows = std::mem::take(&mut violation.table.rows);
+            let cover = |row: &RowDifference| {
+                row.usual
+                    .as_ref()
+                    .map_or(Cover::Own, |usual| judge.cover(&Item::row(&violation.table, usual)))
+            };
+            let worst = rows.iter().map(cover).max().filter(|worst| *worst != Cover::Own)?;
+            rows.retain(|row| cover(row) == worst);
+            violation.table.rows = rows;
+            if worst == Cover::Doubtful {
+                violation.doubt = Some(Doubt::Rows);
+            }
+            Some(violation)
+        });
+        uncovered.min_by_key(|violation| {
+            (violation.doubt, violation.write.as_ref().map(|write| write.at_ns))
+        })
+    }
+
+    fn stoppage(&self, reference: &History, goals: &[usize]) -> Stoppage {
+        let baseline = self.references.baseline();
+        stoppage(self.references, |usual| {
+            stoppage::stoppage(&self.read.history, reference, goals, &baseline, usual)
+        })
     }
 
     /// The tables that may differ because a request has succeeded with an unusual response.
@@ -249,10 +332,8 @@ impl Comparison<'_> {
         {
             let goals: Vec<_> = writes.iter().filter_map(|write| write.call).collect();
             let baseline = self.references.baseline();
-            let stoppage = stoppage(self.references, |usual| {
-                finishes::stoppage(run, reference, &goals, &baseline, usual)
-            });
-            if let Ending::Recorded(record) = stoppage.ending
+            let stoppage = self.stoppage(reference, &goals);
+            if let Ending::Recorded(records) = &stoppage.ending
                 && !stoppage
                     .ending
                     .row_write(run)
@@ -262,7 +343,7 @@ impl Comparison<'_> {
                 // The state may be a number, which looks like any other.
                 let table = &violation.table;
                 let is_record = |write: &RowWrite| {
-                    write.call == Some(record) && write.goes_to(&table.role, &table.path)
+                    write.call == Some(records[0]) && write.goes_to(&table.role, &table.path)
                 };
                 let has_state =
                     table.rows.iter().any(|row| row.differing_fields().next().is_some());
@@ -280,9 +361,27 @@ impl Comparison<'_> {
         }
         // Waiting would not lower a count of attempts.
         let may_be_mended = excuse.is_none() || !matches!(violation.breach, RowBreach::Repeated);
+        let notices = Some(self.notices(&violation.table, reference));
         let reference = Arc::clone(reference);
         let evidence = Evidence::Rows { violation: violation.into(), reference, compared, stopped };
-        Anomaly { may_be_mended, ..Anomaly::new(rule, evidence, excuse) }
+        Anomaly { may_be_mended, notices, ..Anomaly::new(rule, evidence, excuse) }
+    }
+
+    /// The works of some rows.
+    fn notices(&self, table: &TableDifference, reference: &History) -> Vec<Notice> {
+        let baseline = &self.references.baseline();
+        let notices = table.rows.iter().filter_map(|row| {
+            let missing = || {
+                Some(Notice::of_item(
+                    &Item::row(table, row.usual.as_ref()?),
+                    None,
+                    reference,
+                    baseline,
+                ))
+            };
+            Notice::of_row(table, row, &self.read.history, baseline).or_else(missing)
+        });
+        notices.collect()
     }
 
     fn doubt(&self, violation: &RowViolation) -> Option<Doubt> {

@@ -9,7 +9,7 @@ use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::race::Race;
-use super::references::{Reference, References, Seed};
+use super::references::{Reference, References, Seed, without};
 use super::retry;
 use super::rule::DefaultRule;
 use super::state_references::StateReferences;
@@ -122,12 +122,6 @@ impl FinalState {
             self.suspects = Some(BTreeSet::new());
             return Ok(Vec::new());
         };
-        let circumstances = Circumstances {
-            is_race: self.race.is_some(),
-            counts_once: chosen.counts_once,
-            has_excuse: look.has_excuse,
-            has_clock_step: look.status.has_clock_step,
-        };
         let mut suspects = BTreeSet::new();
         let mut results = Vec::new();
         for (reference, compared) in &chosen.all {
@@ -141,6 +135,14 @@ impl FinalState {
                 remarks.extend(remove_drift(&mut differences, run, references));
             }
             suspects.extend(differences.iter().map(|one| one.id.clone()));
+            let circumstances = Circumstances {
+                is_race: self.race.is_some(),
+                counts_once: chosen.counts_once,
+                notices: &look.notices,
+                has_question: look.has_question,
+                experiment: &|calls| without(reference, calls, references),
+                has_clock_step: look.status.has_clock_step,
+            };
             let violations = state::judge([run, reference], differences, baseline, circumstances);
             results.push((violations, reference, *compared));
         }
@@ -155,7 +157,6 @@ impl FinalState {
                 _ if !look.settings.has_rule(rule, place) => continue,
                 // One cause shows in several reads and keys.
                 _ if anomalies.iter().any(Anomaly::is_suspect) => break,
-                Weight::Note if look.has_excuse => continue,
                 Weight::Note => Some(Excuse::RecordedState),
                 Weight::Question if !look.settings.is_exact(place) => {
                     Some(Excuse::Guess(self.doubt(&violation)))

@@ -185,8 +185,11 @@ impl StateReferences {
         if answer == Answer::Refused {
             all.push((least, Compared::WithoutFailedRequests));
         }
+        let has_effects = |reference: &History| retries::has_same_effects(run, reference, baseline);
         if all.iter().any(|(reference, _)| has_rest(reference)) {
             all.retain(|(reference, _)| has_rest(reference));
+        } else if all.iter().any(|(reference, _)| has_effects(reference)) {
+            all.retain(|(reference, _)| has_effects(reference));
         }
         // A lock may last for longer than the user waits.
         let weight_max =

@@ -3,7 +3,7 @@
 use holdover_wire::Change;
 
 use super::touch::Touch;
-use crate::cause::{self, Rhythm, Step};
+use crate::cause::{Rhythm, Step};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::text::request_line;
@@ -154,7 +154,7 @@ pub fn reads(history: &History) -> Vec<Contender<'_>> {
 }
 
 fn requests_with<'a>(history: &'a History, methods: &[&str]) -> Vec<Contender<'a>> {
-    let steps = cause::steps(&history.operations, history.end_ns);
+    let steps = history.steps();
     let is_request = |index: &usize| {
         let step = &steps[*index];
         step.host.kind == HostKind::Client
@@ -181,7 +181,7 @@ fn requests_with<'a>(history: &'a History, methods: &[&str]) -> Vec<Contender<'a
 
 /// The jobs of a run, in the order of their claims.
 pub fn jobs(history: &History, start: JobStart) -> Vec<Contender<'_>> {
-    let steps = cause::steps(&history.operations, history.end_ns);
+    let steps = history.steps();
     let is_claim = |index: &usize| {
         steps[*index].rhythm == Rhythm::Claim && steps[*index].host.kind == HostKind::Server
     };

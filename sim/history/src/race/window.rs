@@ -11,7 +11,7 @@ use holdover_wire::Change;
 use super::contender::Contender;
 use super::disorder::{Disorder, cause_of};
 use super::touch::Touch;
-use crate::cause::{self, Rhythm};
+use crate::cause::Rhythm;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::RowWrite;
@@ -94,14 +94,14 @@ fn is_remembered(read: &Contender<'_>) -> bool {
 
 /// Whether some server polls or waits for work.
 pub fn has_worker(history: &History) -> bool {
-    cause::steps(&history.operations, history.end_ns).iter().any(|step| {
+    history.steps().iter().any(|step| {
         step.host.kind == HostKind::Server && step.is_work && step.rhythm != Rhythm::Occasional
     })
 }
 
 /// The names in the statements that workers send without any request.
 pub fn polled_names(history: &History) -> Words {
-    let steps = cause::steps(&history.operations, history.end_ns);
+    let steps = history.steps();
     let mut seen = BTreeSet::new();
     let polls = steps.iter().filter(|step| step.rhythm != Rhythm::Occasional);
     let workers: BTreeSet<_> = polls.map(|step| &step.host.name).collect();

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::mask::{TableId, id_of};
 use super::write::RowWrite;
-use crate::cause::{self, Rhythm};
+use crate::cause::Rhythm;
 use crate::history::History;
 use crate::operation::HostKind;
 
@@ -26,7 +26,7 @@ pub(crate) fn tables(runs: &[Arc<History>]) -> BTreeSet<TableId> {
     if has_own_work {
         return BTreeSet::new();
     }
-    let steps = cause::steps(&run.operations, run.end_ns);
+    let steps = run.steps();
     let first_claim_ns = |host: &str| {
         let claim =
             steps.iter().find(|step| step.rhythm == Rhythm::Claim && *step.host.name == *host);

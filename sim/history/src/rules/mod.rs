@@ -12,6 +12,7 @@ pub mod finishes;
 pub mod keys;
 pub mod late;
 pub mod marked;
+pub mod missing;
 pub mod once;
 pub mod races;
 mod recorded;
@@ -20,6 +21,7 @@ pub mod retries;
 pub mod rows;
 pub mod stale;
 pub mod state;
+pub mod stoppage;
 #[cfg(test)]
 mod tests;
 mod variants;

@@ -4,38 +4,40 @@
 //! dead-letter queue, `status = 'failed'` or a refund. Such a write is *novel*: it is at a new site, has a new
 //! word, or has a result at a site that otherwise finds nothing to do.
 //!
-//! Housekeeping after a restart or a reconnection is novel too, so the write must also belong to the job. It does
-//! if it follows the job's failed call to another service, names the job, or changes the job's table. And it is
-//! not the last act if the job is attempted or resumed afterwards.
+//! Housekeeping after a restart or a reconnection is novel too, so the write must also belong to a job. It does if it
+//! follows the job's failed call to another service, names its [work](crate::work), or is of a kind that may end any job.
+//! And it is not the last act if that work is attempted or resumed afterwards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::missing::Notice;
 use super::rows::annotation::is_log;
 use super::rows::records;
 use super::vocabulary::{Novelty, Vocabulary};
 use crate::baseline::Baseline;
-use crate::cause::{self, Rhythm, Step, Trail};
+use crate::cause::{Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName, Store};
 use crate::outside::OutsideWrite;
 use crate::rows::RowWrite;
-use crate::text::{Words, common, group, has_digit, is_name, words_of};
+use crate::text::{Words, has_digit, is_name, text_of, words_of};
+use crate::work::Relation;
 use crate::workload::returned_names;
 
 /// The longest time from an attempt to the write that records its failure. It exceeds the usual timeouts.
 const REACTION_NS: u64 = 125_000_000_000;
 
-/// A shorter number occurs everywhere.
-const ID_DIGITS_MIN: usize = 3;
+/// Each record takes a pass over the run, and a retry loop may write thousands.
+const RECORDS_MAX: usize = 100;
 
 /// The end of work that has not finished.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ending {
     /// Nothing has taken note.
     Silent,
-    /// The operation with this index has recorded the failure.
-    Recorded(usize),
+    /// The operations with these indices have recorded failures. There is at least one, and the latest comes first.
+    Recorded(Vec<usize>),
     /// The write to a SQLite file with this index has recorded it.
     RecordedInFile(usize),
     /// After its failed attempt, this host has written to its disk or sent undecoded traffic.
@@ -43,10 +45,18 @@ pub enum Ending {
 }
 
 impl Ending {
+    /// Those of the recorded failures. The rows of a file are their own notices.
+    pub(crate) fn notices(&self, run: &History) -> Vec<Notice> {
+        let Self::Recorded(calls) = self else { return Vec::new() };
+        calls.iter().map(|call| Notice::of_call(*call, run)).collect()
+    }
+
     /// The write to a table that has recorded the failure in a run.
     pub(crate) fn row_write<'a>(&self, run: &'a History) -> Option<&'a RowWrite> {
         match *self {
-            Self::Recorded(call) => run.row_writes.iter().find(|write| write.call == Some(call)),
+            Self::Recorded(ref calls) => {
+                run.row_writes.iter().find(|write| write.call == Some(calls[0]))
+            }
             Self::RecordedInFile(index) => run.row_writes.get(index),
             Self::Silent | Self::Unread(_) => None,
         }
@@ -57,9 +67,8 @@ impl Ending {
 struct Stopped<'a> {
     history: &'a History,
     steps: Vec<Step<'a>>,
+    reference: &'a History,
     usual_steps: &'a [Step<'a>],
-    /// The sites of the requests that have caused the work.
-    requests: BTreeSet<SiteName>,
     /// The sites of the missing writes.
     goals: BTreeSet<SiteName>,
     /// The steps before them.
@@ -68,21 +77,18 @@ struct Stopped<'a> {
     later: Vec<&'a Step<'a>>,
 }
 
-/// `trails` lead to the missing writes, through the `usual_steps` of the reference.
+/// `trails` lead to the missing writes of the reference.
 pub(super) fn ending(
-    history: &History,
-    usual_steps: &[Step<'_>],
+    [history, reference]: [&History; 2],
     trails: &[Trail],
     known: &[&History],
 ) -> Ending {
+    let usual_steps = &reference.steps();
     let mut stopped = Stopped {
         history,
-        steps: cause::steps(&history.operations, history.end_ns),
+        steps: history.steps(),
+        reference,
         usual_steps,
-        requests: trails
-            .iter()
-            .filter_map(|trail| Some(usual_steps[trail.request?].site_name()))
-            .collect(),
         goals: BTreeSet::new(),
         earlier: Vec::new(),
         later: Vec::new(),
@@ -95,32 +101,48 @@ pub(super) fn ending(
             .extend(earlier.iter().chain(&trail.reads).map(|index| &usual_steps[*index]));
         stopped.later.extend(trail.sequel.iter().map(|index| &usual_steps[*index]));
     }
-    let attempt = stopped.last_open_attempt();
     let vocabulary = Vocabulary::learn(known);
     let given = history.sent_words();
-    let job_words = stopped.job_words();
-    // After an error of a store, a worker may only be setting up its connection again.
-    let failed_call =
-        attempt.filter(|attempt| history.operations[*attempt].delivery.store.is_none());
-    let first = attempt.map_or(0, |attempt| attempt + 1);
-    let record = (first..history.operations.len()).rev().find(|index| {
-        let write = &stopped.steps[*index];
-        if !stopped.has_changed_data(*index) {
-            return false;
+    let mut attempts = BTreeMap::new();
+    let mut records = Vec::new();
+    for index in
+        (0..history.operations.len()).rev().filter(|index| stopped.has_changed_data(*index))
+    {
+        let write = &stopped.steps[index];
+        let novelty = vocabulary.novelty(write, &given);
+        if novelty == Novelty::None {
+            continue;
         }
-        let is_reaction = failed_call
-            .is_some_and(|attempt| stopped.reacts_to(attempt, &write.host.name, write.at_ns));
-        let belongs = match vocabulary.novelty(write, &given) {
-            Novelty::None => false,
-            Novelty::Number => is_reaction && write.delivery.store == Some(Store::Sql),
-            Novelty::Clear => is_reaction || stopped.is_about_job(*index, &vocabulary, &job_words),
+        let works = history.works().owners[index].known();
+        let has_later_record = records.iter().any(|later: &usize| {
+            works.is_some() && history.works().owners[*later].known() == works
+        });
+        let attempt =
+            *attempts.entry(works).or_insert_with(|| stopped.last_open_attempt(Some(index)));
+        if has_later_record || attempt >= Some(index) || stopped.has_reached_goals(index) {
+            continue;
+        }
+        // After an error of a store, a worker may only be setting up its connection again.
+        let is_reaction = attempt.is_some_and(|attempt| {
+            history.operations[attempt].delivery.store.is_none()
+                && stopped.reacts_to(attempt, &write.host.name, write.at_ns)
+        });
+        let belongs = if novelty == Novelty::Number {
+            is_reaction && write.delivery.store == Some(Store::Sql)
+        } else {
+            is_reaction || stopped.may_end_job(index, &vocabulary)
         };
-        belongs && (!stopped.is_resumed_after(*index) || stopped.is_told(*index, &vocabulary))
-    });
-    if let Some(record) = record {
-        return Ending::Recorded(record);
+        if belongs && (!stopped.is_resumed_after(index) || stopped.is_told(index, &vocabulary)) {
+            records.push(index);
+        }
+        if records.len() == RECORDS_MAX {
+            break;
+        }
     }
-    match attempt {
+    if !records.is_empty() {
+        return Ending::Recorded(records);
+    }
+    match stopped.last_open_attempt(None) {
         Some(attempt)
             if stopped.has_unread_reaction(attempt) && !stopped.is_resumed_after(attempt) =>
         {
@@ -148,8 +170,9 @@ impl Stopped<'_> {
                 || self.history.writes.iter().any(|write| write.call == Some(index)))
     }
 
-    /// The last step of a stopped job that its sender saw fail, and never repeated with success.
-    fn last_open_attempt(&self) -> Option<usize> {
+    /// The last step of a stopped job that its sender saw fail, and never repeated with success. Beside a `write`, only its
+    /// own work counts.
+    fn last_open_attempt(&self, write: Option<usize>) -> Option<usize> {
         let outcomes = &self.history.outcomes;
         let given = self.history.sent_words();
         // Times have at least ten digits, and differ in each attempt.
@@ -175,6 +198,7 @@ impl Stopped<'_> {
             attempt.host.kind == HostKind::Server
                 && !outcomes[*index].is_confirmed
                 && is_of_job()
+                && write.is_none_or(|write| self.relation(*index, write) != Relation::Apart)
                 && !is_repeated()
         })
     }
@@ -187,9 +211,34 @@ impl Stopped<'_> {
             && !self.history.has_stopped(host, [attempt.at_ns, at_ns])
     }
 
-    /// Whether a novel write is about a stopped job, although it follows no failed call. A refused connection
+    fn relation(&self, step: usize, other: usize) -> Relation {
+        let works = self.history.works();
+        works.relation_between(&works.owners[step], &works.owners[other])
+    }
+
+    /// Whether the work of a write is known to have made the missing writes as often as in the reference. Work that is
+    /// complete has not failed.
+    fn has_reached_goals(&self, write: usize) -> bool {
+        let works = self.history.works();
+        let count = |history: &History, limit: Relation| {
+            let own = history.works();
+            let owner = own.counterpart(&works.owners[write], works);
+            let goals = history.operations.iter().enumerate().filter(|(index, call)| {
+                history.outcomes[*index].is_confirmed
+                    && call.delivery.store.is_none()
+                    && self.goals.contains(&call.site_name())
+                    && own.relation_between(&own.owners[*index], &owner) <= limit
+            });
+            goals.count()
+        };
+        works.all.len() > 1
+            && (1..=count(self.history, Relation::Same))
+                .contains(&count(self.reference, Relation::Uncertain))
+    }
+
+    /// Whether a novel write may end a job, although it follows no failed call. A refused connection
     /// leaves no call, and neither does a crash.
-    fn is_about_job(&self, index: usize, vocabulary: &Vocabulary, job_words: &Words) -> bool {
+    fn may_end_job(&self, index: usize, vocabulary: &Vocabulary) -> bool {
         let write = &self.steps[index];
         let is_worker = self.goals.iter().any(|goal| goal.role == write.host.role);
         if write.goes_to(HostKind::StandIn) {
@@ -207,70 +256,31 @@ impl Stopped<'_> {
         }
         // All jobs share the keys of a queue, so those say nothing.
         let is_ending = self.later.iter().any(|step| step.site_name() == write.site_name());
-        let own = &words_of(&write.sent) & job_words;
-        let is_chosen =
-            is_ending || !own.is_empty() || vocabulary.is_always_idle(write) && is_worker;
-        is_chosen && (is_ending || !self.is_earlier_step(write)) && !self.moves_on(index, &own)
-    }
-
-    /// Whether the job with these words is delivered after a write, or makes its call in the same delivery.
-    fn moves_on(&self, index: usize, job_words: &Words) -> bool {
-        let is_delivery =
-            |step: &Step<'_>| step.rhythm == Rhythm::Claim && self.is_earlier_step(step);
-        let names_job = |step: &Step<'_>| !words_of(&step.returned).is_disjoint(job_words);
-        let latest = self.steps[..index]
-            .iter()
-            .rposition(is_delivery)
-            .filter(|at| names_job(&self.steps[*at]));
-        let has_succeeded = latest.is_some_and(|latest| {
-            let next = (index..self.steps.len()).find(|at| is_delivery(&self.steps[*at]));
-            (latest..next.unwrap_or(self.steps.len())).any(|at| {
-                self.history.outcomes[at].is_confirmed
-                    && self.goals.contains(&self.steps[at].site_name())
-            })
+        let works = self.history.works();
+        let names_work = works.named_in(&text_of(&write.sent)).known().is_some();
+        let is_chosen = names_work || vocabulary.is_always_idle(write) && is_worker;
+        let is_claimed_again = (index + 1..self.steps.len()).any(|later| {
+            let step = &self.steps[later];
+            step.rhythm == Rhythm::Claim
+                && self.is_earlier_step(step)
+                && self.relation(later, index) == Relation::Same
         });
-        has_succeeded
-            || self.steps[index + 1..].iter().any(|step| is_delivery(step) && names_job(step))
-    }
-
-    /// The words by which the run's requests and enqueues tell their jobs apart. A single job has only its ids.
-    fn job_words(&self) -> Words {
-        let is_source = |step: &&Step<'_>| {
-            step.is_write()
-                && (self.requests.contains(&step.site_name())
-                    || self.is_earlier_step(step)
-                        && self.goals.iter().all(|goal| goal.role != step.host.role))
-        };
-        let mut words = Words::new();
-        for alike in group(self.steps.iter().filter(is_source), |step| step.site).into_values() {
-            let jobs: BTreeSet<_> = alike
-                .iter()
-                .map(|step| &words_of(&step.sent) | &words_of(&step.returned))
-                .collect();
-            let shared = common(jobs.iter().cloned());
-            let is_own = |word: &&String| {
-                if jobs.len() > 1 { !shared.contains(*word) } else { has_digit(word) }
-            };
-            words.extend(jobs.iter().flatten().filter(is_own).cloned());
-        }
-        words.retain(|word| {
-            word.len() >= ID_DIGITS_MIN || word.len() > 1 && word.parse::<u8>().is_err()
-        });
-        words
+        (is_ending || is_chosen && !self.is_earlier_step(write)) && !is_claimed_again
     }
 
     /// Whether a job was started again after an operation, and has skipped the missing write. Its steps then
     /// occur more often than in the reference, and more often than that write.
     fn is_resumed_after(&self, index: usize) -> bool {
-        let later = &self.steps[index + 1..];
+        let later = (index + 1..self.steps.len())
+            .filter(|later| self.relation(*later, index) != Relation::Apart);
+        let later: Vec<_> = later.map(|later| &self.steps[later]).collect();
         let attempt_count =
             later.iter().filter(|call| self.goals.contains(&call.site_name())).count();
         self.has_idle_redelivery(index)
             || self.earlier.iter().any(|step| {
                 let site = step.site_name();
-                let count = |steps: &[Step<'_>]| {
+                let count = |steps: &mut dyn Iterator<Item = &Step<'_>>| {
                     steps
-                        .iter()
                         .filter(|call| {
                             call.rhythm != Rhythm::Periodic
                                 && call.answered_ns.is_some()
@@ -283,8 +293,8 @@ impl Stopped<'_> {
                 step.rhythm != Rhythm::Periodic
                     && !is_also_later
                     && self.goals.iter().any(|goal| goal.role == site.role)
-                    && count(&self.steps) > count(self.usual_steps)
-                    && count(later) > attempt_count
+                    && count(&mut self.steps.iter()) > count(&mut self.usual_steps.iter())
+                    && count(&mut later.iter().copied()) > attempt_count
             })
     }
 

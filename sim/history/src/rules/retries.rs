@@ -22,7 +22,6 @@ use crate::history::History;
 use crate::operation::{HostKind, Operation, Store};
 use crate::outside::{OutsideWrite, effects, landed};
 use crate::rows::{RowDifference, TableDifference};
-use crate::state::read_back::steps;
 use crate::text::{Words, request_line, response_status, words_of};
 
 /// The indices of the writes to send again, in order. `whole` is a reference with the whole workload.
@@ -124,7 +123,7 @@ pub fn is_worth_repeating(run: &History, retry: &Operation, is_patient: bool) ->
     (is_transient(retry) || is_patient && is_conflict(retry))
         && !row_writes.any(is_own)
         && !effects.any(is_own)
-        && !steps(run, retry).into_iter().any(changes_other_store)
+        && !run.handling(retry).into_iter().any(changes_other_store)
 }
 
 /// Whether a store without rows has carried out a write, other than that of a lock or a cache.
@@ -187,7 +186,7 @@ pub fn ends_as(run: &History, reference: &History, baseline: &Baseline) -> bool 
         && differing_tables(run, reference, baseline).is_empty()
 }
 
-fn has_same_effects(run: &History, reference: &History, baseline: &Baseline) -> bool {
+pub(crate) fn has_same_effects(run: &History, reference: &History, baseline: &Baseline) -> bool {
     let [own, usual] = [run, reference].map(|history| landed(&history.writes));
     let mut steady = baseline.effects.routes.iter().filter(|(_, class)| class.is_stable);
     steady.all(|(route, _)| own.get(route) == usual.get(route))
@@ -269,7 +268,7 @@ impl FirstAttempt {
         let [own, usual] = [run, least].map(|history| {
             let requests = history.requests.iter().filter(|request| !request.is_copy);
             let calls =
-                requests.flat_map(|request| steps(history, &history.operations[request.call]));
+                requests.flat_map(|request| history.handling(&history.operations[request.call]));
             calls.filter(|call| {
                 call.delivery.store == Some(Store::Other)
                     && call.writes

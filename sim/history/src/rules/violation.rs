@@ -96,6 +96,8 @@ pub enum Doubt {
     RaceResult,
     /// The row's value may mean that a person is to find out whether its effect has landed.
     Waiting,
+    /// The missing write may belong to the work whose failure is on record.
+    Owner,
 }
 
 impl<'a> Violation<'a> {

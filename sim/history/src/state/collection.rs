@@ -183,17 +183,28 @@ impl State {
         }
     }
 
-    /// A field with more records of a failure than it has in another state, and one of those.
-    pub(crate) fn new_failure(&self, usual: &Self) -> Option<(&CollectionId, &str, &Value)> {
-        let count = |values: &[Value]| values.iter().filter(|value| value.is_failure).count();
+    /// The records of a failure that another state lacks, each with its collection and path.
+    pub(crate) fn new_failures(&self, usual: &Self) -> Vec<(&CollectionId, &str, &Value)> {
+        let mut all = Vec::new();
         for (id, collection) in &self.collections {
-            for (path, values) in &collection.fields {
-                if count(values) > count(usual.values(id, path)) {
-                    return Some((id, path, values.iter().find(|value| value.is_failure)?));
-                }
-            }
+            let fields = collection.fields.iter().map(|(path, values)| {
+                let earlier: Vec<_> =
+                    usual.values(id, path).iter().filter(|value| value.is_failure).collect();
+                let mut failures: Vec<_> = values.iter().filter(|value| value.is_failure).collect();
+                failures
+                    .sort_by_key(|value| earlier.iter().any(|other| other.record == value.record));
+                failures.truncate(failures.len().saturating_sub(earlier.len()));
+                failures.into_iter().map(|value| (id, path.as_str(), value)).collect::<Vec<_>>()
+            });
+            // Each value of a dead letter says the same.
+            let (members, others): (Vec<_>, Vec<_>) = fields
+                .filter(|failures| !failures.is_empty())
+                .partition(|failures| id.source == Source::Key && failures[0].1.starts_with("[]"));
+            all.extend(
+                others.into_iter().chain(members.into_iter().min_by_key(Vec::len)).flatten(),
+            );
         }
-        None
+        all
     }
 }
 

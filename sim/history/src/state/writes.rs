@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName};
-use crate::state::read_back::steps;
 use crate::text::{Words, group, words_of};
 
 /// The indices are those of the reference's operations.
@@ -23,7 +22,7 @@ pub(crate) struct Writes {
 
 /// The indices of the writes that servers and stores have carried out, apart from the fills of a cache.
 fn by_site(run: &History) -> BTreeMap<SiteName, Vec<usize>> {
-    let reads = run.reads.iter().flat_map(|read| steps(run, &run.operations[read.call]));
+    let reads = run.reads.iter().flat_map(|read| run.handling(&run.operations[read.call]));
     let fills: BTreeSet<_> =
         reads.filter(|step| step.fills_cache()).map(|step| step.site).collect();
     let writes = (0..run.operations.len()).filter(|index| {
@@ -41,7 +40,7 @@ fn by_site(run: &History) -> BTreeMap<SiteName, Vec<usize>> {
 /// The sites whose number of writes follows from the workload, unlike that of a poll.
 pub(crate) fn steady_sites(runs: &[std::sync::Arc<History>]) -> BTreeSet<SiteName> {
     let counts = runs.iter().filter(|run| run.state.is_some()).map(|run| {
-        let start_ns = run.requests.first().map_or(0, |first| run.operations[first.call].at_ns);
+        let start_ns = run.start_ns();
         let mut sites = by_site(run);
         // A server repeats its start-up after any restart.
         sites.retain(|_, calls| calls.iter().any(|call| run.operations[*call].at_ns >= start_ns));

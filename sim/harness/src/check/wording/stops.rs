@@ -2,7 +2,7 @@
 
 use holdover_events::text::one_line;
 use holdover_history::check::Stopped;
-use holdover_history::rules::finishes::{Remedy, Stop};
+use holdover_history::rules::stoppage::{Remedy, Stop};
 use holdover_history::{History, Kind, Operation, OutsideWrite};
 
 use super::Words;

@@ -215,6 +215,13 @@ impl<'a, 'b> View<'a, 'b> {
                     ..self.made(plain).recipe
                 })
             }
+            Reference::Until { plain, denied } => {
+                let Made { mut recipe, observation, .. } = self.made(plain);
+                let triggers = denied.iter().filter_map(|call| observation.triggers.get(call));
+                let unwanted: Vec<_> = triggers.map(|trigger| (trigger, true)).collect();
+                recipe.deny(denial::faults(&unwanted), plain.last_request_ns());
+                references.make(ReferencePlan { retries: Vec::new(), has_outputs: false, ..recipe })
+            }
             Reference::Prolonged => {
                 let until = self.length(world.now());
                 references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })

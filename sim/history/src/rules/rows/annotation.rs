@@ -10,23 +10,23 @@
 use holdover_wire::Change;
 
 use super::claims::Claims;
-use super::task::Task;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::mask::id_of;
 use crate::rows::varying::day_of;
 use crate::rows::{RowDifference, RowWrite, TableDifference, kinds, suggests_log};
 use crate::text::response_status;
+use crate::work::Attempt;
 
 /// Whether a table is named like a log, and each task that writes it has other work.
 pub(in crate::rules) fn is_log(history: &History, role: &str, path: &str) -> bool {
     let mut writes = history.row_writes.iter().filter(|write| write.goes_to(role, path));
     suggests_log(path)
         && writes.all(|write| {
-            let task = Task::of(history, write);
-            task.has_effect
-                || task.has_unread_write
-                || task.other_writes().any(|other| !other.goes_to(role, path))
+            let attempt = Attempt::of(history, write);
+            attempt.has_effect
+                || attempt.has_unread_write
+                || attempt.other_writes().any(|other| !other.goes_to(role, path))
         })
 }
 
@@ -51,10 +51,10 @@ pub(super) fn is_annotation(
             // Only a trigger adds to a table that no statement names.
             return !is_named && is_right(write);
         }
-        let task = Task::of(reference, write);
+        let attempt = Attempt::of(reference, write);
         let is_replaced = |other: &&RowWrite| other.access.change != Change::Add;
-        task.request.is_some_and(Operation::has_idempotent_method)
-            && (task.other_writes().any(is_right) || task.earlier.iter().any(is_replaced))
+        attempt.request.is_some_and(Operation::has_idempotent_method)
+            && (attempt.other_writes().any(is_right) || attempt.earlier.iter().any(is_replaced))
     };
     only_adds && !has_amount() && kinds::writes_to(reference, table).any(is_by_product)
 }
@@ -72,12 +72,14 @@ pub(super) fn is_beside_other_work(
             && write.access.fields.iter().any(|field| field.eq_ignore_ascii_case(&other.name))
             && value.as_deref().and_then(day_of).is_none()
     });
-    let task = Task::of(reference, write);
+    let attempt = Attempt::of(reference, write);
     write.is_indirect()
         || sets_other_data
-        || task.has_effect
-        || task.has_unread_write && task.request.is_some()
-        || task.other_writes().any(|other| other.shape != write.shape && !claims.is_of_queue(other))
+        || attempt.has_effect
+        || attempt.has_unread_write && attempt.request.is_some()
+        || attempt
+            .other_writes()
+            .any(|other| other.shape != write.shape && !claims.is_of_queue(other))
 }
 
 /// Whether an extra row without an amount describes a failed attempt: it has the status of an error that the run has

@@ -3,13 +3,13 @@
 use holdover_standin::words;
 use holdover_wire::Change;
 
-use super::task::Task;
-use crate::cause::{self, Rhythm};
+use crate::cause::Rhythm;
 use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rows::varying::day_of;
 use crate::rows::{RowWrite, TableDifference};
 use crate::text::{Words, is_name};
+use crate::work::Attempt;
 
 /// The claims of a reference.
 pub(in crate::rules) struct Claims {
@@ -21,7 +21,7 @@ pub(in crate::rules) struct Claims {
 impl Claims {
     /// A claim is a poll that has returned work, or else the next write to the table that the poll has read.
     pub(in crate::rules) fn of(reference: &History) -> Self {
-        let steps = cause::steps(&reference.operations, reference.end_ns);
+        let steps = reference.steps();
         let polls = steps.iter().enumerate().filter(|(_, step)| step.rhythm == Rhythm::Claim);
         let claims = polls.filter_map(|(index, poll)| {
             reference.row_writes.iter().find(|write| {
@@ -106,5 +106,5 @@ fn is_file_claim(write: &RowWrite, reference: &History) -> bool {
     };
     (sets_time || !write.names.is_empty())
         && effect.is_some_and(is_acknowledged)
-        && Task::of(reference, write).request.is_none()
+        && Attempt::of(reference, write).request.is_none()
 }

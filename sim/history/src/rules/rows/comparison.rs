@@ -5,8 +5,7 @@ use holdover_wire::Change;
 
 use super::annotation::{is_annotation, is_beside_other_work, logs_failure};
 use super::claims::Claims;
-use super::given_up::{Marks, siblings, unrelated_rows};
-use super::task::{Task, is_contended};
+use super::given_up::Marks;
 use super::values::{self, Reading};
 use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, overlap, token};
 use crate::baseline::Baseline;
@@ -15,9 +14,11 @@ use crate::operation::HostKind;
 use crate::rows::mask::{MASK, id_of};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
+use crate::rules::missing::Experiment;
 use crate::rules::violation::Doubt;
 use crate::text::Words;
 use crate::webhook::order::{self, Order};
+use crate::work::{Attempt, is_contended};
 
 pub(super) struct Comparison<'a, 'b> {
     pub(super) run: &'b History,
@@ -28,6 +29,8 @@ pub(super) struct Comparison<'a, 'b> {
     pub(super) new_names: &'b Words,
     /// The order of its webhooks, beside that in `bounds.most`.
     pub(super) order: Order,
+    /// Repeats `bounds.most` without some requests.
+    pub(super) experiment: Experiment<'b>,
 }
 
 impl<'a> Comparison<'a, '_> {
@@ -125,7 +128,7 @@ impl<'a> Comparison<'a, '_> {
         let kinds = &self.baseline.write_kinds;
         let own_words = kinds.introduced_names(reference, write);
         let actor = |history, write: &RowWrite| {
-            let request = Task::of(history, write).request;
+            let request = Attempt::of(history, write).request;
             (write.writer.role.clone(), request.map(crate::Operation::site_name))
         };
         let is_substitute = |other: &RowWrite| {
@@ -153,11 +156,11 @@ impl<'a> Comparison<'a, '_> {
                 write.names.is_subset(&state.names)
                     && all.iter().all(|table| !state.goes_to(&table.role, &table.path))
             };
-            let task = Task::of(reference, write);
+            let attempt = Attempt::of(reference, write);
             write.access.change == Change::Add
                 && !write.names.is_empty()
-                && task.request.is_some_and(|request| request.webhook.is_some())
-                && task.other_writes().any(is_noted)
+                && attempt.request.is_some_and(|request| request.webhook.is_some())
+                && attempt.other_writes().any(is_noted)
         };
         let is_passed_state = |row: &RowDifference| {
             let others =
@@ -180,8 +183,7 @@ impl<'a> Comparison<'a, '_> {
         judgement: &mut Judgement,
     ) {
         let reference = self.bounds.least.unwrap_or(self.bounds.most);
-        let bystanders = marks.bystanders();
-        let causes = bystanders.iter().chain(tables).filter_map(|table| {
+        let causes = tables.iter().filter_map(|table| {
             let is_own = |write: &RowWrite| {
                 kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write))
             };
@@ -191,23 +193,12 @@ impl<'a> Comparison<'a, '_> {
                 || is_annotation(table, tables, reference);
             Some((is_minor, write, table))
         });
-        let is_bystander =
-            |table: &TableDifference| bystanders.as_ref().is_some_and(|rows| rows == table);
-        let Some((is_minor, write, table)) = causes
-            .min_by_key(|(is_minor, write, table)| (!is_bystander(table), *is_minor, write.at_ns))
+        let Some((is_minor, write, table)) =
+            causes.min_by_key(|(is_minor, write, _)| (*is_minor, write.at_ns))
         else {
             return;
         };
-        if is_bystander(table) {
-            return judgement.violations.push(RowViolation {
-                breach: RowBreach::Bystander,
-                table: table.clone(),
-                write: Some(write.clone()),
-                is_against_least: self.bounds.least.is_some(),
-                doubt: (is_minor || reference.is_overtakable(write.at_ns)).then_some(Doubt::Rows),
-            });
-        }
-        if marks.has_failed_row() {
+        if marks.has_ended_row() {
             return;
         }
         let has_new_word = |table: &TableDifference| {
@@ -233,34 +224,37 @@ impl<'a> Comparison<'a, '_> {
         });
     }
 
-    /// Asks about the unfinished rows whose only excuse may be that of another job: a state in an unrelated table, among
-    /// `all` that differ, or in a row that merely has the same parent.
-    pub(super) fn add_unrelated(
+    /// The rows that are missing or behind because of the `lacking` writes, as they are reported beside another work's failure.
+    pub(super) fn stopped_rows(
         &self,
         lacking: &[&RowWrite],
-        owed: &[TableDifference],
-        all: &[TableDifference],
-        judgement: &mut Judgement,
-    ) {
-        let has_excuse = !judgement.waiting.is_empty() || !judgement.failed.is_empty();
-        let doubtful = owed.iter().filter_map(|table| {
-            let unrelated = unrelated_rows(table, all, self.new_names).filter(|_| has_excuse);
-            unrelated.or_else(|| siblings(table, self.bounds.most, self.new_names))
-        });
-        for table in doubtful {
-            if let Some(write) =
-                lacking.iter().find(|write| write.goes_to(&table.role, &table.path))
-            {
-                judgement.has_marked_row = true;
-                judgement.violations.push(RowViolation {
-                    breach: RowBreach::Bystander,
-                    table,
-                    write: Some((*write).clone()),
-                    is_against_least: self.bounds.least.is_some(),
-                    doubt: Some(Doubt::Rows),
-                });
-            }
+        tables: &[TableDifference],
+    ) -> Vec<RowViolation> {
+        let reference = self.bounds.least.unwrap_or(self.bounds.most);
+        let mut all = Vec::new();
+        for table in tables {
+            let mut writes = lacking.to_vec();
+            writes.retain(|write| {
+                kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, *write))
+            });
+            let Some(&write) = writes.first() else { continue };
+            let is_unset = |column: &String| {
+                writes.iter().any(|write| write.is_indirect() || write.assigns(column))
+            };
+            let mut stopped = table.clone();
+            stopped.rows.retain(|row| row.own.is_none() || row.columns.iter().any(is_unset));
+            let is_doubtful = is_annotation(table, tables, reference)
+                || self.has_skipped(write, &stopped, reference);
+            all.push(RowViolation {
+                breach: RowBreach::Bystander,
+                table: stopped,
+                write: Some(write.clone()),
+                is_against_least: self.bounds.least.is_some(),
+                doubt: (is_doubtful || reference.is_overtakable(write.at_ns))
+                    .then_some(Doubt::Rows),
+            });
         }
+        all
     }
 
     /// Whether the work may have taken a shorter way to its end, as a task does that need not wait for its child. Every
@@ -301,7 +295,7 @@ impl<'a> Comparison<'a, '_> {
         let Self { run, bounds: Bounds { most, .. }, .. } = *self;
         // A row that its task goes on to update may be the rest of a failed attempt.
         let is_finished = |write: &&RowWrite| {
-            let later = Task::of(most, write).later;
+            let later = Attempt::of(most, write).later;
             write.access.change == Change::Add
                 && later.iter().all(|other| {
                     other.access.change == Change::Add || !other.goes_to(&table.role, &table.path)
@@ -336,8 +330,8 @@ impl<'a> Comparison<'a, '_> {
         let mut writes = kinds::writes_to(most, table).filter(|write| write.assigns(column));
         row.values_of(column)[0].is_some_and(|own| order::event_names(self.run).contains(own))
             && writes.any(|write| {
-                let task = Task::of(most, write);
-                task.request.is_some_and(|request| request.webhook.is_some())
+                let attempt = Attempt::of(most, write);
+                attempt.request.is_some_and(|request| request.webhook.is_some())
                     && is_beside_other_work(write, row, column, most, self.claims)
             })
     }
@@ -376,8 +370,7 @@ impl<'a> Comparison<'a, '_> {
         let guilt =
             |write: &&RowWrite| (sets_a_column(write), write.access.change != Change::Delete);
         let write = repeated.iter().copied().max_by_key(guilt);
-        // What precedes the first request only fills the table.
-        let start_ns = most.requests.first().map_or(0, |request| request.sending.sent_ns);
+        let start_ns = most.start_ns();
         let of_workload = kinds::writes_to(most, table).filter(|write| write.at_ns >= start_ns);
         let write = write.or_else(|| of_workload.max_by_key(guilt));
         let repeated = if is_unfinished { Vec::new() } else { repeated };

@@ -4,30 +4,23 @@
 //! `declined` ends an order, but `retrying` promises more. So such a row raises a question, unless the user has declared
 //! its value, the value is `failed`, `error` or `dead`, or the work's effects were taken back.
 //!
-//! A row speaks only for its own job. Another row of its table that is still `new` has stopped in silence, unless both
-//! refer to the same parent, as the steps of one workflow do. Two orders of one customer do so too, so that raises a
-//! question unless one task adds several rows.
-
-use std::collections::BTreeSet;
+//! Each such row is a [`Notice`], which speaks only for its own work.
 
 use holdover_standin::words;
 use holdover_wire::Change;
 
-use super::task::Task;
 use super::{Bounds, RowBreach, RowViolation, values};
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::operation::HostKind;
 use crate::outside::OutsideWrite;
 use crate::rows::{Column, RowDifference, RowWrite, TableDifference, kinds, layout};
+use crate::rules::missing::Notice;
 use crate::rules::violation::Doubt;
 use crate::text::{ASSUMED_STATES, Words, group};
+use crate::work::Relation;
 
 /// Among the declared values of a column, it stands for any but `NULL`.
 pub const ANY_VALUE: &str = "*";
-
-/// A shorter word may be a quantity that happens to equal another row's id.
-pub(super) const NAME_CHARS_MIN: usize = 3;
 
 /// The declared or assumed state of failure that a value of a column is.
 pub(crate) fn failed_state<'a>(column: &'a Column, value: &str) -> Option<&'a str> {
@@ -94,6 +87,7 @@ pub(crate) fn is_ignored(
 pub(super) struct Marks<'a> {
     /// Each with the index of its table.
     failed: Vec<(usize, &'a RowDifference)>,
+    waiting: Vec<(usize, &'a RowDifference)>,
     unknown: Vec<(usize, &'a RowDifference)>,
     tables: &'a [TableDifference],
 }
@@ -103,16 +97,16 @@ impl<'a> Marks<'a> {
     pub(super) fn of(
         tables: &'a [TableDifference],
         run: &History,
-        bounds: Bounds<'_>,
+        reference: &History,
         new_names: &Words,
     ) -> Self {
-        let mut marks = Self { failed: Vec::new(), unknown: Vec::new(), tables };
+        let mut marks =
+            Self { failed: Vec::new(), waiting: Vec::new(), unknown: Vec::new(), tables };
         for (index, table) in tables.iter().enumerate() {
             let own_writes =
                 run.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
-            let novel: Vec<_> = own_writes
-                .filter(|write| kinds::statement_count(bounds.most, write) == 0)
-                .collect();
+            let novel: Vec<_> =
+                own_writes.filter(|write| kinds::statement_count(reference, write) == 0).collect();
             // A time such as `failed_at` has no word.
             let is_set_by_novel_write = |row: &RowDifference| {
                 row.differing_fields().any(|(column, _)| {
@@ -123,8 +117,10 @@ impl<'a> Marks<'a> {
                         })
                 })
             };
-            for row in table.rows.iter().filter(|row| !values::row_waits(row)) {
-                if failure_of(row).is_some() {
+            for row in &table.rows {
+                if values::row_waits(row) {
+                    marks.waiting.push((index, row));
+                } else if failure_of(row).is_some() {
                     marks.failed.push((index, row));
                 } else if values::has_word(row, new_names) || is_set_by_novel_write(row) {
                     marks.unknown.push((index, row));
@@ -138,9 +134,9 @@ impl<'a> Marks<'a> {
         self.failed.is_empty() && self.unknown.is_empty()
     }
 
-    /// Whether a row that the reference has too ends in a state of failure.
-    pub(super) fn has_failed_row(&self) -> bool {
-        self.failed.iter().any(|(_, row)| row.usual.is_some())
+    /// Whether a row waits for a person, or one that the reference has too ends in a state of failure.
+    pub(super) fn has_ended_row(&self) -> bool {
+        !self.waiting.is_empty() || self.failed.iter().any(|(_, row)| row.usual.is_some())
     }
 
     /// The tables with a state of failure, each with only those rows.
@@ -148,35 +144,37 @@ impl<'a> Marks<'a> {
         self.by_table(self.failed.iter().copied())
     }
 
-    /// The rows that are behind, beside a marked or waiting row of another job.
-    pub(super) fn bystanders(&self) -> Option<TableDifference> {
-        let marked = || self.failed.iter().chain(&self.unknown);
-        let mut rows = Vec::new();
-        for (index, table) in self.tables.iter().enumerate() {
-            let neighbours: Vec<_> = marked()
-                .filter(|(own, _)| *own == index)
-                .map(|(_, row)| *row)
-                .chain(table.rows.iter().filter(|row| values::row_waits(row)))
-                .filter(|row| row.usual.is_some())
-                .collect();
-            let is_bystander = |row: &&RowDifference| {
-                !neighbours.is_empty()
-                    && is_behind(row)
-                    && !values::row_waits(row)
-                    && neighbours.iter().all(|other| !are_of_one_job(row, other))
-            };
-            rows.extend(table.rows.iter().filter(is_bystander).map(|row| (index, row)));
-        }
-        self.by_table(rows.into_iter()).into_iter().next()
+    pub(super) fn notices(&self, run: &History, baseline: &Baseline) -> Vec<Notice> {
+        let marked = self.failed.iter().chain(&self.waiting).chain(&self.unknown);
+        marked
+            .filter_map(|(index, row)| Notice::of_row(&self.tables[*index], row, run, baseline))
+            .collect()
     }
 
     /// A question for each table whose marks nothing explains.
-    pub(super) fn questions(&self, run: &History, bounds: Bounds<'_>) -> Vec<RowViolation> {
+    pub(super) fn questions(
+        &self,
+        run: &History,
+        bounds: Bounds<'_>,
+        baseline: &Baseline,
+    ) -> Vec<RowViolation> {
+        let owner = |index: usize, row| {
+            Notice::of_row(&self.tables[index], row, run, baseline)
+                .unwrap_or_default()
+                .owner()
+                .clone()
+        };
         // A line in a log that says `error` does not end the job whose own row says `retrying`.
-        let is_explained = |(index, row): &(usize, &RowDifference)| {
-            self.failed.iter().any(|(other_index, other)| {
-                row.usual.is_none()
-                    || other.usual.is_some() && (other_index != index || are_of_one_job(row, other))
+        let is_explained = |(index, row): &(usize, &'a RowDifference)| {
+            self.failed.iter().chain(&self.waiting).any(|(other_index, other)| {
+                let has_ended = other.usual.is_some() || values::row_waits(other);
+                match run.works().relation_between(&owner(*index, row), &owner(*other_index, other))
+                {
+                    Relation::Apart => false,
+                    _ if row.usual.is_none() => true,
+                    Relation::Same => has_ended,
+                    Relation::Uncertain => has_ended && other_index != index,
+                }
             })
         };
         let mut tables =
@@ -210,100 +208,29 @@ impl<'a> Marks<'a> {
     }
 }
 
-/// The rows of a table that are behind or missing, if only rows of other tables wait or record a failure, and share no value with
-/// them. They may belong to another job, or to the same one through a third table.
-pub(super) fn unrelated_rows(
-    table: &TableDifference,
-    all: &[TableDifference],
-    new_names: &Words,
-) -> Option<TableDifference> {
-    let is_marked = |row: &&RowDifference| {
-        values::row_waits(row) || failure_of(row).is_some() || values::has_word(row, new_names)
-    };
-    let marked: Vec<_> = all.iter().flat_map(|other| &other.rows).filter(is_marked).collect();
-    if marked.is_empty() || table.rows.iter().any(|row| is_marked(&row)) {
-        return None;
+/// The notices of the rows that wait for a person.
+pub(crate) fn waiting(
+    tables: &[TableDifference],
+    run: &History,
+    baseline: &Baseline,
+) -> Vec<Notice> {
+    let mut notices = Vec::new();
+    for table in tables {
+        let rows = table.rows.iter().filter(|row| values::row_waits(row));
+        notices.extend(rows.filter_map(|row| Notice::of_row(table, row, run, baseline)));
     }
-    let is_related = |row: &RowDifference| marked.iter().any(|other| share_id(row, other));
-    // A missing row need not name its job, unless others of its table do.
-    let names_jobs = table.rows.iter().any(is_related);
-    let mut unrelated = table.clone();
-    unrelated
-        .rows
-        .retain(|row| (is_behind(row) || row.own.is_none() && names_jobs) && !is_related(row));
-    (!unrelated.rows.is_empty()).then_some(unrelated)
+    notices
 }
 
-/// The rows of a table that are behind, and have the parent of a row that waits or has failed, although the reference
-/// does not add them together.
-pub(super) fn siblings(
-    table: &TableDifference,
+/// The notices of all marked rows, and whether one [has ended](Marks::has_ended_row) its work.
+pub(crate) fn notices(
+    run: &History,
     reference: &History,
-    new_names: &Words,
-) -> Option<TableDifference> {
-    let has_ended = |row: &RowDifference| values::row_waits(row) || failure_of(row).is_some();
-    let ended: Vec<_> =
-        table.rows.iter().filter(|row| row.usual.is_some() && has_ended(row)).collect();
-    let mut siblings = table.clone();
-    siblings.rows.retain(|row| {
-        is_behind(row)
-            && !has_ended(row)
-            && !values::has_word(row, new_names)
-            && ended.iter().any(|other| are_of_one_job(row, other))
-    });
-    (!siblings.rows.is_empty() && !are_added_together(table, reference)).then_some(siblings)
-}
-
-/// Whether one statement or one task of the reference's servers adds several rows to a table.
-fn are_added_together(table: &TableDifference, reference: &History) -> bool {
-    // What precedes the first request only fills the table.
-    let start_ns = reference.requests.first().map_or(0, |request| request.sending.sent_ns);
-    let adds_row = |write: &RowWrite| {
-        write.writer.kind == HostKind::Server
-            && write.at_ns >= start_ns
-            && write.goes_to(&table.role, &table.path)
-            && (write.access.change == Change::Add || write.inserts_into(&table.path))
-    };
-    let inserts: Vec<_> = reference.row_writes.iter().filter(|write| adds_row(write)).collect();
-    inserts.iter().any(|write| {
-        inserts.len() < table.rows.len() || Task::of(reference, write).other_writes().any(adds_row)
-    })
-}
-
-/// Whether both runs have a row, and it differs by more than its amounts.
-fn is_behind(row: &RowDifference) -> bool {
-    row.columns.iter().any(|column| !row.differs_in_number(column))
-}
-
-/// Whether either of two rows of different tables refers to the other, or both to a third.
-pub(super) fn share_id(row: &RowDifference, other: &RowDifference) -> bool {
-    mentions(row, other) || mentions(other, row)
-}
-
-/// Whether a row has the key of another, or an id that the other refers to. In a table without a key, any value counts.
-fn mentions(row: &RowDifference, other: &RowDifference) -> bool {
-    // Generated ids agree only within one run, so a missing row is compared in the reference.
-    let is_missing = row.own.is_none() || other.own.is_none();
-    let [fields, others] =
-        [row, other].map(|row| if is_missing { &row.usual } else { &row.own }.iter().flatten());
-    let has_key = others.clone().any(|(column, _)| column.is_key);
-    let ids = others.filter(|(column, _)| !has_key || column.is_key || column.may_refer());
-    ids.filter_map(|(_, id)| id.as_deref()).any(|id| {
-        fields
-            .clone()
-            .any(|(column, value)| value.as_deref().is_some_and(|value| has_id(column, value, id)))
-    })
-}
-
-/// Whether a value has another row's id. A number may equal that by chance, as a quantity or the row's own id does.
-fn has_id(column: &Column, value: &str, id: &str) -> bool {
-    if column.is_serial || !words::contains_whole(value, id) {
-        return false;
-    }
-    if value.parse::<f64>().is_err() || column.parent.is_some() {
-        return true;
-    }
-    !column.name.eq_ignore_ascii_case("id") && (column.may_refer() || id.len() >= NAME_CHARS_MIN)
+    baseline: &Baseline,
+) -> (Vec<Notice>, bool) {
+    let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    let marks = Marks::of(&tables, run, reference, &baseline.write_kinds.new_names(run));
+    (marks.notices(run, baseline), marks.has_ended_row())
 }
 
 fn has_changed_row(table: &TableDifference) -> bool {
@@ -312,17 +239,4 @@ fn has_changed_row(table: &TableDifference) -> bool {
 
 fn reversals(history: &History) -> usize {
     history.writes.iter().filter(|write| write.write.reverses && write.is_cancelled).count()
-}
-
-/// Whether two rows are the same, or have a common parent. A part of a compound key names a parent too.
-fn are_of_one_job(row: &RowDifference, other: &RowDifference) -> bool {
-    let parents = |row: &RowDifference| -> BTreeSet<(String, String)> {
-        let links = row
-            .own
-            .iter()
-            .flatten()
-            .filter(|(column, _)| !column.is_serial && (column.may_refer() || column.is_key));
-        links.filter_map(|(column, id)| Some((column.name.clone(), id.clone()?))).collect()
-    };
-    std::ptr::eq(row, other) || !parents(row).is_disjoint(&parents(other))
 }

@@ -17,16 +17,15 @@ pub(super) mod claims;
 mod comparison;
 pub mod given_up;
 mod overlap;
-mod task;
 pub mod times;
 mod token;
 mod unrecorded;
 mod values;
-pub mod waiting;
 
 use std::collections::BTreeSet;
 
 use super::finishes;
+use super::missing::{Experiment, Notice};
 use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
@@ -109,6 +108,10 @@ pub struct Judgement {
     pub reordered: Vec<TableDifference>,
     /// The tables with a row that waits for a person.
     pub waiting: Vec<TableDifference>,
+    /// The rows that lack a write. Once some work has given up, those of other work still count.
+    pub stopped: Vec<RowViolation>,
+    /// The rows that say that their work has given up, if any has stopped.
+    pub notices: Vec<Notice>,
 }
 
 /// The tables of the first fault-free run, each with whether it is compared.
@@ -150,7 +153,8 @@ pub fn is_written_with(
     let mut writes =
         reference.row_writes.iter().filter(|write| write.goes_to(&table.role, &table.path));
     writes.any(|write| {
-        write.writer.role == effect.sending.role && task::Task::of(reference, write).has_effect
+        write.writer.role == effect.sending.role
+            && crate::work::Attempt::of(reference, write).has_effect
     })
 }
 
@@ -191,6 +195,7 @@ pub fn judge(
     bounds: Bounds<'_>,
     baseline: &Baseline,
     selected: &BTreeSet<TableId>,
+    experiment: Experiment<'_>,
 ) -> Option<Judgement> {
     if selected.is_empty() {
         return Some(Judgement::default());
@@ -204,7 +209,8 @@ pub fn judge(
     let against_most = against(bounds.most)?;
     let new_names = &baseline.write_kinds.new_names(run);
     let order = order::of(run, bounds.most);
-    let comparison = Comparison { run, bounds, baseline, claims: &claims, new_names, order };
+    let comparison =
+        Comparison { run, bounds, baseline, claims: &claims, new_names, order, experiment };
     let owed = match bounds.least {
         Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
         None => against_most.clone(),
@@ -212,15 +218,19 @@ pub fn judge(
     let (reordered, owed): (Vec<_>, Vec<_>) = owed
         .into_iter()
         .partition(|table| comparison.lacks_only_skipped_states(table, &against_most));
-    let marks = Marks::of(&owed, run, bounds, new_names);
+    let marks = Marks::of(&owed, run, bounds.most, new_names);
     let mut judgement = Judgement {
         failed: marks.failed_tables(),
         has_marked_row: !marks.is_empty(),
         reordered,
-        waiting: against_most.iter().filter(|table| values::waits(table)).cloned().collect(),
+        waiting: against_most
+            .iter()
+            .filter(|table| table.rows.iter().any(values::row_waits))
+            .cloned()
+            .collect(),
         ..Judgement::default()
     };
-    let unrecorded = unrecorded::violations(&comparison, &against_most, &judgement.waiting);
+    let unrecorded = unrecorded::violations(&comparison, &against_most);
     judgement.violations.extend(unrecorded);
     let reference = bounds.least.unwrap_or(bounds.most);
     let lacking = comparison.lacking_writes(reference, &owed);
@@ -230,12 +240,15 @@ pub fn judge(
     // Either answer about a row that may wait for a person also settles its missing writes.
     let leaves_work_open =
         |violation: &RowViolation| violation.doubt.is_some_and(|doubt| doubt != Doubt::Waiting);
-    if judgement.waiting.is_empty() && judgement.violations.iter().all(leaves_work_open) {
+    if judgement.violations.iter().all(leaves_work_open) {
         if !lacking.is_empty() || !finishes::missing(run, reference, baseline).is_empty() {
-            judgement.violations.extend(marks.questions(run, bounds));
+            judgement.violations.extend(marks.questions(run, bounds, baseline));
         }
         comparison.add_unfinished(lacking.clone(), &owed, &marks, &mut judgement);
     }
-    comparison.add_unrelated(&lacking, &owed, &against_most, &mut judgement);
+    judgement.stopped = comparison.stopped_rows(&lacking, &owed);
+    if !judgement.stopped.is_empty() {
+        judgement.notices = marks.notices(run, baseline);
+    }
     Some(judgement)
 }

@@ -3,13 +3,13 @@
 //! One request writes the tag `python`, another adds `rust`, and the post ends with `python` alone. That is wrong if
 //! the first request adds its tag too, but right if it replaces the list.
 
-use super::task::is_contended;
 use super::values::differing_words;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::{RowDifference, TableDifference, kinds};
 use crate::text::Words;
+use crate::work::is_contended;
 
 /// The pairs of clients' writes that were both open when the run wrote to a table. They may come in either order.
 pub(super) fn requests<'a>(

@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
-use super::task::Task;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::RowWrite;
 use crate::text::{Words, body_of};
+use crate::work::Attempt;
 
 /// If `number` is a token in the table of the reference's `write`, how many more times the run has asked for one. Each
 /// request may use one up, even if that never reaches the table.
@@ -46,7 +46,7 @@ fn server_writes(history: &History) -> impl Iterator<Item = &Operation> {
 /// kind has them too.
 fn passed_names(number: &str, write: &RowWrite, reference: &History) -> Option<Words> {
     let writes = reference.row_writes.iter().filter(|other| other.shares_table(write));
-    let requests = writes.filter_map(|write| Task::of(reference, write).request);
+    let requests = writes.filter_map(|write| Attempt::of(reference, write).request);
     requests.filter(|request| request.host.kind == HostKind::Server).find_map(|request| {
         // A small number occurs in many messages by chance, so it must also keep its names.
         let names = &names_of(number, &request.sent) | &names_of(number, &request.returned);

@@ -12,12 +12,11 @@ use holdover_standin::words;
 
 use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
-use super::given_up::{failure_of, share_id};
-use super::task::Task;
-use super::values::{has_word, keeps_word, row_waits};
+use super::given_up::{failure_of, waiting};
+use super::values::{has_word, keeps_word};
 use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;
-use crate::cause::{self, Job};
+use crate::cause::Job;
 use crate::compensation::is_money;
 use crate::history::History;
 use crate::operation::HostKind;
@@ -25,6 +24,7 @@ use crate::outside::{OutsideWrite, effects};
 use crate::purpose::Purpose;
 use crate::rows::kinds::with_statement;
 use crate::rows::{RowDifference, RowWrite, TableDifference, layout, suggests_log};
+use crate::rules::missing::{Cover, Item, Judge};
 use crate::rules::violation::{Doubt, is_declared_effect};
 use crate::text::ASSUMED_STATES;
 
@@ -51,7 +51,7 @@ pub(in crate::rules) fn records<'a>(
     }
     let tables: BTreeSet<_> = compared_writes(baseline).map(|write| &write.table).collect();
     let candidates = || reference.row_writes.iter().filter(|write| tables.contains(&write.table));
-    let steps = cause::steps(&reference.operations, reference.end_ns);
+    let steps = reference.steps();
     let pairs = lasting.filter_map(|effect| {
         let job = Job::around(&steps, effect.call?);
         let follows = |write: &&RowWrite| match write.call {
@@ -75,14 +75,14 @@ fn landed(run: &History, model: &OutsideWrite) -> usize {
         .count()
 }
 
-/// The first effect on whose record the run and its reference disagree. Beside a row that is `waiting` for a person,
-/// that is only a question, because a third table may tie both to one job.
+/// The first effect on whose record the run and its reference disagree. Work that waits for a person owes no record.
 pub(super) fn violations(
     comparison: &Comparison<'_, '_>,
     against_most: &[TableDifference],
-    waiting: &[TableDifference],
 ) -> Option<RowViolation> {
-    let Comparison { run, bounds, baseline, .. } = *comparison;
+    let Comparison { run, bounds, baseline, experiment, .. } = *comparison;
+    let notices = waiting(against_most, run, baseline);
+    let judge = Judge::new([run, bounds.most], baseline, &notices, experiment);
     let kinds = &baseline.write_kinds;
     let mut pairs = records(bounds.most, baseline);
     // If one row records a mail and a charge, the charge is the one to name.
@@ -99,9 +99,13 @@ pub(super) fn violations(
         let table = against_most.iter().find(is_of_record);
         let violation =
             |breach, table: &TableDifference, is_against_least, doubt: Option<Doubt>| {
-                if waiting.iter().any(|other| may_wait_for(other, record, table, bounds.most))
-                    && !exceeds_waiting_jobs(table, missing_records, waiting)
-                {
+                let unrecorded_count = missing_records.saturating_sub(missing_effects);
+                let cover = if is_against_least {
+                    judge.cover(&Item::effect(effect))
+                } else {
+                    cover_of_records(comparison, &judge, table, unrecorded_count)
+                };
+                if cover == Cover::Own {
                     return None;
                 }
                 let beside_waiting = match breach {
@@ -114,7 +118,7 @@ pub(super) fn violations(
                     table: table.clone(),
                     write: Some(record.clone()),
                     is_against_least,
-                    doubt: doubt.or((!waiting.is_empty()).then_some(beside_waiting)),
+                    doubt: doubt.or((cover == Cover::Doubtful).then_some(beside_waiting)),
                 })
             };
         if landed(run, effect) > 0 && missing_records > missing_effects {
@@ -132,11 +136,6 @@ pub(super) fn violations(
             }
             // A job that is stuck after its effect has the same cause as one that is stuck before it.
             if is_owed && comparison.claims.is_queue(table) && !contradicts(comparison, table) {
-                return None;
-            }
-            if is_owed
-                && waits_beside_stuck_rows(comparison, table, missing_records - missing_effects)
-            {
                 return None;
             }
             // A provider shows its undelivered events, so the effect is not forgotten.
@@ -168,49 +167,23 @@ pub(super) fn violations(
     })
 }
 
-/// Whether a `waiting` row may belong to the job of a reference's `record`, whose rows in `table` differ.
-fn may_wait_for(
-    waiting: &TableDifference,
-    record: &RowWrite,
-    table: &TableDifference,
-    reference: &History,
-) -> bool {
-    let task = Task::of(reference, record);
-    let mut writes = task.other_writes().chain([record]);
-    // A row that no reference has was made for the failure, and may describe it in any words.
-    let is_related = |other: &RowDifference| {
-        other.usual.is_none() || table.rows.iter().any(|row| share_id(row, other))
-    };
-    writes.any(|write| write.goes_to(&waiting.role, &waiting.path))
-        || waiting.rows.iter().filter(|row| row_waits(row)).any(is_related)
-}
-
-/// Whether more records are missing than rows wait, and one of them shares no id with those rows. One worker may handle
-/// many jobs, so it is not enough that it writes both tables.
-fn exceeds_waiting_jobs(
-    table: &TableDifference,
-    missing_records: usize,
-    waiting: &[TableDifference],
-) -> bool {
-    let jobs = || waiting.iter().flat_map(|other| &other.rows).filter(|row| row_waits(row));
-    missing_records > jobs().count()
-        && table.rows.iter().any(|row| !row_waits(row) && !jobs().any(|job| share_id(row, job)))
-}
-
-/// Whether enough rows wait for a person to account for the unrecorded effects, and the others are only behind.
-/// `work-finishes` reports those.
-fn waits_beside_stuck_rows(
+/// Whether waiting work accounts for `count` unrecorded effects, and for each row that denies one. `work-finishes`
+/// reports any further row that is only behind.
+fn cover_of_records(
     comparison: &Comparison<'_, '_>,
+    judge: &Judge<'_>,
     table: &TableDifference,
-    unrecorded_count: usize,
-) -> bool {
-    let (waiting, others): (Vec<_>, Vec<_>) = table.rows.iter().partition(|row| row_waits(row));
-    waiting.len() >= unrecorded_count
-        && others.iter().all(|row| {
-            !row.columns.is_empty()
-                && failure_of(row).is_none()
-                && !has_word(row, comparison.new_names)
-        })
+    count: usize,
+) -> Cover {
+    let rows = table.rows.iter().filter_map(|row| {
+        let denies = failure_of(row).is_some() || has_word(row, comparison.new_names);
+        Some((judge.cover(&Item::row(table, row.usual.as_ref()?)), denies))
+    });
+    let mut rows: Vec<_> = rows.collect();
+    rows.sort_unstable();
+    let counted =
+        rows.into_iter().enumerate().filter(|(place, (_, denies))| *place < count || *denies);
+    counted.map(|(_, (cover, _))| cover).max().unwrap_or(Cover::None)
 }
 
 /// Whether the rows that differ may only be lines in a log. `owner` is the history that has them.

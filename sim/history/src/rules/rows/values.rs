@@ -250,12 +250,6 @@ pub(super) fn exceeds_both(row: &RowDifference, against_least: &TableDifference)
     row.is_copy || row.columns.iter().any(is_beyond)
 }
 
-/// Whether the rows that are behind all have a value that the user has declared to wait for a person.
-pub(super) fn waits(table: &TableDifference) -> bool {
-    table.rows.iter().any(row_waits)
-        && table.rows.iter().all(|row| row.columns.is_empty() || row_waits(row))
-}
-
 pub(super) fn row_waits(row: &RowDifference) -> bool {
     let mut fields = row.own.iter().flatten();
     fields.any(|(column, value)| column.waits_with(value.as_ref()))

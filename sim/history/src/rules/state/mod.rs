@@ -6,23 +6,23 @@
 //!
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
 
+mod notices;
 mod repetition;
 mod weight;
 mod witness;
 
-use std::collections::BTreeSet;
-
-use holdover_standin::words;
-
+use self::weight::Scale;
 pub use self::weight::Weight;
-use self::weight::{Scale, is_bookkeeping};
 pub use self::witness::{may_show_work, witnesses};
+use super::missing::{Experiment, Notice};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::{TableDifference, layout, names_table};
 use crate::state::writes::Writes;
 use crate::state::{self, Difference, FieldDifference, PRESENCE, Value};
-use crate::text::{Words, has_digit, words_of};
+
+/// The difference of two decimal amounts is not exact in binary.
+const ROUNDING_MAX: f64 = 1e-6;
 
 /// A collection that differs from a reference.
 #[derive(Clone, Debug)]
@@ -50,14 +50,17 @@ pub enum StateBreach {
 }
 
 /// What a comparison knows about its run, beside the history.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
-pub struct Circumstances {
+pub struct Circumstances<'a> {
     pub is_race: bool,
     /// Whether holdover has sent a request again that [counts once](super::copies).
     pub counts_once: bool,
-    /// Whether another check has excused some missing work, or has asked about the run.
-    pub has_excuse: bool,
+    /// The works that other checks have excused, or have asked about.
+    pub notices: &'a [Notice],
+    /// Whether one of those has a question, so that a doubt needs no second one.
+    pub has_question: bool,
+    pub experiment: Experiment<'a>,
     /// Whether a clock was set, so that data may have expired.
     pub has_clock_step: bool,
 }
@@ -76,16 +79,35 @@ pub fn differences(run: &History, reference: &History, baseline: &Baseline) -> V
     let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
     let judged = super::retries::differing_tables(run, reference, baseline);
     for difference in &mut all {
-        let mut origins =
-            own.collections.get(&difference.id).into_iter().flat_map(|one| &one.origins);
-        let has_read = origins.any(|(store, name)| {
-            judged.iter().any(|table| table.role == *store && names_table(name, &table.path))
+        let origins = own.collections.get(&difference.id).into_iter().flat_map(|one| &one.origins);
+        let read: Vec<_> = judged
+            .iter()
+            .filter(|table| {
+                origins
+                    .clone()
+                    .any(|(store, name)| table.role == *store && names_table(name, &table.path))
+            })
+            .collect();
+        difference.fields.retain(|field| {
+            (read.is_empty() || counts_added_row(field, &read)) && !is_in_rows(field, &tables)
         });
-        difference.fields.retain(|field| !has_read && !is_in_rows(field, &tables));
     }
     weight::remove_gaps(&mut all, run);
     all.retain(|difference| !difference.fields.is_empty());
     all
+}
+
+/// Whether a number is off by an amount in a row that only the run has. The rules of rows take such a row for the harmless
+/// rest of a failed attempt, which it is only if no read counts it.
+fn counts_added_row(field: &FieldDifference, tables: &[&TableDifference]) -> bool {
+    let added = || tables.iter().flat_map(|table| &table.rows).filter(|row| row.usual.is_none());
+    field.numbers().iter().flatten().any(|[own, usual]| {
+        let step = (own - usual).abs();
+        let mut amounts = added()
+            .flat_map(|row| row.values.iter().flatten())
+            .filter_map(|value| value.parse::<f64>().ok());
+        step > 1.0 && amounts.any(|amount| (amount.abs() - step).abs() < ROUNDING_MAX)
+    })
 }
 
 /// Whether each value of a field is one in which the rows differ, on the same side.
@@ -105,7 +127,7 @@ pub fn judge(
     [run, reference]: [&History; 2],
     differences: Vec<Difference>,
     baseline: &Baseline,
-    circumstances: Circumstances,
+    circumstances: Circumstances<'_>,
 ) -> Vec<StateViolation> {
     let states = [run, reference].map(|run| baseline.state.view(run));
     let ([Some(own), Some(usual)], [_, ..]) = (&states, &differences[..]) else {
@@ -124,81 +146,10 @@ pub fn judge(
     };
     let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
     if !circumstances.is_race {
-        excuse_given_up(&mut all, &scale);
+        notices::apply(&mut all, &scale);
     }
     all.sort_by_key(|violation| std::cmp::Reverse(violation.weight));
     all
-}
-
-/// A state of failure excuses the work that is missing. A state that no reference has takes its place, as one question.
-fn excuse_given_up(all: &mut [StateViolation], scale: &Scale<'_>) {
-    let [own, usual] = scale.states;
-    let failure = own.new_failure(usual);
-    let mut unknown = None;
-    if failure.is_none() && !scale.circumstances.has_excuse {
-        let known = &known_words(scale.reference) | &scale.sent;
-        let is_new_state = |field: &FieldDifference| {
-            let is_new = |value: &Value| {
-                let mut words = words::tokens(&value.timeless);
-                !has_digit(&value.text)
-                    && !value.text.contains(' ')
-                    && !matches!(&*value.text, "true" | "false" | "null")
-                    && words.any(|word| !known.contains(word))
-            };
-            !field.usual.is_empty() && field.own.iter().any(is_new) && !is_bookkeeping(&field.path)
-        };
-        unknown = all.iter().enumerate().find_map(|(index, violation)| {
-            let place = violation.difference.fields.iter().position(is_new_state)?;
-            (violation.breach != StateBreach::Torn).then_some((index, place))
-        });
-        if unknown.is_none() {
-            return;
-        }
-    }
-    for (index, violation) in all.iter_mut().enumerate() {
-        let Difference { id, fields, .. } = &mut violation.difference;
-        // Another job of the same kind has stopped without such a record.
-        let is_bystander = |field: &FieldDifference| {
-            failure
-                .is_some_and(|(other, path, _)| other.pattern == id.pattern && path == field.path)
-                && field.own.len() == field.usual.len()
-                && field.own.iter().any(|value| !value.is_failure)
-        };
-        if violation.weight == Weight::Failure && fields.iter().any(|field| scale.is_doubled(field))
-        {
-            violation.breach = StateBreach::Repeated;
-            violation.write = scale.writes.repeated;
-        } else if let Some(place) = fields.iter().position(is_bystander) {
-            fields.swap(0, place);
-            // The items of a list may be the steps of one job.
-            if fields[0].path.contains("[]") {
-                violation.weight = violation.weight.min(Weight::Question);
-            }
-        } else if let Some((_, place)) = unknown.filter(|(marked, _)| *marked == index) {
-            fields.swap(0, place);
-            violation.breach = StateBreach::GivenUp;
-            violation.weight = Weight::Question;
-        } else if violation.breach == StateBreach::Repeated && violation.weight == Weight::Failure {
-            if !fields.iter().any(|field| field.is_copy) {
-                violation.weight = Weight::Question;
-            }
-        } else {
-            violation.weight = Weight::Note;
-        }
-    }
-}
-
-/// The words that a reference passes through, as far as its messages and its end show them.
-fn known_words(reference: &History) -> Words {
-    let messages = reference.operations.iter().flat_map(|call| [&call.sent, &call.returned]);
-    let mut known: Words = messages
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .flat_map(|message| words_of(message))
-        .collect();
-    let collections = reference.state.iter().flat_map(|state| &state.collections);
-    known.extend(collections.flat_map(|(id, collection)| collection.words(id)).map(String::from));
-    known
 }
 
 /// Keeps what a request with an unknown outcome does not explain. It may stay half done, but nothing may exceed the whole.

@@ -13,7 +13,6 @@ use crate::comparison::replace_words;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
-use crate::state::read_back::steps;
 use crate::state::writes::Writes;
 use crate::state::{
     CollectionId, Difference, FieldDifference, PRESENCE, SIZE, Source, State, Value,
@@ -115,7 +114,7 @@ pub(super) struct Scale<'a> {
     pub(super) reference: &'a History,
     pub(super) states: [&'a State; 2],
     pub(super) baseline: &'a Baseline,
-    pub(super) circumstances: Circumstances,
+    pub(super) circumstances: Circumstances<'a>,
     pub(super) writes: &'a Writes,
     /// The words that the run's clients have sent.
     pub(super) sent: Words,
@@ -197,7 +196,7 @@ impl Scale<'_> {
         [self.run, self.reference].into_iter().any(|history| {
             let requests = history.requests.iter().map(|request| &history.operations[request.call]);
             let calls =
-                requests.flat_map(|request| steps(history, request).into_iter().chain([request]));
+                requests.flat_map(|request| history.handling(request).into_iter().chain([request]));
             calls
                 .filter(|call| call.writes)
                 .flat_map(Operation::sent_lines)

@@ -1,6 +1,7 @@
 //! Work that stops, silently or on record.
 
-use crate::rules::finishes::{self, Ending, Remedy};
+use crate::rules::finishes;
+use crate::rules::stoppage::{self, Ending, Remedy};
 use crate::testing::Link::{self, LosesRequest, Works};
 use crate::testing::{Script, baseline, history};
 
@@ -18,7 +19,7 @@ fn judge(
     let reference = &baseline.runs[0];
     let run = history(&[], run);
     let missing = finishes::missing(&run, reference, &baseline);
-    let stoppage = finishes::stoppage_of_effects(&run, reference, &missing, &baseline, &[]);
+    let stoppage = stoppage::stoppage_of_effects(&run, reference, &missing, &baseline, &[]);
     let label = |index: usize| reference.operations[index].label().to_owned();
     let stops = stoppage
         .stops

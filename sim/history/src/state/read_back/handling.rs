@@ -1,4 +1,4 @@
-//! What the servers do while they handle a request, and whether that keeps a read from being sent again.
+//! Whether the handler of a read changes the state, so that the read cannot be sent again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,26 +11,6 @@ use crate::operation::{HostKind, Operation};
 
 /// The words in the names of columns that any request of a user renews.
 const TOUCHED_FIELDS: &str = "last seen accessed expire expires";
-
-/// The calls that a server, and those that it calls, make while it handles a request.
-pub(crate) fn steps<'a>(run: &'a History, request: &'a Operation) -> Vec<&'a Operation> {
-    let first = run.operations.partition_point(|call| call.at_ns < request.at_ns);
-    let arrived_ns = request.delivery.arrived_ns.unwrap_or(request.at_ns);
-    let mut hosts = BTreeSet::from_iter(request.peer_name());
-    let mut steps = Vec::new();
-    for call in run.operations[first..].iter().take_while(|call| call.at_ns <= request.end_ns()) {
-        if call.host.kind == HostKind::Server
-            && hosts.contains(&*call.host.name)
-            && call.at_ns >= arrived_ns
-            && call.end_ns() <= request.end_ns()
-            && call.is_work
-        {
-            hosts.extend(call.peer_name());
-            steps.push(call);
-        }
-    }
-    steps
-}
 
 /// Whether a read has an effect, or changes a store in more than a cache, a rate limit or the time of a visit. If it overlaps
 /// with a client's write, the changes are taken for those of the write.
@@ -45,7 +25,7 @@ pub(crate) fn changes_state(run: &History, read: &Operation) -> bool {
             && read.peer_name() == Some(&write.writer.name)
             && handled_ns.contains(&write.at_ns)
     });
-    !changes(run, &steps(run, read)).is_empty()
+    !changes(run, &run.handling(read)).is_empty()
         || file_writes.any(|write| changes_rows(&write.access))
 }
 

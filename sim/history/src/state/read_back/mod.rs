@@ -19,7 +19,7 @@ use holdover_wire::field_name::is_credential;
 use holdover_wire::http1;
 
 pub use self::exchange::Exchange;
-pub(crate) use self::handling::{changes_state, steps};
+pub(crate) use self::handling::changes_state;
 pub use self::message::{Collector, Message};
 use self::renaming::{Clearing, Renaming};
 use super::leaves::{self, Leaf};
@@ -288,7 +288,7 @@ fn distinct_reads(run: &History, all: &[Exchange]) -> Vec<Record> {
         record.variant = index;
         let alike = all.iter().filter(|other| other.repeats(read));
         let calls: Vec<_> = alike.filter_map(|other| run.operations.get(other.call)).collect();
-        for step in calls.iter().flat_map(|call| steps(run, call)) {
+        for step in calls.iter().flat_map(|call| run.handling(call)) {
             let collection = step.access.as_ref().map(|access| access.collection.clone());
             let store = step.peer.as_ref().map(|peer| Arc::clone(&peer.role));
             record.origins.extend(store.map(|store| (store, collection.unwrap_or_default())));

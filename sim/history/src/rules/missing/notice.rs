@@ -1,0 +1,74 @@
+//! The signs that some work will not finish.
+
+use std::sync::Arc;
+
+use super::item::{Item, Place};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::rows::{RowDifference, TableDifference};
+use crate::work::{Owner, Works};
+
+/// A sign that one work has failed, waits for a person or was cancelled. It can excuse only that work.
+#[derive(Clone, Default, Debug)]
+pub struct Notice {
+    /// The model of the run to which `owner` refers.
+    pub(super) works: Arc<Works>,
+    pub(super) owner: Owner,
+    /// What says so. Two notices in one place are about two works.
+    pub(super) sign: Option<Item>,
+    /// The item of the reference in whose place it stands, as `failed` does for `paid`.
+    pub(super) replaces: Option<Item>,
+    /// Whether it only describes an attempt, as the text of an error does. It then raises a question.
+    pub(crate) is_unclear: bool,
+}
+
+/// Several checks may see the same sign.
+impl PartialEq for Notice {
+    fn eq(&self, other: &Self) -> bool {
+        self.sign == other.sign && self.is_unclear == other.is_unclear
+    }
+}
+
+impl Notice {
+    pub(super) fn place(&self) -> Option<&Place> {
+        self.sign.as_ref().map(|sign| &sign.place)
+    }
+
+    pub(crate) fn of_item(
+        item: &Item,
+        replaces: Option<Item>,
+        run: &History,
+        baseline: &Baseline,
+    ) -> Self {
+        let sign = Some(item.clone());
+        Self {
+            works: Arc::clone(run.works()),
+            owner: item.owner(run, baseline),
+            sign,
+            replaces,
+            is_unclear: false,
+        }
+    }
+
+    /// `None` if the run lacks the row.
+    pub(crate) fn of_row(
+        table: &TableDifference,
+        row: &RowDifference,
+        run: &History,
+        baseline: &Baseline,
+    ) -> Option<Self> {
+        let replaces = row.usual.as_ref().map(|usual| Item::row(table, usual));
+        Some(Self::of_item(&Item::row(table, row.own.as_ref()?), replaces, run, baseline))
+    }
+
+    /// That of the operation with this index.
+    pub(crate) fn of_call(call: usize, run: &History) -> Self {
+        let works = Arc::clone(run.works());
+        let sign = Some(Item::call(call, run));
+        Self { owner: works.owners[call].clone(), works, sign, ..Self::default() }
+    }
+
+    pub(crate) fn owner(&self) -> &Owner {
+        &self.owner
+    }
+}

@@ -1,0 +1,167 @@
+//! The values that say that their work has given up, and what the [judge](crate::rules::missing) makes of the rest.
+
+use std::collections::BTreeSet;
+
+use holdover_standin::words;
+
+use super::weight::{Scale, Weight, is_bookkeeping};
+use super::{StateBreach, StateViolation};
+use crate::history::History;
+use crate::rules::missing::{Cover, Item, Judge, Notice};
+use crate::state::{CollectionId, FieldDifference, Value};
+use crate::text::{Words, has_digit, words_of};
+
+/// Lowers the weight of what failed work lacks. A state that no reference has raises a question in its place.
+pub(super) fn apply(all: &mut [StateViolation], scale: &Scale<'_>) {
+    let Scale { run, reference, baseline, circumstances, .. } = *scale;
+    let failures = scale.states[0].new_failures(scale.states[1]);
+    let mut notices: Vec<_> =
+        failures.iter().map(|(id, path, value)| notice(id, path, value, all, scale)).collect();
+    notices.extend(circumstances.notices.iter().filter(|notice| !notice.is_unclear).cloned());
+    let asked = add_unknown_states(&mut notices, all, scale);
+    let unclear = circumstances.notices.iter().filter(|notice| notice.is_unclear);
+    let with_unclear: Vec<_> = notices.iter().chain(unclear).cloned().collect();
+    if with_unclear.is_empty() {
+        return;
+    }
+    let judge = Judge::new([run, reference], baseline, &notices, circumstances.experiment);
+    let lenient = Judge::new([run, reference], baseline, &with_unclear, circumstances.experiment);
+    for (index, violation) in all.iter_mut().enumerate() {
+        let fields = &violation.difference.fields;
+        let is_failure = violation.weight == Weight::Failure;
+        if is_failure && fields.iter().any(|field| scale.is_doubled(field)) {
+            violation.breach = StateBreach::Repeated;
+            violation.write = scale.writes.repeated;
+            continue;
+        }
+        let is_repeated = is_failure && violation.breach == StateBreach::Repeated;
+        if is_repeated && fields.iter().any(|field| field.is_copy) {
+            continue;
+        }
+        let covers = fields.iter().map(|field| {
+            let id = &violation.difference.id;
+            // A record that has such a state of its own would have to say that it has failed too.
+            let has_own_state = failures
+                .iter()
+                .any(|(other, path, _)| other.pattern == id.pattern && *path == field.path)
+                && field.own.len() == field.usual.len()
+                && field.own.iter().any(|value| !value.is_failure);
+            match (has_own_state, cover(&judge, violation, field)) {
+                // The items of a list may be the steps of one job.
+                (true, cover) if field.path.contains("[]") => cover.max(Cover::Doubtful),
+                (true, _) => Cover::None,
+                (false, Cover::None) => cover(&lenient, violation, field).max(Cover::Doubtful),
+                (false, cover) => cover,
+            }
+        });
+        let covers: Vec<_> = covers.collect();
+        let worst = covers.iter().copied().max().unwrap_or(Cover::Own);
+        let mut rest = violation.difference.clone();
+        let mut of_field = covers.iter();
+        rest.fields.retain(|_| of_field.next() == Some(&worst));
+        let mut uncovered = scale.weigh(rest);
+        uncovered.weight = uncovered.weight.min(match worst {
+            Cover::Own if !is_repeated => Weight::Note,
+            Cover::Own | Cover::Doubtful => Weight::Question,
+            Cover::None => Weight::Failure,
+        });
+        if uncovered.weight == Weight::Question && (circumstances.has_question || asked.is_some()) {
+            uncovered.weight = Weight::Note;
+        }
+        match asked {
+            Some((marked, place)) if marked == index && uncovered.weight != Weight::Failure => {
+                violation.difference.fields.swap(0, place);
+                violation.breach = StateBreach::GivenUp;
+                violation.weight = Weight::Question;
+            }
+            _ => *violation = uncovered,
+        }
+    }
+}
+
+/// What a run has only added may describe its failure, unless it is a job that is still in its queue.
+fn cover(judge: &Judge<'_>, violation: &StateViolation, field: &FieldDifference) -> Cover {
+    let item = |value: &Value| Item::value(&violation.difference.id, &field.path, value);
+    let has_only_added = violation.difference.fields.iter().all(|field| field.usual.is_empty());
+    let covers: Vec<_> = if has_only_added && violation.breach == StateBreach::Unfinished {
+        field.own.iter().map(|value| judge.cover_rest(&item(value))).collect()
+    } else {
+        field.usual.iter().map(|value| judge.cover(&item(value))).collect()
+    };
+    covers.into_iter().max().unwrap_or(Cover::Own)
+}
+
+fn notice(
+    id: &CollectionId,
+    path: &str,
+    value: &Value,
+    all: &[StateViolation],
+    scale: &Scale<'_>,
+) -> Notice {
+    let own = all.iter().filter(|violation| violation.difference.id == *id);
+    let field =
+        own.flat_map(|violation| &violation.difference.fields).find(|field| field.path == path);
+    let replaced = field.and_then(|field| {
+        // A generated name differs between the two runs.
+        let place = field.own.iter().position(|own| own.record == value.record)?;
+        field.usual.iter().find(|usual| usual.record == value.record).or(field.usual.get(place))
+    });
+    let replaces = replaced.map(|usual| Item::value(id, path, usual));
+    Notice::of_item(&Item::value(id, path, value), replaces, scale.run, scale.baseline)
+}
+
+/// Adds the first field with states that no reference has, and that `notices` do not explain. Returns the indices of its
+/// violation and of the field there.
+fn add_unknown_states(
+    notices: &mut Vec<Notice>,
+    all: &[StateViolation],
+    scale: &Scale<'_>,
+) -> Option<(usize, usize)> {
+    let known = &known_words(scale.reference) | &scale.sent;
+    let is_new = |value: &&Value| {
+        !value.is_failure
+            && !has_digit(&value.text)
+            && !value.text.contains(' ')
+            && !matches!(&*value.text, "true" | "false" | "null")
+            && words::tokens(&value.timeless).any(|word| !known.contains(word))
+    };
+    let judge = Judge::new(
+        [scale.run, scale.reference],
+        scale.baseline,
+        notices,
+        scale.circumstances.experiment,
+    );
+    let (index, place) = all.iter().enumerate().find_map(|(index, violation)| {
+        let place = violation.difference.fields.iter().position(|field| {
+            violation.breach != StateBreach::Torn
+                && !field.usual.is_empty()
+                && !is_bookkeeping(&field.path)
+                && field.own.iter().any(|value| is_new(&value))
+                && cover(&judge, violation, field) != Cover::Own
+        })?;
+        Some((index, place))
+    })?;
+    let difference = &all[index].difference;
+    let field = &difference.fields[place];
+    notices.extend(
+        field
+            .own
+            .iter()
+            .filter(is_new)
+            .map(|value| notice(&difference.id, &field.path, value, all, scale)),
+    );
+    Some((index, place))
+}
+
+/// The words that a reference passes through, as far as its messages and its end show them.
+fn known_words(reference: &History) -> Words {
+    let messages = reference.operations.iter().flat_map(|call| [&call.sent, &call.returned]);
+    let mut known: Words = messages
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .flat_map(|message| words_of(message))
+        .collect();
+    let collections = reference.state.iter().flat_map(|state| &state.collections);
+    known.extend(collections.flat_map(|(id, collection)| collection.words(id)).map(String::from));
+    known
+}
