@@ -290,8 +290,8 @@ impl Script {
     }
 
     /// Sets the response to the latest call.
-    pub(crate) fn returns(&mut self, data: &'static str) {
-        self.observed.operations.last_mut().unwrap().returned = vec![data.into()];
+    pub(crate) fn returns(&mut self, data: &str) {
+        self.observed.operations.last_mut().unwrap().returned = vec![data.to_owned().into()];
     }
 
     pub(crate) fn kill(&mut self, name: &str) {

@@ -114,7 +114,7 @@ pub(super) fn explain<'a>(
     let is_declared = needs_rows && has_ended_row && look.settings.has_declared_states();
     if is_recorded || is_declared {
         if is_recorded {
-            notices.extend(stoppage.ending.notices(run));
+            notices.extend(stoppage.ending.notices(with_rows));
         }
         if notices.is_empty() {
             notices.push(Notice::default());

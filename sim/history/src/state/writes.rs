@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName};
 use crate::text::{Words, group, words_of};
+use crate::work::Relation;
 
 /// The indices are those of the reference's operations.
 pub(crate) struct Writes {
@@ -78,11 +79,11 @@ impl Writes {
                 writes.repeated_words.extend(copies.flat_map(|(data, _)| words_of(data)));
                 writes.repeated = writes.repeated.max(usual_calls.last().copied());
             }
-            for (place, call) in usual_calls.iter().enumerate() {
+            let counterparts = counterparts([run, reference], [own_calls, usual_calls]);
+            for (call, own_call) in usual_calls.iter().zip(counterparts) {
                 let at_ns = reference.operations[*call].at_ns;
                 let next = usual_requests.partition_point(|request| request.at_ns < at_ns);
-                let own_ns =
-                    own_calls.get(place).map_or(u64::MAX, |call| run.operations[*call].at_ns);
+                let own_ns = own_call.map_or(u64::MAX, |call| run.operations[call].at_ns);
                 // A job that never ran may have been cancelled, but not by another request of its own kind.
                 let may_cancel = |request: &Operation| {
                     next.checked_sub(1)
@@ -97,6 +98,24 @@ impl Writes {
         writes.repeated_words.retain(|word| !lacking_words.contains(word));
         writes
     }
+}
+
+/// For each of the reference's calls at one site, that of the run. If some are lacking, their works say which.
+fn counterparts(
+    [run, reference]: [&History; 2],
+    [own, usual]: [&[usize]; 2],
+) -> Vec<Option<usize>> {
+    let mut left = own.to_vec();
+    let counterpart = |call: &usize| {
+        let may_be_same = |other: &usize| {
+            let works = run.works();
+            let owner = works.counterpart(&reference.works().owners[*call], reference.works());
+            works.relation_between(&works.owners[*other], &owner) != Relation::Apart
+        };
+        let place = left.iter().position(|other| own.len() >= usual.len() || may_be_same(other))?;
+        Some(left.remove(place))
+    };
+    usual.iter().map(counterpart).collect()
 }
 
 /// The writes of clients and the webhooks that a server has carried out, without their copies.

@@ -1,26 +1,25 @@
 //! Finds the owner of each act, in three passes.
 //!
 //! 1. What a handler does belongs to its request, which then *holds* the rows that it writes and the ids that it sees.
-//! 2. Any other act belongs to the work that holds its row or its ids. A prepared row starts a job of its own, and so
-//!    does each of a request's several unrelated rows in one table.
+//! 2. Any other act belongs to the work that holds its row or its ids.
 //! 3. The other acts of a thread, from one claim to the next, belong to the one work that those steps name.
 //!
 //! An async worker interleaves its jobs on one thread. Its steps then name several works, and the rest stay guesses.
+//! Last, the [jobs](super::jobs) are split off.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover_wire::{Cells, Change};
+use holdover_wire::Change;
 
+use super::facts::{ActFacts, Facts, Stretch};
 use super::handlers::{Act, in_order};
-use super::model::{Origin, Owner, Work, WorkId, Works};
-use super::touch::{RowId, TableIndex};
-use super::{ids, requests};
-use crate::cause::{Rhythm, Step};
+use super::model::{Owner, WorkId, Works};
+use super::touch::RowId;
+use super::{ids, jobs, requests};
+use crate::cause::Rhythm;
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::cells;
-use crate::rows::table::{Table, names_table};
-use crate::text::{Words, text_of};
+use crate::text::Words;
 
 pub(super) fn works(history: &History) -> Works {
     let acts = history.acts();
@@ -28,53 +27,39 @@ pub(super) fn works(history: &History) -> Works {
     let writes = history.writes.iter().filter_map(|write| write.call);
     let writes = writes.chain((0..acts.len()).filter(|act| acts[*act].row_write.is_some()));
     let active = writes.flat_map(|act| handlers[act]).copied().collect();
-    let works = Works {
+    let mut works = Works {
         all: requests::works(history, &active),
         owners: vec![Owner::Unknown; acts.len()],
         handled: vec![None; acts.len()],
         ..Works::default()
     };
+    let facts = Facts::of(history);
+    for act in (0..acts.len()).filter(|act| acts[*act].row_write.is_some()) {
+        for row in &facts.acts[act].rows {
+            works.writers.entry(row.clone()).or_default().push(act);
+        }
+    }
     let mut attribution = Attribution {
         history,
         acts,
-        steps: history.steps(),
-        tables: history.tables.as_deref().unwrap_or_default(),
-        indices: BTreeMap::new(),
+        facts: &facts.acts,
         works,
         row_holders: BTreeMap::new(),
         added: BTreeMap::new(),
         constants: Words::new(),
         stretches: Vec::new(),
     };
-    let facts = attribution.facts();
-    let background = attribution.follow_requests(&handlers, &facts);
-    attribution.follow_ids(&background, &facts);
-    attribution.follow_jobs(&background, &facts);
+    let background = attribution.follow_requests(&handlers);
+    attribution.follow_ids(&background);
     attribution.follow_threads();
+    jobs::split(&mut attribution.works, history, &facts, &attribution.stretches);
     attribution.works
-}
-
-/// What an act says about itself.
-#[derive(Default)]
-struct Facts {
-    ids: Words,
-    rows: BTreeSet<RowId>,
-    change: Change,
-}
-
-/// The acts of one thread from a claim or a vain poll to the next, with those of the servers that they call.
-#[derive(Default)]
-struct Stretch {
-    has_claim: bool,
-    acts: Vec<usize>,
 }
 
 struct Attribution<'a> {
     history: &'a History,
     acts: &'a [Act],
-    steps: Vec<Step<'a>>,
-    tables: &'a [Table],
-    indices: BTreeMap<usize, TableIndex<'a>>,
+    facts: &'a [ActFacts],
     works: Works,
     row_holders: BTreeMap<RowId, BTreeSet<WorkId>>,
     /// The act that has added each row in the background. Other jobs may share such a row, as they do a total.
@@ -85,66 +70,9 @@ struct Attribution<'a> {
 }
 
 impl Attribution<'_> {
-    fn rhythm(&self, act: usize) -> Rhythm {
-        self.steps.get(act).map_or(Rhythm::Occasional, |step| step.rhythm)
-    }
-
-    fn is_vain_poll(&self, act: usize) -> bool {
-        self.rhythm(act) == Rhythm::Periodic && self.steps[act].is_idle
-    }
-
-    fn facts(&mut self) -> Vec<Facts> {
-        let History { operations, row_writes, .. } = self.history;
-        let decoded = cells::decode(operations);
-        let mut all = Vec::new();
-        let mut polls = BTreeSet::new();
-        for (index, act) in self.acts.iter().enumerate() {
-            // Most acts of a long run are vain polls, which all say the same.
-            if self.is_vain_poll(index)
-                && !polls.insert((act.site, operations[index].delivery.connection))
-            {
-                all.push(Facts::default());
-                continue;
-            }
-            let write = act.row_write.map(|write| &row_writes[write]);
-            let call = operations.get(index);
-            let cells = decoded.get(index).or(write.map(|write| &write.cells));
-            let access =
-                write.map(|write| &write.access).or(call.and_then(|call| call.access.as_ref()));
-            let mut facts = Facts::default();
-            if let (Some(Some(cells)), Some(access)) = (cells, access) {
-                facts.ids = ids_of(cells);
-                facts.change = access.change;
-                let name = write.map_or(&access.collection, |write| &write.table);
-                let is_own =
-                    |table: &Table| table.role == access.store && names_table(name, &table.path);
-                if call.is_none_or(|call| !call.is_idle)
-                    && let Some(table) = self.tables.iter().position(is_own)
-                {
-                    let entry = self.indices.entry(table);
-                    let rows = entry
-                        .or_insert_with(|| TableIndex::new(table, &self.tables[table], row_writes));
-                    facts.rows = rows.touched(cells, access.change);
-                }
-            } else if let Some(call) = call {
-                facts.ids =
-                    ids::of(&format!("{} {}", text_of(&call.sent), text_of(&call.returned)));
-            }
-            if let [row] = Vec::from_iter(&facts.rows)[..] {
-                facts.ids.extend(row.ids(self.tables));
-            }
-            if write.is_some() {
-                for row in &facts.rows {
-                    self.works.writers.entry(row.clone()).or_default().push(index);
-                }
-            }
-            all.push(facts);
-        }
-        all
-    }
-
     /// Returns the acts that no client has asked for, in order.
-    fn follow_requests(&mut self, handlers: &[&[usize]], facts: &[Facts]) -> Vec<usize> {
+    fn follow_requests(&mut self, handlers: &[&[usize]]) -> Vec<usize> {
+        let facts = self.facts;
         for (index, work) in self.works.all.iter().enumerate() {
             for call in &work.calls {
                 self.works.owners[*call] = Owner::Known([index].into());
@@ -154,18 +82,19 @@ impl Attribution<'_> {
         let mut background = Vec::new();
         let mut is_requested = vec![false; self.acts.len()];
         for act in in_order(self.acts) {
-            let Facts { ids, rows, change } = &facts[act];
+            let ActFacts { ids, rows, change, .. } = &facts[act];
             let likeness = |request: &usize| facts[*request].ids.intersection(ids).count();
             let best = handlers[act].iter().map(likeness).max();
             let mut handled = handlers[act].to_vec();
             handled.retain(|request| Some(likeness(request)) == best);
             // Of a write and a poll for its result, the write has caused the act.
-            let likeliest = handled.iter().max_by_key(|request| self.steps[**request].writes);
+            let likeliest =
+                handled.iter().max_by_key(|request| self.history.operations[**request].writes);
             self.works.handled[act] = likeliest.copied();
             is_requested[act] = self.acts[act].host.kind == HostKind::Client
                 || likeliest.is_some_and(|request| is_requested[*request]);
             if !is_requested[act] {
-                let is_constant = self.is_vain_poll(act) || self.acts[act].at_ns < start_ns;
+                let is_constant = facts[act].is_vain_poll || self.acts[act].at_ns < start_ns;
                 // What a job says first, such as `paid`, names no request that reads it later.
                 let unheld = ids.iter().filter(|id| !self.works.holders.contains_key(*id));
                 self.constants
@@ -196,7 +125,8 @@ impl Attribution<'_> {
         background
     }
 
-    fn follow_ids(&mut self, background: &[usize], facts: &[Facts]) {
+    fn follow_ids(&mut self, background: &[usize]) {
+        let facts = self.facts;
         // The latest stretch of each thread, with its time, and the stretch of each act.
         let mut open = BTreeMap::new();
         let mut places = BTreeMap::new();
@@ -204,49 +134,42 @@ impl Attribution<'_> {
             let Act { host, thread, at_ns, .. } = &self.acts[act];
             let caller = self.works.handled[act].and_then(|request| places.get(&request).copied());
             let latest = if caller.is_none() { open.remove(&(&host.name, thread)) } else { None };
-            if self.is_vain_poll(act) {
+            if facts[act].is_vain_poll {
                 continue;
             }
             // A provider's event starts an attempt, as a delivery does.
-            let is_claim = self.rhythm(act) == Rhythm::Claim || host.kind == HostKind::StandIn;
+            let is_claim = facts[act].rhythm == Rhythm::Claim || host.kind == HostKind::StandIn;
             let latest = latest.filter(|(_, since_ns)| {
                 !is_claim && !self.history.has_stopped(&host.name, [*since_ns, *at_ns])
             });
             let stretch = caller.or(latest.map(|(stretch, _)| stretch)).unwrap_or_else(|| {
-                self.stretches.push(Stretch { has_claim: is_claim, acts: Vec::new() });
+                self.stretches
+                    .push(Stretch { has_claim: is_claim && !facts[act].is_list, acts: Vec::new() });
                 self.stretches.len() - 1
             });
             if caller.is_none() {
                 open.insert((&host.name, thread), (stretch, *at_ns));
             }
             places.insert(act, stretch);
-            let mut owner = self.named_by(act, &facts[act]);
-            if let Some(job) = self.start_job(act, &facts[act], &owner, stretch) {
-                owner = Owner::Known([job].into());
-            }
+            let owner = self.named_by(&facts[act]);
             self.adopt(act, &facts[act], &owner);
-            if owner.known().is_some() || self.rhythm(act) != Rhythm::Periodic {
+            if owner.known().is_some() || facts[act].rhythm != Rhythm::Periodic {
                 self.stretches[stretch].acts.push(act);
             }
             self.works.owners[act] = owner;
         }
     }
 
-    /// A blocking read may return a job that was requested after it began.
-    fn end_ns(&self, act: usize) -> u64 {
-        self.steps.get(act).map_or(self.acts[act].at_ns, |step| step.end_ns())
-    }
-
-    fn named_by(&self, act: usize, facts: &Facts) -> Owner {
-        let end_ns = self.end_ns(act);
+    fn named_by(&self, facts: &ActFacts) -> Owner {
+        let end_ns = facts.end_ns;
         let by_ids = self.works.holder(&facts.ids, end_ns);
         let holders = facts.rows.iter().filter_map(|row| self.row_holders.get(row)).flatten();
         let holders: BTreeSet<_> =
             holders.copied().filter(|work| self.works.all[*work].start_ns <= end_ns).collect();
         if holders.is_empty() {
-            let enqueue = facts.rows.first().and_then(|row| self.added.get(row));
+            let enqueue = facts.only_row().and_then(|row| self.added.get(row));
             return match enqueue {
-                Some(enqueue) if self.rhythm(act) == Rhythm::Claim && facts.rows.len() == 1 => {
+                Some(enqueue) if facts.rhythm == Rhythm::Claim => {
                     self.works.owners[*enqueue].clone().or(by_ids)
                 }
                 _ => by_ids,
@@ -254,10 +177,12 @@ impl Attribution<'_> {
         }
         // Equal insertions may each have made any of their rows.
         let is_ambiguous = |row: &RowId| {
-            let writers =
-                self.works.writers(row).iter().filter_map(|act| self.acts[*act].row_write);
-            let changes = writers.map(|write| self.history.row_writes[write].access.change);
-            changes.filter(|change| *change == Change::Add).count() > 1
+            self.works
+                .writers(row)
+                .iter()
+                .filter(|act| self.facts[**act].change == Change::Add)
+                .count()
+                > 1
         };
         if holders.len() > 1 && (facts.rows.len() > 1 || facts.rows.iter().any(is_ambiguous)) {
             return Owner::Guessed(holders);
@@ -265,66 +190,8 @@ impl Attribution<'_> {
         Owner::Known(holders)
     }
 
-    /// Starts a job if an act takes up a row that is not the whole work of any request.
-    fn start_job(
-        &mut self,
-        act: usize,
-        facts: &Facts,
-        owner: &Owner,
-        stretch: usize,
-    ) -> Option<WorkId> {
-        let [row] = Vec::from_iter(&facts.rows)[..] else { return None };
-        let takes_row = match self.rhythm(act) {
-            Rhythm::Claim => true,
-            Rhythm::Occasional => facts.change == Change::Set,
-            Rhythm::Periodic => false,
-        };
-        let origin = Origin::Job(self.tables[row.table].name.clone());
-        let index = &self.indices[&row.table];
-        let parents = index.parents(row);
-        let others =
-            self.row_holders.iter().filter(|(other, _)| other.table == row.table && *other != row);
-        let holders = self.row_holders.get(row);
-        let parent = match Vec::from_iter(holders.into_iter().flatten())[..] {
-            _ if !takes_row || self.added.contains_key(row) => return None,
-            [] if owner.known().is_none() => None,
-            [request] if !self.works.all[*request].calls.is_empty() => Some(*request),
-            _ => return None,
-        };
-        let is_of_parent =
-            |work: &WorkId| Some(*work) == parent || self.works.all[*work].parent == parent;
-        let (related, unrelated): (Vec<_>, Vec<_>) = others
-            .filter(|(_, works)| works.iter().any(is_of_parent))
-            .partition(|(other, _)| !index.parents(other).is_disjoint(&parents));
-        // The steps of one workflow have a common parent row.
-        if parent.is_some() && (unrelated.is_empty() || !related.is_empty()) {
-            return None;
-        }
-        // A job that is under way may update other rows, such as those of the stock.
-        let earlier = self.stretches[stretch].acts.iter().rev();
-        let current = earlier.filter_map(|act| self.works.owners[*act].known()?.first()).next();
-        if current
-            .is_some_and(|work| Some(*work) != parent && self.works.all[*work].origin != origin)
-        {
-            return None;
-        }
-        let job = self.works.all.len();
-        let given = &index.ids(row) | &row.ids(self.tables);
-        self.works.all.push(Work {
-            origin,
-            start_ns: 0,
-            calls: Vec::new(),
-            parent,
-            prerequisites: related.into_iter().flat_map(|(_, works)| works).copied().collect(),
-            given,
-            returned: Words::new(),
-        });
-        self.row_holders.insert(row.clone(), [job].into());
-        Some(job)
-    }
-
     /// Gives a work the row that it has claimed, and the ids that it is the first to have.
-    fn adopt(&mut self, act: usize, facts: &Facts, owner: &Owner) {
+    fn adopt(&mut self, act: usize, facts: &ActFacts, owner: &Owner) {
         if facts.change == Change::Add {
             self.added.extend(facts.rows.iter().map(|row| (row.clone(), act)));
         }
@@ -333,36 +200,8 @@ impl Attribution<'_> {
         {
             self.works.holders.entry(id.clone()).or_insert_with(|| works.clone());
         }
-        if let ([row], Rhythm::Claim) = (&Vec::from_iter(&facts.rows)[..], self.rhythm(act)) {
-            self.row_holders.entry(RowId::clone(row)).or_insert_with(|| works.clone());
-        }
-    }
-
-    /// Lets each job hold the ids of its row in the place of its request, and looks at the earlier acts again.
-    fn follow_jobs(&mut self, background: &[usize], facts: &[Facts]) {
-        let Works { all, holders, .. } = &mut self.works;
-        let jobs: Vec<_> =
-            all.iter().enumerate().filter(|(_, work)| work.calls.is_empty()).collect();
-        if jobs.is_empty() {
-            return;
-        }
-        for (index, job) in jobs {
-            for id in &job.given {
-                let works = holders.entry(id.clone()).or_default();
-                works.retain(|work| Some(*work) != job.parent);
-                works.insert(index);
-            }
-        }
-        let batches: BTreeSet<_> = all.iter().filter_map(|work| work.parent).collect();
-        for &act in background {
-            if self.works.owners[act].known().is_none_or(|works| works.is_subset(&batches)) {
-                let owner = match self.named_by(act, &facts[act]) {
-                    Owner::Known(works) if works.is_subset(&batches) => Owner::Guessed(works),
-                    owner => owner,
-                };
-                self.adopt(act, &facts[act], &owner);
-                self.works.owners[act] = owner;
-            }
+        if let (Some(row), Rhythm::Claim) = (facts.only_row(), facts.rhythm) {
+            self.row_holders.entry(row.clone()).or_insert_with(|| works.clone());
         }
     }
 
@@ -395,14 +234,4 @@ impl Attribution<'_> {
             }
         }
     }
-}
-
-/// The names of the columns count only as the nouns of small numbers.
-fn ids_of(cells: &Cells) -> Words {
-    let rows = [&cells.conditions].into_iter().chain(&cells.written).chain(&cells.returned);
-    let ids = rows.flatten().flat_map(|cell| {
-        let column = cell.column.as_deref().unwrap_or_default();
-        &ids::of(&format!("{column} {}", cell.value)) - &ids::of(column)
-    });
-    ids.collect()
 }

@@ -8,8 +8,10 @@
 
 mod attempt;
 mod attribution;
+mod facts;
 pub(crate) mod handlers;
 mod ids;
+mod jobs;
 pub(crate) mod model;
 mod requests;
 #[cfg(test)]

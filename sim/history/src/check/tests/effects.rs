@@ -111,6 +111,9 @@ fn a_row_that_waits_for_a_person_excuses_no_other_job() {
                         Works,
                     );
                 }
+                for (order, state) in (701..).zip(states) {
+                    script.sql("web", &format!("UPDATE orders SET state | {state} {order}"), 1);
+                }
                 ""
             });
         }))

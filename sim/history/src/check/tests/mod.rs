@@ -3,6 +3,7 @@
 mod cleanup;
 mod driver;
 mod effects;
+mod owners;
 mod race;
 mod records;
 mod renaming;
@@ -11,6 +12,7 @@ mod rows;
 mod same_request;
 mod same_result;
 mod states;
+mod stores;
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;

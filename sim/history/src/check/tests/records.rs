@@ -11,7 +11,7 @@ use crate::{Baseline, Bound, History};
 const DEPOSIT: &str = r#"POST /deposits {"account":"ann","item":"mug","cents":30}"#;
 
 /// A name and its content, with `=` between them. The name is a read's, a path or a key, which is left out if it ends in `!`.
-fn record(text: &str) -> Record {
+pub(super) fn record(text: &str) -> Record {
     let (name, content) = text.split_once('=').unwrap();
     let role = &"web".into();
     if name.starts_with("GET") && name.ends_with('!') {

@@ -82,11 +82,20 @@ impl<'a> Judge<'a> {
         notices: &'a [Notice],
         experiment: Experiment<'a>,
     ) -> Self {
-        let owner = |notice: &Notice| reference.works().counterpart(&notice.owner, &notice.works);
+        let owner = |notice: &Notice| notice.owner_in(reference, baseline);
         let (known, mut others): (Vec<_>, Vec<_>) =
             notices.iter().partition(|notice| owner(notice).known().is_some());
-        let ended: BTreeSet<_> =
+        let mut ended: BTreeSet<_> =
             known.iter().flat_map(|notice| owner(notice).candidates()).collect();
+        // A request has failed as a whole only if a state of its own says so.
+        let batches: Vec<_> =
+            ended.iter().filter_map(|work| reference.works().all[*work].parent).collect();
+        ended.retain(|work| {
+            let is_own_state = |notice: &&Notice| {
+                notice.replaces.is_some() && owner(notice).candidates().contains(work)
+            };
+            !batches.contains(work) || known.iter().any(is_own_state)
+        });
         // One failure may leave a state, a line in a log and an alert.
         others.retain(|notice| {
             let count = notices.iter().filter(|other| other.place() == notice.place()).count();

@@ -68,6 +68,21 @@ impl Notice {
         Self { owner: works.owners[call].clone(), works, sign, ..Self::default() }
     }
 
+    /// Its work in a reference. A run that stops in a request's first job does not show that there are several.
+    pub(super) fn owner_in(&self, reference: &History, baseline: &Baseline) -> Owner {
+        let works = reference.works();
+        let owner = works.counterpart(&self.owner, &self.works);
+        let Some(usual) = self.replaces.as_ref().map(|item| item.owner(reference, baseline)) else {
+            return owner;
+        };
+        let parent = usual.known().and_then(|jobs| works.all[*jobs.first()?].parent);
+        if parent.is_some_and(|parent| owner == Owner::Known([parent].into())) {
+            usual
+        } else {
+            owner
+        }
+    }
+
     pub(crate) fn owner(&self) -> &Owner {
         &self.owner
     }

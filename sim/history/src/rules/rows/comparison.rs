@@ -250,7 +250,7 @@ impl<'a> Comparison<'a, '_> {
                 table: stopped,
                 write: Some(write.clone()),
                 is_against_least: self.bounds.least.is_some(),
-                doubt: (is_doubtful || reference.is_overtakable(write.at_ns))
+                doubt: (is_doubtful || reference.is_cancellable(write.at_ns))
                     .then_some(Doubt::Rows),
             });
         }

@@ -488,36 +488,13 @@ fn an_effect_may_be_recorded_by_another_actor() {
     assert!(is_unrecorded("expired reconciler") && is_unrecorded("failed checkout"));
 }
 
-#[test]
-fn a_state_excuses_a_row_of_another_table_only_if_they_share_an_id() {
-    let steps = [INSERT, "INSERT exports | queued", PAY, "UPDATE exports SET state | built"];
-    let behind = |state: &str, source: &str| {
-        let tables = |order: &str, export: &str| {
-            [
-                format!("orders: id state, 1 {order}"),
-                format!("exports: id source state, 1 {source} {export}"),
-            ]
-        };
-        let [usual, own] = [tables("paid", "built"), tables(state, "queued")];
-        let mark = format!("UPDATE orders SET state | {state}");
-        judge(
-            (&[&usual[0], &usual[1]], &steps),
-            (&[&own[0], &own[1]], &[steps[0], steps[1], &mark]),
-        )
-    };
-    for state in ["review", "failed"] {
-        assert_eq!(behind(state, "yearly"), ["bystander?"]);
-        assert_eq!(behind(state, "1"), ["bystander?"]);
-        assert_eq!(behind(state, "orders/1"), NOTHING);
-    }
+fn save(script: &mut Script, tags: &str) -> &'static str {
+    script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
+    ""
 }
 
 #[test]
 fn overlapping_edits_may_change_places_but_not_erase_each_other() {
-    let save = |script: &mut Script, tags: &str| {
-        script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
-        ""
-    };
     let usual = |()| {
         run(&["posts: id tags, 1 rust+linux"], |script| {
             script.request("POST /tags rust", Works, |script| save(script, "rust"));
@@ -572,10 +549,6 @@ fn an_effect_that_was_taken_back_needs_no_record_although_it_would_have_replaced
 
 #[test]
 fn a_request_that_removes_tags_may_follow_one_that_it_overlaps() {
-    let save = |script: &mut Script, tags: &str| {
-        script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
-        ""
-    };
     let usual = |()| {
         run(&["posts: id tags, 1 plain+rust"], |script| {
             script.request("POST /tags draft", Works, |script| save(script, "draft"));
@@ -597,10 +570,6 @@ fn a_request_that_removes_tags_may_follow_one_that_it_overlaps() {
 fn the_tags_that_a_request_keeps_show_whether_it_replaces_the_list() {
     // The first request writes `first`, and the second adds `rust` to that or to `before`.
     let overlap = |route: &str, before: &str, first: &str| {
-        let save = |script: &mut Script, tags: &str| {
-            script.sql("web", &format!("UPDATE posts SET tags | {tags}"), 1);
-            ""
-        };
         let request = format!("POST /{route} python");
         let usual = |()| {
             run(&[&format!("posts: id tags, 1 cooking, 2 {first}+rust")], |script| {
@@ -628,56 +597,4 @@ fn the_tags_that_a_request_keeps_show_whether_it_replaces_the_list() {
     }
     assert_eq!(overlap("tags", "", "python"), ["lost update"]);
     assert_eq!(overlap("edit", "", "python"), ["unexplained?"]);
-}
-
-#[test]
-fn a_common_parent_makes_one_job_only_of_rows_that_are_added_together() {
-    let behind = |state: &str, requests: &[&[&str]]| {
-        let side = |[first, second]: [&str; 2]| {
-            let table = format!("orders: id customer_id state, 1 40 {first}, 2 40 {second}");
-            run(&[&table], |script| {
-                for steps in requests {
-                    handles(Works, steps)(script);
-                }
-                for state in [first, second].into_iter().filter(|state| *state != "open") {
-                    script.sql("worker", &format!("UPDATE orders SET state | {state}"), 1);
-                }
-            })
-        };
-        let found = judge_with(&side([state, "open"]), [["paid"; 2]; 2].map(side), None, false);
-        found.contains(&"bystander?".to_owned())
-    };
-    for state in ["review", "failed"] {
-        assert!(behind(state, &[&[INSERT], &[INSERT]]));
-        assert!(!behind(state, &[&[INSERT, INSERT]]));
-        assert!(!behind(state, &[&[INSERT]]));
-    }
-}
-
-#[test]
-fn a_waiting_order_excuses_only_its_own_receipts() {
-    let receipt = "INSERT receipts | 500";
-    let lacks = |receipts: &str, job: [&str; 3]| {
-        let review = "UPDATE orders SET state | review";
-        judge(
-            (
-                &[
-                    "orders: id state, 701 paid, 702 paid",
-                    &format!("receipts: order_id amount, {receipts}"),
-                ],
-                &job.repeat(2),
-            ),
-            (
-                &["orders: id state, 701 review, 702 paid", "receipts: order_id amount"],
-                &["charge", review, "charge", PAY],
-            ),
-        )
-    };
-    let as_record = ["charge", receipt, PAY];
-    let after_record = ["charge", PAY, receipt];
-    assert_eq!(lacks("701 500, 702 500", as_record), ["unrecorded?", "bystander?"]);
-    assert_eq!(lacks("701 500, 702 500", after_record), ["bystander?"]);
-    for job in [as_record, after_record] {
-        assert_eq!(lacks("701 500, 701 500", job), NOTHING);
-    }
 }

@@ -1,0 +1,158 @@
+//! Whose missing work a failure excuses.
+
+use std::sync::Arc;
+
+use super::{Literal, verdict};
+use crate::History;
+use crate::check::{DefaultRule, Driver, Reference, Setup, Stage};
+use crate::testing::Link::Works;
+use crate::testing::run;
+
+/// A step that starts with `POST` is a request, with its handler's statements after `;`. One that starts with `/` is a
+/// call of the worker, and any other is its statement.
+fn history(tables: &[&str], steps: &[&str]) -> Arc<History> {
+    Arc::new(run(tables, |script| {
+        for step in steps {
+            if step.starts_with("POST") {
+                let mut parts = step.split("; ");
+                script.request(parts.next().unwrap(), Works, |script| {
+                    parts.for_each(|statement| script.sql("web", statement, 1));
+                    ""
+                });
+            } else if step.starts_with('/') {
+                script.call("worker", &format!("POST {step}"), Works);
+            } else {
+                script.sql("worker", step, 1);
+            }
+        }
+    }))
+}
+
+/// The failure or the questions.
+fn judge(run: &Literal) -> String {
+    let stand_in_rules = DefaultRule::ALL.into();
+    let mut driver = Driver::new(Setup { stand_in_rules, has_stores: true, ..Setup::default() });
+    let all = verdict(&mut driver, Stage::Work, run);
+    all.split(", ").filter(|part| !part.starts_with("notes")).collect::<Vec<_>>().join(", ")
+}
+
+const ORDERS: [&str; 2] =
+    ["POST /orders mug; INSERT orders | id=1", "POST /orders cup; INSERT orders | id=2"];
+
+fn set(id: u32, state: &str) -> String {
+    format!("UPDATE orders SET state | {state} id={id}")
+}
+
+#[test]
+fn a_common_parent_makes_one_job_only_of_rows_that_are_added_together() {
+    let together = ["POST /orders; INSERT orders | id=1; INSERT orders | id=2"];
+    for state in ["review", "failed"] {
+        for (requests, customer, expected) in [
+            (&ORDERS[..], 40, "fails: work-finishes"),
+            (&together, 40, ""),
+            (&together, 41, "fails: work-finishes"),
+            (&[], 40, "asks: work-finishes"),
+            (&[], 41, "fails: work-finishes"),
+        ] {
+            let side = |[first, second]: [&str; 2], steps: &[&str]| {
+                let table =
+                    format!("orders: id customer_id state, 1 40 {first}, 2 {customer} {second}");
+                history(&[&table], &[requests, steps].concat())
+            };
+            let usual = side(["paid"; 2], &[&set(1, "paid"), &set(2, "paid")]);
+            let own = side([state, "open"], &[&set(1, state)]);
+            assert_eq!(judge(&Literal::new(&usual, &[&own])), expected, "{requests:?} {customer}");
+        }
+    }
+}
+
+#[test]
+fn a_state_excuses_a_row_of_another_table_only_if_its_request_has_made_that() {
+    for state in ["review", "failed"] {
+        for (requests, expected) in [
+            (&["POST /orders; INSERT orders | id=1; INSERT exports | id=1"][..], ""),
+            (&[ORDERS[0], "POST /exports; INSERT exports | id=1"], "fails: work-finishes"),
+        ] {
+            let steps = [&set(1, "paid"), "UPDATE exports SET state | built id=1"];
+            let usual = history(
+                &["orders: id state, 1 paid", "exports: id state, 1 built"],
+                &[requests, &steps].concat(),
+            );
+            let tables = [&format!("orders: id state, 1 {state}"), "exports: id state, 1 queued"];
+            let own = history(&tables, &[requests, &[&set(1, state)]].concat());
+            assert_eq!(judge(&Literal::new(&usual, &[&own])), expected, "{requests:?}");
+        }
+    }
+}
+
+#[test]
+fn a_waiting_order_excuses_only_its_own_receipts() {
+    let side = |state: &str, receipts: &[u32], is_record: bool| {
+        let mut table = "receipts: order_id amount".to_owned();
+        let mut steps = ORDERS.map(String::from).to_vec();
+        for (id, state) in [(1, state), (2, "paid")] {
+            steps.extend([format!(r#"/charges {{"order":{id}}}"#), set(id, state)]);
+            if receipts.contains(&id) {
+                table.extend([format!(", {id} 500")]);
+                steps.insert(
+                    steps.len() - usize::from(is_record),
+                    format!("INSERT receipts | order_id={id} 500"),
+                );
+            }
+        }
+        let steps: Vec<_> = steps.iter().map(String::as_str).collect();
+        history(&[&format!("orders: id state, 1 {state}, 2 paid"), &table], &steps)
+    };
+    for (is_record, expected) in [(true, "fails: effect-recorded"), (false, "fails: work-finishes")]
+    {
+        let usual = side("paid", &[1, 2], is_record);
+        let with = |receipts| judge(&Literal::new(&usual, &[&side("review", receipts, is_record)]));
+        assert_eq!(with(&[]), expected);
+        assert_eq!(with(&[2]), "");
+    }
+}
+
+#[test]
+fn a_reference_without_the_failed_request_settles_an_effect_without_an_id() {
+    let alert = "/reports {}";
+    let paid = set(1, "paid");
+    let usual = history(
+        &["orders: id state, 1 paid, 2 paid"],
+        &[ORDERS[0], ORDERS[1], &paid, alert, &set(2, "paid")],
+    );
+    let own = history(
+        &["orders: id state, 1 paid, 2 failed"],
+        &[ORDERS[0], ORDERS[1], &paid, &set(2, "failed")],
+    );
+    let is_experiment = |reference: Reference<'_>| matches!(reference, Reference::Until { .. });
+    for (steps, expected) in [
+        (Some(&[ORDERS[0], &paid][..]), ""),
+        (Some(&[ORDERS[0], &paid, alert]), "fails: work-finishes"),
+        (None, "asks: work-finishes"),
+    ] {
+        let without = steps.map(|steps| history(&["orders: id state, 1 paid"], steps));
+        let run = Literal::new(&usual, &[&own]).with_reference(is_experiment, without.as_ref());
+        assert_eq!(judge(&run), expected, "{steps:?}");
+    }
+}
+
+#[test]
+fn a_failure_excuses_only_its_own_share_of_a_total() {
+    let side = |state: &str, count: usize| {
+        let mut steps = ORDERS.map(String::from).to_vec();
+        for (id, state) in [(2, "paid"), (1, state)] {
+            steps.push(set(id, "busy"));
+            if count > usize::from(id == 1) {
+                steps.push("UPDATE totals SET cents | id=1".into());
+            }
+            steps.push(set(id, state));
+        }
+        let tables = [
+            format!("orders: id state, 1 {state}, 2 paid"),
+            format!("totals: id cents, 1 {}", 30 * count),
+        ];
+        history(&[&tables[0], &tables[1]], &steps.iter().map(String::as_str).collect::<Vec<_>>())
+    };
+    let with = |count| judge(&Literal::new(&side("paid", 2), &[&side("failed", count)]));
+    assert_eq!([1, 0].map(with), ["", "fails: work-finishes"]);
+}
