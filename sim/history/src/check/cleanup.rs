@@ -3,10 +3,10 @@
 //! It costs a run, so it is made only if the run's writes differ from those of its references.
 
 use super::look::{Check, Look};
+use super::matched::Matched;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{Reference, References, Seed};
+use super::references::{References, Seed};
 use super::rows::Rows;
-use crate::alignment::{Alignment, Bound};
 use crate::rules::cleanup::{self, Cleanup};
 
 pub(super) struct BeforeCleanup;
@@ -41,13 +41,9 @@ fn hiding(look: &Look<'_>, references: &dyn References) -> Option<Cleanup> {
         return None;
     }
     let run = &look.run.history();
-    let matched = |bound| {
-        references.get(Reference::SameRequests { seed: Seed::Shared, run, baseline, bound })
-    };
-    let most = matched(Bound::Most)?;
-    let is_uncertain = Alignment::of(run, &most, baseline).uncertain_count() > 0;
-    let least = if is_uncertain { matched(Bound::Least)? } else { most.clone() };
-    cleanup::hiding(run, [&least, &most], baseline)
+    let Matched { most, least, .. } =
+        Matched::of(run, Seed::Shared, baseline, references, |_| true)?;
+    cleanup::hiding(run, [least.ok()?.as_ref().unwrap_or(&most), &most], baseline)
 }
 
 pub(super) fn unjudged(cleanup: &Cleanup) -> Remark {

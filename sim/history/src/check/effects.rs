@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Look, Moment, Place};
+use super::matched::Matched;
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References, Seed};
 use super::rule::DefaultRule;
-use crate::alignment::{Alignment, Bound};
+use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::{OutsideWrite, landed};
@@ -219,12 +220,9 @@ impl<'a> Comparison<'a> {
     /// The reference with the most that the run may have done and, if that `differs`, the one with the least.
     fn bounds(&self, differs: &dyn Fn(&History) -> bool) -> Vec<Arc<History>> {
         let Self { look, references, run, baseline } = *self;
-        let seed = look.seed;
-        let matched =
-            |bound| references.get(Reference::SameRequests { seed, run, baseline, bound });
-        let Some(most) = matched(Bound::Most) else { return Vec::new() };
-        let is_uncertain = Alignment::of(run, &most, baseline).uncertain_count() > 0;
-        let least = if is_uncertain && differs(&most) { matched(Bound::Least) } else { None };
-        [most].into_iter().chain(least).collect()
+        let Some(matched) = Matched::of(run, look.seed, baseline, references, differs) else {
+            return Vec::new();
+        };
+        [matched.most].into_iter().chain(matched.least.unwrap_or_default()).collect()
     }
 }

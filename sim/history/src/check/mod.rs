@@ -18,6 +18,7 @@ mod harm;
 mod inspection;
 mod look;
 mod lost_work;
+mod matched;
 mod outcome;
 mod race;
 mod references;

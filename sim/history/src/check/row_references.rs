@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::anomaly::Compared;
+use super::matched::Matched;
 use super::outcome::Remark;
 use super::references::{Reference, References, Seed};
-use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::TableId;
@@ -50,19 +50,17 @@ impl RowReferences {
     /// `None` if no reference has the run's requests.
     pub(super) fn of(run: &History, seed: Seed, references: &dyn References) -> Option<Self> {
         let baseline = &references.baseline();
-        let matched =
-            |bound| references.get(Reference::SameRequests { seed, run, baseline, bound });
         let are_equal = |run: &History, reference: &History| {
             rows::differing_tables(run, reference, baseline).is_some_and(|tables| tables.is_empty())
         };
-        let most = matched(Bound::Most)?;
-        let is_uncertain = Alignment::of(run, &most, baseline).uncertain_count() > 0;
+        let seconds = copies::second_requests(run);
+        let needs_least = |most: &History| seconds.is_empty() && !are_equal(run, most);
+        let Matched { most, least, is_uncertain } =
+            Matched::of(run, seed, baseline, references, needs_least)?;
+        let least = least.ok()?;
         let mut found =
-            Self { most, least: None, copy: CopyOutcome::Absent, compared: None, remark: None };
-        match copies::second_requests(run)[..] {
-            [] if is_uncertain && !are_equal(run, &found.most) => {
-                found.least = Some(matched(Bound::Least)?);
-            }
+            Self { most, least, copy: CopyOutcome::Absent, compared: None, remark: None };
+        match seconds[..] {
             [] => {}
             [second] if second.is_carried_out && !is_uncertain => {
                 let request = second.original?;
