@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::diagnosis::Diagnosis;
 use super::failure_site::FailureSite;
-use super::horizon::Reach;
 use super::impact::Impact;
+use super::reach::Reach;
 use crate::random::Seed;
 use crate::rule::witness::Witnesses;
 use crate::rule::{Closest, Rules};

@@ -17,7 +17,7 @@ use std::time::Duration;
 use holdover_history::rows::Table;
 
 use super::history::Sights;
-use super::horizon::Routine;
+use super::routine::Routine;
 use super::triage::Triage;
 use super::{Finding, INSPECTOR, Run, STEPS_MAX, references, settle_time};
 use crate::check::settings::Settings;

@@ -7,12 +7,13 @@ use std::time::Duration;
 use holdover_history::rules::late::Recurrences;
 
 use super::pacer::{Pacer, Search};
-use super::schedule::{self, HORIZON};
+use super::schedule;
 use super::skipper::{Inspections, Skipper, Stop};
 use super::violation::{Source, Violation};
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::Seed;
 use crate::run::Purpose;
+use crate::run::reach::HORIZON;
 use crate::run::side_run::side_run;
 use crate::run::trial::Trial;
 use crate::system::AnySystem;

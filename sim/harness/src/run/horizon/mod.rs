@@ -7,8 +7,6 @@
 
 mod cross_check;
 mod pacer;
-mod reach;
-mod routine;
 mod schedule;
 mod skipper;
 mod violation;
@@ -16,10 +14,9 @@ mod violation;
 use std::time::Duration;
 
 pub(super) use cross_check::control;
-pub(crate) use reach::Reach;
-pub(super) use routine::Routine;
 
 use super::execution::Execution;
+use super::reach::{self, HORIZON, Reach};
 use super::side_run::side_run;
 use super::trial::Trial;
 use super::{EVERYTHING_SETTLES, Finding, Run, is_inspector, run_with};
@@ -27,7 +24,7 @@ use crate::fault::Fault;
 use crate::rule::Broken;
 use crate::system::horizon::{LookAhead, Rerun, Symptom};
 use cross_check::Sighting;
-use schedule::{HORIZON, HOUR, RECOVERY_MAX};
+use schedule::{HOUR, RECOVERY_MAX};
 use skipper::{Inspections, Skipper, Stop};
 use violation::{Source, Violation};
 

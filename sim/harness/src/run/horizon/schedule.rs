@@ -7,9 +7,6 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 
-/// The time that a run looks ahead.
-pub(super) const HORIZON: Duration = Duration::from_secs(24 * 3_600);
-
 /// The longest wait for a late recovery. TCP's keepalive, after two hours, would hide a missing timeout.
 pub(super) const RECOVERY_MAX: Duration = Duration::from_secs(105 * 60);
 
@@ -50,6 +47,7 @@ pub(super) fn stops(now: Duration) -> Vec<Duration> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::run::reach::HORIZON;
 
     #[test]
     fn every_run_looks_a_day_ahead_and_has_ten_ticks_after_an_hour() {

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use holdover_history::check::{Moment, Stage};
 
-use super::routine::Routine;
 use super::violation::Violation;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
 use crate::run::Finding;
+use crate::run::routine::Routine;
 use crate::run::trial::Trial;
 use crate::stand_in::DefaultRule;
 use crate::system::AnySystem;

@@ -24,7 +24,7 @@ struct Occurrences {
 
 /// The actions of a world's hosts.
 #[derive(Default)]
-pub(in crate::run) struct Routine {
+pub(super) struct Routine {
     seen: BTreeMap<Action, Occurrences>,
     /// The hosts that have sent a request.
     callers: BTreeSet<String>,
@@ -38,7 +38,7 @@ pub(in crate::run) struct Routine {
 }
 
 impl Routine {
-    pub(in crate::run) fn watch(world: &mut World) -> Rc<RefCell<Self>> {
+    pub(super) fn watch(world: &mut World) -> Rc<RefCell<Self>> {
         let routine = Rc::<RefCell<Self>>::default();
         let (watcher, tap) = (Rc::clone(&routine), Rc::clone(&routine));
         world.watch(move |sight| watcher.borrow_mut().sees(sight));

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::schedule::HORIZON;
 use crate::count::counted;
+
+/// The time that a run looks ahead.
+pub(super) const HORIZON: Duration = Duration::from_secs(24 * 3_600);
 
 /// The horizon of one or more passing runs.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
