@@ -15,8 +15,9 @@ use crate::operation::SiteName;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
-use crate::rows::layout::Layout;
+use crate::rows::layout::{Layout, RacingTables};
 use crate::rows::mask::{TableId, id_of};
+use crate::rows::table::Table;
 use crate::state::layout::Layout as StateLayout;
 use crate::state::writes::steady_sites;
 use crate::text::{common, group};
@@ -43,13 +44,18 @@ pub struct Baseline {
 impl Baseline {
     /// Compares the runs with each other.
     pub fn learn(runs: Vec<Arc<History>>) -> Self {
+        Self::learn_with(runs, RacingTables::Compared)
+    }
+
+    /// Like [`learn`](Self::learn), for a plan that may be of an earlier release.
+    pub fn learn_with(runs: Vec<Arc<History>>, racing_tables: RacingTables) -> Self {
         let duplicated = duplicate::outlines(&runs);
         let writes: Vec<_> =
             runs.iter().map(|run| duplicate::without_copies(run, &duplicated)).collect();
         let writes: Vec<_> = writes.iter().map(Vec::as_slice).collect();
         let guessed: Vec<_> = runs.iter().map(|run| &run.guessed[..]).collect();
         let housekeeping = housekeeping::tables(&runs);
-        let mut layout = Layout::learn(&runs);
+        let mut layout = Layout::learn(&runs, racing_tables);
         layout.compared.retain(|table, _| !housekeeping.contains(table));
         Self {
             effects: Classes::learn(&writes),
@@ -63,6 +69,16 @@ impl Baseline {
             steady_sites: steady_sites(&runs),
             runs,
         }
+    }
+
+    /// The columns of a compared table whose values may be in any of its rows.
+    pub fn movable_columns(&self, table: &Table) -> &[String] {
+        self.layout.movable_columns(&id_of(table))
+    }
+
+    /// Whether a table is compared only by the rows that all runs have.
+    pub fn omits_rows(&self, table: &Table) -> bool {
+        self.layout.omits_rows(&id_of(table))
     }
 
     /// Whether the runs end with such a value in a column. Otherwise they do not show whether it is random.

@@ -11,7 +11,7 @@ use crate::compensation::mark_cancelled;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
-use crate::rows::table::Table;
+use crate::rows::table::{Table, Tables};
 use crate::rows::write::{RowWrite, statements};
 use crate::state::collection::State;
 use crate::text::{Words, request_line};
@@ -64,7 +64,9 @@ pub struct History {
     /// The committed writes to tables, in the order in which they were made.
     pub row_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
-    pub(crate) tables: Option<Vec<Table>>,
+    pub(crate) tables: Option<Tables>,
+    /// The indices of its [clean-ups](crate::rules::cleanup), once they were needed.
+    pub(crate) cleanups: std::sync::OnceLock<Vec<usize>>,
     /// The answers to the reads, the keys and the files at the end. `None` if they were not read.
     pub state: Option<State>,
     pub(crate) events: Vec<SentEvent>,
@@ -141,6 +143,7 @@ impl History {
         Self {
             row_writes,
             tables: None,
+            cleanups: std::sync::OnceLock::new(),
             state: None,
             events,
             waiting_buyers,
@@ -211,7 +214,7 @@ impl History {
     }
 
     /// Adds the rows at the end. A write to a partition then names its table.
-    pub fn set_tables(&mut self, tables: Vec<Table>) {
+    pub fn set_tables(&mut self, tables: Tables) {
         for write in &mut self.row_writes {
             let is_parent = |table: &&Table| {
                 table.partitions.iter().any(|path| write.goes_to(&table.role, path))

@@ -87,6 +87,12 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::VaryingColumn => {
             format!("note: the values of {tables} on {host} vary without faults, and were left out")
         }
+        Fact::MovableColumn => format!(
+            "note: compared the values of {tables} on {host}, but not which row has each, because that varies without faults"
+        ),
+        Fact::VaryingRows => format!(
+            "note: compared only those rows of {tables} on {host} that every fault-free run has"
+        ),
         Fact::SerialServer => {
             let exemption = if interface.is_file() {
                 "add `without = [\"race\"]` to [faults]"
@@ -237,6 +243,8 @@ pub(super) fn left_out(results: &Results) -> Vec<LeftOut<'_>> {
         let reason = match fact {
             Fact::VaryingTable => "fault-free runs end with different rows".into(),
             Fact::VaryingColumn => "its values vary without faults".into(),
+            Fact::MovableColumn => "which row has each value varies without faults".into(),
+            Fact::VaryingRows => "some of its rows are not in every fault-free run".into(),
             Fact::HousekeepingTable => "servers write the rows without any request".into(),
             Fact::DriftingTable => "in some runs, time alone changes the rows".into(),
             Fact::LargeTable => format!("it has more than {ROWS_MAX} rows"),

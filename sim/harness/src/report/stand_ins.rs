@@ -171,6 +171,8 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::RowAfterOtherResponse { .. }
         | Fact::SecondRequest
         | Fact::VaryingColumn
+        | Fact::MovableColumn
+        | Fact::VaryingRows
         | Fact::SerialServer
         | Fact::UnknownColumn
         | Fact::UnreadRows { .. }

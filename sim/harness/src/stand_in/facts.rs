@@ -145,6 +145,10 @@ pub(crate) enum Fact {
     SecondRequest,
     /// The values of this column or JSON leaf vary among fault-free runs.
     VaryingColumn,
+    /// Fault-free runs have the same values in this column, but in other rows.
+    MovableColumn,
+    /// Only the rows that all fault-free runs have are compared.
+    VaryingRows,
     /// This server has handled the two requests of a race in sequence.
     SerialServer,
     /// A race could not be arranged, or compared with its serial orders.

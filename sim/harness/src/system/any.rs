@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use holdover_events::event::EventKind;
+use holdover_history::rows::RacingTables;
 use holdover_history::state::read_back::Readers;
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -420,6 +421,14 @@ impl AnySystem {
             clients.clear();
         }
         clients
+    }
+
+    pub(crate) fn racing_tables(&self, work: &Value) -> RacingTables {
+        if self.switches(work).refines_state || self.erased.environment().has_racing_clients {
+            RacingTables::Compared
+        } else {
+            RacingTables::LeftOut
+        }
     }
 
     /// The clients whose reads are sent again.

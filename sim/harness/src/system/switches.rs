@@ -13,8 +13,8 @@ pub struct Switches {
     pub omits_retries: bool,
     /// Whether no read is sent again, whatever the environment says.
     pub omits_read_back: bool,
-    /// Whether a reading of the state ends with its last answer, reads are probed for later writes, and all
-    /// rules see responses without their compression.
+    /// Whether a reading of the state ends with its last answer, reads are probed for later writes, all
+    /// rules see responses without their compression, and the tables of racing clients are compared.
     pub refines_state: bool,
     /// Whether every stand-in follows its provider's current API, whatever its own setting.
     pub uses_current_apis: bool,

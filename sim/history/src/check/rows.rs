@@ -95,6 +95,7 @@ impl Rows {
         let mut judgement = judge(run, &compared, &tables, references)?;
         if !look.moment.follows_skip() {
             self.suspects = Some(tables);
+            judgement.violations.extend(absences(run, compared.bounds(), look.moment, references));
             if let Bounds { most, least: None, .. } = compared.bounds() {
                 judgement.violations.extend(times::extended(
                     run,
@@ -141,6 +142,33 @@ fn judge(
     let experiment = |calls: &[usize]| without(compared.most().0, calls, references);
     rows::judge(run, compared.bounds(), &references.baseline(), tables, &experiment)
         .ok_or(NotJudged::UnreadRows)
+}
+
+/// The questions about rows that every fault-free run has, in tables where others depend on the order of the clients.
+fn absences(
+    run: &History,
+    bounds: Bounds<'_>,
+    moment: Moment,
+    references: &dyn References,
+) -> Vec<RowViolation> {
+    let layout = &references.baseline().layout;
+    let reference = bounds.least.unwrap_or(bounds.most);
+    let mut tables = layout::absent_rows(run, reference, layout);
+    if moment == Moment::Deadline
+        && !tables.is_empty()
+        && let Some(long) = references.get(Reference::Prolonged)
+    {
+        let expired = layout::absent_rows(&long, reference, layout);
+        tables.retain(|table| !expired.contains(table));
+    }
+    let violations = tables.into_iter().map(|table| RowViolation {
+        breach: RowBreach::Unexplained,
+        table,
+        write: None,
+        is_against_least: bounds.least.is_some(),
+        doubt: Some(Doubt::Rows),
+    });
+    violations.collect()
 }
 
 /// The tables that a fault-free run changes if it lasts as long as this one.

@@ -6,19 +6,33 @@ use std::sync::Arc;
 use super::difference::{TableDifference, differing_rows};
 use super::links::{self, Link};
 use super::mask::{Noise, TableId, TableLayout, id_of};
+use super::movable::Numbers;
+use super::racing::Racing;
 use super::table::Table;
 use crate::history::History;
 use crate::text::group;
+
+/// What becomes of the tables whose rows depend on the order of racing clients.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum RacingTables {
+    /// They are compared as far as fault-free runs agree.
+    #[default]
+    Compared,
+    /// For the plans of earlier releases. A further table can cause readings and waits, which change a digest.
+    LeftOut,
+}
 
 /// The tables that fault-free runs have.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Layout {
     pub(crate) compared: BTreeMap<TableId, TableLayout>,
+    racing_tables: RacingTables,
+    racing: BTreeMap<TableId, Racing>,
     links: Vec<Link>,
 }
 
 impl Layout {
-    pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
+    pub(crate) fn learn(runs: &[Arc<History>], racing_tables: RacingTables) -> Self {
         let read: Vec<_> = runs.iter().filter_map(|run| tables_by_id(run)).collect();
         // One run does not show what varies.
         if read.len() < 2 {
@@ -27,25 +41,51 @@ impl Layout {
         let issued = issued_ids(runs.iter().map(|run| &**run));
         let noise = Noise { replicas: &runs[0].replicas, has_shifted_ids: false, issued: &issued };
         let ids: BTreeSet<_> = read.iter().flat_map(BTreeMap::keys).collect();
-        let keys = runs.iter().find(|run| run.tables.is_some()).map(|run| run.keys());
-        let keys = keys.unwrap_or_default();
-        let layouts = ids.into_iter().filter_map(|id| {
+        let first = runs.iter().find(|run| run.tables.is_some());
+        let (keys, sent) = first.map(|run| (run.keys(), run.sent_words())).unwrap_or_default();
+        let mut layout = Self { racing_tables, ..Self::default() };
+        for id in ids {
             let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();
-            Some((id.clone(), TableLayout::learn(&tables?, &keys, noise)?))
-        });
-        let compared = layouts.collect();
-        Self { links: links::learn(&compared, &read, noise), compared }
+            let Some(tables) = tables else { continue };
+            if let Some(table) = TableLayout::learn(&tables, &keys, noise) {
+                layout.compared.insert(id.clone(), table);
+            } else if racing_tables == RacingTables::Compared
+                && let Some((table, racing)) = Racing::learn(&tables, &keys, &sent, noise)
+            {
+                layout.compared.insert(id.clone(), table);
+                layout.racing.insert(id.clone(), racing);
+            }
+        }
+        layout.links = links::learn(&layout.fixed_parts(), &read, noise);
+        layout
+    }
+
+    pub(crate) fn movable_columns(&self, table: &TableId) -> &[String] {
+        self.racing.get(table).map_or(&[], |racing| &racing.movable)
+    }
+
+    pub(crate) fn omits_rows(&self, table: &TableId) -> bool {
+        self.racing.get(table).is_some_and(|racing| racing.steady.is_some())
+    }
+
+    /// The tables and columns that no order of the clients changes. Links are compared by those.
+    fn fixed_parts(&self) -> BTreeMap<TableId, TableLayout> {
+        let whole = self.compared.iter().filter(|(id, _)| !self.omits_rows(id));
+        whole.map(|(id, table)| (id.clone(), table.without(self.movable_columns(id)))).collect()
     }
 
     /// Leaves out what varies among further runs, which have other rows than those that it was learned from.
     pub(crate) fn narrow(&mut self, runs: &[Arc<History>]) {
-        let learned = Self::learn(runs);
+        let learned = Self::learn(runs, self.racing_tables);
         self.links.retain(|link| learned.links.contains(link));
         self.compared.retain(|id, table| {
             let Some(other) = learned.compared.get(id) else { return false };
             table.narrow(other);
-            true
+            !learned.omits_rows(id)
         });
+        for (id, other) in learned.racing {
+            self.racing.entry(id).or_default().movable.extend(other.movable);
+        }
     }
 }
 
@@ -66,29 +106,79 @@ pub(crate) fn differences(
     let issued = issued_ids([run, reference]);
     let noise = Noise { replicas: &run.replicas, has_shifted_ids, issued: &issued };
     let mut differences = Vec::new();
-    for (id, layout) in &layout.compared {
+    let serials = if layout.racing.is_empty() { Vec::new() } else { serial_numbers(&own, &usual) };
+    for (id, table) in &layout.compared {
         // A reference with fewer requests may never create the table.
         let Some(usual) = usual.get(id) else { continue };
         let own = own.get(id).map_or(&[][..], Vec::as_slice);
         if own.iter().any(|table| table.extent != usual[0].extent) {
             return None;
         }
-        let usual_rows = layout.mask(usual, noise);
-        let rows = differing_rows(&layout.mask(own, noise), &usual_rows, layout);
+        let compare = |own: &[&Table], usual: &[&Table]| {
+            differing_rows(&table.mask(own, noise), &table.mask(usual, noise), table)
+        };
+        let rows = if let Some(racing) = layout.racing.get(id) {
+            let [own, usual] = racing.reconcile([own, usual], table, &serials, noise);
+            compare(&Vec::from_iter(&own), &Vec::from_iter(&usual))
+        } else {
+            compare(own, usual)
+        };
         differences.extend(TableDifference::of(usual[0], rows));
     }
+    let fixed = layout.fixed_parts();
     for link in &layout.links {
         // A row is named by its values, so a difference in those would be reported twice.
         if differences.iter().any(|table| link.joins(&table.id())) {
             continue;
         }
-        let sides = [&own, &usual].map(|tables| link.rows(tables, &layout.compared, noise));
+        let sides = [&own, &usual].map(|tables| link.rows(tables, &fixed, noise));
         if let [Some(own_rows), Some(usual_rows)] = sides {
-            let rows = differing_rows(&own_rows, &usual_rows, &layout.compared[&link.child]);
+            let rows = differing_rows(&own_rows, &usual_rows, &fixed[&link.child]);
             differences.extend(TableDifference::of(usual[&link.child][0], rows));
         }
     }
     Some(differences)
+}
+
+/// The [steady rows](super::steady) of a reference that a run lacks. They are not among its [`differences`], because
+/// an order that no reference shows may lack them too.
+pub(crate) fn absent_rows(
+    run: &History,
+    reference: &History,
+    layout: &Layout,
+) -> Vec<TableDifference> {
+    let issued = issued_ids([run, reference]);
+    let noise = Noise { replicas: &run.replicas, has_shifted_ids: false, issued: &issued };
+    let tables = layout.racing.iter().filter_map(|(id, racing)| {
+        let steady = racing.steady.as_ref()?;
+        let table = layout.compared.get(id)?;
+        let own = tables_by_id(run)?.remove(id).unwrap_or_default();
+        let usual = tables_by_id(reference)?.remove(id)?;
+        let absent = steady.absent_from(&own).select(&usual);
+        let rows = differing_rows(&[], &table.mask(&Vec::from_iter(&absent), noise), table);
+        TableDifference::of(usual[0], rows)
+    });
+    tables.collect()
+}
+
+/// The numbers in each serial column.
+fn serial_numbers(
+    own: &BTreeMap<TableId, Vec<&Table>>,
+    usual: &BTreeMap<TableId, Vec<&Table>>,
+) -> Vec<Numbers> {
+    let mut serials = Vec::new();
+    for (id, own) in own {
+        let Some(usual) = usual.get(id) else { continue };
+        for column in own[0].columns.iter().filter(|column| column.is_serial) {
+            serials.push([own, usual].map(|replicas| {
+                let values = replicas.iter().flat_map(|table| table.values_of(&column.name));
+                let mut numbers: Vec<_> = values.filter_map(|value| value.parse().ok()).collect();
+                numbers.sort_unstable();
+                numbers
+            }));
+        }
+    }
+    serials
 }
 
 fn serial_ids<'a>(

@@ -2,7 +2,7 @@
 //!
 //! A column is compared by its values if all runs end with the same ones. Otherwise it is compared by the parts
 //! that [do not vary](super::varying), by whether it is `NULL`, or not at all. Numeric ids never have their values compared,
-//! because a rollback changes them in a correct system too. A table whose number of rows varies is left out.
+//! because a rollback changes them in a correct system too. If the runs still disagree, see [`racing`](super::racing).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -70,34 +70,8 @@ impl TableLayout {
         keys: &BTreeSet<&str>,
         noise: Noise<'_>,
     ) -> Option<Self> {
-        let model = runs[0][0];
-        let agrees = |layout: &Self| {
-            let sorted = |tables: &Vec<&Table>| {
-                let rows = layout.mask(tables, noise).into_iter().map(|masked| masked.values);
-                let mut rows: Vec<_> = rows.collect();
-                rows.sort();
-                rows
-            };
-            let first = sorted(&runs[0]);
-            runs[1..].iter().all(|tables| sorted(tables) == first)
-        };
-        let is_alike = |table: &&Table| table.extent == model.extent;
-        let is_read = matches!(model.extent, Extent::Whole | Extent::Changed);
-        if !is_read || !runs.iter().flatten().all(is_alike) {
-            return None;
-        }
-        let mut columns = Vec::new();
-        for column in &model.columns {
-            let fits = |precision: &Precision| {
-                agrees(&Self(vec![(column.name.clone(), precision.clone())]))
-            };
-            let exact =
-                if is_id(column, &runs[0], keys) { Precision::Id } else { Precision::Value };
-            let precision = if fits(&exact) { exact } else { coarser(column, runs).find(fits)? };
-            columns.push((column.name.clone(), precision));
-        }
-        let mut layout = Self(columns);
-        if agrees(&layout) {
+        let mut layout = Self::of_single_columns(runs, keys, noise)?;
+        if layout.fits(runs, noise) {
             return Some(layout);
         }
         // A leaf may have the same values in each run, but in other rows.
@@ -106,7 +80,53 @@ impl TableLayout {
                 *precision = Precision::Presence;
             }
         }
-        Some(layout).filter(agrees)
+        layout.fits(runs, noise).then_some(layout)
+    }
+
+    /// As much of each column as the runs agree on, in whichever rows. `None` if their numbers of rows differ.
+    pub(super) fn of_single_columns(
+        runs: &[Vec<&Table>],
+        keys: &BTreeSet<&str>,
+        noise: Noise<'_>,
+    ) -> Option<Self> {
+        let model = runs[0][0];
+        let is_alike = |table: &&Table| table.extent == model.extent;
+        let is_read = matches!(model.extent, Extent::Whole | Extent::Changed);
+        if !is_read || !runs.iter().flatten().all(is_alike) {
+            return None;
+        }
+        let mut columns = Vec::new();
+        for column in &model.columns {
+            let fits = |precision: &Precision| {
+                Self(vec![(column.name.clone(), precision.clone())]).fits(runs, noise)
+            };
+            let exact =
+                if is_id(column, &runs[0], keys) { Precision::Id } else { Precision::Value };
+            let precision = if fits(&exact) { exact } else { coarser(column, runs).find(fits)? };
+            columns.push((column.name.clone(), precision));
+        }
+        Some(Self(columns))
+    }
+
+    /// Whether all runs have the same masked rows.
+    pub(super) fn fits(&self, runs: &[Vec<&Table>], noise: Noise<'_>) -> bool {
+        let sorted = |tables: &Vec<&Table>| {
+            let rows = self.mask(tables, noise).into_iter().map(|masked| masked.values);
+            let mut rows: Vec<_> = rows.collect();
+            rows.sort();
+            rows
+        };
+        let first = sorted(&runs[0]);
+        runs[1..].iter().all(|tables| sorted(tables) == first)
+    }
+
+    /// The layout that compares nothing of these columns.
+    pub(super) fn without(&self, columns: &[String]) -> Self {
+        let mut layout = self.clone();
+        for (_, precision) in layout.0.iter_mut().filter(|(name, _)| columns.contains(name)) {
+            *precision = Precision::Nothing;
+        }
+        layout
     }
 
     /// Compares no more of any column than `other` does.
@@ -171,8 +191,7 @@ impl TableLayout {
     pub(super) fn mask<'a>(&self, replicas: &[&'a Table], noise: Noise<'_>) -> Vec<Masked<'a>> {
         let mut rows = Vec::new();
         for table in replicas {
-            let place = |name: &String| table.columns.iter().position(|own| own.name == *name);
-            let places: Vec<_> = self.columns().map(place).collect();
+            let places: Vec<_> = self.columns().map(|name| table.place_of(name)).collect();
             for row in &table.rows {
                 let values = self.0.iter().zip(&places).map(|((_, precision), place)| {
                     let value = row.get((*place)?)?.as_deref()?;

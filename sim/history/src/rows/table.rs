@@ -1,5 +1,6 @@
 //! A table, as it was read from a database.
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use holdover_standin::words;
@@ -102,9 +103,13 @@ impl Table {
         }
     }
 
+    pub(crate) fn place_of(&self, column: &str) -> Option<usize> {
+        self.columns.iter().position(|own| own.name == column)
+    }
+
     /// The values of a column that are not `NULL`.
     pub(crate) fn values_of(&self, column: &str) -> impl Iterator<Item = &str> + use<'_> {
-        let place = self.columns.iter().position(|own| own.name == column);
+        let place = self.place_of(column);
         self.rows.iter().filter_map(move |row| row.get(place?)?.as_deref())
     }
 
@@ -117,6 +122,33 @@ impl Table {
             let mut is_kept = selection.iter();
             row.retain(|_| is_kept.next() == Some(&true));
         }
+    }
+}
+
+/// The tables of one reading, which several histories may share.
+#[derive(Clone, Default, Debug)]
+pub struct Tables(Arc<[Table]>);
+
+impl FromIterator<Table> for Tables {
+    fn from_iter<I: IntoIterator<Item = Table>>(tables: I) -> Self {
+        Self(tables.into_iter().collect())
+    }
+}
+
+impl Deref for Tables {
+    type Target = [Table];
+
+    fn deref(&self) -> &[Table] {
+        &self.0
+    }
+}
+
+impl<'a> IntoIterator for &'a Tables {
+    type Item = &'a Table;
+    type IntoIter = std::slice::Iter<'a, Table>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.iter()
     }
 }
 

@@ -77,7 +77,11 @@ fn is_removal(write: &RowWrite) -> bool {
 }
 
 /// The indices of a run's clean-ups. Of several in a row, only the first counts.
-fn cleanups(run: &History) -> Vec<usize> {
+fn cleanups(run: &History) -> &[usize] {
+    run.cleanups.get_or_init(|| find_cleanups(run))
+}
+
+fn find_cleanups(run: &History) -> Vec<usize> {
     let mut found = Vec::new();
     let mut follows_cleanup = false;
     for (index, _) in own_requests(run) {
@@ -97,7 +101,7 @@ pub fn exists(baseline: &Baseline) -> bool {
 
 /// The first clean-up after the operation with this index.
 pub fn after(run: &History, call: usize) -> Option<Cleanup> {
-    let later = cleanups(run).into_iter().find(|cleanup| *cleanup > call)?;
+    let later = cleanups(run).iter().copied().find(|cleanup| *cleanup > call)?;
     Some(Cleanup::of(run, later))
 }
 
@@ -134,7 +138,7 @@ pub fn hiding(run: &History, [least, most]: [&History; 2], baseline: &Baseline) 
     if suspects.is_empty() {
         return None;
     }
-    let all: Vec<_> = cleanups(run).into_iter().map(|call| Cleanup::of(run, call)).collect();
+    let all: Vec<_> = cleanups(run).iter().map(|call| Cleanup::of(run, *call)).collect();
     // A copy of the last request may arrive while the clean-up is under way.
     all.iter().find(|cleanup| has_shown(cleanup)).or(all.last()).cloned()
 }

@@ -21,7 +21,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use holdover_history::rows::{RowWrite, Table, names_table};
+use holdover_history::rows::{RowWrite, Table, Tables, names_table};
 
 use crate::database::{Database, Engine};
 use crate::stand_in::facts::{Fact, Facts, ServerState};
@@ -114,7 +114,7 @@ struct Found {
 #[derive(Default)]
 pub(crate) struct Reading {
     /// `None` if some store could not be read.
-    pub(crate) tables: Option<Vec<Table>>,
+    pub(crate) tables: Option<Tables>,
     /// The stores that were not read, and the settings that named nothing.
     pub(crate) facts: Facts,
 }
@@ -186,7 +186,8 @@ impl Databases {
 
     /// Joins the tables of the servers with those of the files, and applies the settings.
     pub(crate) fn finish_reading(&self, reader: &Reader) -> Reading {
-        let mut reading = Reading { tables: reader.is_done().then(Vec::new), facts: Facts::new() };
+        let mut reading = Reading::default();
+        let mut is_complete = reader.is_done();
         let mut found = reader.take();
         for (engine, store) in &self.stores {
             for host in store.hosts_with_files() {
@@ -194,14 +195,19 @@ impl Databases {
                 found.extend(owner.map(|database| self.source(database, &host).read_files()));
             }
         }
+        let mut tables = Vec::new();
         let mut paths = Vec::new();
         for database in &self.all {
             let own = found.extract_if(.., |Found { source, .. }| {
                 database.covers(source.database.engine, &source.host)
             });
-            paths.push(reading.add(database, own));
+            let own = reading.select(database, own);
+            is_complete &= own.is_some();
+            paths.push(own.iter().flatten().map(|table| table.path.clone()).collect());
+            tables.extend(own.into_iter().flatten());
         }
         self.paths.replace(paths);
+        reading.tables = is_complete.then(|| tables.into_iter().collect());
         reading
     }
 
@@ -217,8 +223,12 @@ impl Databases {
 }
 
 impl Reading {
-    /// Adds what the hosts of one database have, and returns the paths of those tables.
-    fn add(&mut self, database: &Database, found: impl Iterator<Item = Found>) -> Vec<String> {
+    /// Notes the facts about the hosts of one database, and returns their selected tables. `None` if a read has failed.
+    fn select(
+        &mut self,
+        database: &Database,
+        found: impl Iterator<Item = Found>,
+    ) -> Option<Vec<Table>> {
         let mut own = Vec::new();
         let mut has_failed = false;
         for Found { source, tables } in found {
@@ -251,16 +261,11 @@ impl Reading {
             ));
         }
         if has_failed {
-            self.tables = None;
-            return Vec::new();
+            return None;
         }
         for entry in database.select(&mut own) {
             self.facts.insert((database.host.clone(), entry, Fact::UnknownColumn));
         }
-        let paths = own.iter().map(|table| table.path.clone()).collect();
-        if let Some(tables) = &mut self.tables {
-            tables.append(&mut own);
-        }
-        paths
+        Some(own)
     }
 }

@@ -35,13 +35,15 @@ impl Reading {
 
 #[cfg(test)]
 mod tests {
+    use holdover_history::rows::Tables;
+
     use super::*;
 
     #[test]
     fn rows_count_only_while_the_replica_follows_its_primary() {
         let usual = Facts::from([("db".into(), String::new(), Fact::Server(ServerState::Primary))]);
         for (facts, is_compared) in [(usual.clone(), true), (Facts::new(), false)] {
-            let mut reading = Reading { tables: Some(Vec::new()), facts };
+            let mut reading = Reading { tables: Some(Tables::default()), facts };
             assert_eq!(reading.require_usual_servers(&usual).is_empty(), is_compared);
             assert_eq!(reading.tables.is_some(), is_compared);
         }

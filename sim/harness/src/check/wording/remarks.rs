@@ -79,6 +79,15 @@ pub(crate) fn of_tables(baseline: &Baseline) -> Facts {
         }
     }
     for (table, is_compared) in rows::tables(baseline) {
+        let mut add = |name, fact| facts.insert((table.role.to_string(), name, fact));
+        if is_compared {
+            for column in baseline.movable_columns(table) {
+                add(format!("{}.{column}", table.name), Fact::MovableColumn);
+            }
+            if baseline.omits_rows(table) {
+                add(table.name.clone(), Fact::VaryingRows);
+            }
+        }
         let fact = if table.extent == Extent::TooLarge {
             Fact::LargeTable
         } else if table.extent == Extent::Forbidden {
@@ -91,17 +100,13 @@ pub(crate) fn of_tables(baseline: &Baseline) -> Facts {
             Fact::VaryingTable
         } else if written.iter().any(|write| write.goes_to(&table.role, &table.path)) {
             for column in rows::left_out(table, baseline) {
-                facts.insert((
-                    table.role.to_string(),
-                    format!("{}.{column}", table.name),
-                    Fact::VaryingColumn,
-                ));
+                add(format!("{}.{column}", table.name), Fact::VaryingColumn);
             }
             Fact::ComparedTable
         } else {
             continue;
         };
-        facts.insert((table.role.to_string(), table.name.clone(), fact));
+        add(table.name.clone(), fact);
     }
     facts
 }

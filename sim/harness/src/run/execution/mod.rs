@@ -14,7 +14,7 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::time::Duration;
 
-use holdover_history::rows::Table;
+use holdover_history::rows::Tables;
 
 use super::history::Sights;
 use super::routine::Routine;
@@ -95,7 +95,7 @@ pub(super) struct Execution<'a> {
     pub(super) has_read_back: bool,
     state_readings: usize,
     /// The rows of the latest reading.
-    pub(super) latest_tables: Option<Vec<Table>>,
+    pub(super) latest_tables: Option<Tables>,
     /// The reasons why the checks have got no rows from it.
     pub(super) unread_facts: Facts,
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use holdover_history::History;
+use holdover_history::rows::Tables;
 use holdover_history::state::read_back::Message;
 
 use super::Execution;
@@ -59,7 +60,7 @@ impl<'a> Execution<'a> {
         let Some(databases) = &settings.databases else {
             // A race is judged only if no table is left unread.
             return Ok(Reading {
-                tables: settings.has_state().then(Vec::new),
+                tables: settings.has_state().then(Tables::default),
                 ..Reading::default()
             });
         };

@@ -108,7 +108,10 @@ impl<'a> References<'a> {
             let observations =
                 self.observe_all(&BASELINE_TIMINGS.map(|index| self.timed(index)), pulse);
             let runs: Vec<_> = observations.iter().filter_map(|one| one.history.clone()).collect();
-            if runs.len() < BASELINE_RUNS_MIN { Baseline::default() } else { Baseline::learn(runs) }
+            if runs.len() < BASELINE_RUNS_MIN {
+                return Baseline::default();
+            }
+            Baseline::learn_with(runs, self.system.racing_tables(&self.plan.work))
         })
     }
 

@@ -5,6 +5,7 @@ mod driver;
 mod effects;
 mod owners;
 mod race;
+mod racing_clients;
 mod records;
 mod renaming;
 mod retry;
