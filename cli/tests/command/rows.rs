@@ -57,6 +57,22 @@ fn a_retry_doubles_a_row_and_the_report_shows_it_safely() {
 }
 
 #[test]
+fn the_table_of_racing_clients_is_compared() {
+    require_python!();
+    let note = "compared the values of `jobs.revision` on web, but not which row has each";
+    for (mode, code, parts) in [
+        ("forgets", 1, &["FAILS racing: work-finishes"][..]),
+        ("resumes", 0, &["rule work-finishes: holds", note]),
+    ] {
+        let folder = folder();
+        let file = include_str!("rows/racing.toml").replace("resumes", mode);
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        fs::write(folder.path().join("racing.py"), include_str!("rows/racing.py")).unwrap();
+        assert_run(folder.path(), "kill web, restart after 1s at 5s", code, parts);
+    }
+}
+
+#[test]
 fn settings_accept_rows_and_a_misspelt_one_gets_a_warning() {
     require_python!();
     let parts = ["the settings of shop name `ordres`, but it has no such table"];

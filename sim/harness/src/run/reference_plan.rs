@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use holdover_history::rows::RacingTables;
 use holdover_history::rules::cleanup::Cleanup;
 
 use crate::fault::{Fault, PlannedFault, Trigger};
@@ -21,6 +22,12 @@ pub(super) const DENIAL_MARGIN_US: u64 = 60_000_000;
 
 /// Different waits reveal values that keep changing, such as a heartbeat.
 const WAIT_STEP: Duration = Duration::from_millis(1_300);
+
+/// The time between late clients. A boot seed delays a start by up to four seconds, so closer ones may start together.
+const CLIENT_GAP_US: u64 = 4_100_000;
+
+/// The same for the plans of earlier releases, which keep their references.
+const RELEASED_CLIENT_GAP_US: u64 = 1_100_000;
 
 /// The difference between a fault-free run and the others, apart from its seeds.
 #[derive(Clone, Copy)]
@@ -91,7 +98,7 @@ impl ReferencePlan {
         system.set_boot_seed(&mut work, None);
         system.set_boot_seed(&mut work, Some(seed));
         let latency_us_max = if let Timing::Latency(us) = timing { us } else { 5_000 };
-        let faults = shifts(system, hosts, timing);
+        let faults = shifts(system, plan, hosts, timing);
         let plan = Plan {
             seed,
             // Healing would end a delay early.
@@ -167,7 +174,12 @@ impl ReferencePlan {
 }
 
 /// The pauses and clock steps that produce a timing.
-fn shifts(system: &AnySystem, hosts: &[HostFacts], timing: Timing) -> Vec<PlannedFault> {
+fn shifts(
+    system: &AnySystem,
+    plan: &Plan,
+    hosts: &[HostFacts],
+    timing: Timing,
+) -> Vec<PlannedFault> {
     let hosts = hosts.iter().filter(|host| !is_inspector(&host.name));
     let at_start = |fault| PlannedFault { trigger: Trigger::After { at_us: None }, fault };
     match timing {
@@ -178,10 +190,14 @@ fn shifts(system: &AnySystem, hosts: &[HostFacts], timing: Timing) -> Vec<Planne
                 clients.reverse();
             }
             let first_us = if is_reversed { 3_400_000 } else { 61_200_000 };
+            let gap_us = match system.racing_tables(&plan.work) {
+                RacingTables::Compared => CLIENT_GAP_US,
+                RacingTables::LeftOut => RELEASED_CLIENT_GAP_US,
+            };
             let freeze = |(place, host): (u64, &HostFacts)| {
                 at_start(Fault::Freeze {
                     host: host.name.clone(),
-                    for_us: first_us + place * 1_100_000,
+                    for_us: first_us + place * gap_us,
                 })
             };
             (0..).zip(clients).map(freeze).collect()
