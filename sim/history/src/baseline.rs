@@ -107,12 +107,14 @@ pub(crate) struct Class {
     pub(crate) equal: usize,
     /// Whether every run has as many.
     pub(crate) is_stable: bool,
+    /// Whether most runs have as many, and the others none, as when late clients miss a scheduled job.
+    is_all_or_none: bool,
 }
 
 impl Class {
     /// Whether equal requests are normal and have no fixed number, as with a heartbeat.
     pub(crate) fn is_erratic(&self) -> bool {
-        !self.is_stable && self.equal > 1
+        !self.is_all_or_none && self.equal > 1
     }
 }
 
@@ -189,10 +191,11 @@ pub(crate) fn count(
         let equal = most(&|writes| {
             group(writes, |write| &write.timeless).values().map(Vec::len).max().unwrap_or(0)
         });
-        let is_stable =
-            per_run.len() == runs.len() && per_run.iter().all(|(_, all)| all.len() == count);
+        let is_all_or_none =
+            2 * per_run.len() > runs.len() && per_run.iter().all(|(_, all)| all.len() == count);
+        let is_stable = is_all_or_none && per_run.len() == runs.len();
         let items = most(&|writes| writes.iter().map(|write| write.item_count()).sum());
-        (key, Class { count, items, lasting: most(&lasting), equal, is_stable })
+        (key, Class { count, items, lasting: most(&lasting), equal, is_stable, is_all_or_none })
     });
     classes.collect()
 }

@@ -66,7 +66,9 @@ pub(crate) fn outlines(runs: &[Arc<History>]) -> BTreeSet<String> {
             let is_settled = groups.iter().all(|copies| is_burst(copies, run));
             is_settled.then(|| groups.iter().map(Vec::len).collect::<Vec<_>>())
         });
-        let Some(sizes) = sizes.collect::<Option<Vec<_>>>() else { return false };
+        let Some(mut sizes) = sizes.collect::<Option<Vec<_>>>() else { return false };
+        // A run without the effect does not show how many copies it has.
+        sizes.retain(|own| !own.is_empty());
         let total = |sizes: &Vec<usize>| sizes.iter().sum::<usize>();
         sizes.iter().all(|own| own.len() == sizes[0].len())
             && sizes.iter().any(|own| total(own) != total(&sizes[0]))

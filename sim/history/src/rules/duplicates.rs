@@ -2,6 +2,7 @@
 //!
 //! References can have the bug, as when two workers both move a job that is due. If fault-free runs have one or two equal
 //! effects for one request, the second is a duplicate in any run. If two hosts always make the effect, that is a question.
+//! A reference that lacks the effect, because its clients start after a scheduled job, counts for neither.
 //!
 //! A periodic write also has no fixed number. Unlike a duplicate, it precedes the first request or goes on to the end.
 
@@ -10,7 +11,7 @@ use super::violation::{Breach, Doubt, Violation};
 use crate::baseline::Baseline;
 use crate::duplicate::of_one_request;
 use crate::history::History;
-use crate::outside::OutsideWrite;
+use crate::outside::{OutsideWrite, effects};
 
 /// The run's duplicates of the effects that fault-free runs duplicate too.
 pub fn violations<'a>(run: &'a History, baseline: &Baseline) -> Vec<Violation<'a>> {
@@ -25,9 +26,13 @@ pub fn violations<'a>(run: &'a History, baseline: &Baseline) -> Vec<Violation<'a
             let mut all = of_one_request(usual).into_iter();
             all.any(|copies| copies[0].outline == *outline && of_two_hosts(&copies).is_some())
         };
-        let is_usual = !baseline.runs.is_empty()
-            && !baseline.effects.is_erratic(copies[0])
-            && baseline.runs.iter().all(has_pair);
+        let mut with_effect = baseline
+            .runs
+            .iter()
+            .filter(|usual| effects(&usual.writes).any(|effect| effect.outline == *outline));
+        let is_usual =
+            baseline.effects.outlines.get(outline).is_some_and(|class| !class.is_erratic())
+                && with_effect.all(has_pair);
         is_usual.then(|| Violation::doubtful(breach, pair, Doubt::EachHost))
     });
     violations.collect()

@@ -52,10 +52,10 @@ pub fn gaps(baseline: &Baseline) -> impl Iterator<Item = (&OutsideWrite, Gap)> {
         let intent = usual.intents.get(&usual.intent(effect))?;
         let gap = if outline.is_erratic() {
             Gap::Uncounted
-        } else if !outline.is_stable && !intent.is_stable {
-            Gap::CountVaries
         } else if intent.equal > 1 && intent.lasting > 1 {
             Gap::RepeatsWithoutFaults
+        } else if !outline.is_stable && !intent.is_stable {
+            Gap::CountVaries
         } else {
             return None;
         };

@@ -22,7 +22,7 @@ fn reminders(request_count: usize, senders: &[&str], gap_s: u64) -> Arc<History>
 }
 
 /// Whether each violation is a question.
-fn judge(run: &History, usual: [&Arc<History>; 2]) -> Vec<bool> {
+fn judge<const N: usize>(run: &History, usual: [&Arc<History>; N]) -> Vec<bool> {
     let baseline = Baseline::learn(usual.map(Arc::clone).into());
     duplicates::violations(run, &baseline).iter().map(|one| one.doubt.is_some()).collect()
 }
@@ -85,4 +85,20 @@ fn a_handler_may_poll_by_post() {
         }))
     });
     assert_eq!(judge(&double, [&single, &double]), [false; 0]);
+}
+
+#[test]
+fn a_reference_that_misses_a_scheduled_job_does_not_turn_the_rule_off() {
+    let senders = ["left", "right", "left"];
+    let [missed, single, double, triple] =
+        [0, 1, 2, 3].map(|count| reminders(1, &senders[..count], 0));
+    assert_eq!(judge(&double, [&double, &missed, &double]), [true]);
+    assert_eq!(judge(&double, [&missed, &single, &double]), [false]);
+    assert_eq!(judge(&single, [&single, &missed, &single]), [false; 0]);
+    // Only the longest run has the replicas' first heartbeats.
+    assert_eq!(judge(&double, [&missed, &missed, &double]), [false; 0]);
+    let baseline = Baseline::learn([&double, &missed, &double].map(Arc::clone).into());
+    assert!(once::applies(&double, &baseline));
+    assert!(once::violations(&double, &baseline).is_empty());
+    assert!(!once::violations(&triple, &baseline).is_empty());
 }
