@@ -13,6 +13,7 @@ use crate::comparison::mask_times;
 use crate::compensation::is_money;
 use crate::history::History;
 use crate::outside::{OutsideWrite, effects, lasting};
+use crate::purpose::Purpose;
 use crate::text::{group, has_digit};
 
 /// A shorter value is an order's id only under the same name.
@@ -51,6 +52,8 @@ pub fn repeated_by_request<'a, R: AsRef<History>>(
             let pair = likeliest_pair(&alike);
             if is_retry(history, pair) {
                 Violation::certain(breach, pair)
+            } else if let Some(pair) = fallback_among(&alike, baseline) {
+                Violation::certain(breach, pair)
             } else {
                 Violation::doubtful(breach, pair, Doubt::OtherEffect)
             }
@@ -76,6 +79,37 @@ pub(super) fn is_retry(history: &History, [first, second]: [&OutsideWrite; 2]) -
     let is_redone = first.sending.client != second.sending.client
         || history.has_stopped(&first.sending.client, [first.at_ns, second.at_ns]);
     is_alike && (equal_count == field_count || is_redone && 2 * equal_count > field_count)
+}
+
+/// An effect and its [fallback](is_fallback), in the order of their arrival.
+fn fallback_among<'a>(
+    alike: &[&'a OutsideWrite],
+    baseline: &Baseline,
+) -> Option<[&'a OutsideWrite; 2]> {
+    let usual = &baseline.effects;
+    let mut unusual =
+        alike.iter().filter(|effect| !usual.intents.contains_key(&usual.intent(effect)));
+    let mut pair = unusual.find_map(|&fallback| {
+        let attempt = alike.iter().rfind(|attempt| is_fallback(fallback, attempt))?;
+        Some([*attempt, fallback])
+    })?;
+    pair.sort_by_key(|effect| effect.at_ns);
+    Some(pair)
+}
+
+/// Whether an effect does the work of an attempt in another way, as a charge to a second card does. It was sent while the
+/// attempt's outcome was unknown, and keeps most of its values, including an id or an amount.
+fn is_fallback(effect: &OutsideWrite, attempt: &OutsideWrite) -> bool {
+    let has_number = |value: &str| has_digit(&mask_times(value, attempt.write.unix_s));
+    let is_id_in_path = !attempt.write.operation.contains(&attempt.write.path);
+    let values = if is_id_in_path { &attempt.row } else { attempt.fields() };
+    let kept: Vec<_> = values.iter().filter(|field| effect.row.contains(field)).collect();
+    attempt.sending.sent_ns < effect.sending.sent_ns
+        && !attempt.sending.was_accepted_before(&effect.sending)
+        && 2 * kept.len() > values.len()
+        && kept.iter().any(|(_, value)| has_number(value))
+        // An apology has the recipient and the order of its receipt, so a message remains a question.
+        && Purpose::of(effect) != Purpose::Notification
 }
 
 /// The repetitions that only the guessed meaning of a route excuses.

@@ -55,6 +55,37 @@ fn a_reworded_retry_is_a_second_effect() {
 }
 
 #[test]
+fn a_fallback_after_an_unknown_outcome_is_a_second_effect() {
+    for (request, doubt) in [
+        (r#"POST /charges {"order":7,"amount":500,"way":"WAY"}"#, None),
+        (r#"POST /orders/7/parcels {"to":"ann","way":"WAY"}"#, None),
+        (r#"POST /charges {"order":7,"amount":500,"WAY":true}"#, None),
+        (r#"POST /tickets {"order":7,"topic":"WAY"}"#, Some(Doubt::OtherEffect)),
+        (r#"POST /mails {"order":7,"to":"ann","template":"WAY"}"#, Some(Doubt::OtherEffect)),
+    ] {
+        let [attempt, fallback] = ["main", "spare"].map(|way| request.replace("WAY", way));
+        let after = |link| {
+            judge(&[], sends(&[&attempt]), |script| {
+                script.call("job", &attempt, link);
+                script.call("job", &fallback, Works);
+            })
+        };
+        assert_eq!(after(LosesResponse), [(TWICE, doubt)], "{request}");
+        assert_eq!(after(Works), [(TWICE, Some(Doubt::OtherEffect))], "{request}");
+        assert_eq!(after(LosesRequest), [], "{request}");
+    }
+}
+
+#[test]
+fn the_next_usual_effect_is_no_fallback() {
+    let [ann, bob] = ["ann", "bob"]
+        .map(|to| format!(r#"POST /credits {{"to":"{to}","amount":5,"unit":"eur"}}"#));
+    let run = [&format!("{ann}?"), &bob, r#"POST /credits {"to":"ann","amount":1,"unit":"star"}"#];
+    let breach = Breach::Repeated { count: 3, usual: 2 };
+    assert_eq!(judge(&[], sends(&[&ann, &bob]), sends(&run)), [(breach, Some(Doubt::OtherEffect))]);
+}
+
+#[test]
 fn an_apology_on_the_same_route_is_a_question_until_the_route_is_declared() {
     let receipt = r#"POST /mails {"to":"ann","text":"Your receipt"}"#;
     let run = [r#"POST /mails {"to":"ann","text":"Sorry for the delay"}"#, receipt];
