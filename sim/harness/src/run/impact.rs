@@ -4,7 +4,7 @@ use holdover_history::check::{Anomaly, Evidence, Harm, Stopped};
 use holdover_history::rules::Breach;
 use holdover_history::rules::rows::RowBreach;
 use holdover_history::rules::stoppage::Remedy;
-use holdover_history::{History, Operation, OutsideWrite};
+use holdover_history::{Operation, OutsideWrite};
 use serde::{Deserialize, Serialize};
 
 use crate::check::wording::Contenders;
@@ -34,19 +34,27 @@ pub(crate) enum Cause {
 }
 
 impl Impact {
-    pub(super) fn of(anomaly: &Anomaly, run: &History, contenders: Option<&Contenders>) -> Self {
-        Self { harm: Harm::of(anomaly), cause: Cause::of(anomaly, run, contenders) }
+    pub(super) fn of(
+        anomaly: &Anomaly,
+        redelivery: Option<&Operation>,
+        contenders: Option<&Contenders>,
+    ) -> Self {
+        Self { harm: Harm::of(anomaly), cause: Cause::of(anomaly, redelivery, contenders) }
     }
 }
 
 impl Cause {
-    fn of(anomaly: &Anomaly, run: &History, contenders: Option<&Contenders>) -> Option<Self> {
+    fn of(
+        anomaly: &Anomaly,
+        redelivery: Option<&Operation>,
+        contenders: Option<&Contenders>,
+    ) -> Option<Self> {
         if let Some(contenders) = contenders {
             let mut labels = contenders.labels.clone();
             labels.sort();
             return Some(Self::Race(labels));
         }
-        if let Some(request) = anomaly.redelivery_in(run) {
+        if let Some(request) = redelivery {
             return Some(Self::Redelivery(identity(request)));
         }
         if let Some(effect) = unconfirmed_effect(&anomaly.evidence) {

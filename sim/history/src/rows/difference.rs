@@ -6,10 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use holdover_standin::words;
+
 use super::mask::{MASK, Masked, TableId, TableLayout, id_of};
 use super::table::{Column, Row, Table, date_of};
 use super::varying::are_near;
-use crate::text::surplus;
+use crate::comparison::replace_words;
+use crate::text::{has_digit, surplus};
 
 /// Pairing is quadratic, so further rows stay extra or missing.
 const PAIRED_ROWS_MAX: usize = 200;
@@ -232,7 +235,10 @@ fn take_version<'a, 'b>(
                 row.values.iter().zip(&other.values).filter(|(own, other)| own == other).count();
             let has_key = !key(row).is_empty() && key(row) == key(other);
             let pairs = row.values.iter().zip(&other.values);
-            let grown = pairs.filter(|(own, other)| has_grown(own.as_deref(), other.as_deref()));
+            let pairs = pairs.filter_map(|(own, other)| own.as_ref().zip(other.as_ref()));
+            // A gap in a sequence moves each later number up.
+            let grown =
+                pairs.filter(|(own, other)| own != other && has_grown_by(own, other, usize::MAX));
             let score = (equal, has_key, grown.count());
             (has_key || 2 * equal >= row.values.len()).then_some((score, place))
         });
@@ -240,12 +246,21 @@ fn take_version<'a, 'b>(
     Some(candidates.remove(place))
 }
 
-/// Whether a value differs from another only by a greater number, as after a gap in a sequence.
-fn has_grown(own: Option<&str>, other: Option<&str>) -> bool {
-    let text = |value: &str| value.replace(|letter: char| letter.is_ascii_digit(), "");
-    own.zip(other).is_some_and(|(own, other)| {
-        text(own) == text(other) && (own.len(), own) > (other.len(), other)
-    })
+/// Whether two values differ only in numbers that have grown by at most `steps_max`, as those of attempts do.
+pub(crate) fn has_grown_by(own: &str, usual: &str, steps_max: usize) -> bool {
+    let is_step = |(own, usual): (&str, &str)| {
+        let numbers = own.parse::<usize>().ok().zip(usual.parse::<usize>().ok());
+        own == usual
+            || numbers
+                .and_then(|(own, usual)| own.checked_sub(usual))
+                .is_some_and(|steps| steps <= steps_max)
+    };
+    // A sign or a decimal point suggests an amount.
+    !own.starts_with('-')
+        && !own.contains('.')
+        && date_of(own).is_none()
+        && replace_words(own, has_digit) == replace_words(usual, has_digit)
+        && words::tokens(own).zip(words::tokens(usual)).all(is_step)
 }
 
 fn fields(row: &Masked<'_>) -> Fields {

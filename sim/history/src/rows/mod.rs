@@ -17,6 +17,7 @@ mod teardown;
 pub(crate) mod varying;
 pub(crate) mod write;
 
+pub(crate) use difference::has_grown_by;
 pub use difference::{Fields, RowDifference, TableDifference};
 pub use layout::RacingTables;
 pub use mask::TableId;

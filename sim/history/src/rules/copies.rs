@@ -18,7 +18,12 @@ pub(crate) fn is_same_request(history: &History, attempt: &Operation, other: &Op
 
 /// Whether a copy that a proxy or holdover has sent is [the same request](is_same_request) as its original.
 pub(crate) fn counts_once(history: &History, copy: &Operation) -> bool {
-    match original_of(history, copy) {
+    counts_with(history, copy, original_of(history, copy))
+}
+
+/// Like [`counts_once`], if the index of the original has been looked up.
+fn counts_with(history: &History, copy: &Operation, original: Option<usize>) -> bool {
+    match original {
         Some(original) => is_same_request(history, copy, &history.operations[original]),
         None => copy.expects_redelivery(),
     }
@@ -49,6 +54,7 @@ fn last_seen_ns(call: &Operation) -> u64 {
 }
 
 /// Headers do not count, because a retry may have new credentials. The words include those of the query.
+/// Equal words alone would take a transfer from A to B for a repetition of one from B to A.
 fn asks_the_same(call: &Operation, other: &Operation) -> bool {
     call.host.name == other.host.name
         && request_line(&call.sent) == request_line(&other.sent)
@@ -82,7 +88,7 @@ pub struct ProxyCopy {
 /// The proxies' copies that are requests of their own.
 pub fn second_requests(history: &History) -> Vec<ProxyCopy> {
     let mut copies = of_proxies(history);
-    copies.retain(|copy| !counts_once(history, &history.operations[copy.call]));
+    copies.retain(|copy| !counts_with(history, &history.operations[copy.call], copy.original));
     copies
 }
 

@@ -148,7 +148,12 @@ impl Overwrite<'_> {
 
     /// Whether the last write is the older one. A fixed order without faults may be mere timing, so the
     /// system must also have accepted it before the other was requested.
-    fn is_stale(&self, history: &History, usual: &Usual<'_>) -> bool {
+    fn is_stale(
+        &self,
+        history: &History,
+        usual: &Usual<'_>,
+        overtaken: &[[&Operation; 2]],
+    ) -> bool {
         let Self { object: Object { name: object, .. }, field, replaced, last } = *self;
         let is_newer_in = |field: &&str| usual.always_orders(object, field, [replaced, last]);
         usual.always_orders(object, field, [last, replaced])
@@ -156,19 +161,19 @@ impl Overwrite<'_> {
                 !last.fields.keys().any(is_newer_in)
                     && (self.was_confirmed(history)
                         || self.follows_requests(history, usual)
-                        || self.follows_late_event(history))
+                        || self.follows_late_event(history, overtaken))
             })
     }
 
     /// Whether the two writes follow an event and the older one that it has overtaken. A field with
     /// an event's id or type may rightly describe the latest delivery.
-    fn follows_late_event(&self, history: &History) -> bool {
+    fn follows_late_event(&self, history: &History, overtaken: &[[&Operation; 2]]) -> bool {
         let [last, replaced] = [self.last, self.replaced].map(|update| &update.entry.sending);
         let is_cause = |[late, newer]: &[&Operation; 2]| {
             late.at_ns <= last.sent_ns && newer.at_ns <= replaced.sent_ns
         };
         let value = self.last.entry.write.parameters.get(self.field);
-        overtaken_events(history).iter().any(is_cause)
+        overtaken.iter().any(is_cause)
             && value.is_none_or(|value| !event_names(history).contains(value.as_str()))
     }
 
@@ -273,9 +278,11 @@ pub fn violations<'a>(history: &'a History, baseline: &Baseline) -> Vec<Violatio
     let usual = Usual::of(baseline);
     let objects = Object::all(history, baseline);
     let overwrites = objects.iter().flat_map(Object::overwrites);
-    let violations = overwrites.filter(|one| one.is_stale(history, &usual)).map(|stale| {
-        let field = (stale.field != EXISTENCE).then(|| stale.field.to_owned());
-        Violation::certain(Breach::Stale { field }, stale.pair(history))
-    });
+    let overtaken = overtaken_events(history);
+    let violations =
+        overwrites.filter(|one| one.is_stale(history, &usual, &overtaken)).map(|stale| {
+            let field = (stale.field != EXISTENCE).then(|| stale.field.to_owned());
+            Violation::certain(Breach::Stale { field }, stale.pair(history))
+        });
     violations.collect()
 }

@@ -15,7 +15,7 @@ mod writes;
 use holdover_events::text::one_line;
 use holdover_history::check::{Anomaly, Evidence, Excuse, Excused, Stake};
 use holdover_history::rules::Violation;
-use holdover_history::{History, OutsideWrite};
+use holdover_history::{History, Operation, OutsideWrite};
 
 use super::settings::Settings;
 use crate::interface::Interface;
@@ -71,9 +71,15 @@ impl Words {
 }
 
 impl Wording<'_> {
-    pub(crate) fn failure(&self, anomaly: &Anomaly, run: &History) -> Broken {
+    /// See [`Anomaly::redelivery_in`] for `redelivery`.
+    pub(crate) fn failure(
+        &self,
+        anomaly: &Anomaly,
+        run: &History,
+        redelivery: Option<&Operation>,
+    ) -> Broken {
         let Words { mut problem, mut remedies, .. } = self.words(anomaly);
-        if let Some(request) = anomaly.redelivery_in(run)
+        if let Some(request) = redelivery
             && matches!(anomaly.evidence, Evidence::Writes { .. })
         {
             remedies.insert(0, writes::redelivery_remedy(request));

@@ -89,9 +89,10 @@ impl<'a, 'b> View<'a, 'b> {
         let Execution { system, settings, world, triage, .. } = &**self.execution.borrow();
         let contenders = self.race.map(|race| &race.contenders);
         let history = check::Run::history(self);
+        let redelivery = anomaly.redelivery_in(&history);
         let broken = Wording { settings, world, interface: system.interface(), contenders }
-            .failure(&anomaly, &history);
-        let impact = Impact::of(&anomaly, &history, contenders);
+            .failure(&anomaly, &history, redelivery);
+        let impact = Impact::of(&anomaly, redelivery, contenders);
         triage.impacts.borrow_mut().insert((broken.rule.clone(), self.site(&anomaly)), impact);
         Failure {
             broken,

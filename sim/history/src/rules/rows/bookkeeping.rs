@@ -4,11 +4,10 @@ use holdover_standin::words;
 use memchr::memmem;
 
 use super::claims::Claims;
-use super::values::has_grown_by;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::rows::TableDifference;
 use crate::rows::layout::{self, Layout};
+use crate::rows::{TableDifference, has_grown_by};
 
 /// The compared tables that differ in anything else. `None` unless the rows of both runs were read.
 pub(in crate::rules) fn differences(

@@ -38,39 +38,39 @@ pub(super) fn has_lost_update(
     let sent = run.sent_words();
     let kinds = &baseline.write_kinds;
     let is_erased = |row: &RowDifference| {
-        let [own, usual] = differing_words(row).map(|words| &words & &sent);
-        own.is_subset(&usual)
+        let [own, usual] = differing_words(row);
+        let erased = &(&usual - &own) & &sent;
+        let added = &own - &usual;
+        added.is_disjoint(&sent)
             && kinds::writes_to(reference, table).any(|write| {
                 kinds.is_steady(write)
                     && kinds.count(run, write) < kinds.count(reference, write)
-                    && usual.difference(&own).any(|word| write.names.contains(word))
+                    && !write.names.is_disjoint(&erased)
             })
-            && !may_be_replaced(row, table, [run, reference], &sent)
+            && !(added.is_empty() && may_be_replaced(&own, &erased, table, [run, reference]))
     };
     requests(run, table).next().is_some()
         && table.rows.iter().any(is_erased)
         && kinds::writes_to(run, table).any(|write| is_contended(run, write))
 }
 
-/// Whether the request that has erased a `sent` word may be meant to replace the whole value.
+/// Whether the request that has `erased` some words and `kept` the others may be meant to replace the whole value.
 ///
 /// The erased write shows the earlier value. If it has a word which it lacks in the reference, the other request removes
 /// that word there too. An empty value shows nothing, so then only requests to one route are assumed to do the same.
 fn may_be_replaced(
-    row: &RowDifference,
+    kept: &Words,
+    erased: &Words,
     table: &TableDifference,
     [run, reference]: [&History; 2],
-    sent: &Words,
 ) -> bool {
-    let [own, usual] = differing_words(row);
-    let erased = &(&usual - &own) & sent;
     let [written, usually_written] = [run, reference].map(|history| -> Words {
         let writes =
-            kinds::writes_to(history, table).filter(|write| !write.names.is_disjoint(&erased));
+            kinds::writes_to(history, table).filter(|write| !write.names.is_disjoint(erased));
         writes.flat_map(|write| write.names.iter().cloned()).collect()
     });
-    let was_empty = !own.is_empty() && own.is_disjoint(&written);
+    let was_empty = !kept.is_empty() && kept.is_disjoint(&written);
     let has_one_route =
         || requests(run, table).any(|[first, second]| first.site_name() == second.site_name());
-    own.is_subset(&usual) && (!written.is_subset(&usually_written) || was_empty && !has_one_route())
+    !written.is_subset(&usually_written) || was_empty && !has_one_route()
 }

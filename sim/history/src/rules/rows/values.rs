@@ -3,9 +3,8 @@
 use holdover_standin::words;
 
 use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
-use crate::comparison::replace_words;
-use crate::rows::{RowDifference, RowWrite, TableDifference, date_of};
-use crate::text::{Words, has_digit};
+use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, has_grown_by};
+use crate::text::Words;
 
 /// What the run's writes and requests show about a table.
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
@@ -214,23 +213,6 @@ fn read_value(
     } else {
         Reading::Unexplained
     }
-}
-
-/// Whether two values differ only in numbers that have grown by at most `steps_max`, as those of attempts do.
-pub(super) fn has_grown_by(own: &str, usual: &str, steps_max: usize) -> bool {
-    let is_step = |(own, usual): (&str, &str)| {
-        let numbers = own.parse::<usize>().ok().zip(usual.parse::<usize>().ok());
-        own == usual
-            || numbers
-                .and_then(|(own, usual)| own.checked_sub(usual))
-                .is_some_and(|steps| steps <= steps_max)
-    };
-    // A sign or a decimal point suggests an amount.
-    !own.starts_with('-')
-        && !own.contains('.')
-        && date_of(own).is_none()
-        && replace_words(own, has_digit) == replace_words(usual, has_digit)
-        && words::tokens(own).zip(words::tokens(usual)).all(is_step)
 }
 
 /// Whether a difference from the reference with the uncertain requests is not explained by their absence: it is one
