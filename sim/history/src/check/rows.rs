@@ -198,6 +198,8 @@ fn rule_of(breach: &RowBreach) -> DefaultRule {
         | RowBreach::Interleaved
         | RowBreach::LostUpdate
         | RowBreach::Reordered
+        | RowBreach::Stale
+        | RowBreach::Renumbered
         | RowBreach::HalfMade
         | RowBreach::Unexplained => DefaultRule::SameData,
         RowBreach::Unfinished(_) | RowBreach::Bystander | RowBreach::GivenUp => {

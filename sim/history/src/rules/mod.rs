@@ -22,6 +22,7 @@ pub mod rows;
 pub mod stale;
 pub mod state;
 pub mod stoppage;
+mod superseded;
 #[cfg(test)]
 mod tests;
 mod variants;

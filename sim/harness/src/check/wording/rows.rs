@@ -72,6 +72,10 @@ impl RowWording<'_> {
             RowBreach::Reordered => {
                 format!("{place} ends wrong, because a webhook was handled out of order")
             }
+            RowBreach::Stale => {
+                format!("{place} ends wrong, because an older write replaced a newer one")
+            }
+            RowBreach::Renumbered => format!("{place} ends with a lower id after a restart"),
             RowBreach::Unexplained => format!("{place} ends as in no fault-free run"),
             RowBreach::Unfinished(_) => {
                 format!("the work on {place} stopped, and nothing reported a failure")
@@ -123,6 +127,11 @@ impl RowWording<'_> {
                  the read and the write."
             }
             RowBreach::Reordered => ORDER_REMEDY,
+            RowBreach::Stale => {
+                "Send a version with each change, and write the row only if that is newer than the stored one. A \
+                 request can still arrive after its sender has given up."
+            }
+            RowBreach::Renumbered => "Take ids from a stored sequence, or make them random.",
             RowBreach::Unexplained => "Make the result independent of the order in which the writes land.",
             RowBreach::HalfMade => "",
             RowBreach::Unfinished(_) => stop_remedy.unwrap_or(

@@ -1,5 +1,6 @@
 //! The driver and the checks, on literal histories.
 
+mod bookkeeping;
 mod cleanup;
 mod driver;
 mod effects;
@@ -12,6 +13,7 @@ mod retry;
 mod rows;
 mod same_request;
 mod same_result;
+mod stale;
 mod states;
 mod stores;
 

@@ -43,6 +43,12 @@ impl Claims {
         self.of_table(table).next().is_some()
     }
 
+    /// Whether a write has the statement of a claim.
+    pub(super) fn include(&self, write: &RowWrite) -> bool {
+        let mut all = self.after_polls.iter().chain(&self.in_files);
+        all.any(|claim| claim.shares_table(write) && claim.shape == write.shape)
+    }
+
     /// Whether a write goes to a table from which workers claim.
     pub(super) fn is_of_queue(&self, write: &RowWrite) -> bool {
         self.after_polls

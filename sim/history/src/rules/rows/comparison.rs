@@ -378,6 +378,7 @@ impl<'a> Comparison<'a, '_> {
             let writes = history.row_writes.iter().filter(|write| write.call.is_none());
             writes.filter(|write| write.goes_to(&table.role, &table.path)).count()
         };
+        let sent = &super::amounts::sent(run);
         let evidence = values::Evidence {
             repeated: repeated.clone(),
             further_writes,
@@ -386,6 +387,10 @@ impl<'a> Comparison<'a, '_> {
             steps_max: attempts::at_steady_site(run, most, baseline).max(further_writes),
             may_count: &|write, row, column| {
                 is_beside_other_work(write, row, column, most, self.claims)
+            },
+            may_back_off: &|write, row, column| {
+                self.claims.include(write)
+                    && super::back_off::may_be_back_off(write, row, column, sent, [run, most])
             },
             further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
             is_resent: &|row| self.is_resent(row, table, &repeated),
@@ -403,7 +408,7 @@ impl<'a> Comparison<'a, '_> {
             has_failed_attempt: run.has_failed_attempt(),
             is_queue: self.claims.is_queue(table),
             new_names: self.new_names,
-            sent: &super::amounts::sent(run),
+            sent,
         };
         let (breach, doubt) = match values::read(table, &evidence) {
             Reading::Recorded => return judgement.recorded.push(table.clone()),

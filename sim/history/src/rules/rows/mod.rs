@@ -4,7 +4,7 @@
 //!
 //! * An effect landed more often than the write that records it: `effect-recorded`.
 //! * A write of the reference never happened: `work-finishes`.
-//! * A write happened too often, or two requests interleaved: `same-data`.
+//! * A write happened too often, an older one landed last, or two requests interleaved: `same-data`.
 //!
 //! A difference without such evidence may be another right order of the work, so it only raises a question. A
 //! request that its client saw fail may be half done until it is [sent again](super::retries). Before that, only what it
@@ -12,11 +12,14 @@
 
 pub mod amounts;
 pub(super) mod annotation;
+mod back_off;
 pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
 pub mod given_up;
 mod overlap;
+mod renumbered;
+mod stale;
 pub mod times;
 mod token;
 mod unrecorded;
@@ -60,6 +63,10 @@ pub enum RowBreach {
     LostUpdate,
     /// A webhook has arrived out of order, and the result depends on that.
     Reordered,
+    /// An older write has replaced a newer one.
+    Stale,
+    /// Only an id differs, which a restarted server may have counted from the start again.
+    Renumbered,
     /// The writes do not show why the rows differ.
     Unexplained,
     /// These writes of the reference never happened.
@@ -112,6 +119,23 @@ pub struct Judgement {
     pub stopped: Vec<RowViolation>,
     /// The rows that say that their work has given up, if any has stopped.
     pub notices: Vec<Notice>,
+}
+
+impl Judgement {
+    /// Stale rows answer the question whether their table may differ, but add nothing to another failure in it.
+    fn add_stale(&mut self, table: TableDifference, reference: &History) {
+        let id = table.id();
+        self.violations.retain(|other| other.table.id() != id || other.doubt != Some(Doubt::Rows));
+        if self.violations.iter().all(|other| other.table.id() != id || other.doubt.is_some()) {
+            self.violations.push(RowViolation {
+                breach: RowBreach::Stale,
+                write: crate::rows::kinds::writes_to(reference, &table).last().cloned(),
+                table,
+                is_against_least: false,
+                doubt: None,
+            });
+        }
+    }
 }
 
 /// The tables of the first fault-free run, each with whether it is compared.
@@ -218,6 +242,9 @@ pub fn judge(
     let (reordered, owed): (Vec<_>, Vec<_>) = owed
         .into_iter()
         .partition(|table| comparison.lacks_only_skipped_states(table, &against_most));
+    let (renumbered, owed): (Vec<_>, Vec<_>) = owed.into_iter().partition(|table| {
+        renumbered::is_renumbered(table, run, bounds.least.unwrap_or(bounds.most))
+    });
     let marks = Marks::of(&owed, run, bounds.most, new_names);
     let mut judgement = Judgement {
         failed: marks.failed_tables(),
@@ -236,6 +263,20 @@ pub fn judge(
     let lacking = comparison.lacking_writes(reference, &owed);
     for table in &owed {
         comparison.read_values(table, &against_most, !lacking.is_empty(), &mut judgement);
+    }
+    judgement.violations.extend(renumbered.into_iter().map(|table| RowViolation {
+        breach: RowBreach::Renumbered,
+        table,
+        write: None,
+        is_against_least: bounds.least.is_some(),
+        doubt: Some(Doubt::Rows),
+    }));
+    for table in &against_most {
+        if let Some(stale) = stale::rows(table, run, bounds.most, new_names)
+            && !annotation::is_annotation(table, &against_most, bounds.most)
+        {
+            judgement.add_stale(stale, bounds.most);
+        }
     }
     // Either answer about a row that may wait for a person also settles its missing writes.
     let leaves_work_open =

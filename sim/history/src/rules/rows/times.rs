@@ -109,12 +109,16 @@ fn moved_row(tables: [&Table; 2], column: &str, explained_s: i64) -> Option<RowD
     Some(RowDifference::in_column(tables, [own, usual], column))
 }
 
-/// A time without a zone counts as UTC. A date alone is none, because midnight may pass during a run.
 fn unix_s(value: &str) -> Option<i64> {
+    Some(unix_ms(value)? / 1_000)
+}
+
+/// A time without a zone counts as UTC. A date alone is none, because midnight may pass during a run.
+pub(super) fn unix_ms(value: &str) -> Option<i64> {
     day_of(value)?;
     if value.parse::<f64>().is_ok() {
-        return value.get(..10)?.parse().ok();
+        return format!("{:0<13.13}", value.replace('.', "")).parse().ok();
     }
     let local = || Offset::UTC.to_timestamp(value.get(..19)?.parse::<DateTime>().ok()?).ok();
-    Some(value.parse::<Timestamp>().ok().or_else(local)?.as_second())
+    Some(value.parse::<Timestamp>().ok().or_else(local)?.as_millisecond())
 }

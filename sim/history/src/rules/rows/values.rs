@@ -21,6 +21,8 @@ pub(super) struct Evidence<'a> {
     pub(super) steps_max: usize,
     /// Whether a column that a write sets in a row may count the attempts at other work.
     pub(super) may_count: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
+    /// Whether it may be a [back-off](super::back_off) instead.
+    pub(super) may_back_off: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
     /// If the reference's value is a [token](super::token), how many more the run may have used up.
     pub(super) further_tokens: &'a dyn Fn(&RowWrite, &str) -> Option<usize>,
     /// Whether an extra row has the values of a request that a client has repeated.
@@ -195,7 +197,11 @@ fn read_value(
             }
             None => is_time,
         };
-        if may_be_id || may_be_bookkeeping { Reading::MayBeRepeated } else { Reading::Repeated }
+        if may_be_id || may_be_bookkeeping || (evidence.may_back_off)(write, row, column) {
+            Reading::MayBeRepeated
+        } else {
+            Reading::Repeated
+        }
     } else if !may_be_id && is_off_by_amount([own, usual], evidence.sent, evidence.further_updates)
     {
         Reading::Repeated

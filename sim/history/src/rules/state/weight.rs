@@ -13,6 +13,7 @@ use crate::comparison::replace_words;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
+use crate::rules::superseded::Versions;
 use crate::state::writes::Writes;
 use crate::state::{
     CollectionId, Difference, FieldDifference, PRESENCE, SIZE, Source, State, Value,
@@ -216,16 +217,11 @@ impl Scale<'_> {
 
     /// Whether a field has what a client had sent before the value that it should have.
     fn is_stale(&self, field: &FieldDifference) -> bool {
-        let request = |value: &Value| {
-            let words: Words = words::tokens(&value.timeless).map(Into::into).collect();
-            let mut requests = self.run.requests.iter().filter(|request| !request.is_copy);
-            let latest = requests.rfind(|request| words.is_subset(&request.tokens))?;
-            Some(&self.run.operations[latest.call])
-        };
         let ([own], [usual]) = (&field.own[..], &field.usual[..]) else { return false };
-        request(own).zip(request(usual)).is_some_and(|(older, newer)| {
-            older.host.name == newer.host.name && older.end_ns() < newer.at_ns
-        })
+        let [own, usual] =
+            [own, usual].map(|value| words::tokens(&value.timeless).map(Into::into).collect());
+        let versions = Versions { own, usual, is_about_record: &|_, _| true };
+        versions.newer_request(self.run, self.reference).is_some()
     }
 
     /// The weight of a field, in a collection that has lost or changed some value.

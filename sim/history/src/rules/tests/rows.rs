@@ -38,6 +38,8 @@ fn judge_with(
         let name = match violation.breach {
             RowBreach::Repeated => "repeated",
             RowBreach::Reordered => "reordered",
+            RowBreach::Stale => "stale",
+            RowBreach::Renumbered => "renumbered",
             RowBreach::Interleaved => "interleaved",
             RowBreach::LostUpdate => "lost update",
             RowBreach::Unexplained => "unexplained",

@@ -1,0 +1,90 @@
+//! Back-offs and generated ids in the rows of a file, beside the amounts and the lost work that resemble them.
+
+use std::sync::Arc;
+
+use super::{Literal, verdict};
+use crate::check::{Driver, Setup, Stage};
+use crate::rows::changes;
+use crate::testing::Link::Works;
+use crate::testing::{Script, run};
+use crate::{History, Host, HostKind};
+
+/// A history in which `web` stores a version of a table every ten seconds, from the tenth on.
+fn with_versions(versions: &[String], write: impl FnOnce(&mut Script)) -> Arc<History> {
+    let writer = Host { name: "web".into(), role: "web".into(), kind: HostKind::Server };
+    let mut history = run(&[versions.last().unwrap()], write);
+    let mut before = Vec::new();
+    for (step, version) in (1..).zip(versions) {
+        let after = run(&[version], |_| {}).tables.unwrap();
+        history.row_writes.extend(changes(&writer, &before, &after, step * 10_000_000_000));
+        before = after;
+    }
+    history.into()
+}
+
+fn judged(usual: &Arc<History>, own: &Arc<History>) -> String {
+    let mut driver = Driver::new(Setup { has_stores: true, ..Setup::default() });
+    verdict(&mut driver, Stage::Work, &Literal::new(usual, &[own]))
+}
+
+/// A job whose claims each set a number, and a time that is some seconds ahead. The last attempt sends a mail.
+fn job(request: &str, claims: &[(u64, u64)]) -> Arc<History> {
+    let mut versions = vec!["mails: id state number due, 1 queued 15 0".to_owned()];
+    let mut now_s = 10;
+    for (number, delay_s) in claims {
+        now_s += 10;
+        let due_s = 1_767_225_600 + now_s + delay_s;
+        versions.push(format!("mails: id state number due, 1 queued {number} {due_s}"));
+    }
+    versions.push(versions[claims.len()].replace("queued", "sent"));
+    with_versions(&versions, |script| {
+        script.request(request, Works, |_| "");
+        script.wait(now_s);
+        script.call("web", r#"POST /mails {"to":"ann"}"#, Works);
+        script.wait(60);
+    })
+}
+
+#[test]
+fn a_number_that_a_claim_doubles_is_a_back_off_only_if_its_delay_grows_with_it() {
+    for (request, second_claim, expected) in [
+        ("POST /signups ann", (60, 30), "asks: same-data"),
+        ("POST /signups ann", (90, 52), "asks: same-data"),
+        ("POST /signups ann", (60, 15), "fails: same-data"),
+        ("POST /signups ann", (60, 120), "fails: same-data"),
+        ("POST /credits ann 30", (60, 30), "fails: same-data"),
+    ] {
+        let own = job(request, &[(30, 15), second_claim]);
+        assert_eq!(
+            judged(&job(request, &[(30, 15)]), &own),
+            expected,
+            "{request} {second_claim:?}"
+        );
+    }
+}
+
+#[test]
+fn an_id_that_starts_again_after_a_restart_is_no_lost_work() {
+    let cleared = &[", ann 1", "", ", ann 1"][..];
+    for (column, body, rows, expected) in [
+        ("request_id", "ann", cleared, "asks: same-data"),
+        ("request_id", "ann", &[", ann 1"], "fails: work-finishes"),
+        ("request_id", "ann 2", cleared, "fails: work-finishes"),
+        ("seats", "ann", cleared, "fails: work-finishes"),
+    ] {
+        let refreshes = |rows: &[&str], restarts: bool| {
+            let versions: Vec<_> =
+                rows.iter().map(|row| format!("status: name {column}{row}")).collect();
+            with_versions(&versions, |script| {
+                script.request(&format!("POST /refresh {body}"), Works, |_| "");
+                script.wait(15);
+                if restarts {
+                    script.kill("web");
+                }
+                script.wait(60);
+            })
+        };
+        let usual = refreshes(&[", ann 1", ", ann 2"], false);
+        assert_eq!(judged(&usual, &refreshes(rows, true)), expected, "{column} {body} {rows:?}");
+    }
+}
