@@ -33,6 +33,8 @@ pub struct RowDifference {
     pub is_copy: bool,
     /// Whether another row of the run also has its ids, and no two of the reference have the same.
     pub(crate) has_twin: bool,
+    /// Whether `own` equals another row of the reference than `usual`.
+    pub(crate) equals_other: bool,
     /// The compared values of `own`, or else of `usual`.
     pub(crate) values: Row,
     pub(crate) documents: BTreeMap<String, [String; 2]>,
@@ -49,6 +51,7 @@ impl RowDifference {
             columns: vec![column.into()],
             is_copy: false,
             has_twin: false,
+            equals_other: false,
             values: own.clone(),
             documents: BTreeMap::new(),
         }
@@ -60,6 +63,14 @@ impl RowDifference {
         let differing = fields
             .filter(|(column, _)| self.usual.is_none() || self.columns.contains(&column.name));
         differing.filter_map(|(column, value)| Some((column, value.as_deref()?)))
+    }
+
+    /// Its two versions as unrelated rows: a copy that is extra, and one that is missing.
+    pub(crate) fn apart(self) -> [Self; 2] {
+        let unpaired = Self { columns: Vec::new(), documents: BTreeMap::new(), ..self };
+        let values = unpaired.usual.iter().flatten().map(|(_, value)| value.clone()).collect();
+        let missing = Self { own: None, has_twin: false, values, ..unpaired.clone() };
+        [Self { usual: None, is_copy: true, ..unpaired }, missing]
     }
 
     /// Whether a column has a number in both runs.
@@ -155,6 +166,7 @@ pub(super) fn differing_rows(
             columns: columns.collect(),
             is_copy: partner.is_none() && known.contains(&row.values),
             has_twin: is_twin(row),
+            equals_other: known.contains(&row.values),
             values: row.values.clone(),
             documents: BTreeMap::new(),
         });
@@ -175,6 +187,7 @@ pub(super) fn differing_rows(
         columns: Vec::new(),
         is_copy: false,
         has_twin: false,
+        equals_other: false,
         values: row.values.clone(),
         documents: BTreeMap::new(),
     }));

@@ -15,8 +15,8 @@ fn with_versions(versions: &[String], write: impl FnOnce(&mut Script)) -> Arc<Hi
     let mut history = run(&[versions.last().unwrap()], write);
     let mut before = Vec::new();
     for (step, version) in (1..).zip(versions) {
-        let after = run(&[version], |_| {}).tables.unwrap();
-        history.row_writes.extend(changes(&writer, &before, &after, step * 10_000_000_000));
+        let after = vec![crate::testing::table(version)];
+        history.row_writes.extend(changes(&writer, None, &before, &after, step * 10_000_000_000));
         before = after;
     }
     history.into()

@@ -156,3 +156,32 @@ fn a_failure_excuses_only_its_own_share_of_a_total() {
     let with = |count| judge(&Literal::new(&side("paid", 2), &[&side("failed", count)]));
     assert_eq!([1, 0].map(with), ["", "fails: work-finishes"]);
 }
+
+#[test]
+fn a_failure_hides_no_amount_that_another_request_has_applied_twice() {
+    let side = |state: &str, counts: [usize; 2]| {
+        let mut steps = [
+            "POST /orders anna 30; INSERT orders | id=1",
+            "POST /orders boris 30; INSERT orders | id=2",
+        ]
+        .map(String::from)
+        .to_vec();
+        for (id, name, state, count) in
+            [(1, "anna", state, counts[0]), (2, "boris", "paid", counts[1])]
+        {
+            steps.extend(vec![format!("UPDATE users SET cents | 30 name={name}"); count]);
+            steps.push(set(id, state));
+        }
+        let users = format!(
+            "users: name cents, anna {}, boris {}",
+            100 + 30 * counts[0],
+            200 + 30 * counts[1]
+        );
+        history(
+            &[&format!("orders: id state, 1 {state}, 2 paid"), &users],
+            &steps.iter().map(String::as_str).collect::<Vec<_>>(),
+        )
+    };
+    let with = |count| judge(&Literal::new(&side("paid", [1, 1]), &[&side("failed", [0, count])]));
+    assert_eq!([1, 2].map(with), ["", "fails: same-data"]);
+}

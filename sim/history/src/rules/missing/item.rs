@@ -131,7 +131,7 @@ impl Item {
     }
 
     /// The acts that have written it in its run, in order. Those of a file or an answer are not seen.
-    pub(super) fn writers(&self, run: &History) -> Vec<usize> {
+    pub(crate) fn writers(&self, run: &History) -> Vec<usize> {
         match (&self.content, &self.place) {
             (Content::Effect { call, .. }, _) => Vec::from_iter(*call),
             (Content::Row(row), Place::Table(id)) => {

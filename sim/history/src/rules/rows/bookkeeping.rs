@@ -7,7 +7,8 @@ use super::claims::Claims;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::layout::{self, Layout};
-use crate::rows::{TableDifference, has_grown_by};
+use crate::rows::{RowDifference, TableDifference, has_grown_by, kinds};
+use crate::work::Relation;
 
 /// The compared tables that differ in anything else. `None` unless the rows of both runs were read.
 pub(in crate::rules) fn differences(
@@ -33,10 +34,31 @@ pub(in crate::rules) fn differences(
             row.columns = columns;
             row.own.is_none() || row.usual.is_none() || !row.columns.is_empty()
         });
-        table.rows = rows;
+        for row in rows {
+            if is_of_two_works(&row, table, [run, reference]) {
+                table.rows.extend(row.apart());
+            } else {
+                table.rows.push(row);
+            }
+        }
     }
     tables.retain(|table| !table.rows.is_empty());
     Some(tables)
+}
+
+/// Whether one work's second copy of a row was taken for a version of the row that another work lacks.
+fn is_of_two_works(
+    row: &RowDifference,
+    table: &TableDifference,
+    [run, reference]: [&History; 2],
+) -> bool {
+    let is_apart = |column: &String| {
+        let [own, usual] =
+            row.values_of(column).map(|value| run.works().named_in(value.unwrap_or_default()));
+        !kinds::writes_to(reference, table).any(|write| write.assigns(column))
+            && run.works().relation_between(&own, &usual) == Relation::Apart
+    };
+    row.equals_other && row.columns.iter().any(is_apart)
 }
 
 /// The statements that take the next number of a sequence. A rollback does not return it.

@@ -14,7 +14,7 @@ use crate::operation::HostKind;
 use crate::rows::mask::{MASK, id_of};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
-use crate::rules::missing::Experiment;
+use crate::rules::missing::{Cover, Experiment, Item, Judge, Notice};
 use crate::rules::violation::Doubt;
 use crate::text::Words;
 use crate::webhook::order::{self, Order};
@@ -255,6 +255,24 @@ impl<'a> Comparison<'a, '_> {
             });
         }
         all
+    }
+
+    /// The first table with an amount that other work has applied twice, beside that which has given up.
+    pub(super) fn doubled_beside(
+        &self,
+        notices: &[Notice],
+        tables: &[TableDifference],
+    ) -> Option<RowViolation> {
+        if notices.is_empty() || self.bounds.least.is_some() {
+            return None;
+        }
+        let sides = [self.run, self.bounds.most];
+        let judge = Judge::new(sides, self.baseline, notices, self.experiment);
+        tables.iter().find_map(|table| {
+            super::amounts::applied_again(table, sides, |row| {
+                row.usual.iter().all(|usual| judge.cover(&Item::row(table, usual)) == Cover::Own)
+            })
+        })
     }
 
     /// Whether the work may have taken a shorter way to its end, as a task does that need not wait for its child. Every

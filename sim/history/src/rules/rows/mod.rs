@@ -290,6 +290,8 @@ pub fn judge(
     judgement.stopped = comparison.stopped_rows(&lacking, &owed);
     if !judgement.stopped.is_empty() {
         judgement.notices = marks.notices(run, baseline);
+        let doubled = comparison.doubled_beside(&judgement.notices, &owed);
+        judgement.violations.extend(doubled);
     }
     Some(judgement)
 }
