@@ -377,7 +377,10 @@ impl<'a> Comparison<'a, '_> {
     ) {
         let Self { run, bounds: Bounds { most, has_copy, .. }, baseline, .. } = *self;
         let repeated = self.repeated_writes(table);
-        if is_unfinished && (repeated.is_empty() || !table.rows.iter().any(|row| row.is_copy)) {
+        // One work's missing row offsets another's copy in the counts of the writes.
+        let may_be_repeated =
+            !repeated.is_empty() || table.rows.iter().any(|row| row.own.is_none());
+        if is_unfinished && !(may_be_repeated && table.rows.iter().any(|row| row.is_copy)) {
             return;
         }
         let further_writes: usize =
