@@ -13,7 +13,7 @@ use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rules::finishes;
 use crate::rules::missing::{Cover, Item, Judge, Notice};
-use crate::rules::rows::given_up;
+use crate::rules::rows::given_up::{self, Trace};
 use crate::rules::stoppage::{self, Ending};
 use crate::rules::{Doubt, is_declared_effect};
 
@@ -93,13 +93,13 @@ pub(super) fn explain<'a>(
     });
     let mut excuse = excuse_of(&stoppage.ending, run);
     if look.status.has_rows
-        && let Some(note) = stoppage.ending.row_write(run)
+        && stoppage.ending.is_in_table(run)
         && let Ok(rows) = look.rows()
     {
-        if given_up::is_overwritten(note, &rows.history, reference, baseline) {
-            excuse = None;
-        } else if given_up::is_ignored(note, &rows.history, reference, baseline) {
-            excuse = Some(Excuse::Guess(Doubt::UnreadStore));
+        match stoppage.ending.trace([&rows.history, reference], baseline) {
+            Some(Trace::Overwritten) => excuse = None,
+            Some(Trace::Ignored) => excuse = Some(Excuse::Guess(Doubt::UnreadStore)),
+            Some(Trace::Kept) | None => {}
         }
     }
     // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
@@ -114,7 +114,9 @@ pub(super) fn explain<'a>(
     let is_declared = needs_rows && has_ended_row && look.settings.has_declared_states();
     if is_recorded || is_declared {
         if is_recorded {
-            notices.extend(stoppage.ending.notices(with_rows));
+            // Rows that were read early are those of a repetition, which has other operations.
+            let whole = rows.filter(|rows| !rows.is_cut_short).map_or(run, |rows| &rows.history);
+            notices.extend(stoppage.ending.notices([whole, reference], baseline));
         }
         if notices.is_empty() {
             notices.push(Notice::default());

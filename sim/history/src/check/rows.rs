@@ -19,6 +19,7 @@ use crate::operation::HostKind;
 use crate::rows::{RowDifference, RowWrite, TableDifference, TableId, layout};
 use crate::rules::Doubt;
 use crate::rules::missing::{Cover, Item, Judge, Notice};
+use crate::rules::rows::given_up::Trace;
 use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, given_up, times};
 use crate::rules::stoppage::{self, Ending, Stoppage};
 
@@ -296,7 +297,9 @@ impl Comparison<'_> {
         let writes = stopped.iter().filter_map(|violation| violation.write.as_ref());
         let goals: Vec<_> = writes.filter_map(|write| write.call).collect();
         if !goals.is_empty() {
-            notices.extend(self.stoppage(reference, &goals).ending.notices(run));
+            notices.extend(
+                self.stoppage(reference, &goals).ending.notices([run, reference], baseline),
+            );
         }
         if notices.is_empty() {
             return None;
@@ -364,10 +367,7 @@ impl Comparison<'_> {
             let baseline = self.references.baseline();
             let stoppage = self.stoppage(reference, &goals);
             if let Ending::Recorded(records) = &stoppage.ending
-                && !stoppage
-                    .ending
-                    .row_write(run)
-                    .is_some_and(|note| given_up::is_overwritten(note, run, reference, &baseline))
+                && stoppage.ending.trace([run, reference], &baseline) == Some(Trace::Kept)
             {
                 excuse = Some(Excuse::RecordedState);
                 // The state may be a number, which looks like any other.

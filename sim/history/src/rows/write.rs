@@ -6,7 +6,7 @@ use std::sync::Arc;
 use holdover_standin::words;
 use holdover_wire::{Access, Cell, Cells, Change};
 
-use super::table::{Column, Extent, Row, Table, date_of, names_table};
+use super::table::{Column, Extent, Row, Table, bare_name, date_of, names_table};
 use crate::operation::{Host, Operation};
 use crate::text::{Words, is_name, surplus, words_of};
 
@@ -62,11 +62,9 @@ impl RowWrite {
         *self.store == *role && names_table(&self.table, path)
     }
 
-    /// Whether its text inserts into the table with this path, as any part of a `WITH` query can.
+    /// Whether it may insert into the table with this path, as any part of a `WITH` query can.
     pub(crate) fn inserts_into(&self, path: &str) -> bool {
-        let text = self.shape.to_lowercase();
-        let mut targets = text.split(" into ").skip(1);
-        targets.any(|rest| names_table(rest.split([' ', '(']).next().unwrap_or(rest), path))
+        self.access.mentions.contains("into") && self.access.mentions.contains(&bare_name(path))
     }
 }
 

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use super::missing::Notice;
 use super::rows::annotation::is_log;
+use super::rows::given_up::Trace;
 use super::rows::records;
 use super::vocabulary::{Novelty, Vocabulary};
 use crate::baseline::Baseline;
@@ -45,22 +46,38 @@ pub enum Ending {
 }
 
 impl Ending {
-    /// Those of the recorded failures. The rows of a file are their own notices.
-    pub(crate) fn notices(&self, run: &History) -> Vec<Notice> {
-        let Self::Recorded(calls) = self else { return Vec::new() };
-        calls.iter().map(|call| Notice::of_call(*call, run)).collect()
+    /// Whether a table has the latest record, so that the rows must show whether that has lasted.
+    pub(crate) fn is_in_table(&self, run: &History) -> bool {
+        match self {
+            Self::Recorded(calls) => run.acts()[calls[0]].row_write.is_some(),
+            Self::RecordedInFile(_) => true,
+            Self::Silent | Self::Unread(_) => false,
+        }
     }
 
-    /// The write to a table that has recorded the failure in a run.
-    pub(crate) fn row_write<'a>(&self, run: &'a History) -> Option<&'a RowWrite> {
-        match *self {
-            Self::Recorded(ref calls) => {
-                run.row_writes.iter().find(|write| write.call == Some(calls[0]))
+    /// The clearest trace of any record.
+    pub(crate) fn trace(&self, sides: [&History; 2], baseline: &Baseline) -> Option<Trace> {
+        let [run, reference] = sides;
+        match self {
+            Self::Recorded(calls) => calls.iter().map(|call| trace(*call, sides, baseline)).min(),
+            Self::RecordedInFile(index) => {
+                Some(Trace::of(run.row_writes.get(*index)?, run, reference, baseline))
             }
-            Self::RecordedInFile(index) => run.row_writes.get(index),
             Self::Silent | Self::Unread(_) => None,
         }
     }
+
+    /// Those of the records that have lasted. The rows of a file are their own notices.
+    pub(crate) fn notices(&self, sides: [&History; 2], baseline: &Baseline) -> Vec<Notice> {
+        let Self::Recorded(calls) = self else { return Vec::new() };
+        let kept = calls.iter().filter(|call| trace(**call, sides, baseline) == Trace::Kept);
+        kept.map(|call| Notice::of_call(*call, sides[0])).collect()
+    }
+}
+
+fn trace(call: usize, [run, reference]: [&History; 2], baseline: &Baseline) -> Trace {
+    let note = run.row_writes.iter().find(|write| write.call == Some(call));
+    note.map_or(Trace::Kept, |note| Trace::of(note, run, reference, baseline))
 }
 
 /// A run, and the steps of its stopped jobs in the reference.

@@ -7,6 +7,8 @@
 //! That leaves a row without an amount beside other work, and no write shows whether that is a log. It counts as one if a
 //! trigger writes it, if its request may be repeated by its method, or if its table [is named like one](suggests_log).
 
+use std::cell::LazyCell;
+
 use holdover_wire::Change;
 
 use super::claims::Claims;
@@ -102,10 +104,12 @@ pub(super) fn logs_failure(
 
 /// Whether a row differs in a number that is no id, flag, time or status of a response.
 pub(in crate::rules) fn has_amount(row: &RowDifference, history: &History) -> bool {
+    let keys = LazyCell::new(|| history.keys());
+    let sent = LazyCell::new(|| history.sent_words());
     let is_status = |value: &str| {
         let requests = history.operations.iter();
         let mut statuses = requests.filter_map(|call| response_status(&call.returned));
-        statuses.any(|status| value.parse() == Ok(status)) && !history.sent_words().contains(value)
+        statuses.any(|status| value.parse() == Ok(status)) && !sent.contains(value)
     };
     let mut fields = row.own.as_ref().or(row.usual.as_ref()).into_iter().flatten();
     fields.any(|(column, value)| {
@@ -117,7 +121,7 @@ pub(in crate::rules) fn has_amount(row: &RowDifference, history: &History) -> bo
             && !matches!(value, "0" | "1")
             && row.values.iter().flatten().any(|compared| compared == value)
             && day_of(value).is_none()
-            && !history.keys().contains(value)
+            && !keys.contains(value)
             && !is_status(value)
     })
 }
