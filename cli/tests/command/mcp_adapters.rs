@@ -157,3 +157,38 @@ fn a_run_without_the_stand_in_is_not_a_pass() {
     assert_has(&report, "the server looked up api.pay.example");
     assert!(!report.contains("--argument"), "{report}");
 }
+
+/// The report of two calls, of which the first loses its charge and the second its mail.
+fn after_two_losses(mode: &str, lines: &str) -> String {
+    let folder = printed("", mode);
+    let path = folder.path().join("holdover.toml");
+    let setup = "[[clients.agent.mcp.setup]]\ntool = 'create_charge'\narguments = { order = '' }\n";
+    fs::write(&path, fs::read_to_string(&path).unwrap() + setup + lines).unwrap();
+    let lost_mail = LOST_REQUEST.replace("charges", "mails");
+    let run = holdover(folder.path(), &["run", "--fault", LOST_REQUEST, "--fault", &lost_mail]);
+    let report = text(&run.stderr) + &text(&run.stdout);
+    report.lines().map(str::trim).collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_failed_call_hides_no_lost_write_of_another() {
+    assert_has(&after_two_losses("mails-or-not", ""), "FAILS mcp-adapter: done-once");
+    assert_has(&after_two_losses("mails", ""), "HOLDS mcp-adapter");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn each_answer_settles_the_question_about_a_fallback() {
+    let yes = "[[known]]\nrule = \"done-once\"\nsite = \"POST /mails to api-pay-example\"\nreason = \"It is intended.\"";
+    let no = "[[hosts.api-pay-example.routes]]\nrequest = \"POST /mails\"\neffect = true";
+    let report = after_two_losses("mails-or-texts", "");
+    for part in ["QUESTION Does another request take the place", yes, no] {
+        assert_has(&report, part);
+    }
+    let report = after_two_losses("mails-or-texts", yes);
+    assert_has(&report, "It is intended.");
+    assert!(!report.contains("QUESTION") && !report.contains("FAILS"), "{report}");
+    assert_has(&after_two_losses("mails-or-texts", no), "FAILS mcp-adapter: done-once");
+    assert_has(&after_two_losses("mails-or-not", yes), "FAILS mcp-adapter: done-once");
+}

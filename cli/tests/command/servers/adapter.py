@@ -71,6 +71,21 @@ def charge_with_note(order):
         request("POST", "/charges", {"currency": "eur", "note": "second try"})
 
 
+def charge_and_mail(order):
+    try:
+        request("POST", "/charges", {"order": order}, order)
+    except (OSError, HTTPException):
+        return {"message": "Service Unavailable"}
+    try:
+        request("POST", "/mails", {"text": "paid"}, f"mail-{order}")
+    except (OSError, HTTPException):
+        if MODE == "mails":
+            raise
+        if MODE == "mails-or-texts":
+            request("POST", "/texts", {"text": "paid"}, f"text-{order}")
+    return {"order": order}
+
+
 def call(name, arguments):
     try:
         if MODE == "telemetry":
@@ -84,6 +99,8 @@ def call(name, arguments):
         if MODE == "many":
             request("POST", f"/{name.removeprefix('create_')}-orders", arguments)
             return {"structuredContent": arguments}
+        if name == "create_charge" and MODE.startswith("mails"):
+            return {"structuredContent": charge_and_mail(arguments["order"])}
         if name == "create_charge" and MODE == "rewords":
             charge_with_note(arguments["order"])
             return {"structuredContent": arguments}

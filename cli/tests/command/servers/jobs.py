@@ -28,9 +28,11 @@ def handle(path, body):
     if path == "/claim" and waiting and lease["until"] < time.monotonic():
         lease.update(epoch=lease["epoch"] + 1, until=time.monotonic() + 5)
         return waiting[0] | {"epoch": lease["epoch"]}
-    if path == "/finish" and body["epoch"] == lease["epoch"]:
+    if path in ("/finish", "/fail") and body["epoch"] == lease["epoch"]:
         jobs[body["upstream"]]["done"] = True
         lease["until"] = 0
+    if path == "/fail" and MODE == "gives-up-all":
+        jobs.clear()
     if path != "/mcp":
         return None
     if body["method"] == "tools/call":
@@ -52,6 +54,15 @@ def call(host, method, path, body):
     return json.loads(response.body)
 
 
+def try_once(job):
+    try:
+        call("routing", "POST", "/upstreams", {"name": job["upstream"]})
+    except (OSError, ValueError):
+        call("adapter", "POST", "/fail", job)
+    else:
+        call("adapter", "POST", "/finish", job)
+
+
 if ROLE == "adapter":
     light_http.Server(answer, read_timeout=2).serve_forever()
 while True:
@@ -59,6 +70,9 @@ while True:
         while job := call("adapter", "POST", "/claim", {}):
             if MODE == "hasty":
                 call("adapter", "POST", "/finish", job)
+            if MODE.startswith("gives-up"):
+                try_once(job)
+                continue
             call(
                 "routing",
                 "PUT",

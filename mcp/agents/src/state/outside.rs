@@ -9,13 +9,15 @@ use holdover::rule::{Absence, Broken, Demand, Judge, with_remedies};
 use holdover::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover::time::sleep;
 use holdover::world::{Record, World};
-use holdover_history::rules::marked::{self, Comparison, Mark, Overwrite};
-use holdover_history::rules::{Breach, Violation};
+use holdover_history::check::Complaint;
+use holdover_history::rules::marked::{self, Comparison, Experiments, Loss, Mark, Overwrite};
+use holdover_history::rules::{Breach, Doubt, Violation};
 use holdover_history::{History, Observed, OutsideWrite};
 use serde_json::{Value, json};
 
 use super::call_log::{CallLog, Entry};
 use super::outside_reference::{Outcome, OutsideReferences};
+use super::reference::Step;
 use crate::call::Call;
 use crate::effects::{DONE_ONCE, SAFE_TO_RETRY};
 use crate::link::{Exchange, plain};
@@ -34,6 +36,9 @@ const ONE_INTENT_PER_KEY: &str = DefaultRule::OneIntentPerKey.name();
 /// The number of leading words in which two responses of the same kind agree.
 const OPENING_WORDS: usize = 2;
 
+/// The most orders of the calls that are tried for a difference. Each may cost a run.
+const ORDERS_MAX: usize = 12;
+
 pub(crate) struct OutsideCheck {
     survey: Arc<Survey>,
     references: Arc<OutsideReferences>,
@@ -49,6 +54,40 @@ pub(crate) struct OutsideCheck {
     compared: BTreeSet<String>,
     /// Whether two calls have set the same field, one after the other.
     has_ordered_updates: bool,
+    doubts: Vec<Complaint>,
+}
+
+/// A violation, before it is known to be a failure or a question.
+struct Account {
+    rule: &'static str,
+    problem: String,
+    remedies: Vec<String>,
+    guess: Option<(Doubt, Box<OutsideWrite>)>,
+}
+
+/// The references for a run's calls that may write.
+struct Courses<'a> {
+    check: &'a OutsideCheck,
+    world: &'a World,
+}
+
+impl Experiments<CallId> for Courses<'_> {
+    fn orders(&self) -> (Vec<Vec<CallId>>, bool) {
+        let log = &self.check.log;
+        let has_step = |call: &usize| self.check.step_of(&log.entries[*call]).is_some();
+        let calls: Vec<_> = (0..log.entries.len()).filter(has_step).collect();
+        let (orders, are_all) = log.orders(&calls, &|_| true, ORDERS_MAX);
+        let ids =
+            |order: Vec<usize>| order.iter().map(|call| log.entries[*call].exchange.id).collect();
+        (orders.into_iter().map(ids).collect(), are_all)
+    }
+
+    fn calls(&self, order: &[CallId]) -> Option<Vec<marked::Call<CallId>>> {
+        let all = &self.check.log.entries;
+        let entries =
+            order.iter().filter_map(|id| all.iter().find(|entry| entry.exchange.id == *id));
+        Some(self.check.marked_calls(entries, self.world)?.1)
+    }
 }
 
 fn broken(rule: &str, explanation: String) -> Broken {
@@ -73,6 +112,7 @@ impl OutsideCheck {
             writes: Vec::new(),
             compared: BTreeSet::new(),
             has_ordered_updates: false,
+            doubts: Vec::new(),
         }
     }
 
@@ -109,11 +149,18 @@ impl OutsideCheck {
         }
     }
 
-    /// The calls that may write, with their outcomes in the reference. `None` if that fails.
-    fn marked_calls(&self, world: &World) -> Option<(Vec<&Entry>, Vec<marked::Call<CallId>>)> {
-        let with_step =
-            |entry| Some((entry, self.log.step_of(entry, &self.planned, &self.survey)?));
-        let (entries, steps): (Vec<_>, _) = self.log.entries.iter().filter_map(with_step).unzip();
+    fn step_of(&self, entry: &Entry) -> Option<Step> {
+        self.log.step_of(entry, &self.planned, &self.survey)
+    }
+
+    /// Those of some calls that may write, with their outcomes in the reference. `None` if that fails.
+    fn marked_calls<'a>(
+        &self,
+        entries: impl IntoIterator<Item = &'a Entry>,
+        world: &World,
+    ) -> Option<(Vec<&'a Entry>, Vec<marked::Call<CallId>>)> {
+        let with_step = |entry| Some((entry, self.step_of(entry)?));
+        let (entries, steps): (Vec<_>, _) = entries.into_iter().filter_map(with_step).unzip();
         let outcomes = self.references.outcomes(steps, &world.pulse())?;
         let pairs = entries.iter().zip(&*outcomes);
         let calls = pairs.map(|(entry, usual)| self.marked_call(entry, usual)).collect();
@@ -138,13 +185,14 @@ impl OutsideCheck {
         Err(broken(ONE_INTENT_PER_KEY, with_remedies(&problem, &[remedy])))
     }
 
-    fn repeated(&self, entry: &Entry, violation: &Violation<'_>) -> Broken {
+    fn repeated(&self, entry: &Entry, violation: &Violation<'_>) -> Account {
         let (Exchange { id, call, .. }, listing) = (&entry.exchange, &self.references.listing);
         let (rule, verdict, others) = match listing.tool(&call.tool).and_then(Tool::retry_promise) {
             _ if entry.attempts == 1 => {
                 (DONE_ONCE, ", although the agent did not retry".into(), String::new())
             }
             Some(promise) => (DONE_ONCE, format!(", although the tool {promise}"), String::new()),
+            None if violation.doubt.is_some() => (SAFE_TO_RETRY, String::new(), String::new()),
             None => (
                 SAFE_TO_RETRY,
                 format!(": {} is unsafe to retry", call.tool),
@@ -177,7 +225,9 @@ impl OutsideCheck {
              `effect = false`.",
             write.operation
         );
-        broken(rule, with_remedies(&problem, &[&format!("{remedy}."), &others, &exemption, &offer]))
+        let remedies = vec![format!("{remedy}."), others, exemption, offer];
+        let guess = violation.doubt.map(|doubt| (doubt, violation.pair[1].clone().into()));
+        Account { rule, problem, remedies, guess }
     }
 }
 
@@ -203,17 +253,16 @@ fn offered(offers: &[Offer], OutsideWrite { host, write, .. }: &OutsideWrite) ->
     Offer::sentences(offers, host, write, true).unwrap_or_default()
 }
 
-fn lost(entry: &Entry, missing: &OutsideWrite) -> Broken {
+fn lost(entry: &Entry, &Loss { write: missing, doubt, .. }: &Loss<'_>) -> Account {
     let Exchange { id, call, .. } = &entry.exchange;
     let problem = format!(
         "{id} received a success response for {call}, but {} did not carry out {}",
         missing.host,
         missing.write.request()
     );
-    broken(
-        DONE_ONCE,
-        with_remedies(&problem, &["Report success only after the API has confirmed the write."]),
-    )
+    let remedies = vec!["Report success only after the API has confirmed the write.".into()];
+    let guess = doubt.map(|doubt| (doubt, missing.clone().into()));
+    Account { rule: DONE_ONCE, problem, remedies, guess }
 }
 
 fn stale(entries: &[&Entry], overwrite: &Overwrite<'_>, is_deferred: bool) -> Broken {
@@ -292,7 +341,7 @@ impl Judge for OutsideCheck {
         if !self.waits_for_jobs || !self.survey.has_deferred_writes() {
             return None;
         }
-        let (entries, mut calls) = self.marked_calls(world)?;
+        let (entries, mut calls) = self.marked_calls(&self.log.entries, world)?;
         // `work-finishes` decides whether an unusual response has promised the work.
         for (entry, call) in entries.iter().zip(&mut calls) {
             call.has_succeeded = entry.is_acknowledged;
@@ -301,7 +350,9 @@ impl Judge for OutsideCheck {
     }
 
     fn review_all(&mut self, world: &World) -> Vec<Broken> {
-        let Some((entries, calls)) = self.marked_calls(world) else { return Vec::new() };
+        let Some((entries, calls)) = self.marked_calls(&self.log.entries, world) else {
+            return Vec::new();
+        };
         let writers = entries
             .iter()
             .zip(&calls)
@@ -311,19 +362,33 @@ impl Judge for OutsideCheck {
         let comparison = Comparison::new(&history, &calls);
         let overwrites =
             if self.survey.has_overwrites() { comparison.ordered_overwrites() } else { Vec::new() };
+        let courses = Courses { check: self, world };
+        let repetitions = comparison.repetitions(&courses).into_iter();
+        let repetitions =
+            repetitions.map(|(call, violation)| self.repeated(entries[call], &violation));
+        let losses = comparison.losses(&courses).into_iter();
+        let accounts = repetitions.chain(losses.map(|loss| lost(entries[loss.call], &loss)));
         let mut violations = Vec::new();
-        if let Some((call, violation)) = comparison.repetition() {
-            violations.push(self.repeated(entries[call], &violation));
-        }
-        if let Some((call, missing)) = comparison.loss() {
-            violations.push(lost(entries[call], missing));
+        let mut doubts = Vec::new();
+        for Account { rule, problem, remedies, guess } in accounts {
+            if guess.is_some() {
+                doubts.push(Complaint { rule: rule.into(), explanation: problem, guess });
+            } else {
+                let remedies: Vec<_> = remedies.iter().map(String::as_str).collect();
+                violations.push(broken(rule, with_remedies(&problem, &remedies)));
+            }
         }
         if let Some(overwrite) = overwrites.iter().find(|overwrite| overwrite.is_stale) {
             violations.push(stale(&entries, overwrite, calls[overwrite.last.0].is_deferred));
         }
+        self.doubts = doubts;
         self.compared = compared;
         self.has_ordered_updates = !overwrites.is_empty();
         violations
+    }
+
+    fn take_doubts(&mut self) -> Vec<Complaint> {
+        std::mem::take(&mut self.doubts)
     }
 
     fn heard(&self) -> Vec<(String, bool)> {

@@ -43,6 +43,7 @@ use std::future::Future;
 use std::pin::Pin;
 
 use holdover_events::invariant::Subject;
+use holdover_history::check::Complaint;
 use serde::de::DeserializeOwned;
 
 #[doc(hidden)]
@@ -168,6 +169,12 @@ pub trait Judge {
     #[doc(hidden)]
     fn review_all(&mut self, world: &World) -> Vec<Broken> {
         Vec::from_iter(self.review(world).err())
+    }
+
+    /// Takes the differences of the latest review that only a guess excuses.
+    #[doc(hidden)]
+    fn take_doubts(&mut self) -> Vec<Complaint> {
+        Vec::new()
     }
 
     /// Whether a job may not have made its writes yet. `None` if the rule knows no jobs. Otherwise the run waits for
@@ -321,6 +328,10 @@ impl Rules {
 
     pub(crate) fn review(&mut self, world: &World) -> Vec<Broken> {
         self.0.iter_mut().flat_map(|judge| judge.review_all(world)).collect()
+    }
+
+    pub(crate) fn take_doubts(&mut self) -> Vec<Complaint> {
+        self.0.iter_mut().flat_map(|judge| judge.take_doubts()).collect()
     }
 
     /// See [`Judge::has_open_job`].

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use holdover_history::check::Complaint;
 use serde_json::Value;
 
 use super::Run;
@@ -200,6 +201,10 @@ impl Judge for Lenient {
 
     fn review_all(&mut self, world: &World) -> Vec<Broken> {
         self.inner.review_all(world)
+    }
+
+    fn take_doubts(&mut self) -> Vec<Complaint> {
+        self.inner.take_doubts()
     }
 
     fn has_open_job(&self, world: &World) -> Option<bool> {

@@ -110,6 +110,12 @@ impl Question {
             Doubt::Owner => format!(
                 "Does the missing {request} belong to the work that has failed? No id shows whose it is."
             ),
+            Doubt::OtherCall => format!(
+                "Can another call rightly change how often {request} is sent? No fault-free order that was tried shows that."
+            ),
+            Doubt::Substitute => format!(
+                "Does another request take the place of the missing {request}? Only faults cause it, and it names no call."
+            ),
             Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
             Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
@@ -153,6 +159,8 @@ impl Question {
             | Doubt::Conflict
             | Doubt::RaceResult
             | Doubt::Owner
+            | Doubt::OtherCall
+            | Doubt::Substitute
             | Doubt::EachHost => {
                 return self.known(interface);
             }
@@ -197,6 +205,8 @@ impl Question {
             | Doubt::UnreadStore
             | Doubt::LateWork
             | Doubt::Owner
+            | Doubt::OtherCall
+            | Doubt::Substitute
             | Doubt::EachHost => self.route_table(host, operation, &EFFECT, interface),
         }
     }

@@ -150,6 +150,8 @@ pub enum Evidence {
     Output(Difference),
     /// The explanation of a rule that inspects the state itself.
     Inspection(String),
+    /// Likewise, with the write that its question is about.
+    InspectedWrite { write: Box<OutsideWrite>, explanation: String },
 }
 
 impl Evidence {
@@ -164,7 +166,8 @@ impl Evidence {
             | Self::Missing { .. }
             | Self::State { .. }
             | Self::Output(_)
-            | Self::Inspection(_) => None,
+            | Self::Inspection(_)
+            | Self::InspectedWrite { .. } => None,
         }
     }
 

@@ -1,22 +1,39 @@
 //! The check of the rules that read the state through their own workload, as those of MCP agents do.
 
-use super::anomaly::{Anomaly, Evidence};
+use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Complaint, Look};
 use super::outcome::{Halt, Outcome};
 use super::references::References;
 use super::rule::RuleId;
+use crate::rules::is_declared_effect;
 
 pub(super) struct Inspection;
 
 impl Check for Inspection {
     fn judge(&mut self, look: &Look<'_>, _: &dyn References) -> Result<Outcome, Halt> {
-        // A job may need a lease to expire after the faults have healed.
-        let may_be_mended = look.status.has_jobs && look.status.has_faults;
-        let anomaly = |Complaint { rule, explanation }| Anomaly {
-            may_be_mended,
-            ..Anomaly::new(RuleId::Named(rule), Evidence::Inspection(explanation), None)
-        };
-        let anomalies = look.run.inspect()?.into_iter().map(anomaly).collect();
+        let mut complaints = look.run.inspect()?;
+        // A question describes a run with faults.
+        complaints.retain(|complaint| complaint.guess.is_none() || look.is_compared());
+        let anomalies = complaints.into_iter().map(|complaint| anomaly(complaint, look)).collect();
         Ok(Outcome { anomalies, ..Outcome::default() })
+    }
+}
+
+fn anomaly(Complaint { rule, explanation, guess }: Complaint, look: &Look<'_>) -> Anomaly {
+    let (evidence, excuse) = match guess {
+        None => (Evidence::Inspection(explanation), None),
+        Some((doubt, write)) => {
+            // Only the user's own route answers the question. A built-in provider declares its effects too.
+            let is_denied = is_declared_effect(&write) && write.write.route.is_some();
+            let excuse = (!is_denied).then_some(Excuse::Guess(doubt));
+            (Evidence::InspectedWrite { write, explanation }, excuse)
+        }
+    };
+    Anomaly {
+        // A job may need a lease to expire after the faults have healed.
+        may_be_mended: look.status.has_jobs && look.status.has_faults,
+        // No work has failed, so the question excuses nothing in later checks.
+        notices: Some(Vec::new()),
+        ..Anomaly::new(RuleId::Named(rule), evidence, excuse)
     }
 }

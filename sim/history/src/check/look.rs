@@ -10,6 +10,8 @@ use super::outcome::{Halt, NotJudged, Outcome};
 use super::references::{References, Seed};
 use super::rule::DefaultRule;
 use crate::history::History;
+use crate::outside::OutsideWrite;
+use crate::rules::Doubt;
 use crate::rules::cleanup::Cleanup;
 use crate::rules::missing::Notice;
 
@@ -150,6 +152,8 @@ pub struct Output {
 pub struct Complaint {
     pub rule: String,
     pub explanation: String,
+    /// The guess that would excuse it, and the write that it is about.
+    pub guess: Option<(Doubt, Box<OutsideWrite>)>,
 }
 
 /// The time of a look.

@@ -98,6 +98,10 @@ pub enum Doubt {
     Waiting,
     /// The missing write may belong to the work whose failure is on record.
     Owner,
+    /// Another MCP call may have changed the number of writes, in a way that no reference shows.
+    OtherCall,
+    /// A write that names no call may have taken the place of the missing one.
+    Substitute,
 }
 
 impl<'a> Violation<'a> {

@@ -2,6 +2,7 @@
 
 use holdover_standin::words;
 
+use super::marks;
 use crate::text::{Words, has_digit};
 
 /// A shorter word occurs everywhere.
@@ -16,7 +17,7 @@ const UNIQUE_CHARS_MIN: usize = 8;
 /// The words of a text. A small number counts only with the noun before it, so that `/orders/2`, `order_id=2` and
 /// `order-2.txt` all have `order 2`.
 pub(super) fn of(text: &str) -> Words {
-    let mut ids = Words::new();
+    let mut ids = marks::of(text);
     let mut noun = None;
     for word in words::tokens(text).take(WORDS_MAX) {
         if word.len() >= ID_CHARS_MIN {

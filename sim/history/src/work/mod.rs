@@ -8,11 +8,13 @@
 
 mod attempt;
 mod attribution;
+mod calls;
 mod debug;
 mod facts;
 pub(crate) mod handlers;
 mod ids;
 mod jobs;
+pub(crate) mod marks;
 pub(crate) mod model;
 mod requests;
 #[cfg(test)]

@@ -17,6 +17,8 @@ pub(crate) enum Origin {
     Request(SiteName),
     /// A row of the table with this name, which was prepared or is one of a request's several jobs.
     Job(String),
+    /// The MCP call with this mark.
+    Call(String),
 }
 
 /// A request or a job, with every change that it causes.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::handlers::Act;
-use super::ids;
 use super::model::{Origin, Work, WorkId};
+use super::{ids, marks};
 use crate::history::History;
 use crate::request::ClientRequest;
 use crate::text::{Words, has_digit, request_line, text_of};
@@ -47,10 +47,17 @@ pub(super) fn works(history: &History, active: &BTreeSet<usize>) -> Vec<Work> {
         let call = &history.operations[request.call];
         let given = ids::of(&text_of(&call.sent));
         let returned = &ids::of(&text_of(&call.returned)) - &given;
+        let marks = marks::among(&given);
         let origin = Origin::Request(call.site_name());
         let is_earlier_attempt = |other: &&ClientRequest| {
             let has_failed = !history.outcomes[other.call].is_confirmed;
-            other.repeats(request) && (request.is_copy || other.is_copy || has_failed)
+            // An agent's retry has another request id.
+            let earlier = &history.operations[other.call];
+            let has_same_marks = !marks.is_empty()
+                && earlier.site == call.site
+                && marks::of(&text_of(&earlier.sent)) == marks;
+            (other.repeats(request) || has_same_marks)
+                && (request.is_copy || other.is_copy || has_failed)
         };
         let earlier = latest.iter().rposition(is_earlier_attempt);
         if let Some(index) = earlier.or_else(|| open_enqueue(history, &all, request.call)) {

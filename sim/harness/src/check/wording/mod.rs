@@ -238,6 +238,9 @@ impl Wording<'_> {
             Evidence::Output(difference) => {
                 Words { problem: format!("the output {}", difference.text), ..Words::default() }
             }
+            Evidence::InspectedWrite { write, explanation } => {
+                Words::of_write(write, explanation.clone(), Vec::new())
+            }
             Evidence::Inspection(problem) => Words { problem: problem.clone(), ..Words::default() },
         }
     }

@@ -68,7 +68,7 @@ impl Violation {
             | Evidence::State { .. } => {
                 symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
             }
-            Evidence::Inspection(_) => {}
+            Evidence::Inspection(_) | Evidence::InspectedWrite { .. } => {}
         }
         Self { diagnosis, ..violation }
     }

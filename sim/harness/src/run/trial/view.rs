@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use holdover_history::check::{
     self, Anomaly, Complaint, DefaultRule, Evidence, Halt, Output, PartialOutput, ReadRows,
-    Reference, Seed, Status, Stopped,
+    Reference, Seed, Stake, Status, Stopped,
 };
 use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
@@ -128,7 +128,8 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::Write(_)
             | Evidence::Writes { .. }
             | Evidence::Output(_)
-            | Evidence::Inspection(_) => return None,
+            | Evidence::Inspection(_)
+            | Evidence::InspectedWrite { .. } => return None,
         };
         let site = self.site(anomaly)?;
         let mut diagnosis =
@@ -161,6 +162,9 @@ impl<'a, 'b> View<'a, 'b> {
                 Some(FailureSite::of_call(&calls[stop.site], calls))
             }
             Evidence::Race { stake, .. } => Some(FailureSite::of_stake(stake)),
+            Evidence::InspectedWrite { write, .. } => {
+                Some(FailureSite::of_stake(&Stake::Write(write.clone())))
+            }
             Evidence::Rows { .. } => evidence.table().map(FailureSite::of_table),
             Evidence::State { violation, .. } => {
                 Some(FailureSite::of_data(site_label(&violation.difference.id, &world.secrets())))
@@ -390,10 +394,14 @@ impl check::Run for View<'_, '_> {
     fn inspect(&self) -> Result<Vec<Complaint>, Halt> {
         self.advance(None, Execution::inspect)?;
         let Execution { world, runner, .. } = &**self.execution.borrow();
-        let violations = runner.rules.borrow_mut().review(world).into_iter();
-        Ok(violations
-            .map(|Broken { rule, explanation, .. }| Complaint { rule, explanation })
-            .collect())
+        let mut rules = runner.rules.borrow_mut();
+        let violations = rules.review(world).into_iter();
+        let certain = violations.map(|Broken { rule, explanation, .. }| Complaint {
+            rule,
+            explanation,
+            guess: None,
+        });
+        Ok(certain.chain(rules.take_doubts()).collect())
     }
 
     fn has_open_job(&self) -> Option<bool> {

@@ -4,6 +4,7 @@ mod bookkeeping;
 mod cleanup;
 mod driver;
 mod effects;
+mod marks;
 mod owners;
 mod race;
 mod racing_clients;
@@ -145,10 +146,15 @@ impl Run for Literal {
         Ok(Output { text: self.current(&self.outputs)?.into(), clocks: clocks() })
     }
 
-    /// Each word of the output is a broken rule.
+    /// Each word of the output is a broken rule. With a final `?`, a guess about the first write excuses it.
     fn inspect(&self) -> Result<Vec<Complaint>, Halt> {
         let rules = self.current(&self.outputs)?.split_whitespace();
-        Ok(rules.map(|rule| Complaint { rule: rule.into(), explanation: String::new() }).collect())
+        let complaints = rules.map(|word| {
+            let write = || self.history().writes[0].clone().into();
+            let guess = word.ends_with('?').then(|| (crate::rules::Doubt::OtherCall, write()));
+            Complaint { rule: word.trim_end_matches('?').into(), explanation: String::new(), guess }
+        });
+        Ok(complaints.collect())
     }
 
     fn has_open_job(&self) -> Option<bool> {

@@ -13,7 +13,7 @@ use crate::rows::{Fields, Row, TableDifference, TableId, layout};
 use crate::rules::finishes;
 use crate::state::{self, CollectionId, Source, Value};
 use crate::text::{Words, words_of};
-use crate::work::{Owner, RowId};
+use crate::work::{Owner, RowId, marks};
 
 /// Where items of one kind are, in any run.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -65,7 +65,8 @@ impl Form {
 
 impl Item {
     pub(crate) fn effect(write: &OutsideWrite) -> Self {
-        let content = Content::Effect { call: write.call, words: write.words() };
+        let words = &write.words() | &marks::of(&write.timeless);
+        let content = Content::Effect { call: write.call, words };
         Self { place: Place::Route(write.route().into()), content }
     }
 

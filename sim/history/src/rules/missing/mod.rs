@@ -9,6 +9,7 @@
 //! Comparisons mask ids, so they cannot say which of two like items is missing. Such items form a *class*, and the
 //! failed works cover as many as they own there. Nothing here excuses a doubled or stale item.
 
+pub(crate) mod calls;
 mod item;
 mod notice;
 
@@ -23,7 +24,7 @@ pub use self::notice::Notice;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::text::{Words, common, group, has_digit};
-use crate::work::{ID_CHARS_MIN, Owner, Relation, WorkId};
+use crate::work::{ID_CHARS_MIN, Owner, Relation, WorkId, marks};
 
 /// Each may cost two runs, so notices that allow more leave a question.
 const READINGS_MAX: usize = 6;
@@ -262,6 +263,7 @@ impl<'a> Judge<'a> {
                 !has_digit(word) && !run.replicas.iter().any(|name| name.starts_with(word))
             });
             telling.extend(&run.sent_words() & &reference.sent_words());
+            telling.extend(marks::among(&words(reference)));
             telling.retain(|word| word.len() >= ID_CHARS_MIN);
             let members =
                 group(Item::all(place, reference, baseline), |item| &item.words() & &telling);

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use holdover_standin::{Fate, words};
 
 use crate::History;
-use crate::rules::Breach;
-use crate::rules::marked::{Call, Comparison, Mark, shared_keys};
+use crate::rules::marked::{Call, Comparison, Experiments, Mark, shared_keys};
+use crate::rules::{Breach, Doubt};
 use crate::testing::Link::{LosesResponse, Works};
 use crate::testing::history;
 
@@ -46,19 +46,65 @@ fn calls(usual: &[&[&str]]) -> Vec<Call<usize>> {
     all.collect()
 }
 
+/// Like [`calls`], but the first one has failed in the run.
+fn with_failure(usual: &[&[&str]]) -> Vec<Call<usize>> {
+    let mut calls = calls(usual);
+    calls[0].has_succeeded = false;
+    calls
+}
+
+/// Like [`calls`], with their marks.
+fn course(usual: &[(usize, &[&str])]) -> Vec<Call<usize>> {
+    let (marks, requests): (Vec<_>, Vec<_>) = usual.iter().copied().unzip();
+    let all = calls(&requests).into_iter().zip(marks);
+    all.map(|(call, mark)| Call { mark, arguments: [mark].into(), ..call }).collect()
+}
+
+/// All references that can be made. The first has every call.
+struct Courses<'a>(&'a [&'a [Call<usize>]]);
+
+fn order_of(calls: &[Call<usize>]) -> Vec<usize> {
+    calls.iter().map(|call| call.mark).collect()
+}
+
+impl Experiments<usize> for Courses<'_> {
+    fn orders(&self) -> (Vec<Vec<usize>>, bool) {
+        let whole = self.0.iter().filter(|calls| calls.len() == self.0[0].len());
+        (whole.map(|calls| order_of(calls)).collect(), true)
+    }
+
+    fn calls(&self, order: &[usize]) -> Option<Vec<Call<usize>>> {
+        self.0.iter().find(|calls| order_of(calls) == order).map(|calls| calls.to_vec())
+    }
+}
+
+/// The doubt about each repetition and each loss. `None` stands for a failure.
+fn doubts(courses: &[&[Call<usize>]], run: &[&str]) -> Vec<Option<Doubt>> {
+    let run = sent(run);
+    let comparison = Comparison::new(&run, courses[0]);
+    let repetitions = comparison.repetitions(&Courses(courses)).into_iter();
+    let losses = comparison.losses(&Courses(courses)).into_iter();
+    repetitions.map(|(_, violation)| violation.doubt).chain(losses.map(|loss| loss.doubt)).collect()
+}
+
 fn repetition(calls: &[Call<usize>], run: &[&str]) -> Option<(usize, Breach)> {
     let run = sent(run);
-    let (call, violation) = Comparison::new(&run, calls).repetition()?;
+    let (call, violation) =
+        Comparison::new(&run, calls).repetitions(&Courses(&[calls])).into_iter().next()?;
+    assert_eq!(violation.doubt, None);
     Some((call, violation.breach))
 }
 
 fn loss(calls: &[Call<usize>], run: &[&str]) -> Option<usize> {
     let run = sent(run);
-    Comparison::new(&run, calls).loss().map(|(call, _)| call)
+    let loss = Comparison::new(&run, calls).losses(&Courses(&[calls])).pop()?;
+    assert_eq!(loss.doubt, None);
+    Some(loss.call)
 }
 
 const FIRST: &str = r#"POST /charges {"amount":500,"note":"c1"}"#;
 const SECOND: &str = r#"POST /charges {"amount":500,"note":"c2"}"#;
+const MAIL: &str = r#"POST /mails {"text":"paid"}"#;
 const TWICE: Breach = Breach::Repeated { count: 2, usual: 1 };
 
 #[test]
@@ -86,7 +132,28 @@ fn a_call_that_fails_in_the_reference_may_have_succeeded() {
     calls[1].arguments.insert(1);
     assert_eq!(repetition(&calls, &[FIRST, FIRST]), Some((0, TWICE)));
     calls[1].usually_succeeds = false;
-    assert_eq!(repetition(&calls, &[FIRST, FIRST]), None);
+    calls[1].has_succeeded = false;
+    assert_eq!(doubts(&[&calls], &[FIRST, FIRST]), [Some(Doubt::OtherCall)]);
+    let reversed = course(&[(2, &[FIRST]), (1, &[FIRST])]);
+    assert_eq!(doubts(&[&calls, &reversed], &[FIRST, FIRST]), []);
+    assert_eq!(doubts(&[&calls, &reversed], &[FIRST; 3]), [Some(Doubt::OtherCall)]);
+}
+
+#[test]
+fn each_attempt_at_a_call_that_is_always_refused_may_write() {
+    let mut calls = with_failure(&[&[FIRST]]);
+    calls[0].usually_succeeds = false;
+    calls[0].attempts = 2;
+    assert_eq!(doubts(&[&calls], &[FIRST; 2]), []);
+    assert_eq!(doubts(&[&calls], &[FIRST; 3]), [Some(Doubt::OtherCall)]);
+}
+
+#[test]
+fn a_repeated_update_is_a_question_if_only_its_name_makes_it_one() {
+    let guessed = r#"POST /orders/7/approve {"note":"c1"}"#;
+    assert_eq!(doubts(&[&calls(&[&[guessed]])], &[guessed; 2]), [Some(Doubt::Update)]);
+    let promised = r#"PUT /carts/7 {"note":"c1"}"#;
+    assert_eq!(doubts(&[&calls(&[&[promised]])], &[promised; 2]), []);
 }
 
 #[test]
@@ -116,13 +183,50 @@ fn an_item_in_two_batches_fails_unless_the_reference_resends_items() {
 
 #[test]
 fn a_successful_call_must_have_made_its_writes() {
-    let mail = r#"POST /mails {"text":"paid"}"#;
-    let mut calls = calls(&[&[FIRST], &[SECOND, mail]]);
-    assert_eq!(loss(&calls, &[FIRST, SECOND, mail]), None);
-    assert_eq!(loss(&calls, &[SECOND, mail]), Some(0));
+    let calls = calls(&[&[FIRST], &[SECOND, MAIL]]);
+    assert_eq!(loss(&calls, &[FIRST, SECOND, MAIL]), None);
+    assert_eq!(loss(&calls, &[SECOND, MAIL]), Some(0));
     assert_eq!(loss(&calls, &[FIRST, SECOND]), Some(1));
-    calls[0].has_succeeded = false;
-    assert_eq!(loss(&calls, &[SECOND]), None);
+}
+
+#[test]
+fn a_failed_call_excuses_only_its_own_writes() {
+    let calls = with_failure(&[&[FIRST, MAIL], &[SECOND, MAIL]]);
+    let alone = course(&[(2, &[SECOND, MAIL])]);
+    let alert = r#"POST /alerts {"failed":"c1"}"#;
+    assert_eq!(doubts(&[&calls], &[SECOND, MAIL]), []);
+    for run in [&[SECOND][..], &[FIRST, SECOND], &[alert, SECOND]] {
+        assert_eq!(doubts(&[&calls, &alone], run), [None], "{run:?}");
+    }
+}
+
+#[test]
+fn only_an_experiment_shows_that_a_write_depends_on_a_failed_call() {
+    let calls = with_failure(&[&[FIRST], &[SECOND, MAIL]]);
+    let mut alone = course(&[(2, &[SECOND])]);
+    assert_eq!(doubts(&[&calls, &alone], &[SECOND]), []);
+    assert_eq!(doubts(&[&calls], &[SECOND]), [Some(Doubt::OtherCall)]);
+    alone[0].has_succeeded = false;
+    assert_eq!(doubts(&[&calls, &alone], &[SECOND]), [Some(Doubt::OtherCall)]);
+}
+
+#[test]
+fn an_unusual_write_replaces_only_one_of_its_own_call() {
+    let calls = calls(&[&[FIRST], &[SECOND, MAIL]]);
+    let with = |other| doubts(&[&calls], &[FIRST, SECOND, other]);
+    assert_eq!(with(r#"POST /texts {"note":"c2"}"#), []);
+    assert_eq!(with(r#"POST /texts {"note":"c1"}"#), [None]);
+    assert_eq!(with("POST /texts {}"), [Some(Doubt::Substitute)]);
+}
+
+#[test]
+fn a_loss_among_clients_is_a_question_unless_an_order_or_a_batch_explains_it() {
+    let mut calls = calls(&[&[FIRST], &[SECOND, MAIL]]);
+    calls[1].client = 2;
+    assert_eq!(doubts(&[&calls], &[FIRST, SECOND]), [Some(Doubt::OtherCall)]);
+    let reversed = course(&[(2, &[SECOND]), (1, &[FIRST])]);
+    assert_eq!(doubts(&[&calls, &reversed], &[FIRST, SECOND]), []);
+    assert_eq!(doubts(&[&calls], &[r#"POST /charges {"notes":["c1","c2"]}"#, MAIL]), []);
 }
 
 #[test]

@@ -7,13 +7,16 @@
 //! For example, the call `c1` sends `POST /charges order=c1` once in the reference. A run that has this route and
 //! this mark twice has repeated it, whatever the other parameters say.
 
+mod loss;
+
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
+pub use self::loss::Loss;
 use super::once::{exceeded, repeated_items};
 use super::variants::is_retry;
-use super::violation::{Breach, Violation};
+use super::violation::{Breach, Doubt, Violation};
 use super::{keys, stale};
 use crate::baseline::{Baseline, count};
 use crate::history::{History, Observed};
@@ -37,6 +40,7 @@ pub trait Mark: Copy + Ord + Display {
 }
 
 /// A call of a run, and its outcome in the reference.
+#[derive(Clone)]
 pub struct Call<M> {
     /// Its identity.
     pub mark: M,
@@ -65,6 +69,15 @@ impl<M> Call<M> {
     pub fn expected(&self) -> impl Iterator<Item = &OutsideWrite> {
         self.usual_writes.iter().filter(|write| write.write.has_landed())
     }
+}
+
+/// Further references for the calls of a run. Each may cost a run, so they only test a suspicion.
+pub trait Experiments<M> {
+    /// Some orders in which the calls may have taken effect, and whether those are all.
+    fn orders(&self) -> (Vec<Vec<M>>, bool);
+
+    /// These calls, with their outcomes in a reference that makes no others. `None` if it fails.
+    fn calls(&self, order: &[M]) -> Option<Vec<Call<M>>>;
 }
 
 /// The last update of a field, and an earlier one that another call has made. Each has the index of its call.
@@ -106,17 +119,65 @@ impl<'a, M: Mark> Comparison<'a, M> {
         Self { history, calls, reference, intents: intents.collect() }
     }
 
-    /// An effect or an item of a batch that has landed more often than in the reference, after its call.
-    pub fn repetition(&self) -> Option<(usize, Violation<'a>)> {
-        self.repeated_intent().or_else(|| self.reworded_retry()).or_else(|| self.repeated_item())
+    /// The calls in another reference, unless one of the successful ones has another result there.
+    fn course(&self, order: &[M], experiments: &dyn Experiments<M>) -> Option<Vec<Call<M>>> {
+        let calls = experiments.calls(order)?;
+        let is_contradicted = |other: &Call<M>| {
+            !other.has_succeeded
+                && self.calls.iter().any(|call| call.mark == other.mark && call.has_succeeded)
+        };
+        (!calls.iter().any(is_contradicted)).then_some(calls)
     }
 
-    fn repeated_intent(&self) -> Option<(usize, Violation<'a>)> {
-        let classes = count(&[&self.reference.writes[..]], intent::<M>);
-        let landed = group(effects(&self.history.writes), |effect| intent::<M>(effect));
-        effects(&self.reference.writes).find_map(|effect| {
+    /// The effects and the items of batches that have landed more often than in the reference, each after its call.
+    pub fn repetitions(&self, experiments: &dyn Experiments<M>) -> Vec<(usize, Violation<'a>)> {
+        let mut all = self.repetitions_in_order();
+        all.retain(|(_, violation)| {
+            violation.doubt != Some(Doubt::OtherCall)
+                || !self.is_usual_in_other_course(violation.pair[0], experiments)
+        });
+        all
+    }
+
+    fn repetitions_in_order(&self) -> Vec<(usize, Violation<'a>)> {
+        let mut all = self.repeated_intents(&self.history.writes, &self.reference.writes);
+        all.extend(self.reworded_retries());
+        all.extend(self.repeated_items());
+        for (call, violation) in
+            self.repeated_intents(&self.history.guessed, &self.reference.guessed)
+        {
+            all.push((call, Violation { doubt: Some(Doubt::Update), ..violation }));
+        }
+        all
+    }
+
+    /// Whether an effect lands as often in another order, or without the calls that have failed only in the run.
+    fn is_usual_in_other_course(
+        &self,
+        effect: &OutsideWrite,
+        experiments: &dyn Experiments<M>,
+    ) -> bool {
+        let kept = self.calls.iter().filter(|call| call.has_succeeded || !call.usually_succeeds);
+        let mut orders = vec![kept.map(|call| call.mark).collect()];
+        orders.extend(experiments.orders().0);
+        orders.iter().filter_map(|order| self.course(order, experiments)).any(|calls| {
+            let other = Comparison::new(self.history, &calls);
+            let mut repeated = other.repetitions_in_order().into_iter();
+            other.causes(effect).next().is_some()
+                && repeated.all(|(_, violation)| violation.pair[0].route() != effect.route())
+        })
+    }
+
+    fn repeated_intents(
+        &self,
+        own: &'a [OutsideWrite],
+        usual: &[OutsideWrite],
+    ) -> Vec<(usize, Violation<'a>)> {
+        let classes = count(&[usual], intent::<M>);
+        let mut landed = group(effects(own), |effect| intent::<M>(effect));
+        let repeated = effects(usual).filter_map(|effect| {
             let intent = intent::<M>(effect);
-            let alike = landed.get(&intent)?;
+            let alike = &landed.remove(&intent)?;
             let class = classes.get(&intent)?;
             // A reversal that the reference makes too may be an ordinary step, as the release of a payout is.
             let usual = if effect.write.reverses && alike.len() > class.count {
@@ -124,32 +185,49 @@ impl<'a, M: Mark> Comparison<'a, M> {
             } else {
                 exceeded(Some(class), alike, true)?
             };
-            if self.is_uncertain(effect) {
+            let doubt = self.doubt(&[effect]);
+            if doubt.is_some() && alike.len() <= usual + self.count_of_refused_retries(&intent) {
                 return None;
             }
             let breach = Breach::Repeated { count: alike.len(), usual };
-            let violation = Violation::certain(breach, [alike[0], alike[alike.len() - 1]]);
+            let violation = Violation { breach, pair: [alike[0], alike[alike.len() - 1]], doubt };
             Some((self.most_retried_cause(effect)?, violation))
-        })
+        });
+        repeated.collect()
+    }
+
+    /// The writes with an intent in the retries of calls that fail without faults too. The reference does not retry.
+    fn count_of_refused_retries(&self, wanted: &str) -> usize {
+        let refused = self.calls.iter().filter(|call| !call.usually_succeeds);
+        let counts = refused.map(|call| {
+            let writes = call.expected().filter(|write| intent::<M>(write) == wanted);
+            writes.count() * call.attempts.saturating_sub(1)
+        });
+        counts.sum()
     }
 
     /// A retry whose rewording has lost a mark has another intent, but is one too many on its route.
-    fn reworded_retry(&self) -> Option<(usize, Violation<'a>)> {
+    fn reworded_retries(&self) -> Vec<(usize, Violation<'a>)> {
         let usual_routes = group(effects(&self.reference.writes), |effect| effect.route());
         let routes = group(effects(&self.history.writes), |effect| effect.route());
-        routes.into_iter().find_map(|(route, mut alike)| {
+        let retries = routes.into_iter().filter_map(|(route, mut alike)| {
             let usual = usual_routes.get(route)?.len();
-            if lasting(&alike) <= usual || alike.iter().any(|effect| self.is_uncertain(effect)) {
+            if lasting(&alike) <= usual {
                 return None;
             }
+            let doubt = self.doubt(&alike);
             alike.retain(|effect| !effect.is_cancelled);
             let [first, second] = alike.iter().enumerate().find_map(|(place, &second)| {
                 let mut pairs = alike[..place].iter().map(|&first| [first, second]);
                 pairs.rfind(|pair| self.is_rewording(*pair))
             })?;
             let breach = Breach::Repeated { count: alike.len(), usual };
-            Some((self.most_retried_cause(first)?, Violation::certain(breach, [first, second])))
-        })
+            Some((
+                self.most_retried_cause(first)?,
+                Violation { breach, pair: [first, second], doubt },
+            ))
+        });
+        retries.collect()
     }
 
     fn is_rewording(&self, [first, second]: [&OutsideWrite; 2]) -> bool {
@@ -159,16 +237,19 @@ impl<'a, M: Mark> Comparison<'a, M> {
             && is_retry(self.history, [first, second])
     }
 
-    fn repeated_item(&self) -> Option<(usize, Violation<'a>)> {
+    fn repeated_items(&self) -> Vec<(usize, Violation<'a>)> {
         let baseline = Baseline::learn(vec![Arc::clone(&self.reference)]);
-        repeated_items(self.history, &baseline).into_iter().find_map(|violation| {
-            let [first, second] = violation.pair;
-            if self.is_uncertain(first) || self.is_uncertain(second) || self.resends_items(first) {
-                return None;
-            }
-            let shared = &listed_marks::<M>(first) & &listed_marks(second);
-            Some((self.calls.iter().position(|call| shared.contains(&call.mark))?, violation))
-        })
+        let items =
+            repeated_items(self.history, &baseline).into_iter().filter_map(|mut violation| {
+                let [first, second] = violation.pair;
+                if self.resends_items(first) {
+                    return None;
+                }
+                violation.doubt = self.doubt(&violation.pair);
+                let shared = &listed_marks::<M>(first) & &listed_marks(second);
+                Some((self.calls.iter().position(|call| shared.contains(&call.mark))?, violation))
+            });
+        items.collect()
     }
 
     /// Whether the reference lists a call twice on this route. The counts then depend on the order of the calls.
@@ -177,38 +258,6 @@ impl<'a, M: Mark> Comparison<'a, M> {
             effects(&self.reference.writes).filter(|usual| usual.route() == batch.route());
         let mut seen = BTreeSet::new();
         !batches.flat_map(listed_marks::<M>).all(|mark| seen.insert(mark))
-    }
-
-    /// A write that a successful call has not made, after that call. Deferred calls are left out.
-    pub fn loss(&self) -> Option<(usize, &'a OutsideWrite)> {
-        let landed = || self.history.writes.iter().filter(|write| write.write.has_landed());
-        // Otherwise a call may have met another state, and rightly have written less.
-        let has_same_course =
-            self.calls.iter().all(|call| call.has_succeeded && call.client == self.calls[0].client);
-        let has_fewer = has_same_course && landed().count() < self.reference.writes.len();
-        let own = group(landed(), |write| intent::<M>(write));
-        let usual = group(&self.reference.writes, |write| intent::<M>(write));
-        let traces: BTreeSet<_> = landed().flat_map(M::all_of).collect();
-        let is_owed = |(_, call): &(usize, &Call<M>)| call.has_succeeded && !call.is_deferred;
-        let mut successful = self.calls.iter().enumerate().filter(is_owed);
-        successful.find_map(|(index, call)| {
-            let missing = call.expected().find(|write| {
-                let intent = intent::<M>(write);
-                let [count, usual] = [&own, &usual].map(|all| all.get(&intent).map_or(0, Vec::len));
-                !traces.contains(&call.mark) && M::all_of(write).contains(&call.mark)
-                    || has_fewer && count < usual
-            })?;
-            Some((index, missing))
-        })
-    }
-
-    /// Whether the job of a successful call may not have made all of its writes.
-    pub fn has_open_job(&self) -> bool {
-        let landed = self.history.writes.iter().filter(|write| write.write.has_landed());
-        let own = group(landed, |write| intent::<M>(write));
-        let owed = self.calls.iter().filter(|call| call.is_deferred && call.has_succeeded);
-        let usual = group(owed.flat_map(Call::expected), |write| intent::<M>(write));
-        usual.iter().any(|(intent, writes)| own.get(intent).map_or(0, Vec::len) < writes.len())
     }
 
     /// The overwrites in which one call had ended before the other began. Calls that overlap may land in either
@@ -271,10 +320,15 @@ impl<'a, M: Mark> Comparison<'a, M> {
         Some([setter(pair[0])?, setter(pair[1])?])
     }
 
-    /// Whether a call may have caused it that fails in the reference's order, but perhaps not in the run's.
-    fn is_uncertain(&self, effect: &OutsideWrite) -> bool {
-        let marks = M::all_of(effect);
-        self.calls.iter().any(|call| !call.usually_succeeds && marks.is_subset(&call.arguments))
+    /// A call that fails in the reference may have succeeded in the run, and caused one of these effects.
+    fn doubt(&self, effects: &[&OutsideWrite]) -> Option<Doubt> {
+        let may_cause = |call: &Call<M>| {
+            effects.iter().any(|effect| M::all_of(effect).is_subset(&call.arguments))
+        };
+        self.calls
+            .iter()
+            .any(|call| !call.usually_succeeds && may_cause(call))
+            .then_some(Doubt::OtherCall)
     }
 
     /// The calls that have this write's intent in the reference.
