@@ -32,9 +32,6 @@ pub fn load_for_one_run(
     system.warnings().for_each(|line| note(&line));
     system.choose_test(test)?.iter().for_each(|line| note(line));
     system.is_single_run = true;
-    if std::env::var_os("TRY_BOOTS").is_some() {
-        return Ok(AnySystem::from(system).for_sweep(Boots::new(true), 1));
-    } // TEMP
     Ok(system.into())
 }
 

@@ -49,9 +49,6 @@ impl Baseline {
 
     /// Like [`learn`](Self::learn), for a plan that may be of an earlier release.
     pub fn learn_with(runs: Vec<Arc<History>>, racing_tables: RacingTables) -> Self {
-        if std::env::var_os("WORKS").is_some() {
-            runs.first().map(|run| run.works());
-        } // TEMP
         let duplicated = duplicate::outlines(&runs);
         let writes: Vec<_> =
             runs.iter().map(|run| duplicate::without_copies(run, &duplicated)).collect();

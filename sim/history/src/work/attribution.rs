@@ -206,8 +206,25 @@ impl Attribution<'_> {
     }
 
     fn follow_threads(&mut self) {
+        let Works { all, owners, .. } = &mut self.works;
+        let attempts = self.stretches.iter().filter(|stretch| stretch.has_claim);
+        let claims = attempts.filter_map(|stretch| owners[*stretch.acts.first()?].known());
+        let claimed: BTreeSet<_> = claims.flatten().copied().collect();
         for Stretch { has_claim, acts } in &self.stretches {
-            let owners = &mut self.works.owners;
+            // A job also updates the rows of requests that have no job, such as the account of a sign-up.
+            if *has_claim
+                && let Some(job) = acts.first().and_then(|claim| owners[*claim].known()).cloned()
+            {
+                let has_no_job = |work: &WorkId| {
+                    !claimed.contains(work)
+                        && job.iter().all(|own| all[*own].origin != all[*work].origin)
+                };
+                for act in acts {
+                    if owners[*act].known().is_some_and(|works| works.iter().all(has_no_job)) {
+                        owners[*act] = Owner::Known(job.clone());
+                    }
+                }
+            }
             let named = acts.iter().enumerate();
             let named: Vec<_> = named
                 .filter_map(|(place, act)| Some((place, owners[*act].known()?.clone())))

@@ -9,7 +9,6 @@
 mod attempt;
 mod attribution;
 mod calls;
-mod debug;
 mod facts;
 pub(crate) mod handlers;
 mod ids;
@@ -34,11 +33,7 @@ use crate::operation::Operation;
 impl History {
     /// Built on the first call. Rows link its steps only if they were read.
     pub(crate) fn works(&self) -> &Arc<Works> {
-        self.derived.works.get_or_init(|| {
-            let works = attribution::works(self);
-            debug::dump(self, &works);
-            works.into()
-        })
+        self.derived.works.get_or_init(|| attribution::works(self).into())
     }
 
     /// The acts that were carried out, and have the statement or the site of an act of `model`.

@@ -185,3 +185,42 @@ fn a_failure_hides_no_amount_that_another_request_has_applied_twice() {
     let with = |count| judge(&Literal::new(&side("paid", [1, 1]), &[&side("failed", [0, count])]));
     assert_eq!([1, 2].map(with), ["", "fails: same-data"]);
 }
+
+#[test]
+fn an_amount_in_the_row_of_a_sign_up_must_be_as_without_the_failed_order() {
+    let side = |states: &[&str], count: usize| {
+        let mut steps = vec!["POST /users; INSERT users | id=1".to_owned()];
+        steps.extend(ORDERS[..states.len()].iter().map(ToString::to_string));
+        steps.extend(vec!["UPDATE users SET points | id=1".to_owned(); count]);
+        let mut orders = "orders: id state".to_owned();
+        for (id, state) in (1..).zip(states) {
+            steps.push(set(id, state));
+            orders.extend([format!(", {id} {state}")]);
+        }
+        let users = format!("users: id points, 1 {}", 30 * count);
+        history(&[&orders, &users], &steps.iter().map(String::as_str).collect::<Vec<_>>())
+    };
+    let with = |count| {
+        let is_experiment = |reference: Reference<'_>| matches!(reference, Reference::Until { .. });
+        let run = Literal::new(&side(&["paid"; 2], 2), &[&side(&["paid", "failed"], count)]);
+        judge(&run.with_reference(is_experiment, Some(&side(&["paid"], 1))))
+    };
+    assert_eq!([1, 0, 3].map(with), ["", "fails: work-finishes", "asks: same-data"]);
+}
+
+#[test]
+fn a_second_row_for_one_order_does_not_stand_for_that_of_a_failed_one() {
+    let side = |state: &str, [first, second]: [&str; 2]| {
+        let add = |row: &str| format!("INSERT parcels | order_id={row}");
+        let tables = [
+            format!("orders: id state, 1 {state}, 2 paid"),
+            format!("parcels: order_id kilos, {first}, {second}"),
+        ];
+        history(
+            &[&tables[0], &tables[1]],
+            &[ORDERS[0], ORDERS[1], &set(1, state), &add(first), &add(second), &set(2, "paid")],
+        )
+    };
+    let run = Literal::new(&side("paid", ["1 20", "2 30"]), &[&side("failed", ["2 30"; 2])]);
+    assert_eq!(judge(&run), "fails: same-data");
+}

@@ -1,6 +1,6 @@
 //! The parts of a reference that a run may lack, whatever their store, and the work that has made each.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_standin::words;
@@ -46,20 +46,17 @@ pub(super) struct Lack {
 }
 
 /// What a run has in the place of an item.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, PartialEq)]
 pub(super) enum Form {
     Nothing,
-    OtherAmount,
+    /// Only numbers differ. Each column or field has grown by this much.
+    OtherAmount(BTreeMap<String, f64>),
     OtherValue,
 }
 
 impl Form {
-    fn of(is_absent: bool, is_amount: bool) -> Self {
-        match (is_absent, is_amount) {
-            (true, _) => Self::Nothing,
-            (false, true) => Self::OtherAmount,
-            (false, false) => Self::OtherValue,
-        }
+    fn of(is_absent: bool, growths: Option<BTreeMap<String, f64>>) -> Self {
+        if is_absent { Self::Nothing } else { growths.map_or(Self::OtherValue, Self::OtherAmount) }
     }
 }
 
@@ -202,20 +199,25 @@ pub(super) fn lacks(run: &History, reference: &History, baseline: &Baseline) -> 
         .collect();
     for table in layout::differences(run, reference, &baseline.layout).unwrap_or_default() {
         for row in &table.rows {
-            let form = Form::of(
-                row.own.is_none(),
-                row.columns.iter().all(|column| row.differs_in_number(column)),
+            let growths = row.columns.iter().map(|column| {
+                let [own, usual] = row.values_of(column).map(|value| value?.parse::<f64>().ok());
+                Some((column.clone(), own? - usual?))
+            });
+            let form = Form::of(row.own.is_none(), growths.collect());
+            all.extend(
+                row.usual
+                    .iter()
+                    .map(|usual| Lack { item: Item::row(&table, usual), form: form.clone() }),
             );
-            all.extend(row.usual.iter().map(|usual| Lack { item: Item::row(&table, usual), form }));
         }
     }
     if let [Some(own), Some(usual)] = &[run, reference].map(|run| baseline.state.view(run)) {
         for difference in state::differences([own, usual], &baseline.state, &[]) {
             for field in &difference.fields {
-                let form = Form::of(field.own.is_empty(), field.numbers().is_some());
+                let form = Form::of(field.own.is_empty(), field.numbers().map(|_| field.growths()));
                 let items =
                     field.usual.iter().map(|value| Item::value(&difference.id, &field.path, value));
-                all.extend(items.map(|item| Lack { item, form }));
+                all.extend(items.map(|item| Lack { item, form: form.clone() }));
             }
         }
     }

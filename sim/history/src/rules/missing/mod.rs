@@ -7,13 +7,14 @@
 //! a reference without the failed requests lacks exactly what depends on them.
 //!
 //! Comparisons mask ids, so they cannot say which of two like items is missing. Such items form a *class*, and the
-//! failed works cover as many as they own there. Nothing here excuses a doubled or stale item.
+//! failed works cover as many as they own there. An amount that several works share must be the experiment's.
 
 pub(crate) mod calls;
 mod item;
 mod notice;
 
 use std::cell::{OnceCell, RefCell};
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -223,31 +224,67 @@ impl<'a> Judge<'a> {
             replaced.filter(|item| lacking.iter().any(|lack| lack.item == **item)).count();
         let mut own_count = count_up_to(Relation::Same).max(replaced_count);
         let mut possible_count = count_up_to(Relation::Uncertain);
-        if lacking.len() > own_count
-            && let Some(dependents) = self.dependents(reading)
-        {
-            let count = dependents.iter().filter(is_member).count();
+        let has_amount = lacking.iter().any(|lack| matches!(lack.form, Form::OtherAmount(_)));
+        let dependents =
+            if lacking.len() > own_count || has_amount { self.dependents(reading) } else { None };
+        let dependents: Option<Vec<_>> =
+            dependents.map(|all| all.iter().filter(is_member).collect());
+        let are_absent = lacking.iter().all(|lack| lack.form == Form::Nothing);
+        if let Some(count) = dependents.as_ref().map(Vec::len) {
             // A failure may also change a value that its request leaves alone, such as a count of errors.
-            if lacking.iter().all(|lack| lack.form == Form::Nothing) {
-                possible_count = possible_count.min(count);
-            }
-            // The experiment cannot leave out just one of a request's jobs.
-            if reading.ended.iter().all(|work| self.reference.works().all[*work].parent.is_none()) {
+            possible_count = if are_absent { possible_count.min(count) } else { possible_count };
+            if are_absent && self.is_of_other_origin(model, reading, Ordering::Greater) {
+                // It needs the failed request, but perhaps only the part of that which has succeeded.
+                possible_count = count;
+            } else if !self.has_failed_job(reading) {
                 own_count = own_count.max(count);
             }
+        } else if !are_absent && self.is_of_other_origin(model, reading, Ordering::Less) {
+            // The request that has made a row, such as a sign-up, is only a guess for its later updates.
+            possible_count = lacking.len();
         }
         for (place, lack) in lacking.into_iter().enumerate() {
-            let is_short = || self.lacks_write_of_another(&lack.item, reading);
-            let cover = match (lack.form == Form::OtherAmount).then(is_short).flatten() {
-                Some(true) => Cover::None,
+            let mut cover = match place {
                 _ if place < own_count => Cover::Own,
-                // The number may follow from the failure, as that of the next invoice does.
-                Some(false) => Cover::Doubtful,
-                None if place < possible_count => Cover::Doubtful,
-                None => Cover::None,
+                _ if place < possible_count => Cover::Doubtful,
+                _ => Cover::None,
             };
+            if let Form::OtherAmount(growths) = &lack.form {
+                let is_right = dependents
+                    .as_ref()
+                    .and_then(|all| is_explained(growths, all, self.has_failed_job(reading)));
+                cover = match (is_right, self.lacks_write_of_another(&lack.item, reading)) {
+                    (Some(true), _) => Cover::Own,
+                    (_, Some(true)) if dependents.is_some() || cover != Cover::Doubtful => {
+                        Cover::None
+                    }
+                    (Some(false), _) => Cover::Doubtful,
+                    // The number may follow from the failure, as that of the next invoice does.
+                    (None, Some(_)) => cover.min(Cover::Doubtful),
+                    (None, None) => cover,
+                };
+            }
             reading.covers.borrow_mut().insert(lack.item.clone(), cover);
         }
+    }
+
+    /// Whether only one of a request's jobs has given up. The experiment leaves out all of them.
+    fn has_failed_job(&self, reading: &Reading) -> bool {
+        reading.ended.iter().any(|work| self.reference.works().all[*work].parent.is_some())
+    }
+
+    /// Whether an item's known owners are of another origin than the ended works, and in this order to them.
+    fn is_of_other_origin(&self, item: &Item, reading: &Reading, order: Ordering) -> bool {
+        let all = &self.reference.works().all;
+        let is_other = |own: &WorkId| {
+            reading
+                .ended
+                .iter()
+                .all(|work| own.cmp(work) == order && all[*own].origin != all[*work].origin)
+        };
+        item.owner(self.reference, self.baseline)
+            .known()
+            .is_some_and(|works| works.iter().all(is_other))
     }
 
     /// A word tells items apart if the clients of both runs have sent it, or if it is no number and never varies.
@@ -309,7 +346,9 @@ impl<'a> Judge<'a> {
             let owed = reference.writes_like(reference, act).filter(is_owed);
             run.writes_like(reference, act).count() < owed.count()
         };
-        (!writers.is_empty()).then(|| writers.into_iter().filter(is_owed).any(is_short))
+        let sites =
+            group(writers.iter().copied().filter(is_owed), |act| reference.acts()[*act].site);
+        (!writers.is_empty()).then(|| sites.values().any(|acts| is_short(acts[0])))
     }
 
     fn dependents<'b>(&self, reading: &'b Reading) -> Option<&'b [Lack]> {
@@ -325,6 +364,24 @@ impl<'a> Judge<'a> {
         });
         dependents.as_deref()
     }
+}
+
+/// Whether some amounts have the `growths` that they have without the failed requests, or less if only a part of those
+/// has failed. `None` if the experiment has changed none of them.
+fn is_explained(
+    growths: &BTreeMap<String, f64>,
+    dependents: &[&Lack],
+    has_part_failed: bool,
+) -> Option<bool> {
+    /// The difference of two decimal amounts is not exact in binary.
+    const TOLERANCE: f64 = 1e-9;
+    let least_share = if has_part_failed { 0.0 } else { 1.0 - TOLERANCE };
+    let results = dependents.iter().filter_map(|dependent| {
+        let Form::OtherAmount(usual) = &dependent.form else { return None };
+        let shares = growths.iter().filter_map(|(name, growth)| Some(growth / usual.get(name)?));
+        shares.map(|share| (least_share..=1.0 + TOLERANCE).contains(&share)).min()
+    });
+    results.max()
 }
 
 fn cover_of(relation: Relation) -> Cover {

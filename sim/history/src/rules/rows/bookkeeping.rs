@@ -56,7 +56,7 @@ fn is_of_two_works(
         let [own, usual] =
             row.values_of(column).map(|value| run.works().named_in(value.unwrap_or_default()));
         !kinds::writes_to(reference, table).any(|write| write.assigns(column))
-            && run.works().relation_between(&own, &usual) == Relation::Apart
+            && (row.has_twin || run.works().relation_between(&own, &usual) == Relation::Apart)
     };
     row.equals_other && row.columns.iter().any(is_apart)
 }

@@ -237,7 +237,12 @@ impl<'a> Comparison<'a, '_> {
             writes.retain(|write| {
                 kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, *write))
             });
-            let Some(&write) = writes.first() else { continue };
+            let Some(&write) = writes.first() else {
+                if !lacking.is_empty() {
+                    all.extend(self.changed_amounts(table));
+                }
+                continue;
+            };
             let is_unset = |column: &String| {
                 writes.iter().any(|write| write.is_indirect() || write.assigns(column))
             };
@@ -255,6 +260,25 @@ impl<'a> Comparison<'a, '_> {
             });
         }
         all
+    }
+
+    /// The rows in which only amounts of the workload differ. One work's further write may offset another's missing one.
+    fn changed_amounts(&self, table: &TableDifference) -> Option<RowViolation> {
+        let mut changed = table.clone();
+        changed.rows.retain(|row| {
+            let is_amount = |column: &String| {
+                row.differs_in_number(column)
+                    && kinds::writes_to(self.bounds.most, table).any(|write| write.assigns(column))
+            };
+            !row.columns.is_empty() && row.columns.iter().all(is_amount)
+        });
+        (!changed.rows.is_empty()).then(|| RowViolation {
+            breach: RowBreach::Unexplained,
+            table: changed,
+            write: None,
+            is_against_least: self.bounds.least.is_some(),
+            doubt: Some(Doubt::Rows),
+        })
     }
 
     /// The first table with an amount that other work has applied twice, beside that which has given up.

@@ -8,7 +8,7 @@ use super::weight::{Scale, Weight, is_bookkeeping};
 use super::{StateBreach, StateViolation};
 use crate::history::History;
 use crate::rules::missing::{Cover, Item, Judge, Notice};
-use crate::state::{CollectionId, FieldDifference, Value};
+use crate::state::{CollectionId, FieldDifference, Source, Value};
 use crate::text::{Words, has_digit, words_of};
 
 /// Lowers the weight of what failed work lacks. A state that no reference has raises a question in its place.
@@ -51,6 +51,7 @@ pub(super) fn apply(all: &mut [StateViolation], scale: &Scale<'_>) {
                 (true, cover) if field.path.contains("[]") => cover.max(Cover::Doubtful),
                 (true, _) => Cover::None,
                 (false, Cover::None) => cover(&lenient, violation, field).max(Cover::Doubtful),
+                (false, _) if has_copy(id, field, scale) => Cover::Doubtful,
                 (false, cover) => cover,
             }
         });
@@ -77,6 +78,21 @@ pub(super) fn apply(all: &mut [StateViolation], scale: &Scale<'_>) {
             _ => *violation = uncovered,
         }
     }
+}
+
+/// Whether a key or a file has one of the reference's values twice. No failure excuses that.
+fn has_copy(id: &CollectionId, field: &FieldDifference, scale: &Scale<'_>) -> bool {
+    let [own, usual] = scale.states.map(|state| state.values(id, &field.path));
+    id.source != Source::Read
+        && !field.usual.is_empty()
+        && field.own.iter().any(|value| {
+            usual.iter().any(|other| other.timeless == value.timeless)
+                && own
+                    .iter()
+                    .filter(|other| other.record == value.record && other.text == value.text)
+                    .count()
+                    > 1
+        })
 }
 
 /// What a run has only added may describe its failure, unless it is a job that is still in its queue.
