@@ -41,13 +41,13 @@ pub(crate) fn host(name: &str) -> Host {
 }
 
 /// Each word after a `|` or in a response is a cell, and `column=value` a named one. A connection has one call.
-fn literal_cells(calls: &[&[u8]], response: &[u8]) -> Vec<Cells> {
+fn literal_cells(requests: &[&[u8]], response: &[u8]) -> Vec<Cells> {
     let cell = |word: &str| match word.split_once('=') {
         Some((column, value)) => Cell::new(Some(column), value),
         None => Cell::new(None, word),
     };
     let row = |text: &str| text.split_whitespace().map(cell).collect();
-    let [statement] = calls else { panic!("literal statements cannot share a connection") };
+    let [statement] = requests else { panic!("literal statements cannot share a connection") };
     let statement = String::from_utf8_lossy(statement);
     let values = row(statement.split_once('|').unwrap_or_default().1);
     let mut cells = Cells::default();

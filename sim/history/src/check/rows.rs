@@ -394,7 +394,7 @@ impl Comparison<'_> {
         let notices = Some(self.notices(&violation.table, reference));
         let reference = Arc::clone(reference);
         let evidence = Evidence::Rows { violation: violation.into(), reference, compared, stopped };
-        Anomaly { may_be_mended, notices, ..Anomaly::new(rule, evidence, excuse) }
+        Anomaly { notices, may_be_mended, ..Anomaly::new(rule, evidence, excuse) }
     }
 
     /// The works of some rows.

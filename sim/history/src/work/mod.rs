@@ -22,7 +22,7 @@ mod touch;
 
 pub(crate) use attempt::{Attempt, is_contended};
 pub(crate) use ids::ID_CHARS_MIN;
-pub(crate) use model::{Owner, Relation, WorkId, Works};
+pub(crate) use model::{Origin, Owner, Relation, WorkId, Works};
 pub(crate) use touch::RowId;
 
 use std::sync::Arc;

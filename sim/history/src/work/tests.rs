@@ -57,11 +57,12 @@ fn an_effect_belongs_to_the_request_whose_row_was_claimed() {
 fn only_threads_tell_interleaved_jobs_apart() {
     let interleaved = || {
         two_jobs(|script| {
-            ["id=1", "id=2"].into_iter().for_each(|id| claim(script, id));
-            (0..2).for_each(|_| mail(script));
-            ["id=1", "id=2"]
-                .into_iter()
-                .for_each(|id| script.sql("worker", &format!("DELETE jobs | {id}"), 1));
+            claim(script, "id=1");
+            claim(script, "id=2");
+            mail(script);
+            mail(script);
+            script.sql("worker", "DELETE jobs | id=1", 1);
+            script.sql("worker", "DELETE jobs | id=2", 1);
         })
     };
     assert_eq!(owners(&interleaved()), vec![Owner::Guessed([0, 1].into()); 2]);

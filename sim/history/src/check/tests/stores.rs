@@ -74,11 +74,11 @@ impl Shop {
         for _ in 0..label_count(fate) {
             match self.labels {
                 Store::Rows => {
-                    script.sql("worker", &format!("INSERT labels | ref={id} cents=30"), 1)
+                    script.sql("worker", &format!("INSERT labels | ref={id} cents=30"), 1);
                 }
                 Store::Keys => script.command("worker", &format!("INCRBY label:{id} 30"), 1),
                 Store::StandIn => {
-                    _ = script.call("worker", &format!(r#"POST /labels {{"ref":"{id}"}}"#), Works)
+                    _ = script.call("worker", &format!(r#"POST /labels {{"ref":"{id}"}}"#), Works);
                 }
                 Store::Files | Store::Reads => script.request_between(
                     ["worker", "web"],
@@ -91,7 +91,7 @@ impl Shop {
         match self.states {
             _ if fate == Fate::Stuck => {}
             Store::Rows => {
-                script.sql("worker", &format!("UPDATE orders SET state | {state} ref={id}"), 1)
+                script.sql("worker", &format!("UPDATE orders SET state | {state} ref={id}"), 1);
             }
             Store::Keys => script.command("worker", &format!("SET order:{id} {state}"), 1),
             _ => script.request_between(
@@ -110,15 +110,15 @@ impl Shop {
             let mut add =
                 |store, table: usize, noun: &str, value: Option<&str>| match (store, value) {
                     (Store::Reads, None) => {
-                        records.push(record(&format!("GET /{noun}s/{id}={{}}")))
+                        records.push(record(&format!("GET /{noun}s/{id}={{}}")));
                     }
                     (Store::StandIn, _) | (_, None) => {}
                     (Store::Rows, Some(value)) => tables[table].extend([", ", id, " ", value]),
                     (Store::Keys, Some(value)) => {
-                        records.push(record(&format!("{noun}:{id}={value}")))
+                        records.push(record(&format!("{noun}:{id}={value}")));
                     }
                     (Store::Files, Some(value)) => {
-                        records.push(record(&format!("/data/{noun}-{id}.txt={value}")))
+                        records.push(record(&format!("/data/{noun}-{id}.txt={value}")));
                     }
                     (Store::Reads, Some(value)) => records
                         .push(record(&format!(r#"GET /{noun}s/{id}={{"{noun}":"{value}"}}"#))),

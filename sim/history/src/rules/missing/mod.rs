@@ -25,7 +25,7 @@ pub use self::notice::Notice;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::text::{Words, common, group, has_digit};
-use crate::work::{ID_CHARS_MIN, Owner, Relation, WorkId, marks};
+use crate::work::{ID_CHARS_MIN, Origin, Owner, Relation, WorkId, marks};
 
 /// Each may cost two runs, so notices that allow more leave a question.
 const READINGS_MAX: usize = 6;
@@ -273,14 +273,15 @@ impl<'a> Judge<'a> {
         reading.ended.iter().any(|work| self.reference.works().all[*work].parent.is_some())
     }
 
-    /// Whether an item's known owners are of another origin than the ended works, and in this order to them.
+    /// Whether an item's known owners are requests of another origin than the ended works, and in this order to them.
     fn is_of_other_origin(&self, item: &Item, reading: &Reading, order: Ordering) -> bool {
         let all = &self.reference.works().all;
         let is_other = |own: &WorkId| {
-            reading
-                .ended
-                .iter()
-                .all(|work| own.cmp(work) == order && all[*own].origin != all[*work].origin)
+            matches!(all[*own].origin, Origin::Request(_))
+                && reading
+                    .ended
+                    .iter()
+                    .all(|work| own.cmp(work) == order && all[*own].origin != all[*work].origin)
         };
         item.owner(self.reference, self.baseline)
             .known()

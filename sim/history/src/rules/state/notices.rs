@@ -117,12 +117,12 @@ fn notice(
     let own = all.iter().filter(|violation| violation.difference.id == *id);
     let field =
         own.flat_map(|violation| &violation.difference.fields).find(|field| field.path == path);
-    let replaced = field.and_then(|field| {
+    let usual = field.and_then(|field| {
         // A generated name differs between the two runs.
         let place = field.own.iter().position(|own| own.record == value.record)?;
         field.usual.iter().find(|usual| usual.record == value.record).or(field.usual.get(place))
     });
-    let replaces = replaced.map(|usual| Item::value(id, path, usual));
+    let replaces = usual.map(|usual| Item::value(id, path, usual));
     Notice::of_item(&Item::value(id, path, value), replaces, scale.run, scale.baseline)
 }
 
