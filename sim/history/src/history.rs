@@ -65,8 +65,6 @@ pub struct History {
     pub row_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Tables>,
-    /// The indices of its [clean-ups](crate::rules::cleanup), once they were needed.
-    pub(crate) cleanups: std::sync::OnceLock<Vec<usize>>,
     /// The answers to the reads, the keys and the files at the end. `None` if they were not read.
     pub state: Option<State>,
     pub(crate) events: Vec<SentEvent>,
@@ -96,6 +94,8 @@ pub(crate) struct Derived {
     causes: OnceLock<Vec<Cause>>,
     acts: OnceLock<Vec<Act>>,
     pub(crate) works: OnceLock<Arc<Works>>,
+    /// The indices of the clean-ups.
+    pub(crate) cleanups: OnceLock<Vec<usize>>,
 }
 
 impl History {
@@ -143,7 +143,6 @@ impl History {
         Self {
             row_writes,
             tables: None,
-            cleanups: std::sync::OnceLock::new(),
             state: None,
             events,
             waiting_buyers,

@@ -2,7 +2,7 @@
 //! queue from which that job came.
 //!
 //! Programs do not say why they act, so all of this is inferred from times, threads and shared ids. It orders
-//! the search, explains failures, and shows which write records an effect. [Whose work](crate::work) a step is decides excuses.
+//! the search, explains failures, and shows which write records an effect. The module `work` builds on it to decide excuses.
 
 mod expiry;
 pub(crate) mod flow;

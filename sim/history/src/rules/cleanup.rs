@@ -78,7 +78,7 @@ fn is_removal(write: &RowWrite) -> bool {
 
 /// The indices of a run's clean-ups. Of several in a row, only the first counts.
 fn cleanups(run: &History) -> &[usize] {
-    run.cleanups.get_or_init(|| find_cleanups(run))
+    run.derived.cleanups.get_or_init(|| find_cleanups(run))
 }
 
 fn find_cleanups(run: &History) -> Vec<usize> {

@@ -3,7 +3,7 @@
 //! A [`Notice`] covers only the missing part of its own work. For example, order 701 says `failed`, and the labels of
 //! 701 and 702 are both missing. The first is covered, and the second is not.
 //!
-//! The [model of work](crate::work) says whose an item is in the reference. Unless that covers it, an experiment decides:
+//! The model of work says whose an item is in the reference. Unless that covers it, an experiment decides:
 //! a reference without the failed requests lacks exactly what depends on them.
 //!
 //! Comparisons mask ids, so they cannot say which of two like items is missing. Such items form a *class*, and the
