@@ -98,6 +98,9 @@ pub(super) struct Host {
     pub(super) same_data: Option<bool>,
     /// For a database: `false` turns off the rule `effect-recorded` for its rows. With `true`, its questions are failures.
     pub(super) effect_recorded: Option<bool>,
+    /// For a server or a stand-in that your workers write to: a replaced worker may change nothing here.
+    #[serde(default)]
+    pub(super) destination: bool,
     /// For a database: the tables and columns that are not compared, such as `audit_log` and `jobs.attempts`. `*` is all.
     #[serde(default)]
     pub(super) ignore: Names,

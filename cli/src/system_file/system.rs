@@ -48,6 +48,7 @@ pub(super) struct ProgramSystem {
     tests: Option<Tests>,
     stand_ins: Vec<StandIn>,
     databases: Databases,
+    destinations: Vec<String>,
     pub(super) agents: Option<Agents>,
     environment: Environment,
     settle_timeout: Option<Duration>,
@@ -341,6 +342,7 @@ impl ProgramSystem {
             tests,
             stand_ins,
             databases,
+            destinations: destinations(file)?,
             agents,
             environment,
             settle_timeout: file.settle_timeout.map(|time| time.0),
@@ -363,6 +365,15 @@ fn require_workload(file: &SystemFile) -> Result<(), Invalid> {
     let message =
         format!("there is no workload; add a [clients.NAME] table with a `command`{besides}");
     Err(Invalid::at("clients", message))
+}
+
+fn destinations(file: &SystemFile) -> Result<Vec<String>, Invalid> {
+    for (name, client) in &file.clients {
+        Invalid::reject_without("a table under [hosts]", &[("destination", client.destination)])
+            .map_err(|error| error.within(name).within("clients"))?;
+    }
+    let named = file.hosts.iter().filter(|(_, host)| host.destination);
+    Ok(named.map(|(name, _)| name.clone()).collect())
 }
 
 /// Has the clients' failed writes sent again, and returns whether any are. Agents retry by themselves.
@@ -493,6 +504,10 @@ impl System for ProgramSystem {
         let project = if work.refines_state { project } else { Path::new("") };
         let records = records.iter().map(|store| store.clone().in_project(project));
         servers.iter().filter(|_| work.reads_rows).chain(files).cloned().chain(records).collect()
+    }
+
+    fn destinations(&self) -> Vec<String> {
+        self.destinations.clone()
     }
 
     fn known_failures(&self) -> Vec<KnownFailure> {
