@@ -79,6 +79,7 @@ mod store_errors;
 mod stripe;
 mod summaries;
 mod system_files;
+mod takeovers;
 mod timing;
 mod tls;
 mod unknown_names;

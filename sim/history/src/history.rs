@@ -226,6 +226,11 @@ impl History {
         self.derived.works.take();
     }
 
+    /// Takes the rows of another run of its workload, for their columns and keys.
+    pub fn borrow_tables(&mut self, other: &Self) {
+        self.set_tables(other.tables.clone().unwrap_or_default());
+    }
+
     /// The values in the keys of all tables.
     pub(crate) fn keys(&self) -> BTreeSet<&str> {
         let mut keys = BTreeSet::new();
@@ -235,6 +240,11 @@ impl History {
             keys.extend(own.filter_map(|(_, value)| value.as_deref()));
         }
         keys
+    }
+
+    /// The duration of the run.
+    pub fn end_ns(&self) -> u64 {
+        self.end_ns
     }
 
     /// The time of the clients' last call to a server.

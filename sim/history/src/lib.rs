@@ -29,6 +29,8 @@ pub mod rows;
 pub mod rules;
 #[doc(hidden)]
 pub mod state;
+#[doc(hidden)]
+pub mod takeover;
 #[cfg(test)]
 mod testing;
 mod text;

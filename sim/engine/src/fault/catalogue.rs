@@ -148,6 +148,7 @@ pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
         ProxyFaultKind::Race(_) => RACE,
         ProxyFaultKind::SavedError => SAVED_ERROR,
         ProxyFaultKind::HoldRequest(_) => HOLD_REQUEST,
+        ProxyFaultKind::Takeover(_) => TAKEOVER,
     }
 }
 
@@ -612,6 +613,13 @@ const SAVED_ERROR: Entry = Entry {
               [Stripe](../application/providers.md#stripe).",
     ranges: &[],
     real_case: "Stripe stores the first response to a key, even if that is a 500.",
+};
+
+const TAKEOVER: Entry = Entry {
+    meaning: "Stalls a worker before a step of its job until another has claimed that job, or has \
+              finished it. See [`no-stale-effect`](automatic-rules.md#no-stale-effect).",
+    ranges: &[],
+    real_case: "A garbage collection, a full swap or a paused virtual machine outlasts a lease.",
 };
 
 const HOLD_REQUEST: Entry = Entry {

@@ -66,7 +66,7 @@ pub use holdover_wire::RACE_HOLD_US;
 pub use holdover_wire::{Outage, OutageKind};
 pub use kind::FaultKind;
 pub use name::FaultName;
-pub use proxy::{ProxyFault, ProxyFaultKind};
+pub use proxy::{ProxyFault, ProxyFaultKind, Successor};
 pub use trigger::Trigger;
 pub use unit::ExecutionUnit;
 

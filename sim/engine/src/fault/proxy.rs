@@ -14,6 +14,8 @@ const PREFIX: &str = "proxy: ";
 
 const HOLD_REQUEST: &str = "hold-request";
 
+const TAKEOVER: &str = "takeover";
+
 const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
 
 /// The minutes of a quiet period and the seconds of a lag. A plan lasts at most a day.
@@ -91,6 +93,40 @@ pub enum ProxyFaultKind {
     /// A proxy keeps the request for a number of microseconds. It then delivers it, and lets the server handle it even
     /// if the client has given up. Unlike the other kinds, this one is allowed by default.
     HoldRequest(u64),
+    /// A worker stalls before this request of its job, until another has claimed the same job. It then resumes, and must
+    /// change nothing. This one is allowed by default too.
+    ///
+    /// The takeover is staged only in a system whose state is compared, and if the plan has no other fault.
+    Takeover(Successor),
+}
+
+/// How far the successor has got when a [replaced worker](ProxyFaultKind::Takeover) resumes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Successor {
+    /// It holds its claim, and has not yet written its result.
+    Working,
+    /// It has finished the job.
+    Finished,
+}
+
+impl Successor {
+    /// Both moments, in order.
+    pub const ALL: [Self; 2] = [Self::Working, Self::Finished];
+
+    fn stored(self) -> &'static str {
+        match self {
+            Self::Working => "working",
+            Self::Finished => "finished",
+        }
+    }
+
+    fn progress(self) -> &'static str {
+        match self {
+            Self::Working => "claimed",
+            Self::Finished => "finished",
+        }
+    }
 }
 
 /// A [`ProxyFaultKind`] in which the faults of one request are one variant, because their table describes them.
@@ -103,6 +139,7 @@ enum Mechanism {
     Race(u16),
     SavedError,
     HoldRequest(u64),
+    Takeover(Successor),
     QuietPeriod(u16),
     ReplicaLag(u16),
 }
@@ -131,6 +168,7 @@ impl ProxyFaultKind {
         Self::Race(1),
         Self::SavedError,
         Self::HoldRequest(45_000_000),
+        Self::Takeover(Successor::Working),
     ];
 
     /// Returns the kind with this [name](Self::name), with a typical status.
@@ -168,6 +206,7 @@ impl ProxyFaultKind {
             Self::Race(rival) => Mechanism::Race(rival),
             Self::SavedError => Mechanism::SavedError,
             Self::HoldRequest(for_us) => Mechanism::HoldRequest(for_us),
+            Self::Takeover(successor) => Mechanism::Takeover(successor),
             Self::QuietPeriod(minutes) => Mechanism::QuietPeriod(minutes),
             Self::ReplicaLag(seconds) => Mechanism::ReplicaLag(seconds),
         }
@@ -219,7 +258,7 @@ impl ProxyFaultKind {
             Mechanism::ConcurrentRequest | Mechanism::RetryRequest => &[FaultKind::Redeliver],
             Mechanism::Race(_) | Mechanism::HoldRequest(_) => &[FaultKind::Late],
             Mechanism::SavedError => &[FaultKind::LoseResponse],
-            Mechanism::QuietPeriod(_) => &[FaultKind::Freeze],
+            Mechanism::QuietPeriod(_) | Mechanism::Takeover(_) => &[FaultKind::Freeze],
             Mechanism::ReplicaLag(_) => &[FaultKind::Delay],
         }
     }
@@ -234,6 +273,7 @@ impl ProxyFaultKind {
             Mechanism::Race(_) => "race",
             Mechanism::SavedError => "saved-error",
             Mechanism::HoldRequest(_) => HOLD_REQUEST,
+            Mechanism::Takeover(_) => TAKEOVER,
             Mechanism::QuietPeriod(_) => "quiet-period",
             Mechanism::ReplicaLag(_) => "replica-lag",
         }
@@ -341,6 +381,12 @@ impl ProxyFault {
             Mechanism::HoldRequest(for_us) => {
                 format!("a proxy held the request from {from} to {to} for {}", Microseconds(for_us))
             }
+            Mechanism::Takeover(successor) => {
+                let progress = successor.progress();
+                format!(
+                    "{from} stalled at its request to {to} until its successor had {progress} the job"
+                )
+            }
             Mechanism::QuietPeriod(minutes) => {
                 format!("{from} fell quiet for {minutes} min")
             }
@@ -375,6 +421,13 @@ impl fmt::Display for ProxyFault {
             Mechanism::HoldRequest(for_us) => {
                 write!(f, "hold a request {from} -> {to} for {}", Microseconds(for_us))
             }
+            Mechanism::Takeover(successor) => {
+                write!(
+                    f,
+                    "stall {from} -> {to} until a successor has {} the job",
+                    successor.progress()
+                )
+            }
             Mechanism::QuietPeriod(minutes) => {
                 write!(f, "keep {from} -> {to} quiet for {minutes} minutes")
             }
@@ -391,6 +444,9 @@ impl From<ProxyFault> for Fault {
         let kind = match (kind, kind.number()) {
             (ProxyFaultKind::Outage(outage), _) => format!("{PREFIX}{}", outage.stored()),
             (ProxyFaultKind::HoldRequest(for_us), _) => format!("{PREFIX}{HOLD_REQUEST} {for_us}"),
+            (ProxyFaultKind::Takeover(successor), _) => {
+                format!("{PREFIX}{TAKEOVER} {}", successor.stored())
+            }
             (_, Some(number)) => format!("{PREFIX}{} {number}", kind.name()),
             (_, None) => format!("{PREFIX}{}", kind.name()),
         };
@@ -408,7 +464,10 @@ impl Fault {
         }
         let kind = match text.split_once(' ') {
             Some((HOLD_REQUEST, for_us)) => ProxyFaultKind::HoldRequest(for_us.parse().ok()?),
-            None if text == HOLD_REQUEST => return None,
+            Some((TAKEOVER, moment)) => ProxyFaultKind::Takeover(
+                Successor::ALL.into_iter().find(|successor| successor.stored() == moment)?,
+            ),
+            None if [HOLD_REQUEST, TAKEOVER].contains(&text) => return None,
             Some((name, number)) => {
                 ProxyFaultKind::named(name)?.with_number(number.parse().ok()?)?
             }
@@ -450,6 +509,9 @@ impl Fault {
             }
             if let ProxyFaultKind::HoldRequest(_) = kind {
                 return format!("`{HOLD_REQUEST} MICROSECONDS`");
+            }
+            if let ProxyFaultKind::Takeover(_) = kind {
+                return format!("`{TAKEOVER} working|finished`");
             }
             let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
             format!("`{}{}`", kind.name(), number.unwrap_or_default())

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::{
     Cut, DiskFault, ExecutionUnit, FOR_EVER_US, Fault, GoneFault, Outage, OutageKind, ProxyFault,
-    ProxyFaultKind, Trigger,
+    ProxyFaultKind, Successor, Trigger,
 };
 
 /// The placeholders of a sample's numbers. They differ within each sample.
@@ -128,6 +128,8 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::Race(COUNT),
         ProxyFaultKind::SavedError,
         ProxyFaultKind::HoldRequest(for_us),
+        ProxyFaultKind::Takeover(Successor::Working),
+        ProxyFaultKind::Takeover(Successor::Finished),
     ];
     samples
         .extend(of_stores_and_timing.map(|kind| Fault::from(ProxyFault::new(from(), to(), kind))));

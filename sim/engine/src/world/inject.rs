@@ -65,6 +65,15 @@ impl World {
         self.core.borrow_mut().heal();
     }
 
+    /// Ends the oldest active fault that equals this one, if there is any.
+    #[doc(hidden)]
+    pub fn end_fault(&mut self, fault: &Fault) {
+        let core = &mut *self.core.borrow_mut();
+        if let Some(active) = core.faults.active.iter().find(|active| active.fault == *fault) {
+            core.end_fault(active.id);
+        }
+    }
+
     /// Whether a grace period or a slow disk call is in progress.
     #[doc(hidden)]
     pub fn has_lingering_faults(&self) -> bool {

@@ -35,6 +35,12 @@ impl Settings {
         self.record_stores.iter().find(|store| store.has_role(role))
     }
 
+    /// Whether a role is a database server whose rows or keys are read.
+    pub(crate) fn reads_server(&self, role: &str) -> bool {
+        self.databases.as_ref().is_some_and(|databases| databases.has_server(role))
+            || self.record_store(role).is_some_and(|store| store.is_server() && store.is_read())
+    }
+
     pub(crate) fn has_rows(&self) -> bool {
         self.databases.as_ref().is_some_and(Databases::exist)
     }

@@ -11,6 +11,7 @@ use super::detail::Detail;
 use super::records;
 use crate::interface::{Interface, Setting};
 use crate::stand_in::facts::{Fact, ServerState};
+use crate::stand_in::question::toml_key;
 use crate::sweep::Results;
 
 /// More compared tables, and more reads, keys or files, are only counted. [`left_out`] names all that is left out.
@@ -179,6 +180,19 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         Fact::UnjudgedRace { reason } => {
             format!("warning: a race on {host} was not judged, because {reason}")
         }
+        Fact::LateWrite => {
+            let line = if interface.is_file() {
+                format!("set `destination = true` in [hosts.{}]", toml_key(host))
+            } else {
+                format!("add `.destination({host:?})`")
+            };
+            format!(
+                "note: a replaced worker's {tables} still changed data on {host}, but not the result. To forbid that, {line}"
+            )
+        }
+        Fact::UnjudgedTakeover { reason } => {
+            format!("note: no-stale-effect could not judge a stall of {host}, because {reason}")
+        }
         // The verdict has the first of these, and `stand_ins::remark` accounts for the others.
         Fact::UnreadStore
         | Fact::Received(_)
@@ -263,6 +277,9 @@ pub(super) fn left_out(results: &Results) -> Vec<LeftOut<'_>> {
             Fact::ForbiddenTable => FORBIDDEN.into(),
             Fact::VirtualTable => VIRTUAL.into(),
             Fact::UnjudgedRace { reason } => format!("a race was not judged, because {reason}"),
+            Fact::UnjudgedTakeover { reason } => {
+                format!("a takeover was not judged, because {reason}")
+            }
             Fact::UnjudgedRetry { reason } => format!("a retry was not judged, because {reason}"),
             Fact::UnjudgedCleanup => "the rows before this clean-up had no reference".into(),
             _ => return None,

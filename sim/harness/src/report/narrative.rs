@@ -18,6 +18,7 @@ use crate::fault::{Fault, GoneFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::rule::account::{Account, StepPlace};
 use crate::run::races::{is_race, is_staging};
+use crate::run::takeovers::is_takeover;
 use crate::run::{Finding, Run};
 use crate::stand_in::DefaultRule;
 use crate::trace::conversation::{Conversation, EPISODES_MAX, duration, nearest_faults};
@@ -266,8 +267,8 @@ impl<'a> Narrative<'a> {
 
     /// The requests during and after the nearest fault.
     fn request_steps(&self, conversation: &Conversation, told: &BTreeSet<usize>) -> Vec<Step<'a>> {
-        // The requests of a race are holdover's own, and its finding has named them.
-        if is_race(self.plan) && self.transcript.has_listed_steps {
+        // The finding of an experiment has named its requests.
+        if (is_race(self.plan) || is_takeover(self.plan)) && self.transcript.has_listed_steps {
             return Vec::new();
         }
         let episode = conversation.episodes.first();

@@ -102,6 +102,8 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     let has_unjudged_race = results
         .stand_in_facts()
         .any(|(.., fact)| matches!(fact, Fact::UnjudgedRace { .. } | Fact::SerialServer));
+    let has_unjudged_takeover =
+        results.stand_in_facts().any(|(.., fact)| matches!(fact, Fact::UnjudgedTakeover { .. }));
     let has_unjudged_retry =
         results.stand_in_facts().any(|(.., fact)| matches!(fact, Fact::UnjudgedRetry { .. }));
     lines.push(match (&run.finding, once.shortfall()) {
@@ -124,6 +126,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         }
         (None, None) if has_unjudged_race => {
             format!("PARTIAL {name}: {effort}; its race was not judged")
+        }
+        (None, None) if has_unjudged_takeover => {
+            format!("PARTIAL {name}: {effort}; its takeover was not judged")
         }
         (None, None) if has_unjudged_retry => {
             format!("PARTIAL {name}: {effort}; the retry of a failed request was not judged")

@@ -177,6 +177,8 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
         | Fact::UnknownColumn
         | Fact::UnreadRows { .. }
         | Fact::UnjudgedRace { .. }
+        | Fact::LateWrite
+        | Fact::UnjudgedTakeover { .. }
         | Fact::UnreadStore => {
             return None;
         }

@@ -8,6 +8,7 @@ use crate::fault::{Fault, PlannedFault};
 use crate::plan::Plan;
 use crate::run::is_inspector;
 use crate::run::races::is_race;
+use crate::run::takeovers::is_takeover;
 use crate::wire::Labels;
 use crate::world::guest::OutputLine;
 use crate::world::{ProcessExit, Sight, WorkloadEnded, World};
@@ -23,6 +24,7 @@ pub fn attach(world: &mut World, plan: &Plan, page: Page, print: impl FnMut(Stri
         width: names.fold(FAULT.len(), usize::max),
         faults: plan.faults.clone(),
         is_race: is_race(plan),
+        is_takeover: is_takeover(plan),
         programs: world.programs(),
         secrets: world.secrets(),
         exited: None,
@@ -39,6 +41,8 @@ struct Stream {
     faults: Vec<PlannedFault>,
     /// The delays that stage a race are left out.
     is_race: bool,
+    /// The pauses that stage a takeover show only as changes of their hosts.
+    is_takeover: bool,
     programs: Vec<String>,
     secrets: Secrets,
     /// The host whose exit was the last observation.
@@ -51,6 +55,7 @@ impl Stream {
     fn observe(&mut self, sight: &Sight<'_>) {
         if let Sight::Struck { at_ns, fault } = *sight
             && !(self.is_race && matches!(fault, Fault::Late { .. } | Fault::Disk(_)))
+            && (!self.is_takeover || self.faults[0].fault == *fault)
         {
             self.line(at_ns, FAULT, 'x', &self.with_position(fault), Some(Ink::Fault));
         }
@@ -64,11 +69,12 @@ impl Stream {
                     self.change(at_ns, host, &format!("exited with status {status}"));
                     self.exited = Some(host.into());
                 } else if what.is::<WorkloadEnded>() {
-                    self.change(
-                        at_ns,
-                        host,
-                        "ends here, and holdover sends the requests of the race",
-                    );
+                    let reason = if self.is_takeover {
+                        "ends here, before the replaced worker resumes"
+                    } else {
+                        "ends here, and holdover sends the requests of the race"
+                    };
+                    self.change(at_ns, host, reason);
                     self.exited = Some(host.into());
                 }
             }
@@ -82,6 +88,12 @@ impl Stream {
                 self.stopped = Some((at_ns, host.into()));
             }
             Sight::Up { at_ns, host } => self.change(at_ns, host, "restarts"),
+            Sight::Struck { at_ns, fault: Fault::Freeze { host, .. } } if self.is_takeover => {
+                self.change(at_ns, host, "is frozen");
+            }
+            Sight::Ended { at_ns, fault: Fault::Freeze { host, .. } } if self.is_takeover => {
+                self.change(at_ns, host, "resumes");
+            }
             // Their restart says it.
             Sight::Ended { fault: Fault::Kill { .. } | Fault::Crash { .. }, .. } => {}
             Sight::Ended { at_ns, fault } if self.faults.iter().any(|one| one.fault == *fault) => {

@@ -24,7 +24,7 @@ pub(super) struct Transcript {
     pub(super) stuck: Vec<String>,
     /// The end of each injected fault.
     pub(super) fault_ends_ns: Vec<u64>,
-    /// The indices of the injected faults that only stage a race.
+    /// The indices of the injected faults that only stage a race or a takeover.
     pub(super) staging: Vec<usize>,
     /// The labelled position of each planned fault.
     positions: Vec<Option<String>>,

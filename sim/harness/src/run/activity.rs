@@ -79,9 +79,9 @@ pub(crate) struct Activity {
     /// For each rule that compares with references, the number of runs with faults that it could judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) judged_runs: BTreeMap<String, u64>,
-    /// Whether a single run was a race, which ends its workload early.
+    /// Whether a single run was a race or a takeover, which ends its workload early.
     #[serde(skip)]
-    pub(crate) is_race: bool,
+    pub(crate) is_staged: bool,
     /// The steps of a single run's failure.
     #[serde(skip)]
     pub(crate) diagnosis: Option<Box<Diagnosis>>,

@@ -37,6 +37,7 @@ mod reference_plan;
 mod references;
 mod routine;
 mod side_run;
+pub(crate) mod takeovers;
 mod timetable;
 mod triage;
 mod trial;
@@ -175,6 +176,8 @@ enum Purpose<'a> {
     Isolate,
     /// It is a reference.
     Refer { recipe: &'a ReferencePlan, collected: &'a mut Collected },
+    /// It is a part of another run's experiment, which advances it.
+    Serve(&'a mut dyn FnMut(&mut Execution<'_>)),
 }
 
 /// Runs a plan.
@@ -244,7 +247,7 @@ fn execute(
     let mut trial = Trial::new(system, plan, prepare)?;
     let advice = ConnectionAdvice::new(&mut trial.execution.world);
     let relies_on_rules = trial.execution.world.ignores_client_results();
-    let needs_verdict = !matches!(purpose, Purpose::Refer { .. });
+    let needs_verdict = !matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_));
     let result =
         own_panic::catch(|| trial.execute(purpose).map_err(|found| trial.root_cause(found)));
     let explain = |finding| advice.advise(finding, &trial.execution.world, system.interface());

@@ -13,6 +13,7 @@ use super::failure_site::FailureSite;
 use super::finding::Finding;
 use super::impact::Impact;
 use super::missing_work::MissingWork;
+use super::takeovers::is_takeover;
 use crate::plan::Plan;
 use crate::rule::{
     Absence, AddClient, Broken, Circumstances, Claim, Demand, Inspection, Judge, KnownFailure,
@@ -40,7 +41,9 @@ impl Triage {
         world: &mut World,
         reference_wait: Duration,
     ) -> Rc<Self> {
-        let has_sites = !world.programs().is_empty()
+        let has_sites = system.records_calls()
+            || is_takeover(plan)
+            || !world.programs().is_empty()
             || !system.stand_ins().is_empty()
             || !system.stores(&plan.work).is_empty()
             || !system.read_back(&plan.work).is_empty();

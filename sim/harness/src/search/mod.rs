@@ -67,6 +67,7 @@ use serde_json::Value;
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::{Seed, between};
 use crate::run::Run;
+use crate::run::takeovers::is_takeover;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::system::{AnySystem, Environment, boots};
 use crate::world::{Order, World};
@@ -483,7 +484,8 @@ impl Search {
     pub fn learn(&mut self, plan: &Plan, reached: &[Feature]) {
         let before = self.learned.known.len();
         self.learned.known.extend(reached.iter().cloned());
-        if self.learned.known.len() > before && self.mix.mutation > 0 {
+        // A takeover is staged only if it is alone, and at a step of a job.
+        if self.learned.known.len() > before && self.mix.mutation > 0 && !is_takeover(plan) {
             if self.learned.kept.len() == KEPT_MAX {
                 self.learned.kept.pop_front();
             }

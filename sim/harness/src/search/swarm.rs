@@ -71,10 +71,10 @@ impl Swarm {
             passing.len(),
             &mut faults,
         );
-        // No seed draws a hold, which most fault models allow.
-        let mut proxy_kinds = ProxyFaultKind::ALL
-            .iter()
-            .filter(|kind| !matches!(kind, ProxyFaultKind::HoldRequest(_)));
+        // No seed draws a hold or a takeover, which most fault models allow.
+        let mut proxy_kinds = ProxyFaultKind::ALL.iter().filter(|kind| {
+            !matches!(kind, ProxyFaultKind::HoldRequest(_) | ProxyFaultKind::Takeover(_))
+        });
         if proxy_kinds.any(|kind| self.environment.has_proxy_fault(*kind)) {
             let others = passing.len() + substitutes.len();
             self.draw(seed, "proxies", profile).add_proxy_faults(baseline, others, &mut faults);

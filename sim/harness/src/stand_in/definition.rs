@@ -237,7 +237,7 @@ impl StandIn {
                 | DefaultRule::NoStaleOverwrite => self.checks_writes,
                 DefaultRule::WorkFinishes => self.checks_work,
                 DefaultRule::SameData => self.checks_data,
-                DefaultRule::EffectRecorded => false,
+                DefaultRule::EffectRecorded | DefaultRule::NoStaleEffect => false,
             }
     }
 

@@ -155,6 +155,12 @@ pub(crate) enum Fact {
     UnjudgedRace {
         reason: String,
     },
+    /// This request of a replaced worker has changed something, but not the result.
+    LateWrite,
+    /// A takeover from this worker could not be staged, or showed nothing.
+    UnjudgedTakeover {
+        reason: String,
+    },
     /// This read, or these keys or files, are compared.
     ComparedRecords(Source),
     /// They or this field of theirs are not, in all runs or in some.

@@ -116,6 +116,9 @@ impl Question {
             Doubt::Substitute => format!(
                 "Does another request take the place of the missing {request}? Only faults cause it, and it names no call."
             ),
+            Doubt::LateWrite => {
+                format!("May a replaced worker change `{operation}` on {host} like this?")
+            }
             Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
             Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
@@ -161,6 +164,7 @@ impl Question {
             | Doubt::Owner
             | Doubt::OtherCall
             | Doubt::Substitute
+            | Doubt::LateWrite
             | Doubt::EachHost => {
                 return self.known(interface);
             }
@@ -180,6 +184,10 @@ impl Question {
     /// The lines that make the run fail.
     pub(crate) fn if_no(&self, host: &str, operation: &str, interface: Interface) -> String {
         match self.doubt {
+            Doubt::LateWrite if interface.is_file() => {
+                format!("# Add this line to [hosts.{}]\ndestination = true", toml_key(host))
+            }
+            Doubt::LateWrite => format!(".destination({host:?})"),
             // As an effect, the update could no longer be repeated.
             Doubt::Bookkeeping
             | Doubt::Rows

@@ -28,7 +28,7 @@ pub struct Once {
     pub(crate) missed: Vec<String>,
     /// The run as a sweep of one, which decides whether a rule was checked.
     pub(crate) results: Results,
-    /// The rules that a race leaves out.
+    /// The rules that a race or a takeover leaves out.
     pub(crate) skipped_rules: Vec<String>,
     pub(crate) unknown_names: Vec<UnknownName>,
 }
@@ -105,7 +105,7 @@ impl Once {
             situations: Tally::new(&[]),
             ..Counts::default()
         };
-        let skipped_rules = if activity.is_race {
+        let skipped_rules = if activity.is_staged {
             system.rules(&plan.work)?.into_final_rules()
         } else {
             Vec::new()

@@ -56,6 +56,7 @@ pub(super) struct RunSettings {
     /// Whether runs omit the checks that always need a reference. None of those fails a fault-free run.
     pub(super) skips_comparisons: bool,
     pub(super) skips_probes: bool,
+    pub(super) records_calls: bool,
     pub(super) first_plans: Arc<[Plan]>,
     /// A rule whose failures are reported after all others.
     pub(super) last_rule: Option<&'static str>,
@@ -73,6 +74,7 @@ impl Default for RunSettings {
             skips_verdict: false,
             skips_comparisons: false,
             skips_probes: false,
+            records_calls: false,
             first_plans: Arc::default(),
             last_rule: None,
             analyses: Memo::default(),

@@ -424,8 +424,10 @@ impl Environment {
                 excludes_proxy(kinds, fault.kind) || excludes_failover(kinds, fault.kind)
             }
             Promise::Never { hosts, kinds, .. } => {
+                // A takeover pauses only the sender.
+                let spares_server = matches!(fault.kind, ProxyFaultKind::Takeover(_));
                 (excludes_proxy(kinds, fault.kind)
-                    && (hosts.contains(&fault.from) || hosts.contains(&fault.to)))
+                    && (hosts.contains(&fault.from) || hosts.contains(&fault.to) && !spares_server))
                     || (excludes_failover(kinds, fault.kind) && hosts.contains(&fault.to))
             }
             Promise::NeverApart(one, other) => {

@@ -64,7 +64,8 @@ impl ProxyModel {
 
     /// Whether this kind needs no `with_proxy_faults`, or has had it. A late write is what holdover exists for.
     pub(super) fn is_enabled(&self, kind: ProxyFaultKind) -> bool {
-        matches!(kind, ProxyFaultKind::HoldRequest(_)) || self.enabled.contains(kind.name())
+        matches!(kind, ProxyFaultKind::HoldRequest(_) | ProxyFaultKind::Takeover(_))
+            || self.enabled.contains(kind.name())
     }
 
     /// Whether this kind is allowed on any host.

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use holdover_history::check::NotJudged;
 use holdover_history::state::read_back::Model;
+use holdover_history::takeover::Succession;
 use holdover_history::{Baseline, History};
 
 use super::memo::Memo;
-use crate::fault::{ClockRange, Trigger};
+use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::stand_in::facts::Facts;
 use crate::wire::{Anchors, Call};
 use crate::world::Record;
@@ -41,8 +43,42 @@ pub(crate) struct Observation {
     pub(crate) failure: Option<String>,
 }
 
+/// What a run in which a worker stalls for good has shown of its successor.
+pub(crate) struct Rehearsal {
+    /// The faults that stall the worker. The first names its host.
+    pub(crate) stall: Vec<PlannedFault>,
+    pub(crate) interludes: Vec<Interlude>,
+    pub(crate) succession: Succession,
+    /// The fault that holds the successor while it works, and a time by which that has begun.
+    pub(crate) hold: PlannedFault,
+    pub(crate) held_ns: u64,
+    /// The time by which the successor has finished, as have the test's later requests.
+    pub(crate) finished_ns: u64,
+    /// The time between the two claims.
+    pub(crate) lease_ns: u64,
+    /// The time that the work takes after the second.
+    pub(crate) settle_ns: u64,
+    /// The run with its final state.
+    pub(crate) end: Arc<History>,
+}
+
+/// What holdover has done during a stall, and must do in each repetition of it.
+#[derive(Clone, Copy)]
+pub(crate) enum Interlude {
+    Skip { at_ns: u64, by_ns: u64 },
+    ClientsStop { at_ns: u64 },
+}
+
+impl Interlude {
+    pub(crate) fn at_ns(self) -> u64 {
+        let (Self::Skip { at_ns, .. } | Self::ClientsStop { at_ns }) = self;
+        at_ns
+    }
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct ReferenceCache {
+    pub(crate) rehearsals: Memo<Result<Arc<Rehearsal>, NotJudged>>,
     pub(crate) observations: Memo<Observation>,
     pub(crate) baselines: Memo<Baseline>,
     /// Whether a plan's work also stops without the requests that came after it.

@@ -117,6 +117,17 @@ impl AnySystem {
         system
     }
 
+    /// This system for runs that keep their traffic, even if no store or stand-in calls for that.
+    pub(crate) fn recording_calls(&self) -> Self {
+        let mut system = self.clone();
+        system.settings.records_calls = true;
+        system
+    }
+
+    pub(crate) fn records_calls(&self) -> bool {
+        self.settings.records_calls
+    }
+
     /// This system for runs whose verdict is ignored. With a boot seed, they skip the final checks.
     pub(crate) fn without_verdict(&self) -> Self {
         let mut system = self.clone();

@@ -16,6 +16,7 @@ use crate::rules::rows::{RowBreach, RowViolation};
 use crate::rules::state::StateViolation;
 use crate::rules::stoppage::Stop;
 use crate::rules::{Breach, Doubt};
+use crate::takeover::StaleEffect;
 
 /// A difference that breaks a rule, unless it has an excuse.
 pub struct Anomaly {
@@ -129,9 +130,15 @@ pub enum Evidence {
     /// A write to a stand-in that only the run has, or only its reference.
     Write(Box<OutsideWrite>),
     /// Two writes that must not both have occurred. The second is the site.
-    Writes { breach: Breach, pair: Box<[OutsideWrite; 2]> },
+    Writes {
+        breach: Breach,
+        pair: Box<[OutsideWrite; 2]>,
+    },
     /// A write of the reference that the run never made.
-    Missing { write: Box<OutsideWrite>, stopped: Stopped },
+    Missing {
+        write: Box<OutsideWrite>,
+        stopped: Stopped,
+    },
     Rows {
         violation: Box<RowViolation>,
         reference: Arc<History>,
@@ -145,13 +152,21 @@ pub enum Evidence {
         statuses: [[Option<u16>; 2]; 3],
     },
     /// An answer, some keys or some files.
-    State { violation: Box<StateViolation>, reference: Arc<History>, compared: Compared },
+    State {
+        violation: Box<StateViolation>,
+        reference: Arc<History>,
+        compared: Compared,
+    },
+    Takeover(Box<StaleEffect>),
     /// The output of a rule's command.
     Output(Difference),
     /// The explanation of a rule that inspects the state itself.
     Inspection(String),
     /// Likewise, with the write that its question is about.
-    InspectedWrite { write: Box<OutsideWrite>, explanation: String },
+    InspectedWrite {
+        write: Box<OutsideWrite>,
+        explanation: String,
+    },
 }
 
 impl Evidence {
@@ -165,6 +180,7 @@ impl Evidence {
             | Self::Writes { .. }
             | Self::Missing { .. }
             | Self::State { .. }
+            | Self::Takeover(_)
             | Self::Output(_)
             | Self::Inspection(_)
             | Self::InspectedWrite { .. } => None,

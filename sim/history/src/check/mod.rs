@@ -30,6 +30,7 @@ mod same_result;
 mod state;
 mod state_references;
 mod table;
+mod takeover;
 #[cfg(test)]
 mod tests;
 
@@ -42,3 +43,4 @@ pub use race::{JobOrder, Race};
 pub use references::{PartialOutput, Reference, References, Seed};
 pub use rule::{DefaultRule, RuleId};
 pub use table::{Setup, Stage};
+pub use takeover::Takeover;

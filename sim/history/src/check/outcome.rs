@@ -57,6 +57,26 @@ pub enum NotJudged {
     SeveralOutcomes,
     /// A request that holdover has sent got no response, or its credentials had expired.
     Unanswered,
+    /// The fault of a takeover is at no step of a job.
+    NoJobStep,
+    /// Its plan has another fault too.
+    OtherFault,
+    /// The system has no store, stand-in or destination, or a rule of its own judges its late writes.
+    NoComparedData,
+    /// The fault model allows no fault that would stall the worker.
+    ExcludedStall,
+    /// A server has served nobody while it waited for the stalled request.
+    BlockedServer,
+    /// The run has failed while the worker was stalled.
+    FailedStall,
+    /// Another worker has done the job at once, so the stalled one had no claim.
+    Unclaimed,
+    /// No other attempt has claimed the job in this many seconds.
+    NoSuccessor(u64),
+    /// Nothing of the old attempt has reached its peer after the worker resumed.
+    NoLateCall,
+    /// A server whose data is not read has accepted a late write.
+    UnseenWrite,
     /// The rest are about races.
     NoFaultFreeRun,
     NoContender,
@@ -134,6 +154,15 @@ pub enum Remark {
     UnjudgedCleanup {
         client: Arc<str>,
         request: String,
+    },
+    /// A server has accepted this request of a replaced worker, but the result is the same.
+    LateWrite {
+        server: Arc<str>,
+        request: String,
+    },
+    UnjudgedTakeover {
+        worker: Arc<str>,
+        reason: NotJudged,
     },
     UnjudgedRace {
         store: Arc<str>,

@@ -9,6 +9,7 @@ pub enum DefaultRule {
     WorkFinishes,
     SameData,
     EffectRecorded,
+    NoStaleEffect,
 }
 
 struct Definition {
@@ -18,13 +19,14 @@ struct Definition {
 }
 
 impl DefaultRule {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::EffectOnce,
         Self::OneIntentPerKey,
         Self::NoStaleOverwrite,
         Self::WorkFinishes,
         Self::SameData,
         Self::EffectRecorded,
+        Self::NoStaleEffect,
     ];
 
     /// Those that databases bring.
@@ -61,6 +63,11 @@ impl DefaultRule {
                 name: "effect-recorded",
                 meaning: "The rows say that an effect has landed if, and only if, it has.",
                 unchecked_reason: "no write to a table follows an effect without faults",
+            },
+            Self::NoStaleEffect => Definition {
+                name: "no-stale-effect",
+                meaning: "A worker that has been replaced changes neither a destination, its successor's claim nor the result.",
+                unchecked_reason: "no worker took over the job of a stalled one",
             },
         }
     }

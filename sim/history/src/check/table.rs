@@ -14,6 +14,7 @@ use super::rows::Rows;
 use super::rule::DefaultRule;
 use super::same_result::SameResult;
 use super::state::{FinalState, StateBeforeCleanup};
+use super::takeover::Takeover;
 
 /// What a run has that can be checked.
 #[derive(Default)]
@@ -30,6 +31,7 @@ pub struct Setup {
     /// The names of the `same-result` rules.
     pub result_rules: Vec<String>,
     pub race: Option<Race>,
+    pub takeover: Option<Takeover>,
 }
 
 pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
@@ -56,6 +58,9 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
     if setup.has_retries {
         checks.push((Stage::Retry, Box::<Retry>::default()));
     }
+    if let Some(takeover) = setup.takeover {
+        checks.push((Stage::Takeover, Box::new(takeover)));
+    }
     if let Some(race) = setup.race {
         checks.push((Stage::Race, Box::new(race.clone())));
         if setup.has_state {
@@ -78,6 +83,7 @@ pub enum Stage {
     Work,
     Retry,
     Race,
+    Takeover,
     State,
 }
 
@@ -105,8 +111,8 @@ impl Stage {
             Self::Inspection => (&[LONG_WAIT][..], false, IfHalted::StandsAtLimit),
             Self::Output(_) => (BOTH, true, IfHalted::StandsAtLimit),
             Self::Work | Self::Retry | Self::State => (BOTH, true, IfHalted::NotJudgedAtLimit),
-            // The orders of a race are compared at one time.
-            Self::Race => (&[][..], false, IfHalted::Stands),
+            // The runs of an experiment are compared at one time.
+            Self::Race | Self::Takeover => (&[][..], false, IfHalted::Stands),
         };
         Schedule { waits, waits_for_suspects, if_halted }
     }

@@ -102,6 +102,8 @@ pub enum Doubt {
     OtherCall,
     /// A write that names no call may have taken the place of the missing one.
     Substitute,
+    /// What a replaced worker has changed may be bookkeeping.
+    LateWrite,
 }
 
 impl<'a> Violation<'a> {

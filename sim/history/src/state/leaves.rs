@@ -39,7 +39,7 @@ impl Leaf {
 }
 
 /// A name with `*` in the place of its ids, as in `order:*:items`.
-pub(super) fn pattern(name: &str) -> String {
+pub(crate) fn pattern(name: &str) -> String {
     let mut pattern = String::new();
     for piece in name.split_inclusive(SEPARATORS) {
         let part = piece.trim_end_matches(SEPARATORS);
@@ -89,7 +89,7 @@ pub(super) fn as_text(bytes: &[u8]) -> Option<&str> {
     str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'))
 }
 
-pub(super) fn add_value(path: &str, bytes: &[u8], leaves: &mut Vec<Leaf>) {
+pub(crate) fn add_value(path: &str, bytes: &[u8], leaves: &mut Vec<Leaf>) {
     let plain = compression::unpack(bytes).and_then(Result::ok);
     let bytes = plain.as_deref().unwrap_or(bytes);
     match as_text(bytes) {

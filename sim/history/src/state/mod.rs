@@ -12,7 +12,7 @@ mod coverage;
 mod difference;
 mod files;
 pub(crate) mod layout;
-mod leaves;
+pub(crate) mod leaves;
 mod names;
 mod page;
 mod queues;

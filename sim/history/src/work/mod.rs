@@ -9,11 +9,14 @@
 mod attempt;
 mod attribution;
 mod calls;
+pub(crate) mod claims;
 mod facts;
+pub(crate) mod habits;
 pub(crate) mod handlers;
 mod ids;
 mod jobs;
 pub(crate) mod marks;
+pub(crate) mod messages;
 pub(crate) mod model;
 mod requests;
 #[cfg(test)]

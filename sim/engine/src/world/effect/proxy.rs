@@ -26,8 +26,8 @@ impl Core {
         let is_at_request = matches!(cause, Cause::Plan(index)
             if matches!(&self.plans.planned[index].trigger, Trigger::BeforePacket { from, to, .. }
                 if (from, to) == (&fault.from, &fault.to)));
-        if fault.kind == ProxyFaultKind::SavedError {
-            // The stand-in sees the fault strike, and needs no proxy.
+        if let ProxyFaultKind::SavedError | ProxyFaultKind::Takeover(_) = fault.kind {
+            // The stand-in sees the first strike, and the harness stages the second. Neither needs a proxy.
         } else if let ProxyFaultKind::Outage(outage) = fault.kind {
             self.network.proxies.outages.begin(self.faults.next_id(), link, outage);
         } else if let ProxyFaultKind::Race(_) = fault.kind {

@@ -10,6 +10,7 @@ mod row_table;
 mod rows;
 pub(crate) mod state;
 mod stops;
+pub(crate) mod takeover;
 mod writes;
 
 use holdover_events::text::one_line;
@@ -28,6 +29,7 @@ use race::RaceWording;
 use rows::RowWording;
 use state::StateWording;
 pub(crate) use stops::StopWording;
+use takeover::TakeoverWording;
 use writes::WriteWording;
 
 pub(crate) struct Wording<'a> {
@@ -235,6 +237,7 @@ impl Wording<'_> {
                 }
                 .words()
             }
+            Evidence::Takeover(effect) => TakeoverWording { effect, interface, secrets }.words(),
             Evidence::Output(difference) => {
                 Words { problem: format!("the output {}", difference.text), ..Words::default() }
             }

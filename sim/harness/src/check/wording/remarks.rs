@@ -9,6 +9,7 @@ use holdover_history::{Baseline, History};
 use super::state::shown_name;
 use crate::check::settings::Settings;
 use crate::evidence::Secrets;
+use crate::fault::Microseconds;
 use crate::stand_in::facts::{Fact, Facts};
 
 /// The facts of [`Remark::Tables`] and [`Remark::State`] need references, so [`of_tables`] and [`of_state`] have those.
@@ -19,7 +20,7 @@ pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
             return Facts::from([of_coverage(&coverage, false, secrets)]);
         }
         Remark::UnjudgedState { server, reason } => {
-            (server, String::new(), Fact::UnjudgedState { reason: clause(reason).into() })
+            (server, String::new(), Fact::UnjudgedState { reason: clause(reason) })
         }
         Remark::NoUsualState => ("".into(), String::new(), Fact::NoUsualState),
         Remark::Gap { host, operation, gap } => (host, operation, gap.into()),
@@ -29,21 +30,25 @@ pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
         Remark::SecondRequest { server, request } => (server, request, Fact::SecondRequest),
         Remark::SerialServer(role) => (role, String::new(), Fact::SerialServer),
         Remark::UnjudgedRetry { server, request, reason } => {
-            (server, request, Fact::UnjudgedRetry { reason: clause(reason).into() })
+            (server, request, Fact::UnjudgedRetry { reason: clause(reason) })
         }
         Remark::RetryFails { server, request, status } => {
             (server, request, Fact::RetryFails { status })
         }
         Remark::UnjudgedCleanup { client, request } => (client, request, Fact::UnjudgedCleanup),
+        Remark::LateWrite { server, request } => (server, request, Fact::LateWrite),
+        Remark::UnjudgedTakeover { worker, reason } => {
+            (worker, String::new(), Fact::UnjudgedTakeover { reason: clause(reason) })
+        }
         Remark::UnjudgedRace { store, reason } => {
-            (store, String::new(), Fact::UnjudgedRace { reason: clause(reason).into() })
+            (store, String::new(), Fact::UnjudgedRace { reason: clause(reason) })
         }
     };
     Facts::from([(host.to_string(), subject, fact)])
 }
 
-fn clause(reason: NotJudged) -> &'static str {
-    match reason {
+fn clause(reason: NotJudged) -> String {
+    let clause = match reason {
         NotJudged::NoReference => "no fault-free run has its requests",
         NotJudged::UnreadRows => "the rows could not be read",
         NotJudged::OmittedState => "nothing that shows its work could be read",
@@ -51,6 +56,29 @@ fn clause(reason: NotJudged) -> &'static str {
         NotJudged::KnownFailure => "the run had a known failure",
         NotJudged::UnknownSender => "a missing write has no decoded request",
         NotJudged::OutOfTime => "it reached a limit before its work had had its time",
+        NotJudged::NoJobStep => {
+            "its fault is at no step that a worker makes after it has claimed a job"
+        }
+        NotJudged::OtherFault => "its plan has another fault",
+        NotJudged::NoComparedData => {
+            "the system has no store, stand-in or destination to compare, or has its own rule of that name"
+        }
+        NotJudged::ExcludedStall => {
+            "the fault model lets neither the worker nor its request be held"
+        }
+        NotJudged::BlockedServer => "its server handled no other request meanwhile",
+        NotJudged::FailedStall => "the run failed while the worker was stalled",
+        NotJudged::Unclaimed => {
+            "another worker did the job at once, so the stalled one had no claim yet"
+        }
+        NotJudged::NoSuccessor(seconds) => {
+            let waited = Microseconds(seconds * 1_000_000);
+            return format!("no other attempt claimed the job within {waited}");
+        }
+        NotJudged::NoLateCall => {
+            "no request of the old attempt arrived after the worker had resumed"
+        }
+        NotJudged::UnseenWrite => "a server whose data is not read accepted a late write",
         NotJudged::NoFaultFreeRun => "the fault-free run failed",
         NotJudged::NoContender => {
             "its fault is at no write of a request or a job that can meet the rival with that number"
@@ -62,7 +90,8 @@ fn clause(reason: NotJudged) -> &'static str {
         NotJudged::JobTaken => "another worker took its job in one of the serial orders",
         NotJudged::Unanswered => "a request got no response, or its credentials had expired",
         NotJudged::SeveralOutcomes => "another request of its run had an unknown outcome too",
-    }
+    };
+    clause.into()
 }
 
 /// What is compared, and what is not.
@@ -127,13 +156,9 @@ fn of_coverage(coverage: &Coverage, is_always: bool, secrets: &Secrets) -> (Stri
 
 /// The stores that a run writes, and that no reader covers.
 pub(crate) fn of_unread_stores(settings: &Settings, run: &History) -> Facts {
-    let is_read = |role: &str| {
-        settings.databases.as_ref().is_some_and(|databases| databases.has_server(role))
-            || settings.record_store(role).is_some_and(|store| store.is_server() && store.is_read())
-    };
     let mut facts = Facts::new();
     for call in &run.operations {
-        if let Some(store) = call.peer.as_ref().filter(|store| !is_read(&store.role))
+        if let Some(store) = call.peer.as_ref().filter(|store| !settings.reads_server(&store.role))
             && call.delivery.store.is_some()
             && call.is_write()
         {

@@ -37,7 +37,8 @@ const NAME_MAX: usize = 14;
 /// indices of the events to mark as [evidence](crate::rule::Rules::grounds).
 pub fn of(run: &Run, evidence: &[usize], page: Page) -> String {
     let transcript = Transcript::default();
-    latest(run, Rows { run, evidence, transcript: &transcript }.all(Finding::explanation), page)
+    let rows = Rows { run, evidence, transcript: &transcript };
+    latest(&rows, rows.all(Finding::explanation), page)
 }
 
 /// Like [`of`], for a report that states the finding elsewhere: the last line names only the rule. A timeline
@@ -52,7 +53,7 @@ pub(super) fn in_report(
     let rows = Rows { run, evidence, transcript };
     match &transcript.conversation {
         Some(conversation) => selection::fitted(&rows, conversation, page, lines_max),
-        None => latest(run, rows.all(rule_name), page),
+        None => latest(&rows, rows.all(rule_name), page),
     }
 }
 
@@ -60,15 +61,15 @@ fn rule_name(finding: &Finding) -> String {
     one_line(finding.class())
 }
 
-fn latest(run: &Run, mut rows: Vec<Row<'_>>, page: Page) -> String {
+fn latest(all: &Rows<'_>, mut rows: Vec<Row<'_>>, page: Page) -> String {
     let hidden = rows.drain(..rows.len().saturating_sub(ROWS_MAX)).count();
     let note = if hidden > 0 { format!("  ... {hidden} earlier entries\n") } else { String::new() };
-    render(run, &rows, &note, page)
+    render(all, &rows, &note, page)
 }
 
 /// `note` follows the legend.
-fn render(run: &Run, shown: &[Row<'_>], note: &str, page: Page) -> String {
-    let lanes = Lanes::of(run, shown);
+fn render(all: &Rows<'_>, shown: &[Row<'_>], note: &str, page: Page) -> String {
+    let lanes = Lanes::of(all, shown);
     let names = shown.iter().map(|row| one_line(row.name).chars().count().min(NAME_MAX));
     let last = shown.last().map_or(0, |row| format!("{:.3}", milliseconds(row.at_ns)).len());
     let layout =
@@ -194,16 +195,20 @@ struct Lanes<'a> {
 }
 
 impl<'a> Lanes<'a> {
-    fn of(run: &'a Run, shown: &[Row<'a>]) -> Self {
+    fn of(Rows { run, transcript, .. }: &Rows<'a>, shown: &[Row<'a>]) -> Self {
         let has_part = |name: &str| shown.iter().any(|row| row.hosts.contains(&name));
         let hosts: Vec<_> = run.hosts.iter().map(|host| &*host.name).collect();
         let mut hosts: Vec<_> = hosts.into_iter().filter(|name| has_part(name)).collect();
         if hosts.len() > LANES_MAX {
             hosts.clear();
         }
-        let spans = run.faults_fired.iter().filter_map(|fired| {
+        let spans = run.faults_fired.iter().enumerate().filter_map(|(index, fired)| {
             let (host, for_us, mark) = span(&fired.fault)?;
-            let until_ns = fired.at_ns.saturating_add(for_us.saturating_mul(1_000));
+            let mut until_ns = fired.at_ns.saturating_add(for_us.saturating_mul(1_000));
+            // An experiment ends its own faults.
+            if transcript.staging.contains(&index) {
+                until_ns = until_ns.min(transcript.fault_ends_ns[index]);
+            }
             Some((host, fired.at_ns, until_ns, mark))
         });
         Self { hosts, spans: spans.collect() }

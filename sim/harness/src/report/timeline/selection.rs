@@ -19,7 +19,7 @@ pub(super) fn fitted(
 ) -> String {
     let with = |count: usize| {
         let (shown, hidden) = conversation.ranked.split_at(count);
-        let mut text = render(rows.run, &shown_rows(rows, conversation, shown), "", page);
+        let mut text = render(rows, &shown_rows(rows, conversation, shown), "", page);
         if !hidden.is_empty() {
             let note = "Less relevant entries are omitted; the HTML timeline has them.";
             let _ = writeln!(text, "  {}", page.ink(Ink::Frame, note));

@@ -29,6 +29,7 @@ use crate::stand_in::facts::{FactWatch, Facts};
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
 use crate::world::{self, Record, RunEnd, World, WorldConfig};
+pub(super) use timetable::RESPONSE;
 pub(super) use workload::Recovery;
 
 type Inspections = Rc<RefCell<Vec<(String, Inspection)>>>;

@@ -1,6 +1,7 @@
 //! What can be read from a run in progress: its history, its rows and the means to make its references.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use holdover_history::History;
 use holdover_history::rows::Tables;
@@ -14,6 +15,7 @@ use crate::run::reference_plan::ReferencePlan;
 use crate::run::references::{References, denial::request_triggers};
 use crate::stand_in::Write;
 use crate::system::references::Observation;
+use crate::world::{RunEnd, World};
 
 impl<'a> Execution<'a> {
     pub(in crate::run) fn references(&self) -> References<'a> {
@@ -55,7 +57,20 @@ impl<'a> Execution<'a> {
         history
     }
 
+    /// It may wait for the system's next timer, as it does in released plans.
     pub(in crate::run) fn read_rows(&mut self) -> Result<Reading, Finding> {
+        self.read_rows_after(|_| RunEnd::Idle)
+    }
+
+    pub(in crate::run) fn read_rows_promptly(&mut self) -> Result<Reading, Finding> {
+        self.read_rows_after(|world| world.run_for(Duration::ZERO))
+    }
+
+    /// `start` advances the world once the reader's host exists.
+    fn read_rows_after(
+        &mut self,
+        start: impl FnOnce(&mut World) -> RunEnd,
+    ) -> Result<Reading, Finding> {
         let settings = std::rc::Rc::clone(&self.settings);
         let Some(databases) = &settings.databases else {
             // A race is judged only if no table is left unread.
@@ -65,6 +80,7 @@ impl<'a> Execution<'a> {
             });
         };
         let reader = databases.start_reading(&mut self.world);
+        self.advance(start)?;
         self.advance(|world| reader.wait(world))?;
         let reading = databases.finish_reading(&reader);
         if !settings.retried_clients.is_empty() || settings.has_state() {

@@ -11,6 +11,9 @@ use crate::world::nanoseconds;
 /// The longest wait for a response, and for the faults that healing cannot cut short.
 const PATIENCE: Duration = Duration::from_secs(60);
 
+/// The time that a host needs to respond when it wakes.
+pub(in crate::run) const RESPONSE: Duration = Duration::from_millis(5);
+
 impl Execution<'_> {
     /// Runs the workload up to a timetable, and then to its end.
     pub(in crate::run) fn follow(&mut self, timetable: &Timetable) -> Result<(), Finding> {
@@ -50,7 +53,19 @@ impl Execution<'_> {
         self.advance(|world| world.run_until_true(deadline, |world| !world.has_lingering_faults()))
     }
 
-    fn wait_until(&mut self, at_ns: u64) -> Result<(), Finding> {
+    /// Skips to a time. Servers wake first, so that the response to a long poll arrives before its caller times out.
+    pub(in crate::run) fn skip_to(&mut self, to: Duration) -> Result<(), Finding> {
+        let hop = self.hop();
+        let tiers = self.routine.borrow().tiers();
+        self.advance(|world| world.skip_to(to, |host| hop * tiers.get(host).copied().unwrap_or(0)))
+    }
+
+    /// The time that a request takes to arrive and to be answered.
+    pub(in crate::run) fn hop(&self) -> Duration {
+        Duration::from_micros(self.plan.link.latency_us_max) + RESPONSE
+    }
+
+    pub(in crate::run) fn wait_until(&mut self, at_ns: u64) -> Result<(), Finding> {
         match at_ns.saturating_sub(nanoseconds(self.world.now())) {
             0 => Ok(()),
             wait_ns => self.advance(|world| world.wait_for(Duration::from_nanos(wait_ns))),

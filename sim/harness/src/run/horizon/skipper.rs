@@ -11,6 +11,7 @@ use super::violation::Violation;
 use crate::plan::Plan;
 use crate::rule::{Broken, Rules};
 use crate::run::Finding;
+use crate::run::execution::RESPONSE;
 use crate::run::routine::Routine;
 use crate::run::trial::Trial;
 use crate::stand_in::DefaultRule;
@@ -26,9 +27,6 @@ pub(super) const FOLLOWED_FOR: Duration = Duration::from_secs(60);
 
 /// The most series of short skips. Some systems never repeat a message.
 const SERIES_MAX: u32 = 10;
-
-/// The time that a host needs to respond when it wakes.
-const RESPONSE: Duration = Duration::from_millis(5);
 
 /// The longest wait for the hosts to come to rest. It outlasts an aligned start.
 const REACTION_MAX: Duration = Duration::from_secs(6);
@@ -202,12 +200,17 @@ impl<'a, 'b> Skipper<'a, 'b> {
     }
 
     pub(super) fn run(&mut self, run: impl FnOnce(&mut World) -> RunEnd) -> Result<(), Stop> {
+        self.check_budgets()?;
+        Ok(self.trial.execution.advance(run)?)
+    }
+
+    fn check_budgets(&self) -> Result<(), Stop> {
         if self.trial.execution.world.steps() > self.steps_max
             || self.routine.borrow().restarts > RESTARTS_MAX
         {
             return Err(Stop::Exhausted);
         }
-        Ok(self.trial.execution.advance(run)?)
+        Ok(())
     }
 
     /// Skips to a time, and follows any work that starts there. Returns whether there was some.
@@ -226,10 +229,9 @@ impl<'a, 'b> Skipper<'a, 'b> {
 
     fn skip(&mut self, to: Duration) -> Result<(), Stop> {
         self.come_to_rest()?;
-        // Servers wake first, so that the response to a long poll arrives before its caller times out.
-        let hop = Duration::from_micros(self.plan.link.latency_us_max) + RESPONSE;
-        let tiers = self.routine.borrow().tiers();
-        self.run(|world| world.skip_to(to, |host| hop * tiers.get(host).copied().unwrap_or(0)))?;
+        self.check_budgets()?;
+        self.trial.execution.skip_to(to)?;
+        let hop = self.trial.execution.hop();
         self.run(|world| world.wait_for(3 * hop))?;
         self.come_to_rest()
     }

@@ -65,6 +65,7 @@ impl Violation {
             Evidence::Missing { .. }
             | Evidence::Rows { .. }
             | Evidence::Race { .. }
+            | Evidence::Takeover(_)
             | Evidence::State { .. } => {
                 symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
             }

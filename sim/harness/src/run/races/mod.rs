@@ -15,6 +15,7 @@ use holdover_history::race::{Contender, Culprit, Disorder};
 
 use super::reference_plan::ReferencePlan;
 use super::references::References;
+use super::takeovers::is_takeover;
 use super::timetable::Timetable;
 use crate::check::wording::Contenders;
 use crate::database::Database;
@@ -57,9 +58,9 @@ pub(crate) fn is_race(plan: &Plan) -> bool {
     planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Race(_)))
 }
 
-/// Whether a fault only keeps a job of a race waiting for its turn. Reports leave it out.
+/// Whether a fault is only the means of a race or a takeover. Reports leave it out.
 pub(crate) fn is_staging(plan: &Plan, fired: &FiredFault) -> bool {
-    is_race(plan) && fired.plan_index.is_some_and(|index| index > 0)
+    (is_race(plan) || is_takeover(plan)) && fired.plan_index.is_some_and(|index| index > 0)
 }
 
 impl Race {

@@ -55,16 +55,6 @@ impl Scene {
         Some((Counted::Site(site), count as u64))
     }
 
-    /// The trigger at a call, by the number of its packet.
-    pub(super) fn packet(&self, call: usize) -> Option<Trigger> {
-        let call = &self.history.operations[call];
-        Some(Trigger::BeforePacket {
-            from: call.host.name.to_string(),
-            to: call.peer_name()?.into(),
-            nth: call.delivery.packet?,
-        })
-    }
-
     /// The contender that has the call at a trigger, and the index of that call. A job has the given `start`, unless
     /// that follows the call.
     pub(super) fn contender_at(
@@ -72,15 +62,7 @@ impl Scene {
         trigger: &Trigger,
         start: JobStart,
     ) -> Option<(Contender<'_>, usize)> {
-        let packet = match Site::of(trigger) {
-            Some((site, nth)) => {
-                let nth = self.observation.anchors.packet_number(&site, nth)?;
-                Trigger::BeforePacket { from: site.from, to: site.to, nth }
-            }
-            None => trigger.clone(),
-        };
-        let mut calls = 0..self.history.operations.len();
-        let call = calls.find(|call| self.packet(*call).as_ref() == Some(&packet))?;
+        let call = self.call_at(trigger)?;
         let jobs = [start, JobStart::AnyCall]
             .into_iter()
             .flat_map(|start| race::jobs(&self.history, start));

@@ -14,17 +14,19 @@ use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
 use holdover_history::{Alignment, Baseline, Bound, History};
 
+use super::execution::Execution;
 use super::located::Located;
 use super::reference_plan::{DENIAL_MARGIN_US, ReferencePlan, WAIT};
+use super::side_run::side_run;
 use super::timetable::Timetable;
 use super::{Purpose, Run, execute, settle_time, watchdog};
-use crate::fault::{ClockRange, PlannedFault};
+use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::system::references::{Observation, Outputs};
-use crate::wire;
+use crate::wire::{self, Site};
 use crate::world::{HostFacts, Pulse, World};
 
 /// The timings of a baseline: a fast and a slow network, and both orders of the clients.
@@ -54,6 +56,30 @@ pub(super) struct Made {
     pub(super) recipe: ReferencePlan,
     pub(super) observation: Arc<Observation>,
     pub(super) history: Arc<History>,
+}
+
+impl Made {
+    /// The trigger at a call, by the number of its packet.
+    pub(super) fn packet(&self, call: usize) -> Option<Trigger> {
+        let call = &self.history.operations[call];
+        Some(Trigger::BeforePacket {
+            from: call.host.name.to_string(),
+            to: call.peer_name()?.into(),
+            nth: call.delivery.packet?,
+        })
+    }
+
+    /// The index of the call at a trigger, which may name its site.
+    pub(super) fn call_at(&self, trigger: &Trigger) -> Option<usize> {
+        let packet = match Site::of(trigger) {
+            Some((site, nth)) => {
+                let nth = self.observation.anchors.packet_number(&site, nth)?;
+                Trigger::BeforePacket { from: site.from, to: site.to, nth }
+            }
+            None => trigger.clone(),
+        };
+        (0..self.history.operations.len()).find(|call| self.packet(*call).as_ref() == Some(&packet))
+    }
 }
 
 impl<'a> References<'a> {
@@ -87,6 +113,32 @@ impl<'a> References<'a> {
 
     pub(super) fn observe(&self, recipe: &ReferencePlan) -> Arc<Observation> {
         observe(self.system, recipe, &self.pulse)
+    }
+
+    /// The same references, whose progress another pulse follows.
+    pub(super) fn following(&self, pulse: &Pulse) -> Self {
+        let own = Arc::<Pulse>::default();
+        pulse.follow(Some(Arc::clone(&own)));
+        Self { hosts: self.hosts.clone(), pulse: own, cleanup: self.cleanup.clone(), ..*self }
+    }
+
+    /// Lets `conduct` advance a run of the plan without its faults and its rules. `None` if it cannot start.
+    pub(super) fn experiment<T: Send>(
+        &self,
+        conduct: impl Fn(&mut Execution<'_>) -> T + Sync,
+    ) -> Option<T> {
+        let system = &self.system.without_verdict();
+        let plan = &Plan { faults: Vec::new(), ..self.plan.clone() };
+        let _chore = system.chores().begin(Chore::Reference);
+        side_run(&self.pulse, |prepare| {
+            let mut result = None;
+            let mut serve = |execution: &mut Execution<'_>| {
+                execution.runner.rules.take();
+                result = Some(conduct(execution));
+            };
+            execute(system, plan, prepare, Purpose::Serve(&mut serve), |_, _| ()).ok()?;
+            result
+        })
     }
 
     /// Makes several references side by side.

@@ -14,6 +14,7 @@ use super::execution::{Execution, Recovery};
 use super::races::Race;
 use super::reference_plan::ReferencePlan;
 use super::references::Collected;
+use super::takeovers::Takeover;
 use super::{Activity, EVERYTHING_SETTLES, Finding, Purpose, crash_loop};
 use crate::plan::{Plan, PlanError};
 use crate::rule::{AddClient, Broken, ResultCommand};
@@ -22,7 +23,7 @@ use crate::system::AnySystem;
 use crate::wire;
 use crate::world::World;
 pub(super) use view::Failure;
-use view::View;
+use view::{Staged, View};
 
 /// A run in progress, with its checks. Each phase returns a finding as its error.
 pub(super) struct Trial<'a> {
@@ -33,6 +34,7 @@ pub(super) struct Trial<'a> {
     /// The race that the plan's only fault names, or the reason why it cannot be judged.
     race: Option<Race>,
     race_remark: Option<Remark>,
+    takeover: Option<Takeover>,
     /// See [`Purpose::Isolate`].
     is_isolated: bool,
     /// The activity until the final checks began.
@@ -47,8 +49,10 @@ impl<'a> Trial<'a> {
         prepare: impl FnOnce(&mut World),
     ) -> Result<Self, PlanError> {
         let mut race = Ok(None);
+        let mut takeover = None;
         let execution = Execution::new(system, plan, prepare, |world| {
             race = Race::of(system, plan, world);
+            takeover = Takeover::of(system, plan, world);
             for planned in &plan.faults {
                 system.leaves_another(planned, world)?;
                 match &race {
@@ -82,6 +86,7 @@ impl<'a> Trial<'a> {
             commands,
             race,
             race_remark,
+            takeover,
             is_isolated: false,
             activity: None,
             diagnosis: None,
@@ -92,7 +97,8 @@ impl<'a> Trial<'a> {
         let Execution { system, plan, settings, world, .. } = &mut self.execution;
         let is_only_observed = system.skips_verdict() && system.boot_seed(plan).is_some();
         if let Some(databases) = &settings.databases
-            && (matches!(purpose, Purpose::Refer { .. }) || !system.skips_verdict())
+            && (matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_))
+                || !system.skips_verdict())
         {
             databases.watch_files(world);
         }
@@ -104,6 +110,11 @@ impl<'a> Trial<'a> {
                 self.execution.collect_state(recipe, &mut collected.observation);
                 result
             }
+            Purpose::Serve(conduct) => {
+                conduct(&mut self.execution);
+                Ok(())
+            }
+            _ if self.is_takeover() => self.execute_takeover(),
             _ if self.race.is_some() => self.execute_race(),
             _ => self.execute_workload(is_only_observed),
         }
@@ -171,6 +182,19 @@ impl<'a> Trial<'a> {
         if self.race_remark.is_some() { Ok(()) } else { result }
     }
 
+    /// Whether the run is a staged takeover, in place of the rest of the workload.
+    fn is_takeover(&self) -> bool {
+        self.takeover.as_ref().is_some_and(|takeover| takeover.obstacle().is_none())
+    }
+
+    fn execute_takeover(&mut self) -> Result<(), Finding> {
+        let Some(takeover) = &self.takeover else { return Ok(()) };
+        let takeover = takeover.perform(&mut self.execution)?;
+        self.execution.settled_at = self.execution.world.now();
+        self.driver = Driver::new(Setup { takeover, ..Setup::default() });
+        self.check(Stage::Takeover)
+    }
+
     /// Waits for delayed work, and checks the effects and the system's own rules.
     fn check_state(&mut self, recovery: &Recovery) -> Result<(), Finding> {
         let programs = self.execution.runner.rules.borrow_mut().final_programs();
@@ -234,9 +258,9 @@ impl<'a> Trial<'a> {
         finding
     }
 
-    /// The orders of a race are compared at one time, and have no late retries.
+    /// The runs of a race or a takeover are compared at one time, and have no late retries.
     pub(super) fn looks_ahead(&self) -> bool {
-        self.execution.policy.looks_ahead && self.race.is_none()
+        self.execution.policy.looks_ahead && self.race.is_none() && !self.is_takeover()
     }
 
     pub(super) fn has_recovered(&mut self) -> bool {
@@ -279,8 +303,11 @@ impl<'a> Trial<'a> {
         &mut self,
         ask: impl FnOnce(&mut Driver, &View<'_, '_>) -> Result<T, Halt>,
     ) -> Result<T, Finding> {
-        let view =
-            View::new(&mut self.execution, &self.commands, self.race.as_ref(), self.is_isolated);
+        let staged = Staged {
+            race: self.race.as_ref(),
+            scene: self.takeover.as_ref().and_then(Takeover::scene),
+        };
+        let view = View::new(&mut self.execution, &self.commands, staged, self.is_isolated);
         ask(&mut self.driver, &view).map_err(|_| view.into_halt())
     }
 }

@@ -7,6 +7,7 @@ use crate::check::wording::{Wording, remarks};
 use crate::rule::comparable_output;
 use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
+use crate::run::takeovers::Takeover;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
 use crate::stand_in::facts::{Fact, Facts};
 use crate::stand_in::rules::evidence;
@@ -47,7 +48,7 @@ impl Trial<'_> {
 
     pub(in crate::run) fn add_results(&mut self, run: &Run, activity: &mut Activity) {
         let Execution { system, plan, settings, triage, .. } = &self.execution;
-        if !settings.is_empty() {
+        if !settings.is_empty() || self.takeover.is_some() {
             activity.stand_ins.extend(self.facts(run));
         }
         let class = run.finding.as_ref().map(Finding::class);
@@ -66,14 +67,15 @@ impl Trial<'_> {
                 activity.judged_runs.insert(rule.name().into(), is_judged.into());
             }
         }
-        activity.is_race = self.race.is_some();
+        activity.is_staged = self.race.is_some() || self.is_takeover();
         activity.known_sites = triage.matched.borrow().clone();
         activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
     }
 
     fn facts(&self, run: &Run) -> Facts {
         let Execution { system, settings, world, facts: watch, .. } = &self.execution;
-        let remarks = self.driver.remarks().chain(&self.race_remark);
+        let obstacle = self.takeover.as_ref().and_then(Takeover::obstacle);
+        let remarks = self.driver.remarks().chain(&self.race_remark).chain(&obstacle);
         let mut facts: Facts = remarks.flat_map(|remark| self.facts_of(remark)).collect();
         facts.extend(self.execution.unread_facts.iter().cloned());
         // Without any rows, there may be no reference that names the other stores.

@@ -17,7 +17,7 @@ use holdover_history::{Baseline, Bound, History, comparison};
 use super::earlier::EarlierReferences;
 use crate::check::settings::Settings;
 use crate::check::wording::state::site_label;
-use crate::check::wording::{StopWording, Wording};
+use crate::check::wording::{StopWording, Wording, takeover};
 use crate::fault::{ClockRange, Fault, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, ResultCommand};
@@ -43,11 +43,19 @@ pub(in crate::run) struct Failure {
     pub(in crate::run) diagnosis: Option<Box<Diagnosis>>,
 }
 
+/// The experiment that takes the place of a run's workload, if any.
+pub(super) struct Staged<'a> {
+    pub(super) race: Option<&'a Race>,
+    /// The fault-free run of a takeover.
+    pub(super) scene: Option<&'a Made>,
+}
+
 pub(super) struct View<'a, 'b> {
     execution: RefCell<&'a mut Execution<'b>>,
     settings: Rc<Settings>,
     commands: &'a [(String, ResultCommand)],
     race: Option<&'a Race>,
+    scene: Option<&'a Made>,
     is_isolated: bool,
     references: OnceCell<References<'b>>,
     /// The references that checks have received.
@@ -64,7 +72,7 @@ impl<'a, 'b> View<'a, 'b> {
     pub(super) fn new(
         execution: &'a mut Execution<'b>,
         commands: &'a [(String, ResultCommand)],
-        race: Option<&'a Race>,
+        Staged { race, scene }: Staged<'a>,
         is_isolated: bool,
     ) -> Self {
         Self {
@@ -72,6 +80,7 @@ impl<'a, 'b> View<'a, 'b> {
             execution: RefCell::new(execution),
             commands,
             race,
+            scene,
             is_isolated,
             references: OnceCell::new(),
             made: RefCell::default(),
@@ -125,6 +134,12 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::Race { .. } | Evidence::State { .. } => {
                 (self.race?.scene.clone(), self.race?.steps.clone())
             }
+            Evidence::Takeover(effect) => {
+                let claim = effect.succession.first_claim;
+                let steps = [(claim, StepPlace::Earlier), (claim, StepPlace::Last)];
+                let write = effect.usual_write.map(|write| (write, StepPlace::Last));
+                (self.scene?.clone(), steps.into_iter().chain(write).collect())
+            }
             Evidence::Write(_)
             | Evidence::Writes { .. }
             | Evidence::Output(_)
@@ -136,6 +151,7 @@ impl<'a, 'b> View<'a, 'b> {
             Diagnosis::new(rule.clone(), site, &reference.recipe, &reference.history, &steps);
         // An expiry could remove a doubled row, and that would be no recovery. But a reconciler may finish a retry's work.
         diagnosis.may_recover = anomaly.cleanup.is_none()
+            && self.scene.is_none()
             && (*rule != DefaultRule::SameData.into()
                 || anomaly.retry.is_some() && !may_expire(evidence));
         Some(diagnosis)
@@ -165,6 +181,18 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::InspectedWrite { write, .. } => {
                 Some(FailureSite::of_stake(&Stake::Write(write.clone())))
             }
+            Evidence::Takeover(effect) => Some(match &effect.collection {
+                Some(collection) => {
+                    FailureSite::of_data(takeover::site_label(collection, &world.secrets()))
+                }
+                None => {
+                    let server = Arc::clone(&effect.write.peer.as_ref()?.role);
+                    FailureSite::of_stake(&Stake::Response {
+                        server,
+                        request: effect.write.label().into(),
+                    })
+                }
+            }),
             Evidence::Rows { .. } => evidence.table().map(FailureSite::of_table),
             Evidence::State { violation, .. } => {
                 Some(FailureSite::of_data(site_label(&violation.difference.id, &world.secrets())))

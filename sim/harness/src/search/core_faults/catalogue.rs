@@ -9,7 +9,7 @@ use super::pauses::{ASSUMED_LEASE_US, Pauses};
 use super::relation::{Part, Relation};
 use super::site::{Occurrence, Position};
 use crate::fault::{
-    ExecutionUnit, Fault, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind, Trigger,
+    ExecutionUnit, Fault, OutageKind, PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger,
 };
 use crate::plan::edit::freeze_at_once;
 use crate::plan::role_of;
@@ -24,6 +24,8 @@ use crate::wire::{RequestFault, StoreError};
 /// A kind of core fault. Ties in rank are broken in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::search) enum CoreFault {
+    /// The host stalls until another attempt has its job, and then resumes.
+    StagedTakeover(Successor),
     /// The events of a write are handled before its response, or before its record.
     EarlyWebhook(usize),
     RepeatedWebhook(usize),
@@ -150,6 +152,8 @@ impl CoreFault {
     /// The heading of its column in reports.
     pub(super) fn heading(self) -> &'static str {
         match self {
+            Self::StagedTakeover(Successor::Working) => "resumed beside a successor",
+            Self::StagedTakeover(_) => "resumed after a successor",
             Self::EarlyWebhook(_) => "early webhook",
             Self::LateWebhook(_) => "late webhook",
             Self::StaleFetch(_) => "stale fetch",

@@ -24,6 +24,7 @@ mod relation;
 pub(super) mod scenarios;
 mod session_locks;
 pub(super) mod site;
+mod takeovers;
 mod timing;
 mod unfinished;
 
@@ -116,6 +117,7 @@ impl CoreFaults {
         let mut core = Self { unwritten_destinations: destinations.clone(), ..Self::default() };
         let mut options = Options::default();
         let mut listed_races = Vec::new();
+        let mut staged_steps = BTreeSet::new();
         // The place of each test by its cost. Other scenarios all have the same one.
         let mut tests = BTreeMap::new();
         let mut places = Places::new();
@@ -155,6 +157,8 @@ impl CoreFaults {
                     &catalogue.environment,
                     &mut listed_races,
                 ));
+                let environment = &catalogue.environment;
+                timed.extend(takeovers::cells(&all, system, plan, environment, &mut staged_steps));
                 (census.steps, scenario)
             });
             options.begin_scenario(scenario, test);
@@ -327,7 +331,7 @@ impl CoreFaults {
 /// Sorts the cells by depth. Within one, their kinds take turns.
 fn order(cells: &mut [Choices], places: &Places) {
     for (key, options) in &mut *cells {
-        options[0].cell.depth = places[key].0;
+        options[0].cell.depth = place_of(key, &options[0].cell, places).0;
     }
     let group = |cell: &Cell| (cell.depth, cell.only_fails_client);
     cells.sort_by_key(|(_, options)| {
@@ -350,6 +354,16 @@ fn order(cells: &mut [Choices], places: &Places) {
     let count =
         cells.partition_point(|(_, options)| group(&options[0].cell) == (Depth::Effects, false));
     promote_untried(&mut cells[..count], |(_, options)| options[0].cell.kind.heading());
+    // A stale write is what holdover exists for, and the final state of other runs often hides it.
+    let opens = |cell: &Cell| cell.leads && matches!(cell.kind, CoreFault::StagedTakeover(_));
+    cells[..count].sort_by_key(|(_, options)| !opens(&options[0].cell));
+}
+
+/// A takeover is in the first depth, wherever the other faults of its site are.
+fn place_of(key: &SiteKey, cell: &Cell, places: &Places) -> (Depth, usize, usize) {
+    let (depth, scenario, scene) = places[key];
+    let is_takeover = matches!(cell.kind, CoreFault::StagedTakeover(_));
+    (if is_takeover { Depth::Effects } else { depth }, scenario, scene)
 }
 
 /// Bounds the wait of each kind, because ranks are guesses, and a bug often needs one kind at any of several sites.
@@ -369,8 +383,9 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
     for (index, (key, options)) in (0..).zip(cells) {
         let is_involved =
             |host: &&String| key.peer.iter().chain([&key.role]).any(|role| role == site_role(host));
-        let site = sites.entry(places[key]).or_insert_with(|| ListedSite {
-            depth: places[key].0,
+        let place = place_of(key, &options[0].cell, places);
+        let site = sites.entry(place).or_insert_with(|| ListedSite {
+            depth: place.0,
             role: key.role.clone(),
             peer: key.peer.clone(),
             hosts: hosts.iter().filter(is_involved).cloned().collect(),

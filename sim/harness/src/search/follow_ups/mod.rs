@@ -20,6 +20,7 @@ use super::fingerprint::fingerprint;
 use super::hold::{self, Reactions};
 use crate::fault::{Fault, Trigger};
 use crate::plan::Plan;
+use crate::run::takeovers::is_takeover;
 use crate::world::LinkProfile;
 pub(super) use queue::Queue;
 pub(crate) use queue::{FollowUp, NewSite};
@@ -106,8 +107,9 @@ impl Parent<'_> {
     /// The core faults of the sites that followed the plan's only fault, and that no fault-free run has.
     /// A write that is repeated, as in a retry or a takeover, is a new site too.
     pub(super) fn new_sites(&self, core: &CoreFaults, queue: &Queue) -> Vec<NewSite> {
-        let Some(fault_us) = self.census.first_fault_us.filter(|_| self.plan.faults.len() == 1)
-        else {
+        // A takeover is staged only if it is alone.
+        let is_extensible = self.plan.faults.len() == 1 && !is_takeover(self.plan);
+        let Some(fault_us) = self.census.first_fault_us.filter(|_| is_extensible) else {
             return Vec::new();
         };
         let mut counts = BTreeMap::new();

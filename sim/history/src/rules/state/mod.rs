@@ -13,6 +13,7 @@ mod witness;
 
 use self::weight::Scale;
 pub use self::weight::Weight;
+pub(crate) use self::weight::is_bookkeeping;
 pub use self::witness::{may_show_work, witnesses};
 use super::missing::{Experiment, Notice};
 use crate::baseline::Baseline;

@@ -36,7 +36,7 @@ pub enum Weight {
     Failure,
 }
 
-pub(super) fn is_bookkeeping(path: &str) -> bool {
+pub(crate) fn is_bookkeeping(path: &str) -> bool {
     words::has_any(path.rsplit('.').next().unwrap_or_default(), BOOKKEEPING)
 }
 

@@ -1,0 +1,146 @@
+//! Staged takeovers, which find the late write of a replaced worker without any receipt.
+
+#![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::folder;
+use super::light_http::write_script;
+use super::lost_work::{assert_output, assert_run};
+
+const HOLDS: &str = "without a failure: no-stale-effect";
+
+/// `threads` in the `mode` puts both workers into one process, and `edge` adds a destination.
+fn renders(mode: &str, lease_s: &str) -> TempDir {
+    let program = |role: &str| {
+        format!(
+            "command = ['python3', '-S', 'renders.py', '{role}']
+             env = {{ MODE = '{mode}', LEASE_S = '{lease_s}' }}"
+        )
+    };
+    let [queue, edge, work, threads, test] =
+        ["queue", "edge", "work", "threads", "test"].map(program);
+    let workers = if mode.contains("threads") { threads } else { work + "\nreplicas = 2" };
+    let mut file = format!(
+        "name = 'renders'
+         faults.only = ['takeover', 'freeze', 'freeze-one', 'hold-request']
+         [clients.user]\n{test}\nafter = 'web'
+         [hosts.web]\n{queue}\nready = {{ port = 80 }}
+         [hosts.worker]\n{workers}\nafter = 'web'\n"
+    );
+    if mode.contains("edge") {
+        file.extend(["[hosts.edge]\nready = { port = 80 }\ndestination = true\n", &edge]);
+    }
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    write_script(folder.path(), "renders.py", include_str!("takeovers/renders.py"));
+    folder
+}
+
+fn stall(link: &str, progress: &str, route: &str) -> String {
+    format!("stall {link} until a successor has {progress} the job before POST {route}")
+}
+
+#[test]
+fn a_sweep_starts_with_a_takeover_whose_plan_survives_the_fix() {
+    require_python!();
+    let folder = renders("gives-up unfenced-finish", "20");
+    let parts = [
+        "FAILED no-stale-effect",
+        "`jobs.result` of the row",
+        "ends as `incomplete`, but as `rendered` if",
+        "claimed a job with `POST /claim` to web",
+        "took over with `POST /claim` to web",
+        "its old attempt's `POST /finish` to web took effect",
+        "first in cell 0 of the matrix at `table jobs`",
+    ];
+    assert_output(folder.path(), &["sweep", "--seeds", "1", "-j1", "--no-shrink"], 1, &parts);
+    let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
+    let plan = plan.to_str().unwrap();
+    let replayed = assert_output(folder.path(), &["replay", plan], 1, &["FAILED no-stale-effect"]);
+    assert!(!replayed.contains("DIVERGES"), "{replayed}");
+}
+
+#[test]
+fn a_fenced_worker_is_a_witness_at_both_moments() {
+    require_python!();
+    let folder = renders("gives-up", "20");
+    for progress in ["claimed", "finished"] {
+        let fault = stall("worker-1 -> web", progress, "/progress");
+        assert_run(folder.path(), &fault, 0, &[HOLDS, "HOLDS renders"]);
+    }
+}
+
+#[test]
+fn a_release_must_not_free_the_successors_claim() {
+    require_python!();
+    let fault = stall("worker-1 -> web", "claimed", "/progress");
+    let parts =
+        ["freed the claim of its successor", "went from `running` to `queued`", "a third time"];
+    assert_run(renders("unfenced-release", "20").path(), &fault, 1, &parts);
+    assert_run(renders("", "20").path(), &fault, 0, &[HOLDS]);
+}
+
+#[test]
+fn the_first_finisher_may_win_unless_the_host_is_a_destination() {
+    require_python!();
+    let fault = stall("worker-1 -> web", "claimed", "/finish");
+    let folder = renders("unfenced-finish", "20");
+    let parts = ["`POST /finish` still changed data on web", "`destination = true` in [hosts.web]"];
+    assert_run(folder.path(), &fault, 0, &parts);
+    let path = folder.path().join("holdover.toml");
+    let file = fs::read_to_string(&path).unwrap();
+    fs::write(&path, file.replace("[hosts.web]", "[hosts.web]\ndestination = true")).unwrap();
+    let parts = ["wrote to the destination web", "went from `running` to `done`"];
+    assert_run(folder.path(), &fault, 1, &parts);
+}
+
+#[test]
+fn a_destination_must_know_of_the_successor_before_its_first_write() {
+    require_python!();
+    let fault = stall("worker-1 -> edge", "claimed", "/publish");
+    let parts = ["wrote to the destination edge", "must raise that fence"];
+    assert_run(renders("edge highest-seen", "20").path(), &fault, 1, &parts);
+    let fenced = renders("edge", "20");
+    assert_run(fenced.path(), &fault, 0, &[HOLDS]);
+    // The successor is not held before it has raised the fence.
+    assert_run(fenced.path(), &stall("worker-1 -> edge", "claimed", "/fence"), 0, &[HOLDS]);
+}
+
+#[test]
+fn leases_of_seconds_and_of_an_hour_need_no_setting() {
+    require_python!();
+    let fault = stall("worker-1 -> web", "finished", "/progress");
+    for lease_s in ["5", "3600"] {
+        let folder = renders("gives-up unfenced-finish", lease_s);
+        assert_run(folder.path(), &fault, 1, &["ends as `incomplete`"]);
+    }
+}
+
+#[test]
+fn a_thread_is_replaced_by_another_of_its_process() {
+    require_python!();
+    let fault = stall("worker -> web", "finished", "/progress");
+    let parts = ["another attempt on worker took over", "ends as `incomplete`"];
+    assert_run(renders("threads gives-up unfenced-finish", "20").path(), &fault, 1, &parts);
+    assert_run(renders("threads gives-up", "20").path(), &fault, 0, &[HOLDS]);
+}
+
+#[test]
+fn a_job_that_nobody_takes_over_earns_no_pass() {
+    require_python!();
+    let fault = stall("worker-1 -> web", "claimed", "/progress");
+    let parts = ["no other attempt claimed the job within", "its takeover was not judged"];
+    let report = assert_output(renders("", "1e9").path(), &["run", "--fault", &fault], 0, &parts);
+    assert!(!report.contains("no-stale-effect,") && !report.contains(HOLDS), "{report}");
+}
+
+#[test]
+fn a_client_is_no_destination() {
+    let folder = folder();
+    let file = "name = 'a'\n[clients.user]\ncommand = ['true']\ndestination = true";
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    assert_output(folder.path(), &["run"], 2, &["`destination` needs a table under [hosts]"]);
+}

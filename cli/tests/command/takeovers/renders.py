@@ -1,0 +1,105 @@
+"""A queue of renders behind an HTTP API, with leases in SQLite. MODE has the words that choose its bugs."""
+
+import json
+import os
+import sys
+import time
+
+import light_http
+
+MODE = os.environ.get("MODE", "").split()
+LEASE_S = float(os.environ.get("LEASE_S", "20"))
+CLAIM = """UPDATE jobs SET state = 'running', attempt = attempt + 1, until = ? WHERE id = (
+    SELECT id FROM jobs WHERE state = 'queued' OR state = 'running' AND until < ? ORDER BY id LIMIT 1
+) RETURNING id, attempt"""
+
+
+def post(host, path, **fields):
+    response = light_http.request(host, "POST", path, json.dumps(fields))
+    return response.status, json.loads(response.body)
+
+
+def serve(handle):
+    def answer(request):
+        status, body = handle(request.path, **json.loads(request.body))
+        request.respond(status, json.dumps(body).encode())
+
+    light_http.Server(answer).serve_forever()
+
+
+def queue():
+    import sqlite3  # noqa: PLC0415 - it is slow, and only this role needs it
+
+    db = sqlite3.connect("/queue.db", isolation_level=None)
+    db.execute(
+        """CREATE TABLE IF NOT EXISTS jobs (
+            id INTEGER PRIMARY KEY, video, state DEFAULT 'queued', attempt DEFAULT 0, until, result)"""
+    )
+
+    def handle(path, video=None, job=None, attempt=None, result=None):
+        if path == "/jobs":
+            db.execute("INSERT INTO jobs (video) VALUES (?)", [video])
+            return 201, {}
+        if path == "/claim":
+            rows = db.execute(CLAIM, [time.time() + LEASE_S, time.time()]).fetchall()
+            return 200, dict(zip(["job", "attempt"], rows[0], strict=True)) if rows else {}
+        is_holder = db.execute("SELECT attempt = ? FROM jobs WHERE id = ?", [attempt, job])
+        if not is_holder.fetchone()[0] and f"unfenced-{path[1:]}" not in MODE:
+            return 409, {}
+        if path == "/finish":
+            db.execute("UPDATE jobs SET state = 'done', result = ? WHERE id = ?", [result, job])
+        elif path == "/release":
+            db.execute("UPDATE jobs SET state = 'queued' WHERE id = ? AND state = 'running'", [job])
+        return 200, {}
+
+    serve(handle)
+
+
+def edge():
+    fences = {}
+
+    def handle(_, job, attempt):
+        fences[job] = max(attempt, fences.get(job, 0))
+        return (200 if attempt == fences[job] else 409), {}
+
+    serve(handle)
+
+
+def render(claim):
+    time.sleep(1)
+    if "edge" in MODE and "highest-seen" not in MODE and post("edge", "/fence", **claim)[0] != 200:
+        return
+    if "edge" in MODE and post("edge", "/publish", **claim)[0] != 200:
+        return
+    if post("web", "/progress", **claim)[0] == 200:
+        post("web", "/finish", result="rendered", **claim)
+    elif "gives-up" in MODE:
+        post("web", "/finish", result="incomplete", **claim)
+    else:
+        post("web", "/release", **claim)
+
+
+def work():
+    while True:
+        try:
+            if claim := post("web", "/claim")[1]:
+                render(claim)
+        except OSError as error:
+            print(error, flush=True)
+        time.sleep(2)
+
+
+def threads():
+    import _thread  # noqa: PLC0415 - only this role needs it
+
+    _thread.start_new_thread(work, ())
+    time.sleep(1)
+    work()
+
+
+def test():
+    for video in ["intro", "outro"]:
+        assert post("web", "/jobs", video=video)[0] == 201
+
+
+globals()[sys.argv[1]]()

@@ -1,0 +1,92 @@
+//! Chooses the takeovers of a workload: both moments at each step of a job, if a successor comes at all.
+
+use std::sync::Arc;
+
+use holdover_history::check::NotJudged;
+use holdover_history::takeover::{Jobs, Stall};
+
+use super::{are_judged, is_destination, rehearsal, scene};
+use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Successor};
+use crate::plan::Plan;
+use crate::policy::Policy;
+use crate::run::references::{Made, References};
+use crate::system::AnySystem;
+
+/// The kinds of job that are tried. Each costs a rehearsal before the sweep starts.
+const JOBS_MAX: usize = 3;
+
+/// The steps of a job at which a worker stalls early in a sweep.
+const LEADING_STEPS: usize = 3;
+
+/// The steps that are tried in turn, if a worker has no claim at the earlier ones yet.
+const UNCLAIMED_STEPS_MAX: usize = 3;
+
+/// A takeover that a plan can name.
+pub(crate) struct Candidate {
+    /// Its trigger is a packet of the fault-free run.
+    pub(crate) fault: PlannedFault,
+    pub(crate) successor: Successor,
+    /// Whether it is among the likeliest to show a stale write.
+    pub(crate) leads: bool,
+}
+
+/// The takeovers of a fault-free plan, most promising first.
+pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec<Candidate> {
+    let system = &system.recording_calls();
+    let references = References::new(system, plan, policy, Arc::default());
+    let scene = if are_judged(system, plan) { scene(&references) } else { None };
+    let Some(scene) = scene else { return Vec::new() };
+    // The built-in invariants judge a system that logs receipts.
+    if scene.observation.records.iter().any(|record| record.event.known().is_some()) {
+        return Vec::new();
+    }
+    let jobs = Jobs::of(&scene.history);
+    let destinations = system.destinations();
+    let mut all = Vec::new();
+    for mut stalls in jobs.stalls().into_iter().take(JOBS_MAX) {
+        if let Some(first) = stalls.iter().position(|stall| jobs.follows_write(*stall)) {
+            stalls.drain(..first);
+        }
+        let mut result = Err(NotJudged::Unclaimed);
+        for _ in 0..UNCLAIMED_STEPS_MAX {
+            let Some(first) = stalls.first() else { break };
+            result = rehearsal::of(&references, &scene, &jobs, *first);
+            if !matches!(result, Err(NotJudged::Unclaimed)) {
+                break;
+            }
+            stalls.remove(0);
+        }
+        match result {
+            Ok(_) => {}
+            Err(NotJudged::Unclaimed | NotJudged::ExcludedStall) => continue,
+            // One run says why nothing was staged.
+            Err(_) => {
+                all.extend(candidate(&scene, stalls[0], Successor::Working, false));
+                continue;
+            }
+        }
+        let call = |stall: &Stall| &scene.history.operations[stall.step];
+        let first = stalls[0];
+        let last_write = stalls.iter().rfind(|stall| call(stall).writes).copied();
+        stalls.sort_by_key(|stall| {
+            let is_to_destination =
+                call(stall).peer_name().is_some_and(|peer| is_destination(&destinations, peer));
+            (*stall != first, !is_to_destination, Some(*stall) != last_write, !call(stall).writes)
+        });
+        for (place, stall) in stalls.into_iter().enumerate() {
+            let leads = place < LEADING_STEPS;
+            all.extend(
+                Successor::ALL.into_iter().filter_map(|one| candidate(&scene, stall, one, leads)),
+            );
+        }
+    }
+    all
+}
+
+fn candidate(scene: &Made, stall: Stall, successor: Successor, leads: bool) -> Option<Candidate> {
+    let step = &scene.history.operations[stall.step];
+    let kind = ProxyFaultKind::Takeover(successor);
+    let fault = ProxyFault::new(&*step.host.name, step.peer_name()?, kind).into();
+    let fault = PlannedFault { trigger: scene.packet(stall.step)?, fault };
+    Some(Candidate { fault, successor, leads })
+}

@@ -1,0 +1,195 @@
+//! The course of a run in which a worker stalls. Every run of one takeover follows it, so they differ only in its end.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use holdover_history::History;
+use holdover_history::check::NotJudged;
+use holdover_history::state::Source;
+use holdover_history::state::read_back::Model;
+use holdover_history::takeover::Scenes;
+
+use crate::fault::{Fault, PlannedFault, Successor, Trigger};
+use crate::plan::DAY_US;
+use crate::run::Finding;
+use crate::run::execution::{Execution, RESPONSE};
+use crate::system::references::{Interlude, Rehearsal};
+use crate::world::nanoseconds;
+
+/// The duration of a fault that the course ends itself.
+pub(super) const HELD_US: u64 = DAY_US;
+
+/// A longer wait for a lease is skipped.
+pub(super) const UNSKIPPED_NS_MAX: u64 = 150_000_000_000;
+
+/// The longest wait for the hosts to come to rest before a skip.
+const REST_MAX: Duration = Duration::from_secs(2);
+
+/// A reading of the state, or the reason why there is none.
+type Reading<T> = Result<Result<T, NotJudged>, Finding>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Resumption {
+    Resumes,
+    Never,
+}
+
+pub(super) struct Course<'a> {
+    pub(super) rehearsal: &'a Rehearsal,
+    pub(super) successor: Successor,
+}
+
+impl Course<'_> {
+    pub(super) fn perform(
+        &self,
+        execution: &mut Execution<'_>,
+        resumption: Resumption,
+    ) -> Reading<Scenes> {
+        let Rehearsal { succession, lease_ns, settle_ns, .. } = self.rehearsal;
+        let before = self.until_resumption(execution, resumption)?;
+        let resumed_ns = execution.now_ns();
+        execution.wait_until(resumed_ns + succession.hold_ns)?;
+        let after = read(execution, &Model::default())?;
+        let released_ns = (self.successor == Successor::Working).then(|| execution.now_ns());
+        self.release(execution);
+        // A successor that has timed out during its hold is replaced in turn.
+        if released_ns.is_some() && *lease_ns > UNSKIPPED_NS_MAX {
+            execution.wait_until(execution.now_ns() + settle_ns)?;
+            skip(execution, *lease_ns)?;
+        } else if released_ns.is_some() {
+            execution.wait_until(execution.now_ns() + lease_ns)?;
+        }
+        execution.wait_until(execution.now_ns() + settle_ns)?;
+        let end = read_end(execution)?;
+        let now_s = execution.world.clock_range().earliest_s;
+        let scenes = || {
+            Ok(Scenes { before: before?, after: after?, end: end?, resumed_ns, released_ns, now_s })
+        };
+        Ok(scenes())
+    }
+
+    /// Repeats [`perform`](Self::perform) up to a time, at which the worker stops again.
+    pub(super) fn perform_until(
+        &self,
+        execution: &mut Execution<'_>,
+        end_ns: u64,
+    ) -> Reading<Arc<History>> {
+        let _ = self.until_resumption(execution, Resumption::Resumes)?;
+        let released_ns = execution.now_ns() + self.rehearsal.succession.hold_ns;
+        if end_ns > released_ns {
+            execution.wait_until(released_ns)?;
+            let _ = read(execution, &Model::default())?;
+            self.release(execution);
+        }
+        execution.wait_until(end_ns)?;
+        let host = self.rehearsal.stall[0].fault.hosts()[0].to_owned();
+        let trigger = Trigger::At { at_us: 0 };
+        plan(execution, PlannedFault { trigger, fault: Fault::Freeze { host, for_us: HELD_US } });
+        read(execution, &Model::default())
+    }
+
+    /// Returns the state just before the worker resumes.
+    fn until_resumption(
+        &self,
+        execution: &mut Execution<'_>,
+        resumption: Resumption,
+    ) -> Reading<Arc<History>> {
+        let Rehearsal { stall, interludes, hold, held_ns, finished_ns, .. } = self.rehearsal;
+        begin(execution, stall);
+        let resume_ns = if self.successor == Successor::Working {
+            plan(execution, hold.clone());
+            *held_ns
+        } else {
+            *finished_ns
+        };
+        for interlude in interludes.iter().filter(|interlude| interlude.at_ns() < resume_ns) {
+            follow(execution, *interlude)?;
+        }
+        execution.wait_until(resume_ns)?;
+        // Both ends of the experiment must have the same requests.
+        execution.world.stop_clients();
+        let before = read(execution, &Model::default())?;
+        if resumption == Resumption::Resumes {
+            for planned in stall {
+                execution.world.end_fault(&planned.fault);
+            }
+        }
+        Ok(before)
+    }
+
+    fn release(&self, execution: &mut Execution<'_>) {
+        if self.successor == Successor::Working {
+            execution.world.end_fault(&self.rehearsal.hold.fault);
+        }
+    }
+}
+
+/// Plans a stall. No test expects to wait for a whole lease, so its client may fail.
+pub(super) fn begin(execution: &mut Execution<'_>, stall: &[PlannedFault]) {
+    for planned in stall {
+        plan(execution, planned.clone());
+    }
+    for client in execution.world.busy_clients() {
+        execution.world.may_fail(&client);
+    }
+}
+
+fn plan(execution: &mut Execution<'_>, planned: PlannedFault) {
+    execution.world.plan(planned).expect("its hosts are those of a run with the same workload");
+}
+
+pub(super) fn follow(execution: &mut Execution<'_>, interlude: Interlude) -> Result<(), Finding> {
+    execution.wait_until(interlude.at_ns())?;
+    match interlude {
+        Interlude::Skip { by_ns, .. } => skip(execution, by_ns),
+        Interlude::ClientsStop { .. } => {
+            execution.world.stop_clients();
+            Ok(())
+        }
+    }
+}
+
+fn skip(execution: &mut Execution<'_>, by_ns: u64) -> Result<(), Finding> {
+    // The system's own rules do not expect time to jump.
+    execution.runner.rules.take();
+    let deadline = execution.world.now() + REST_MAX;
+    while !execution.world.is_at_rest() && execution.world.now() < deadline {
+        execution.advance(|world| world.wait_for(RESPONSE))?;
+    }
+    execution.skip_to(execution.world.now() + Duration::from_nanos(by_ns))
+}
+
+/// Like [`read`], with the answers to the tests' reads. Those may fill a cache, so they come last.
+pub(super) fn read_end(execution: &mut Execution<'_>) -> Reading<Arc<History>> {
+    let model = if execution.settings.read_back.is_empty() {
+        Arc::default()
+    } else {
+        execution.read_model()
+    };
+    read(execution, &model)
+}
+
+/// The run up to now, with its rows, keys and files.
+fn read(execution: &mut Execution<'_>, model: &Model) -> Reading<Arc<History>> {
+    let mut history = execution.history();
+    let tables = execution.read_rows_promptly()?.tables;
+    let state = execution.read_state(&history, model).map(|reading| reading.state);
+    if execution.settings.databases.is_some() && tables.is_none() {
+        return Ok(Err(NotJudged::UnreadRows));
+    }
+    if state
+        .as_ref()
+        .is_none_or(|state| state.unread.iter().any(|(source, _)| *source == Source::Key))
+    {
+        return Ok(Err(NotJudged::UnreadState));
+    }
+    history.set_tables(tables.unwrap_or_default());
+    history.state = state;
+    Ok(Ok(history.into()))
+}
+
+impl Execution<'_> {
+    pub(super) fn now_ns(&self) -> u64 {
+        nanoseconds(self.world.now())
+    }
+}

@@ -1,0 +1,196 @@
+//! The runs of a [staged takeover](holdover_history::takeover).
+//!
+//! A plan names only a step of a job, and how far the successor has got when the worker resumes. A
+//! [rehearsal](rehearsal) stalls the worker there for good, and so measures when the successor comes. The plan's own run
+//! repeats that up to its moment. A saved plan therefore survives a fix, and a change of the lease.
+
+mod choice;
+mod course;
+mod rehearsal;
+
+use std::sync::Arc;
+
+use holdover_history::History;
+use holdover_history::check::{self, DefaultRule, NotJudged, Place, Settings as _};
+use holdover_history::takeover::{self, Jobs, Scenes, Verdict};
+
+use super::Finding;
+use super::execution::Execution;
+use super::reference_plan::ReferencePlan;
+use super::references::{Made, References};
+use crate::check::settings::Settings;
+use crate::database::Database;
+use crate::fault::{ProxyFaultKind, Successor};
+use crate::plan::Plan;
+use crate::policy::Policy;
+use crate::system::AnySystem;
+use crate::system::references::Rehearsal;
+use crate::wire::{is_named, site_role};
+use crate::world::World;
+pub(crate) use choice::candidates;
+use course::{Course, Resumption};
+
+/// A takeover that a plan names.
+pub(super) struct Takeover {
+    /// The role of the worker.
+    worker: Arc<str>,
+    staging: Result<Staging, NotJudged>,
+}
+
+struct Staging {
+    /// The plan's fault-free run.
+    scene: Made,
+    rehearsal: Arc<Rehearsal>,
+    successor: Successor,
+}
+
+/// Whether holdover could see a late write, and no rule over receipts judges those instead.
+fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
+    let has_data = system.stores(&plan.work).iter().any(Database::is_read)
+        || system.stand_ins().iter().any(|stand_in| stand_in.has_rule(DefaultRule::EffectOnce))
+        || !system.destinations().is_empty();
+    let demands = system.rules(&plan.work).unwrap_or_default().demands();
+    has_data && demands.iter().all(|own| own.name != DefaultRule::NoStaleEffect.name())
+}
+
+/// Whether a plan's only fault is a takeover.
+pub(crate) fn is_takeover(plan: &Plan) -> bool {
+    let [planned] = &plan.faults[..] else { return false };
+    planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Takeover(_)))
+}
+
+fn scene(references: &References<'_>) -> Option<Made> {
+    references.make(ReferencePlan::without_faults(references.plan, references.wait, None))
+}
+
+fn is_destination(destinations: &[String], host: &str) -> bool {
+    destinations.iter().any(|name| is_named(host, name))
+}
+
+impl Takeover {
+    /// `None` unless the plan has such a fault. This makes the rehearsal.
+    pub(super) fn of(system: &AnySystem, plan: &Plan, world: &World) -> Option<Self> {
+        let (planned, fault) = plan.faults.iter().find_map(|planned| {
+            let fault = planned.fault.as_proxy()?;
+            matches!(fault.kind, ProxyFaultKind::Takeover(_)).then_some((planned, fault))
+        })?;
+        let ProxyFaultKind::Takeover(successor) = fault.kind else { return None };
+        let stage = || {
+            if !is_takeover(plan) {
+                return Err(NotJudged::OtherFault);
+            }
+            if !are_judged(system, plan) {
+                return Err(NotJudged::NoComparedData);
+            }
+            let system = &system.recording_calls();
+            let references = References::new(system, plan, Policy::of(world), world.pulse());
+            let scene = scene(&references).ok_or(NotJudged::NoFaultFreeRun)?;
+            let jobs = Jobs::of(&scene.history);
+            let step = scene.call_at(&planned.trigger);
+            let stall = step.and_then(|step| jobs.stall_at(step)).ok_or(NotJudged::NoJobStep)?;
+            let rehearsal = rehearsal::of(&references, &scene, &jobs, stall)?;
+            Ok(Staging { scene: scene.clone(), rehearsal, successor })
+        };
+        Some(Self { worker: site_role(&fault.from).into(), staging: stage() })
+    }
+
+    /// The reason why the run is an ordinary one, if so.
+    pub(super) fn obstacle(&self) -> Option<check::Remark> {
+        let reason = *self.staging.as_ref().err()?;
+        Some(check::Remark::UnjudgedTakeover { worker: Arc::clone(&self.worker), reason })
+    }
+
+    /// The fault-free run, to whose operations a verdict refers.
+    pub(super) fn scene(&self) -> Option<&Made> {
+        Some(&self.staging.as_ref().ok()?.scene)
+    }
+
+    /// Lets the worker stall, be replaced and resume. The result is the check of that, unless the run has no verdict.
+    pub(super) fn perform(
+        &self,
+        execution: &mut Execution<'_>,
+    ) -> Result<Option<check::Takeover>, Finding> {
+        let Ok(staging) = &self.staging else { return Ok(None) };
+        let scenes = match staging.course().perform(execution, Resumption::Resumes) {
+            Err(Finding::OutOfSteps { .. }) => Err(NotJudged::OutOfTime),
+            other => other?,
+        };
+        if execution.system.skips_verdict() {
+            return Ok(None);
+        }
+        let verdict = scenes.and_then(|scenes| staging.judge(execution, &scenes));
+        Ok(Some(check::Takeover { worker: Arc::clone(&self.worker), verdict }))
+    }
+}
+
+impl Staging {
+    fn course(&self) -> Course<'_> {
+        Course { rehearsal: &self.rehearsal, successor: self.successor }
+    }
+
+    fn judge(&self, execution: &Execution<'_>, scenes: &Scenes) -> Result<Verdict, NotJudged> {
+        let system = &execution.system.recording_calls();
+        let experiment = Experiment {
+            staging: self,
+            references: References { system, ..execution.references() },
+            settings: &execution.settings,
+            destinations: system.destinations(),
+        };
+        let jobs = Jobs::of(&self.scene.history);
+        takeover::judge(&jobs, &self.rehearsal.succession, scenes, &experiment)
+    }
+}
+
+struct Experiment<'a> {
+    staging: &'a Staging,
+    references: References<'a>,
+    settings: &'a Settings,
+    destinations: Vec<String>,
+}
+
+impl takeover::Experiment for Experiment<'_> {
+    fn until(&self, end_ns: u64) -> Option<Arc<History>> {
+        let course = self.staging.course();
+        self.references.experiment(|execution| course.perform_until(execution, end_ns))?.ok()?.ok()
+    }
+
+    fn twin(&self) -> Option<Arc<History>> {
+        let course = self.staging.course();
+        let scenes =
+            self.references.experiment(|execution| course.perform(execution, Resumption::Never));
+        Some(scenes?.ok()?.ok()?.end)
+    }
+
+    fn rehearsal(&self) -> Arc<History> {
+        Arc::clone(&self.staging.rehearsal.end)
+    }
+
+    fn references(&self) -> Vec<Arc<History>> {
+        self.references.baseline().runs.clone()
+    }
+
+    fn is_destination(&self, host: &str) -> bool {
+        is_destination(&self.destinations, host)
+    }
+
+    fn reads(&self, role: &str) -> bool {
+        self.settings.reads_server(role)
+            || self.settings.has_rule(DefaultRule::EffectOnce, Place::StandIn(role))
+    }
+
+    fn compares(&self, collection: &takeover::Collection) -> bool {
+        let role = &*collection.role;
+        let (rule, place) = match collection.kind {
+            takeover::CollectionKind::Table => {
+                (DefaultRule::SameData, Place::Table(role, &collection.name))
+            }
+            takeover::CollectionKind::Records(_) => (DefaultRule::SameData, Place::Records(role)),
+            takeover::CollectionKind::Objects => {
+                (DefaultRule::NoStaleOverwrite, Place::StandIn(role))
+            }
+            // These are left to `effect-once`.
+            takeover::CollectionKind::Effects => return false,
+        };
+        self.settings.has_rule(rule, place)
+    }
+}

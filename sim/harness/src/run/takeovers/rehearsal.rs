@@ -1,0 +1,330 @@
+//! Stalls a worker for good, and waits until another attempt has claimed its work and has finished.
+//!
+//! This measures the lease, so no duration is guessed. After the first minutes the wait skips ever more idle time, which
+//! makes a lease of an hour cost little more than a short one.
+//!
+//! The worker stalls as its request leaves. If its open connection then blocks the server, it stalls before it connects.
+
+use std::sync::Arc;
+
+use holdover_history::check::NotJudged;
+use holdover_history::takeover::{Jobs, Rehearsed, Stall, Succession, stop_before_ns};
+use holdover_history::{History, HostKind, Operation};
+
+use super::course::{self, HELD_US, UNSKIPPED_NS_MAX};
+use super::is_destination;
+use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::run::Finding;
+use crate::run::execution::Execution;
+use crate::run::references::{Made, References};
+use crate::system::AnySystem;
+use crate::system::references::{Interlude, Rehearsal};
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// It outlasts a lease of an hour, and the reaper after that.
+const PATIENCE_NS: u64 = 80 * 60 * SECOND_NS;
+
+/// The time between two looks for the successor, and that for which the hosts run after a skip.
+const LOOK_NS: u64 = 40 * SECOND_NS;
+const WAKE_NS: u64 = 12 * SECOND_NS;
+
+/// Work is over if nothing has happened for as long as it takes without faults, up to this, and a margin.
+const GAP_NS_MAX: u64 = 90 * SECOND_NS;
+const MARGIN_NS: u64 = 15 * SECOND_NS;
+
+/// The most waits for that, because a job may start others for ever.
+const GAPS_MAX: usize = 8;
+
+/// The most steps after the stall, in case the system polls rapidly.
+const STEPS_MAX: u64 = 150_000;
+
+/// The part of a worker that stands still. It is the largest that leaves a rival.
+#[derive(Clone, Copy)]
+enum Unit {
+    Host,
+    Thread,
+    /// The tasks of an async runtime share their thread.
+    Request,
+}
+
+impl Unit {
+    fn of(jobs: &Jobs<'_>, stall: Stall, step: &Operation) -> Self {
+        let pollers = jobs.pollers(stall);
+        if pollers.iter().any(|(host, _)| **host != *step.host.name) {
+            Self::Host
+        } else if pollers.iter().filter(|(_, thread)| thread.is_some()).count() > 1 {
+            Self::Thread
+        } else {
+            Self::Request
+        }
+    }
+
+    fn fault(self, step: &Operation, for_us: u64) -> Fault {
+        let host = step.host.name.to_string();
+        match self {
+            Self::Host => Fault::Freeze { host, for_us },
+            Self::Thread => {
+                Fault::FreezeOne { host, unit: ExecutionUnit::Thread, nth: None, for_us }
+            }
+            Self::Request => {
+                let to = step.peer_name().unwrap_or_default();
+                ProxyFault::new(host, to, ProxyFaultKind::HoldRequest(for_us)).into()
+            }
+        }
+    }
+}
+
+fn trigger_at(step: &Operation) -> Option<Trigger> {
+    Some(Trigger::BeforePacket {
+        from: step.host.name.to_string(),
+        to: step.peer_name()?.into(),
+        nth: step.delivery.packet?,
+    })
+}
+
+/// The rehearsal of a stall, which all runs of a sweep share.
+pub(super) fn of(
+    references: &References<'_>,
+    scene: &Made,
+    jobs: &Jobs<'_>,
+    stall: Stall,
+) -> Result<Arc<Rehearsal>, NotJudged> {
+    let References { system, pulse, .. } = references;
+    let workload = system.calibration_key(scene.recipe.plan.work.clone());
+    let key = format!("{workload} {:?} {stall:?}", scene.recipe);
+    let step = &scene.history.operations[stall.step];
+    let unit = Unit::of(jobs, stall, step);
+    let rehearser = Rehearser {
+        jobs,
+        usual: &scene.history,
+        stall,
+        unit,
+        faults: stalling_faults(system, step, unit).ok_or(NotJudged::ExcludedStall)?,
+        destinations: system.destinations(),
+        patience_ns: system
+            .environment()
+            .longest_us()
+            .map_or(PATIENCE_NS, |us| us.saturating_mul(1_000)),
+    };
+    let result = system.references.rehearsals.get(key, pulse, |pulse| {
+        let references = &references.following(pulse);
+        let attempt = |rehearser: &Rehearser<'_>, stop_ns| {
+            let result = references.experiment(|execution| {
+                let result = rehearser.run(execution, stop_ns);
+                result.map_err(|finding| Failure::of(&finding, execution))
+            });
+            result.unwrap_or(Err(Failure::Other))
+        };
+        let rehearse = |rehearser: &Rehearser<'_>| match attempt(rehearser, None) {
+            Err(Failure::OfClient { at_ns }) => attempt(rehearser, Some(at_ns.saturating_sub(1))),
+            other => other,
+        };
+        let mut result = rehearse(&rehearser);
+        if let (Ok(Err(NotJudged::BlockedServer)), Unit::Host) = (&result, unit) {
+            let at_us = stop_before_ns(&scene.history, stall.step).div_ceil(1_000);
+            let freeze =
+                PlannedFault { trigger: Trigger::At { at_us }, fault: unit.fault(step, HELD_US) };
+            result = rehearse(&Rehearser { faults: vec![freeze], ..rehearser });
+        }
+        match result {
+            Ok(rehearsal) => rehearsal.map(Arc::new),
+            Err(Failure::Limit) => Err(NotJudged::OutOfTime),
+            Err(Failure::OfClient { .. } | Failure::Other) => Err(NotJudged::FailedStall),
+        }
+    });
+    (*result).clone()
+}
+
+/// `None` if the fault model excludes them.
+fn stalling_faults(system: &AnySystem, step: &Operation, unit: Unit) -> Option<Vec<PlannedFault>> {
+    let environment = system.environment();
+    let planned = |unit: Unit| {
+        let planned = PlannedFault { trigger: trigger_at(step)?, fault: unit.fault(step, HELD_US) };
+        environment.fit(planned.clone()).map(|_| planned)
+    };
+    let mut faults = vec![planned(unit)?];
+    // The request's timeout has started, and would cancel it as soon as its sender resumes.
+    let is_cancellable =
+        step.delivery.store.is_none() && step.peer.as_ref()?.kind == HostKind::Server;
+    if is_cancellable && !matches!(unit, Unit::Request) {
+        faults.extend(planned(Unit::Request));
+    }
+    Some(faults)
+}
+
+/// What has ended a rehearsal early.
+enum Failure {
+    /// A test has not expected to wait that long.
+    OfClient {
+        at_ns: u64,
+    },
+    Limit,
+    Other,
+}
+
+impl Failure {
+    fn of(finding: &Finding, execution: &Execution<'_>) -> Self {
+        let hosts = execution.world.hosts();
+        if let Finding::OutOfSteps { .. } = finding {
+            Self::Limit
+        } else if hosts.iter().any(|host| host.is_client && finding.host() == Some(&host.name)) {
+            Self::OfClient { at_ns: execution.now_ns() }
+        } else {
+            Self::Other
+        }
+    }
+}
+
+struct Rehearser<'a> {
+    jobs: &'a Jobs<'a>,
+    usual: &'a History,
+    stall: Stall,
+    unit: Unit,
+    faults: Vec<PlannedFault>,
+    destinations: Vec<String>,
+    patience_ns: u64,
+}
+
+/// A rehearsal in progress.
+struct Progress<'a, 'b> {
+    execution: &'a mut Execution<'b>,
+    /// The time at which the clients must stop, until they have.
+    stop_ns: Option<u64>,
+    interludes: Vec<Interlude>,
+}
+
+impl Progress<'_, '_> {
+    fn wait_until(&mut self, at_ns: u64) -> Result<(), Finding> {
+        if let Some(stop_ns) = self.stop_ns.take_if(|stop_ns| *stop_ns <= at_ns) {
+            self.follow(Interlude::ClientsStop { at_ns: stop_ns })?;
+        }
+        self.execution.wait_until(at_ns)
+    }
+
+    fn follow(&mut self, interlude: Interlude) -> Result<(), Finding> {
+        self.interludes.push(interlude);
+        course::follow(self.execution, interlude)
+    }
+}
+
+impl Rehearser<'_> {
+    fn run(
+        &self,
+        execution: &mut Execution<'_>,
+        stop_ns: Option<u64>,
+    ) -> Result<Result<Rehearsal, NotJudged>, Finding> {
+        course::begin(execution, &self.faults);
+        let stalled_ns = self.usual.operations[self.stall.step].at_ns;
+        let gap_ns = self.jobs.remaining_ns(self.stall).min(GAP_NS_MAX) + MARGIN_NS;
+        let mut progress = Progress { execution, stop_ns, interludes: Vec::new() };
+        progress.wait_until(stalled_ns)?;
+        let steps_max = progress.execution.world.steps() + STEPS_MAX;
+        progress.execution.world.limit_steps(steps_max);
+        if let Err(reason) = self.wait_for_successor(&mut progress, stalled_ns, gap_ns)? {
+            return Ok(Err(reason));
+        }
+        for _ in 0..GAPS_MAX {
+            let quiet_ns = self.jobs.last_activity_ns(&self.history(progress.execution)) + gap_ns;
+            if quiet_ns <= progress.execution.now_ns() {
+                break;
+            }
+            progress.wait_until(quiet_ns)?;
+        }
+        let finished_ns = progress.execution.now_ns();
+        progress.execution.world.stop_clients();
+        let end = course::read_end(progress.execution)?;
+        Ok(end.and_then(|end| {
+            let Rehearsed::Succession(succession) = self.successor(&end) else {
+                return Err(NotJudged::FailedStall);
+            };
+            let claimed_ns = succession.second_claim.end_ns();
+            let (hold, held_ns) = self.hold(&succession).ok_or(NotJudged::FailedStall)?;
+            Ok(Rehearsal {
+                stall: self.faults.clone(),
+                interludes: progress.interludes,
+                hold,
+                held_ns,
+                finished_ns,
+                lease_ns: claimed_ns
+                    .saturating_sub(self.usual.operations[succession.first_claim].at_ns),
+                settle_ns: finished_ns.saturating_sub(claimed_ns).max(gap_ns),
+                succession: *succession,
+                end,
+            })
+        }))
+    }
+
+    fn wait_for_successor(
+        &self,
+        progress: &mut Progress<'_, '_>,
+        stalled_ns: u64,
+        gap_ns: u64,
+    ) -> Result<Result<(), NotJudged>, Finding> {
+        let deadline_ns = stalled_ns + self.patience_ns;
+        let mut look_ns = stalled_ns + LOOK_NS;
+        loop {
+            progress.wait_until(look_ns.min(deadline_ns + gap_ns))?;
+            let history = self.history(progress.execution);
+            let now_ns = progress.execution.now_ns();
+            let waited_ns = now_ns - stalled_ns;
+            let is_busy = self.jobs.last_activity_ns(&history) + gap_ns > now_ns;
+            if self.has_blocked_server(&history, stalled_ns) {
+                return Ok(Err(NotJudged::BlockedServer));
+            }
+            match self.successor(&history) {
+                Rehearsed::Succession(found)
+                    if found.second_claim.end_ns() <= deadline_ns + gap_ns =>
+                {
+                    return Ok(Ok(()));
+                }
+                Rehearsed::Unclaimed => return Ok(Err(NotJudged::Unclaimed)),
+                _ if now_ns >= deadline_ns && (!is_busy || now_ns >= deadline_ns + gap_ns) => {
+                    return Ok(Err(NotJudged::NoSuccessor(self.patience_ns / SECOND_NS)));
+                }
+                _ if is_busy || waited_ns < UNSKIPPED_NS_MAX => look_ns = now_ns + LOOK_NS,
+                _ => {
+                    let by_ns = (waited_ns / 2).min(deadline_ns - now_ns);
+                    progress.follow(Interlude::Skip { at_ns: now_ns, by_ns })?;
+                    look_ns = progress.execution.now_ns() + WAKE_NS;
+                }
+            }
+        }
+    }
+
+    /// Whether the step's server has left requests unanswered ever since, as one with a single thread does while it waits
+    /// for the rest of a request.
+    fn has_blocked_server(&self, history: &History, stalled_ns: u64) -> bool {
+        let step = &self.usual.operations[self.stall.step];
+        let mut later = history.operations.iter().filter(|call| {
+            call.peer_name() == step.peer_name()
+                && call.at_ns > stalled_ns + SECOND_NS
+                && call.request.as_ref().is_some_and(|request| !request.blocks)
+        });
+        let has_waited = later.clone().any(|call| call.at_ns + WAKE_NS < history.end_ns());
+        step.delivery.store.is_none() && has_waited && later.all(|call| call.answered_ns.is_none())
+    }
+
+    /// The tables of the fault-free run say which columns are keys.
+    fn history(&self, execution: &Execution<'_>) -> History {
+        let mut history = execution.history();
+        history.borrow_tables(self.usual);
+        history
+    }
+
+    fn successor(&self, history: &History) -> Rehearsed {
+        self.jobs.successor(self.stall, history, &|host| is_destination(&self.destinations, host))
+    }
+
+    /// The fault that holds the successor, and a time by which it has begun.
+    fn hold(&self, succession: &Succession) -> Option<(PlannedFault, u64)> {
+        let Succession { step, stop_ns, .. } = succession;
+        // The stall may be an equal fault otherwise.
+        let fault = self.unit.fault(step, HELD_US - 1);
+        if let Unit::Host = self.unit {
+            let at_us = stop_ns.div_ceil(1_000);
+            return Some((PlannedFault { trigger: Trigger::At { at_us }, fault }, at_us * 1_000));
+        }
+        Some((PlannedFault { trigger: trigger_at(step)?, fault }, step.at_ns + 1))
+    }
+}

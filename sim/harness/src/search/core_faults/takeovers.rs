@@ -1,0 +1,57 @@
+//! The core faults in which a worker stalls until it has been replaced. `run/takeovers` chooses the steps.
+
+use std::collections::BTreeSet;
+
+use super::catalogue::{Cell, CoreFault};
+use super::site::{Occurrence, SiteKey};
+use super::timing::link;
+use crate::fault::{ProxyFaultKind, Successor};
+use crate::plan::Plan;
+use crate::run::takeovers;
+use crate::search::sites::OUTSIDE_WORKLOAD;
+use crate::system::{AnySystem, Depth, Environment};
+
+/// The further steps of a job rarely show more than its first and its last.
+const LATER_RANK: usize = 3;
+
+/// The cells of a fault-free plan, whose run has `all` these occurrences. `staged` has the steps of the jobs of earlier
+/// tests, and receives the new ones.
+pub(super) fn cells(
+    all: &[Occurrence<'_>],
+    system: &AnySystem,
+    plan: &Plan,
+    environment: &Environment,
+    staged: &mut BTreeSet<SiteKey>,
+) -> Vec<(SiteKey, Cell)> {
+    let Some(census) = all.first().map(|one| one.census) else { return Vec::new() };
+    // Finding the jobs takes another run.
+    let may_be_step = |call: &&Occurrence<'_>| {
+        call.exchange.is_some()
+            && !call.is_in_handler
+            && !call.is_idle()
+            && call.site.rank < OUTSIDE_WORKLOAD
+            && !census.clients.contains(link(call).0)
+    };
+    let earlier = staged.clone();
+    staged.extend(all.iter().filter(may_be_step).map(|step| step.key.clone()));
+    if staged.len() == earlier.len()
+        || !environment.has_proxy_fault(ProxyFaultKind::Takeover(Successor::Working))
+    {
+        return Vec::new();
+    }
+    let candidates = takeovers::candidates(system, plan, census.policy()).into_iter();
+    let cells = candidates.enumerate().filter_map(|(place, candidate)| {
+        let site = all.iter().find(|one| one.site.moment.trigger() == candidate.fault.trigger)?;
+        let cell = Cell {
+            kind: CoreFault::StagedTakeover(candidate.successor),
+            rank: if candidate.leads { place } else { LATER_RANK },
+            faults: vec![environment.fit(candidate.fault)?],
+            at_us: site.site.at_us,
+            depth: Depth::Effects,
+            leads: candidate.leads,
+            only_fails_client: false,
+        };
+        (!earlier.contains(&site.key)).then(|| (site.key.clone(), cell))
+    });
+    cells.collect()
+}

@@ -1,0 +1,45 @@
+//! The check of a staged [takeover](crate::takeover), whose experiment has given its verdict.
+
+use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::look::{Check, Look};
+use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::references::References;
+use super::rule::DefaultRule;
+use crate::rules::Doubt;
+use crate::takeover::Verdict;
+
+pub struct Takeover {
+    /// The role of the stalled worker.
+    pub worker: std::sync::Arc<str>,
+    pub verdict: Result<Verdict, NotJudged>,
+}
+
+impl Check for Takeover {
+    fn judge(&mut self, _: &Look<'_>, _: &dyn References) -> Result<Outcome, Halt> {
+        let mut remarks = Vec::new();
+        let anomalies = match &self.verdict {
+            Ok(Verdict::Unchanged) => Ok(Vec::new()),
+            Ok(Verdict::Harmless(collection, write)) => {
+                let request = write.label().into();
+                let server =
+                    write.peer.as_ref().map_or(&collection.role, |peer| &peer.role).clone();
+                remarks.push(Remark::LateWrite { server, request });
+                Ok(Vec::new())
+            }
+            Ok(Verdict::Broken(effect)) => {
+                let excuse = effect.is_doubtful.then_some(Excuse::Guess(Doubt::LateWrite));
+                let evidence = Evidence::Takeover(effect.clone());
+                let anomaly = Anomaly::new(DefaultRule::NoStaleEffect, evidence, excuse);
+                Ok(vec![Anomaly { may_be_mended: false, ..anomaly }])
+            }
+            Err(reason) => {
+                remarks.push(Remark::UnjudgedTakeover {
+                    worker: self.worker.clone(),
+                    reason: *reason,
+                });
+                Err(*reason)
+            }
+        };
+        Ok(Outcome { remarks, ..Outcome::of([DefaultRule::NoStaleEffect], anomalies) })
+    }
+}

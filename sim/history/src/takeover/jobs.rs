@@ -1,0 +1,158 @@
+//! The jobs of a fault-free run, and the steps before which their workers can stall.
+
+use std::collections::BTreeSet;
+
+use crate::comparison::is_generated;
+use crate::history::History;
+use crate::operation::{Kind, Operation};
+use crate::text::Words;
+use crate::work::claims::{Claim, claims};
+use crate::work::habits::{Habit, Habits};
+use crate::work::messages::{Messages, Target};
+
+/// The attempts of one run.
+pub(super) struct Attempts<'a> {
+    pub(super) history: &'a History,
+    pub(super) messages: Messages<'a>,
+    pub(super) claims: Vec<Claim>,
+}
+
+impl Attempts<'_> {
+    pub(super) fn call(&self, index: usize) -> &Operation {
+        &self.history.operations[index]
+    }
+}
+
+/// A fault-free run, in which each job has one attempt.
+pub struct Jobs<'a> {
+    pub(super) usual: Attempts<'a>,
+    pub(super) habits: Habits,
+}
+
+/// A step of a job, as indices of operations in the fault-free run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Stall {
+    pub claim: usize,
+    pub step: usize,
+}
+
+impl<'a> Jobs<'a> {
+    pub fn of(history: &'a History) -> Self {
+        let messages = Messages::of(history);
+        let habits = Habits::learn(history, &messages);
+        let mut claims = claims(history, &messages, &habits);
+        claims.retain(|claim| !claim.steps.is_empty());
+        // Before the first request, workers only set themselves up, unless their jobs were prepared.
+        let is_requested =
+            |claim: &Claim| history.operations[claim.call].end_ns() >= history.start_ns();
+        if claims.iter().any(is_requested) {
+            claims.retain(is_requested);
+        }
+        Self { usual: Attempts { history, messages, claims }, habits }
+    }
+
+    /// The attempts of another run of this workload.
+    pub(super) fn attempts_in<'b>(&self, history: &'b History) -> Attempts<'b> {
+        let messages = Messages::of(history);
+        let claims = claims(history, &messages, &self.habits);
+        Attempts { history, messages, claims }
+    }
+
+    /// The stall before a call, if that is a step of a job.
+    pub fn stall_at(&self, step: usize) -> Option<Stall> {
+        let claim = self.usual.claims.iter().find(|claim| claim.steps.contains(&step))?;
+        Some(Stall { claim: claim.call, step })
+    }
+
+    /// For each job that has a new request, the stalls before the first occurrence of each such request.
+    pub fn stalls(&self) -> Vec<Vec<Stall>> {
+        let mut seen = BTreeSet::new();
+        let jobs = self.usual.claims.iter().map(|claim| {
+            let steps = claim.steps.iter().copied().filter(|step| {
+                let call = self.usual.call(*step);
+                call.kind == Kind::Call && !self.holds_locks(*step) && seen.insert(Target::of(call))
+            });
+            steps.map(|step| Stall { claim: claim.call, step }).collect::<Vec<_>>()
+        });
+        jobs.filter(|stalls| !stalls.is_empty()).collect()
+    }
+
+    /// Whether an earlier write of its transaction locks every successor out.
+    fn holds_locks(&self, step: usize) -> bool {
+        let connection = self.usual.call(step).delivery.connection;
+        let earlier = self.usual.history.operations[..step].iter().rev();
+        let own = earlier.filter(|call| call.delivery.connection == connection);
+        own.take_while(|call| call.delivery.is_uncommitted)
+            .any(|call| call.is_write() && !call.is_idle)
+    }
+
+    pub(super) fn attempt(&self, stall: Stall) -> &Claim {
+        let own = self.usual.claims.iter().find(|claim| claim.call == stall.claim);
+        own.expect("a stall comes from these jobs")
+    }
+
+    /// Whether the attempt has written anything before it stalls, as it must to hold a lease of its own.
+    pub fn follows_write(&self, stall: Stall) -> bool {
+        let mut earlier = self.attempt(stall).calls().take_while(|call| *call != stall.step);
+        earlier.any(|call| self.usual.call(call).writes || self.usual.call(call).kind == Kind::Push)
+    }
+
+    /// The hosts and threads that poll as the stalled worker does, itself included.
+    pub fn pollers(&self, stall: Stall) -> BTreeSet<(&str, Option<u64>)> {
+        let target = Target::of(self.usual.call(stall.claim));
+        let polls = self.usual.history.operations.iter().filter(|call| Target::of(call) == target);
+        polls.map(|call| (&*call.host.name, call.thread)).collect()
+    }
+
+    /// The time from a stall's claim to the last step of any job.
+    pub fn remaining_ns(&self, stall: Stall) -> u64 {
+        let calls = self.usual.claims.iter().flat_map(Claim::calls);
+        let end_ns = calls.map(|call| self.usual.call(call).end_ns()).max().unwrap_or(0);
+        end_ns.saturating_sub(self.usual.call(stall.claim).end_ns())
+    }
+
+    /// The longest time between two polls of the stalled worker, when it has no job.
+    pub(super) fn poll_interval_ns(&self, stall: Stall) -> u64 {
+        let claim = self.usual.call(stall.claim);
+        let idle_ns = claim.end_ns() + self.remaining_ns(stall);
+        let polls = self.usual.history.operations.iter().filter(|call| {
+            call.site == claim.site && call.host.name == claim.host.name && call.at_ns > idle_ns
+        });
+        let polls: Vec<_> = polls.collect();
+        let gaps_ns = polls.windows(2).map(|pair| pair[1].at_ns.saturating_sub(pair[0].end_ns()));
+        gaps_ns.max().unwrap_or(0)
+    }
+
+    /// The time at which a run has last claimed a job or made a step that it does not keep repeating.
+    pub fn last_activity_ns(&self, run: &History) -> u64 {
+        let steps = run.steps();
+        let attempts = self.attempts_in(run);
+        let calls = attempts.claims.iter().flat_map(Claim::calls);
+        let news = calls.filter(|call| steps[*call].rhythm != crate::cause::Rhythm::Periodic);
+        news.map(|call| attempts.call(call).end_ns()).max().unwrap_or(0)
+    }
+
+    /// The generated words by which only this host names itself: it sends them outside its jobs.
+    pub(super) fn identity(&self, host: &str) -> Words {
+        let Attempts { history, messages, claims } = &self.usual;
+        let first_ns = claims.first().map_or(0, |claim| self.usual.call(claim.call).end_ns());
+        let mut own = Words::new();
+        let mut others = Words::new();
+        for (index, call) in history.operations.iter().enumerate() {
+            let is_routine =
+                matches!(self.habits.of(call), Some(Habit::Poll { .. } | Habit::Chore { .. }));
+            if is_routine || call.at_ns < first_ns && self.habits.of(call) != Some(&Habit::Handler)
+            {
+                let words = messages.sent_words(index).into_iter();
+                let side = if *call.host.name == *host { &mut own } else { &mut others };
+                side.extend(words.filter(|word| is_generated(word)));
+            }
+        }
+        // A heartbeat names its job too.
+        let of_jobs = claims.iter().flat_map(|claim| {
+            &messages.returned_words(claim.call) - &messages.sent_words(claim.call)
+        });
+        others.extend(of_jobs);
+        &own - &others
+    }
+}

@@ -1,0 +1,243 @@
+//! What the old attempt does after its worker has resumed, and what that changes.
+//!
+//! The worker's housekeeping and its next claim are no part of that attempt, but the calls that other servers make for
+//! it are. An item that differs between two snapshots belongs to the call, among all in between, that names it best.
+
+use std::collections::BTreeSet;
+
+use holdover_wire::{Change, ResponseClass};
+
+use super::jobs::Attempts;
+use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
+use super::succession::{Rivals, Succession};
+use crate::comparison::hide_replicas;
+use crate::operation::{Operation, Store};
+use crate::rows::names_table;
+use crate::state::{Omission, Source};
+use crate::text::Words;
+use crate::work::messages::{Target, words};
+
+/// A call of the old attempt, or of a server that handles one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LateCall {
+    pub(super) index: usize,
+    /// The worker's own call behind it.
+    pub(super) root: usize,
+    /// The call on the way to it that a destination has accepted, if any.
+    pub(super) at_destination: Option<usize>,
+}
+
+/// An item that the old attempt has added, changed or removed.
+pub(super) struct LateChange {
+    pub(super) collection: Collection,
+    pub(super) key: String,
+    pub(super) before: Option<Item>,
+    pub(super) after: Option<Item>,
+    pub(super) call: LateCall,
+    /// Whether another call names the item just as well.
+    pub(super) is_shared: bool,
+}
+
+impl LateChange {
+    /// The fields that differ in more than a time.
+    pub(super) fn fields(&self) -> BTreeSet<&str> {
+        let texts = |item: &'_ Option<Item>, field: &str| -> Vec<String> {
+            let values = item.as_ref().and_then(|item| item.get(field)).into_iter().flatten();
+            values.map(|value| value.timeless.clone()).collect()
+        };
+        let all = self.before.iter().chain(&self.after).flat_map(Item::keys);
+        let changed = all.filter(|field| texts(&self.before, field) != texts(&self.after, field));
+        changed.map(String::as_str).collect()
+    }
+}
+
+pub(super) struct OldAttempt<'a> {
+    pub(super) run: &'a Attempts<'a>,
+    resumed_ns: u64,
+    /// In order.
+    pub(super) calls: Vec<LateCall>,
+}
+
+impl<'a> OldAttempt<'a> {
+    pub(super) fn of(
+        rivals: &Rivals<'a>,
+        succession: &Succession,
+        resumed_ns: u64,
+        is_destination: &dyn Fn(&str) -> bool,
+    ) -> Self {
+        let run = rivals.run;
+        let mut calls = Vec::<LateCall>::new();
+        let roots = own_calls(rivals, succession, resumed_ns);
+        for (index, call) in run.history.operations.iter().enumerate() {
+            let handlers = &run.history.acts()[index].handlers;
+            let cause = calls.iter().rfind(|late| handlers.contains(&late.index));
+            let (root, at_destination) = match cause {
+                _ if roots.contains(&index) => (index, None),
+                Some(cause) if call.is_work => (cause.root, cause.at_destination),
+                _ => continue,
+            };
+            let is_accepted = call.peer_name().is_some_and(is_destination)
+                && !matches!(call.delivery.served, None | Some(ResponseClass::Error(_)));
+            let at_destination = at_destination.or(is_accepted.then_some(index));
+            calls.push(LateCall { index, root, at_destination });
+        }
+        Self { run, resumed_ns, calls }
+    }
+
+    /// The time at which its last call has been answered and committed.
+    pub(super) fn end_ns(&self) -> u64 {
+        let operations = &self.run.history.operations;
+        let ends_ns = self.calls.iter().map(|late| {
+            let call = &operations[late.index];
+            let mut later = operations[late.index..].iter();
+            let commit = later.find(|other| {
+                other.delivery.connection == call.delivery.connection
+                    && !other.delivery.is_uncommitted
+            });
+            commit.unwrap_or(call).end_ns().max(call.delivery.arrived_ns.unwrap_or(0))
+        });
+        ends_ns.max().unwrap_or(0).max(self.resumed_ns)
+    }
+
+    /// The calls that may have changed their own peer, as opposed to a store behind it.
+    pub(super) fn writes(&self) -> impl Iterator<Item = LateCall> {
+        self.calls.iter().copied().filter(|late| may_write(self.run.call(late.index)))
+    }
+
+    /// The items that it has changed between two snapshots, of which the second was taken by `end_ns`.
+    pub(super) fn changes(
+        &self,
+        before: &Snapshot,
+        after: &Snapshot,
+        end_ns: u64,
+    ) -> Vec<LateChange> {
+        let operations = &self.run.history.operations;
+        let is_other = |index: &usize| {
+            let call = &operations[*index];
+            call.end_ns() >= self.resumed_ns
+                && call.delivery.arrived_ns <= Some(end_ns)
+                && may_write(call)
+                && self.calls.iter().all(|late| late.index != *index)
+        };
+        let others: Vec<_> = (0..operations.len()).filter(is_other).collect();
+        let collections: BTreeSet<_> =
+            before.collections.keys().chain(after.collections.keys()).collect();
+        let mut changes = Vec::new();
+        for collection in collections {
+            let sides = [before, after].map(|snapshot| snapshot.collections.get(collection));
+            let expires =
+                sides.iter().flatten().any(|items| items.omission == Some(Omission::Expires));
+            let keys: BTreeSet<_> =
+                sides.iter().flatten().flat_map(|items| items.all.keys()).collect();
+            for key in keys {
+                let [old, new] = [before, after].map(|snapshot| snapshot.item(collection, key));
+                if old == new || collection.kind == CollectionKind::Records(Source::Read) {
+                    continue;
+                }
+                let likeness = |call| self.likeness(call, collection, key, [old, new]);
+                let own = self.writes().filter_map(|late| Some((likeness(late.index)?, late)));
+                let Some((best, call)) = own.max_by_key(|(likeness, _)| *likeness) else {
+                    continue;
+                };
+                let best_other = others.iter().filter_map(|call| likeness(*call)).max();
+                let has_expired = expires && new.is_none() && best == Likeness::default();
+                if Some(best) >= best_other && !has_expired {
+                    changes.push(LateChange {
+                        collection: collection.clone(),
+                        key: key.clone(),
+                        before: old.cloned(),
+                        after: new.cloned(),
+                        call,
+                        is_shared: Some(best) == best_other,
+                    });
+                }
+            }
+        }
+        changes
+    }
+
+    /// `None` if the call goes to another role.
+    fn likeness(
+        &self,
+        index: usize,
+        collection: &Collection,
+        key: &str,
+        versions: [Option<&Item>; 2],
+    ) -> Option<Likeness> {
+        let history = self.run.history;
+        let call = self.run.call(index);
+        if call.peer.as_ref()?.role != collection.role {
+            return None;
+        }
+        if let CollectionKind::Objects | CollectionKind::Effects = collection.kind {
+            let mut writes = history.writes.iter().filter(|write| write.call == Some(index));
+            let is_own = writes.any(|one| {
+                one.write.object.as_deref() == Some(key) || one.write.serial.to_string() == key
+            });
+            return is_own.then_some(Likeness { names_collection: true, ..Likeness::default() });
+        }
+        let said = &self.run.messages.sent_words(index) | &self.run.messages.returned_words(index);
+        let words_of = |text: &str| words(&hide_replicas(text, &history.replicas));
+        let values = versions.into_iter().flatten().flat_map(Item::values).flatten();
+        let values: Words = values.flat_map(|value| words_of(&value.text)).collect();
+        let is_table = |table: &str| {
+            names_table(&collection.name, table) || names_table(table, &collection.name)
+        };
+        Some(Likeness {
+            names_collection: collection.kind == CollectionKind::Table
+                && call.access.as_ref().is_some_and(|access| is_table(&access.collection)),
+            names_key: words_of(key).iter().all(|word| said.contains(word)),
+            value_count: values.intersection(&said).count(),
+        })
+    }
+}
+
+/// How well a call names an item.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Likeness {
+    names_collection: bool,
+    names_key: bool,
+    value_count: usize,
+}
+
+/// A function or a script may write whatever it returns, and a `GET` may too.
+pub(super) fn may_write(call: &Operation) -> bool {
+    let has_arrived = call.is_work && call.delivery.arrived_ns.is_some();
+    match call.delivery.store {
+        Some(Store::Sql) => {
+            let change = call.change();
+            let is_refused = matches!(call.delivery.served, Some(ResponseClass::Error(_)));
+            has_arrived
+                && change != Change::Read
+                && !is_refused
+                && !(call.is_idle && change.is_direct())
+        }
+        Some(Store::Other) | None => has_arrived && call.writes,
+    }
+}
+
+/// The worker's own calls from the stalled one on, until it is granted a new lease.
+fn own_calls(rivals: &Rivals<'_>, succession: &Succession, resumed_ns: u64) -> Vec<usize> {
+    let Rivals { jobs, stall, run } = rivals;
+    let usual = &jobs.usual;
+    let find = |usual: &Operation| {
+        run.history.operations.iter().position(|call| {
+            call.host.name == usual.host.name
+                && call.peer_name() == usual.peer_name()
+                && call.kind == usual.kind
+                && call.delivery.packet == usual.delivery.packet
+                && call.request == usual.request
+        })
+    };
+    let claim = find(usual.call(stall.claim));
+    let attempt = run.claims.iter().find(|attempt| Some(attempt.call) == claim);
+    let steps = attempt.into_iter().flat_map(|attempt| attempt.steps.iter().copied());
+    let steps: BTreeSet<_> = steps.chain(find(usual.call(stall.step))).collect();
+    let lease = Target::of(usual.call(succession.first_claim));
+    let late =
+        steps.into_iter().filter(|step| run.call(*step).delivery.arrived_ns >= Some(resumed_ns));
+    let is_new_lease = |step: usize| {
+        Target::of(run.call(step)) == lease && rivals.is_granted(step, succession.first_claim)
+    };
+    late.take_while(|step| !is_new_lease(*step)).collect()
+}

@@ -1,0 +1,27 @@
+//! The staged takeover, which shows whether a replaced worker changes anything. It needs no receipts.
+//!
+//! For example, worker A claims job 7, and stalls before `UPDATE jobs SET done`. Thirty seconds later, B claims job 7. A
+//! then resumes. holdover has caused the takeover, so it knows that whatever A still does for job 7 is stale.
+//!
+//! | Question | Module |
+//! | --- | --- |
+//! | Before which steps can a worker stall? | [`jobs`] |
+//! | Has another attempt claimed the same work, and where can it be held? | [`succession`] |
+//! | What has the old attempt changed? | [`late`], from two [`snapshot`]s |
+//! | Does that change the result? | [`result`], from a run in which it never resumes |
+//!
+//! [`verdict`] asks the last two. The harness makes the runs.
+
+mod jobs;
+mod late;
+mod result;
+mod snapshot;
+mod succession;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+pub use jobs::{Jobs, Stall};
+pub use snapshot::{Collection, CollectionKind};
+pub use succession::{Rehearsed, Succession, stop_before_ns};
+pub use verdict::{Experiment, FieldChange, Scenes, StaleBreach, StaleEffect, Verdict, judge};

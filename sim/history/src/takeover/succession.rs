@@ -1,0 +1,243 @@
+//! Finds the successor of a stalled attempt, in a run in which that never resumes.
+//!
+//! A later attempt is the successor if it reaches the stalled step or a later one, and either of these holds:
+//!
+//! * It has the *same work*. Each fault-free attempt has words that no other has, such as `job=7`, and the later attempt
+//!   shares more of those with the stalled one than with any other.
+//! * It has the *same lock*, which may guard other work by then. The stalled attempt was granted a request that has since
+//!   been refused to another, and the later attempt is granted that request too.
+//!
+//! The run must repeat the fault-free one up to the stall.
+
+use holdover_wire::ResponseClass;
+
+use super::jobs::{Attempts, Jobs, Stall};
+use crate::comparison::is_generated;
+use crate::history::History;
+use crate::operation::Operation;
+use crate::text::Words;
+use crate::work::claims::Claim;
+use crate::work::habits::Habit;
+use crate::work::messages::Target;
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// The successor is held for one poll and this much longer, if its claim lasts.
+const REACTION_NS: u64 = 3 * SECOND_NS;
+
+/// It exceeds the time that a connection takes to open.
+const LEAD_NS: u64 = SECOND_NS / 10;
+
+/// What the other workers have done during a stall.
+pub enum Rehearsed {
+    Succession(Box<Succession>),
+    /// One has done the work without any wait, so the stalled attempt had not claimed it yet.
+    Unclaimed,
+    Nothing,
+}
+
+/// A takeover.
+#[derive(Clone, Debug)]
+pub struct Succession {
+    pub stall: Stall,
+    /// The request that has granted the first claim, as an index in the fault-free run.
+    pub first_claim: usize,
+    /// The same request of the successor.
+    pub second_claim: Operation,
+    /// The successor's step before which it is held while it works.
+    pub step: Operation,
+    /// The time at which its whole host can stop for that.
+    pub stop_ns: u64,
+    /// For how long it is held. Its claim certainly lasts that long.
+    pub hold_ns: u64,
+}
+
+/// A stall, and the attempts of a run that has it.
+pub(super) struct Rivals<'a> {
+    pub(super) jobs: &'a Jobs<'a>,
+    pub(super) stall: Stall,
+    pub(super) run: &'a Attempts<'a>,
+}
+
+impl Jobs<'_> {
+    /// `is_destination` takes the name of a host.
+    pub fn successor(
+        &self,
+        stall: Stall,
+        run: &History,
+        is_destination: &dyn Fn(&str) -> bool,
+    ) -> Rehearsed {
+        let run = &self.attempts_in(run);
+        let rivals = Rivals { jobs: self, stall, run };
+        let stalled_ns = self.usual.call(stall.step).at_ns;
+        let own = self.attempt(stall);
+        let remaining: Vec<_> = own.steps.iter().filter(|step| **step >= stall.step).collect();
+        let words = rivals.own_words();
+        for claim in run.claims.iter().filter(|claim| run.call(claim.call).end_ns() > stalled_ns) {
+            let Some(step) = remaining.iter().find_map(|usual| rivals.alike(claim, **usual)) else {
+                continue;
+            };
+            let lease = rivals.lease(step);
+            let has_lock = |lease| rivals.takes_lock(claim, lease);
+            if !rivals.is_same_work(claim, step, &words) && !lease.is_some_and(has_lock) {
+                continue;
+            }
+            if lease.is_none() && !self.follows_write(stall) {
+                return Rehearsed::Unclaimed;
+            }
+            let result = self.destination_write(stall, is_destination);
+            let step =
+                result.and_then(|usual| rivals.alike(claim, usual)).unwrap_or(step).max(step);
+            let succession = rivals.succession(claim, lease.unwrap_or(stall.claim), step);
+            return Rehearsed::Succession(succession.into());
+        }
+        Rehearsed::Nothing
+    }
+
+    /// The step that a successor must have reached before a destination can know of it. Of several kinds of write to
+    /// destinations, the first may only raise the fence.
+    fn destination_write(
+        &self,
+        stall: Stall,
+        is_destination: &dyn Fn(&str) -> bool,
+    ) -> Option<usize> {
+        let mut writes = self.attempt(stall).steps.iter().copied().filter(|step| {
+            let call = self.usual.call(*step);
+            call.is_write() && call.peer_name().is_some_and(is_destination)
+        });
+        let first = writes.next()?;
+        let target = Target::of(self.usual.call(first));
+        Some(writes.find(|write| Target::of(self.usual.call(*write)) != target).unwrap_or(first))
+    }
+}
+
+impl Rivals<'_> {
+    /// The first call of an attempt with the request of a fault-free call.
+    fn alike(&self, claim: &Claim, usual: usize) -> Option<usize> {
+        let target = Target::of(self.jobs.usual.call(usual));
+        claim.calls().find(|call| Target::of(self.run.call(*call)) == target)
+    }
+
+    /// For each fault-free attempt, its claim and the words that no other has.
+    pub(super) fn own_words(&self) -> Vec<(usize, Words)> {
+        let usual = &self.jobs.usual;
+        let all: Vec<_> = usual.claims.iter().map(|one| words_of(usual, one, usize::MAX)).collect();
+        let mut seen = Words::new();
+        let mut shared = Words::new();
+        for word in all.iter().flatten() {
+            if !seen.insert(word.clone()) {
+                shared.insert(word.clone());
+            }
+        }
+        // A worker's own name is in its vain polls too.
+        for (index, call) in usual.history.operations.iter().enumerate() {
+            if matches!(self.jobs.habits.of(call), Some(Habit::Poll { .. }))
+                && !self.jobs.habits.is_claim(usual.history, &usual.messages, index)
+            {
+                shared.extend(usual.messages.named_words(index, false));
+            }
+        }
+        usual.claims.iter().zip(all).map(|(claim, words)| (claim.call, &words - &shared)).collect()
+    }
+
+    /// Whether an attempt is at the stalled job, by what it has said up to the request of its `step`.
+    pub(super) fn is_same_work(&self, claim: &Claim, step: usize, own: &[(usize, Words)]) -> bool {
+        if own.len() == 1 {
+            return self.alike(claim, self.stall.claim).is_some();
+        }
+        let words = words_of(self.run, claim, step);
+        let counts = own.iter().map(|(call, own)| (*call, own.intersection(&words).count()));
+        let (stalled, others): (Vec<_>, Vec<_>) =
+            counts.partition(|(call, _)| *call == self.stall.claim);
+        others.iter().all(|(_, count)| *count < stalled[0].1)
+    }
+
+    /// Whether a call has been granted what a fault-free one with the same request was.
+    pub(super) fn is_granted(&self, call: usize, usual: usize) -> bool {
+        if usual == self.stall.claim {
+            return self.jobs.habits.is_claim(self.run.history, &self.run.messages, call);
+        }
+        self.run.messages.answer(call) == self.jobs.usual.messages.answer(usual)
+    }
+
+    /// The calls between the stall and the successor's `step` that were refused what a fault-free one was granted.
+    fn refusals(&self, usual: usize, step: usize) -> impl DoubleEndedIterator<Item = usize> {
+        let target = Target::of(self.jobs.usual.call(usual));
+        let stalled_ns = self.jobs.usual.call(self.stall.step).at_ns;
+        (0..step).filter(move |index| {
+            let call = self.run.call(*index);
+            call.answered_ns > Some(stalled_ns)
+                && Target::of(call) == target
+                && !self.is_granted(*index, usual)
+        })
+    }
+
+    /// The request of the stalled attempt that has kept the others waiting. A write is likelier than a query.
+    fn lease(&self, step: usize) -> Option<usize> {
+        let usual = &self.jobs.usual;
+        let earlier = self.jobs.attempt(self.stall).calls().filter(|call| *call < self.stall.step);
+        let leases = earlier.filter(|call| {
+            usual.call(*call).delivery.served == Some(ResponseClass::Success)
+                && self.refusals(*call, step).next().is_some()
+        });
+        leases.min_by_key(|call| !usual.call(*call).writes)
+    }
+
+    /// Whether a call asks for the lock that the fault-free `lease` has taken. A token that is made for it may differ.
+    pub(super) fn names_lock(&self, call: usize, lease: usize) -> bool {
+        let messages = &self.jobs.usual.messages;
+        let earlier = self.jobs.attempt(self.stall).calls().filter(|call| *call < lease);
+        let received: Words = earlier.flat_map(|call| messages.returned_words(call)).collect();
+        let mut name = messages.sent_words(lease);
+        name.retain(|word| !is_generated(word) || received.contains(word));
+        name.is_subset(&self.run.messages.sent_words(call))
+    }
+
+    fn takes_lock(&self, claim: &Claim, lease: usize) -> bool {
+        let Some(call) = self.alike(claim, lease) else { return false };
+        lease != self.stall.claim
+            && self.run.call(call).writes
+            && self.is_granted(call, lease)
+            && self.names_lock(call, lease)
+            && self.refusals(lease, call).any(|refusal| self.names_lock(refusal, lease))
+    }
+
+    fn succession(&self, claim: &Claim, first_claim: usize, step: usize) -> Succession {
+        let second_claim = self.run.call(self.alike(claim, first_claim).unwrap_or(claim.call));
+        let held = self.run.call(step);
+        let stalled = self.jobs.usual.call(self.stall.step);
+        // The first claim has lasted from the stall to the last refusal, or at least to the end of a blocking read.
+        let refusal = self
+            .refusals(first_claim, step)
+            .rfind(|call| self.run.call(*call).end_ns() < second_claim.end_ns());
+        let waited_ns = second_claim.end_ns().saturating_sub(second_claim.at_ns.max(stalled.at_ns));
+        let lasted_ns = refusal.map_or(0, |call| self.run.call(call).end_ns() - stalled.at_ns);
+        let arrival_ns = self.alike(claim, self.stall.step).map(|call| self.run.call(call).at_ns);
+        let further_ns = held.at_ns.saturating_sub(arrival_ns.unwrap_or(held.at_ns));
+        let left_ns = lasted_ns.max(waited_ns).saturating_sub(further_ns);
+        let wanted_ns = self.jobs.poll_interval_ns(self.stall) + REACTION_NS;
+        Succession {
+            stall: self.stall,
+            first_claim,
+            second_claim: second_claim.clone(),
+            step: held.clone(),
+            stop_ns: stop_before_ns(self.run.history, step),
+            hold_ns: wanted_ns.min(left_ns / 3 * 2).max(SECOND_NS),
+        }
+    }
+}
+
+/// The time at which a host can stop so that it has neither connected for a call nor started its timeout, and its
+/// earlier calls have been carried out.
+pub fn stop_before_ns(history: &History, call: usize) -> u64 {
+    let Operation { host, at_ns, .. } = &history.operations[call];
+    let earlier = history.operations[..call].iter().filter(|other| other.host.name == host.name);
+    let answered_ns = earlier.map(Operation::end_ns).filter(|end_ns| end_ns < at_ns).max();
+    answered_ns.unwrap_or(0).max(at_ns.saturating_sub(LEAD_NS))
+}
+
+/// What an attempt has sent and received, up to the request of the call `last`.
+fn words_of(run: &Attempts<'_>, claim: &Claim, last: usize) -> Words {
+    let calls = claim.calls().filter(|call| *call <= last);
+    calls.flat_map(|call| run.messages.named_words(call, call < last)).collect()
+}

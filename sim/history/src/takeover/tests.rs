@@ -1,0 +1,1 @@
+//! Takeovers on literal histories.

@@ -1,0 +1,541 @@
+//! Judges a run in which a replaced worker has resumed. The first row that applies gives the verdict.
+//!
+//! | The old attempt | Verdict |
+//! | --- | --- |
+//! | Changes a destination | Broken |
+//! | Frees the successor's claim, which a third claim shows | Broken |
+//! | Leaves another [result](super::result) than if it had never resumed | Broken |
+//! | Changes anything else | Harmless |
+//! | Changes nothing | Unchanged |
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use holdover_wire::ResponseClass;
+
+use super::jobs::Jobs;
+use super::late::{LateCall, LateChange, OldAttempt, may_write};
+use super::result::{Comparison, Difference, Weight, Worker};
+use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
+use super::succession::{Rivals, Succession};
+use crate::check::NotJudged;
+use crate::history::History;
+use crate::operation::{HostKind, Operation};
+use crate::rows::names_table;
+use crate::state::{PRESENCE, Source};
+use crate::work::messages::Target;
+
+/// A run at the moments at which its state was read.
+pub struct Scenes {
+    /// Just before the worker resumes.
+    pub before: Arc<History>,
+    /// When the successor's hold is over.
+    pub after: Arc<History>,
+    /// When all attempts have had their time.
+    pub end: Arc<History>,
+    pub resumed_ns: u64,
+    /// The end of the successor's hold, if it is held.
+    pub released_ns: Option<u64>,
+    /// Near the clocks of the run.
+    pub now_s: i64,
+}
+
+/// The further runs of a staged takeover. Each returns a run with its state, or `None` if that cannot be read.
+pub trait Experiment {
+    /// The same run, up to a time.
+    fn until(&self, end_ns: u64) -> Option<Arc<History>>;
+
+    /// The same run to its end, but the worker never resumes.
+    fn twin(&self) -> Option<Arc<History>>;
+
+    /// The run that has found the successor, in which that is not held either.
+    fn rehearsal(&self) -> Arc<History>;
+
+    /// Fault-free runs with different seeds.
+    fn references(&self) -> Vec<Arc<History>>;
+
+    fn is_destination(&self, host: &str) -> bool;
+
+    /// Whether the data of a role is read, as that of a store or a stand-in is.
+    fn reads(&self, role: &str) -> bool;
+
+    /// Whether the user's settings let a result be in a collection.
+    fn compares(&self, collection: &Collection) -> bool;
+}
+
+pub enum Verdict {
+    Unchanged,
+    /// It has changed this collection with this call, but the result is the same.
+    Harmless(Collection, Box<Operation>),
+    Broken(Box<StaleEffect>),
+}
+
+/// A late write that has done harm.
+#[derive(Clone)]
+pub struct StaleEffect {
+    pub breach: StaleBreach,
+    pub succession: Succession,
+    /// The two calls of the stall.
+    pub first_claim: Operation,
+    pub stalled: Operation,
+    /// Whether the successor had finished when the worker resumed.
+    pub has_finished: bool,
+    /// The worker's own call.
+    pub write: Operation,
+    /// The same request in the fault-free run, if that has it.
+    pub usual_write: Option<usize>,
+    /// `None` if the data of its destination is not read.
+    pub collection: Option<Collection>,
+    pub changes: Vec<FieldChange>,
+    /// Whether only a guess could make it bookkeeping.
+    pub is_doubtful: bool,
+}
+
+#[derive(Clone)]
+pub enum StaleBreach {
+    /// The destination with this role has accepted the write.
+    Destination(Arc<str>),
+    /// This claim has succeeded while the successor held its own.
+    FreedClaim(Box<Operation>),
+    Result,
+}
+
+/// The values of one field, each joined by commas. `None` if it has none.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FieldChange {
+    /// The key of its item, unless that is new.
+    pub key: Option<String>,
+    /// Empty for a whole item.
+    pub field: String,
+    /// Before the late write or, for a [result](StaleBreach::Result), at the end of the run without it.
+    pub without: Option<String>,
+    pub with: Option<String>,
+}
+
+struct Judge<'a> {
+    rivals: Rivals<'a>,
+    succession: &'a Succession,
+    scenes: &'a Scenes,
+    experiment: &'a dyn Experiment,
+    old: OldAttempt<'a>,
+    before: Snapshot,
+}
+
+/// # Errors
+///
+/// Fails if the run shows neither a change nor the lack of one.
+pub fn judge(
+    jobs: &Jobs<'_>,
+    succession: &Succession,
+    scenes: &Scenes,
+    experiment: &dyn Experiment,
+) -> Result<Verdict, NotJudged> {
+    let run = &jobs.attempts_in(&scenes.end);
+    let rivals = Rivals { jobs, stall: succession.stall, run };
+    let is_destination = |host: &str| experiment.is_destination(host);
+    let old = OldAttempt::of(&rivals, succession, scenes.resumed_ns, &is_destination);
+    let before = Snapshot::of(&scenes.before, scenes.now_s);
+    Judge { rivals, succession, scenes, experiment, old, before }.verdict()
+}
+
+impl Judge<'_> {
+    fn verdict(&self) -> Result<Verdict, NotJudged> {
+        if self.old.calls.is_empty() {
+            return Err(NotJudged::NoLateCall);
+        }
+        let changes = self.changes()?;
+        let unseen = self.unseen_writes(&changes);
+        let breach =
+            self.at_destination(&changes, &unseen).or_else(|| self.freed_claim(&changes, &unseen));
+        if let Some(effect) = breach {
+            return Ok(Verdict::Broken(effect.into()));
+        }
+        if changes.is_empty() && unseen.is_empty() {
+            return Ok(Verdict::Unchanged);
+        }
+        if let Some(effect) = self.other_result(&changes, &unseen)? {
+            return Ok(Verdict::Broken(effect.into()));
+        }
+        let mut others = changes.iter().filter(|change| !self.records_rejection(change));
+        match others.next() {
+            Some(change) => {
+                let write = self.call(change.call.root).clone();
+                Ok(Verdict::Harmless(change.collection.clone(), write.into()))
+            }
+            None if unseen.is_empty() => Ok(Verdict::Unchanged),
+            None => Err(NotJudged::UnseenWrite),
+        }
+    }
+
+    fn call(&self, index: usize) -> &Operation {
+        self.rivals.run.call(index)
+    }
+
+    fn snapshot(&self, history: &History) -> Snapshot {
+        Snapshot::of(history, self.scenes.now_s)
+    }
+
+    /// The scene after the hold also has the worker's next jobs, so only a lack of changes is taken from it.
+    fn changes(&self) -> Result<Vec<LateChange>, NotJudged> {
+        let peers = self.old.writes().filter_map(|late| self.call(late.index).peer.as_ref());
+        let roles: BTreeSet<_> = peers.map(|peer| &peer.role).collect();
+        let end_ns = self.old.end_ns();
+        let after = self.snapshot(&self.scenes.after);
+        let items = |snapshot: &Snapshot| {
+            let own = snapshot.collections.iter().filter(|(id, _)| roles.contains(&id.role));
+            own.map(|(id, items)| (id.clone(), items.all.clone())).collect::<Vec<_>>()
+        };
+        if roles.is_empty()
+            || end_ns <= self.scenes.after.end_ns && items(&self.before) == items(&after)
+        {
+            return Ok(Vec::new());
+        }
+        let ended = self.experiment.until(end_ns).ok_or(NotJudged::UnreadState)?;
+        Ok(self.old.changes(&self.before, &self.snapshot(&ended), ended.end_ns))
+    }
+
+    /// Whether a call has got another answer than without faults: an error, no row, or other words.
+    fn is_refused(&self, index: usize) -> bool {
+        let answer = self.rivals.run.messages.answer(index);
+        let usual = &self.rivals.jobs.usual;
+        let target = Target::of(self.call(index));
+        let mut alike = (0..usual.history.operations.len())
+            .filter(|call| Target::of(usual.call(*call)) == target)
+            .peekable();
+        if alike.peek().is_none() {
+            return answer.is_none_or(|answer| answer.class != ResponseClass::Success);
+        }
+        alike.all(|call| usual.messages.answer(call) != answer)
+    }
+
+    /// The accepted writes to servers that keep their data to themselves.
+    fn unseen_writes(&self, changes: &[LateChange]) -> Vec<LateCall> {
+        let acts = self.rivals.run.history.acts();
+        let is_unseen = |late: &LateCall| {
+            let Some(peer) = &self.call(late.index).peer else { return false };
+            let is_passed_on =
+                self.old.calls.iter().any(|other| acts[other.index].handlers.contains(&late.index));
+            !self.experiment.reads(&peer.role)
+                && !is_passed_on
+                && !self.is_refused(late.index)
+                && changes.iter().all(|change| change.collection.role != peer.role)
+        };
+        self.old.writes().filter(is_unseen).collect()
+    }
+
+    /// Whether a change only adds an item for a request that was refused.
+    fn records_rejection(&self, change: &LateChange) -> bool {
+        let mut earlier = self.old.calls.iter().take_while(|late| late.root <= change.call.root);
+        change.before.is_none() && earlier.any(|late| self.is_refused(late.root))
+    }
+
+    fn at_destination(&self, changes: &[LateChange], unseen: &[LateCall]) -> Option<StaleEffect> {
+        let breach = |call: usize| {
+            Some(StaleBreach::Destination(Arc::clone(&self.call(call).peer.as_ref()?.role)))
+        };
+        let landed = changes.iter().filter(|change| {
+            let is_rejection = |call| change.before.is_none() && self.is_refused(call);
+            !change.is_shared
+                && !change.fields().is_empty()
+                && change.call.at_destination.is_some_and(|call| !is_rejection(call))
+        });
+        if let Some(change) = landed.max_by_key(|change| change.call.index) {
+            return Some(self.of_change(breach(change.call.at_destination?)?, change));
+        }
+        // Once the successor has made the same write, the usual answer may be a replay.
+        let is_first = |late: &&LateCall| {
+            let held = &self.succession.step;
+            self.scenes
+                .released_ns
+                .is_some_and(|released_ns| self.call(late.index).end_ns() <= released_ns)
+                && late.at_destination == Some(late.index)
+                && Target::of(self.call(late.root)) == Target::of(held)
+        };
+        let late = unseen.iter().find(is_first)?;
+        Some(self.effect(breach(late.index)?, late.root))
+    }
+
+    fn freed_claim(&self, changes: &[LateChange], unseen: &[LateCall]) -> Option<StaleEffect> {
+        let Rivals { jobs, stall, run } = &self.rivals;
+        let Succession { first_claim, step: held, .. } = self.succession;
+        let held_ns = self.scenes.resumed_ns..self.scenes.released_ns?;
+        let lease = Target::of(jobs.usual.call(*first_claim));
+        let own_words = self.rivals.own_words();
+        let third = run.claims.iter().find_map(|attempt| {
+            let call = attempt.calls().find(|call| {
+                let own = run.call(*call);
+                Target::of(own) == lease
+                    && held_ns.contains(&own.end_ns())
+                    && self.rivals.is_granted(*call, *first_claim)
+            })?;
+            let is_same = if *first_claim == stall.claim {
+                self.rivals.is_same_work(attempt, usize::MAX, &own_words)
+            } else {
+                self.rivals.names_lock(call, *first_claim)
+            };
+            // A query that finds the job takes nothing.
+            (is_same && (run.call(call).writes || held.host.name != run.call(call).host.name))
+                .then_some(call)
+        })?;
+        let claimed_ns = self.call(third).end_ns();
+        let authority = &self.call(third).peer.as_ref()?.role;
+        let is_cause = |late: &LateCall| {
+            let call = self.call(late.root);
+            call.peer.as_ref().is_some_and(|peer| peer.role == *authority)
+                && call.delivery.arrived_ns < Some(claimed_ns)
+        };
+        let breach = StaleBreach::FreedClaim(self.call(third).clone().into());
+        let own = changes.iter().filter(|change| is_cause(&change.call));
+        match own.max_by_key(|change| (!change.is_shared, change.call.index)) {
+            Some(change) => Some(self.of_change(breach, change)),
+            None => Some(self.effect(breach, unseen.iter().rfind(|late| is_cause(late))?.root)),
+        }
+    }
+
+    fn other_result(
+        &self,
+        changes: &[LateChange],
+        unseen: &[LateCall],
+    ) -> Result<Option<StaleEffect>, NotJudged> {
+        let twin = self.experiment.twin().ok_or(NotJudged::UnreadState)?;
+        let usual: Vec<_> =
+            self.experiment.references().iter().map(|run| self.snapshot(run)).collect();
+        if usual.is_empty() {
+            return Err(NotJudged::NoReference);
+        }
+        let own = self.snapshot(&self.scenes.end);
+        let Succession { stall, second_claim, .. } = self.succession;
+        let jobs = self.rivals.jobs;
+        let worker = |call: &Operation| Worker {
+            host: call.host.name.to_string(),
+            ids: jobs.identity(&call.host.name),
+        };
+        let comparison = Comparison {
+            before: &self.before,
+            own: &own,
+            twin: &self.snapshot(&twin),
+            unheld: &self.snapshot(&self.experiment.rehearsal()),
+            usual: &usual,
+            replicas: &self.scenes.end.replicas,
+            workers: [worker(jobs.usual.call(stall.claim)), worker(second_claim)],
+            claimed: self.claimed_columns(&own),
+            was_refused: self.old.calls.iter().any(|late| self.is_refused(late.root)),
+        };
+        let mut differences = Vec::new();
+        for (collection, key) in self.compared_items(changes, &own, !unseen.is_empty()) {
+            differences.extend(comparison.differences(collection, key));
+        }
+        for difference in &mut differences {
+            if self.may_be_of_request(difference) {
+                difference.weight = difference.weight.min(Weight::Doubtful);
+            }
+        }
+        let cause = |difference: &Difference| {
+            changes.iter().find(|change| {
+                change.collection == difference.collection
+                    && difference
+                        .key
+                        .as_ref()
+                        .map_or(change.before.is_none(), |key| *key == change.key)
+            })
+        };
+        let worst = differences.iter().max_by_key(|one| (one.weight, cause(one).is_some()));
+        let Some(worst) = worst.filter(|worst| worst.weight > Weight::Bookkeeping) else {
+            return Ok(None);
+        };
+        let late =
+            cause(worst).or(changes.last()).map(|change| change.call).or(unseen.last().copied());
+        let shown = differences
+            .iter()
+            .filter(|one| one.weight == worst.weight && one.collection == worst.collection);
+        let shown = shown.map(|one| FieldChange {
+            key: one.key.clone(),
+            field: one.field.clone(),
+            without: joined(&one.without),
+            with: joined(&one.own),
+        });
+        Ok(late.map(|late| StaleEffect {
+            collection: Some(worst.collection.clone()),
+            changes: shown.collect(),
+            is_doubtful: worst.weight == Weight::Doubtful,
+            ..self.effect(StaleBreach::Result, late.root)
+        }))
+    }
+
+    /// The items that the old attempt has changed, and the others in which that may show. A key of `None` stands for the
+    /// new items.
+    fn compared_items<'b>(
+        &'b self,
+        changes: &'b [LateChange],
+        end: &'b Snapshot,
+        has_unseen_write: bool,
+    ) -> BTreeSet<(&'b Collection, Option<&'b str>)> {
+        let changed = changes
+            .iter()
+            .map(|change| (&change.collection, change.before.as_ref().map(|_| &*change.key)));
+        let mut items: BTreeSet<_> = changed.collect();
+        // The twin's worker never does its other work either.
+        if self.late_requests().next().is_none() && !self.has_other_job() {
+            for collection in self.before.collections.keys().chain(end.collections.keys()) {
+                let is_read = collection.kind == CollectionKind::Records(Source::Read);
+                if is_read && has_unseen_write || self.is_written_by_jobs(collection) {
+                    let keys = self
+                        .before
+                        .collections
+                        .get(collection)
+                        .into_iter()
+                        .flat_map(|items| items.all.keys());
+                    items.extend(
+                        keys.map(|key| Some(key.as_str()))
+                            .chain([None])
+                            .map(|key| (collection, key)),
+                    );
+                }
+            }
+        }
+        items.retain(|(collection, _)| self.experiment.compares(collection));
+        items
+    }
+
+    fn is_written_by_jobs(&self, collection: &Collection) -> bool {
+        let usual = &self.rivals.jobs.usual;
+        let steps = &self.rivals.jobs.attempt(self.succession.stall).steps;
+        usual.history.row_writes.iter().any(|write| {
+            let is_of_job = |call: usize| {
+                steps.contains(&call)
+                    || usual.history.acts()[call].handlers.iter().any(|step| steps.contains(step))
+            };
+            is_table(collection, &write.store, &write.table) && write.call.is_some_and(is_of_job)
+        })
+    }
+
+    /// Whether the replaced worker's host has gone on with another job that it had claimed before.
+    fn has_other_job(&self) -> bool {
+        let Rivals { jobs, stall, run } = &self.rivals;
+        let claim = jobs.usual.call(stall.claim);
+        let stalled_ns = jobs.usual.call(stall.step).at_ns;
+        run.claims.iter().any(|attempt| {
+            let call = run.call(attempt.call);
+            call.host.name == claim.host.name
+                && call.at_ns != claim.at_ns
+                && call.at_ns <= stalled_ns
+                && attempt
+                    .steps
+                    .iter()
+                    .any(|step| run.call(*step).end_ns() >= self.scenes.resumed_ns)
+        })
+    }
+
+    /// The writes for those requests of clients that have waited for the stalled host.
+    fn late_requests(&self) -> impl Iterator<Item = &Operation> {
+        let history = self.rivals.run.history;
+        let is_late = |request: &usize| {
+            let request = &history.operations[*request];
+            request.host.kind == HostKind::Client
+                && request.writes
+                && request.end_ns() >= self.scenes.resumed_ns
+        };
+        let calls = history.operations.iter().zip(history.acts()).enumerate();
+        let writes = calls.filter(move |(index, (call, act))| {
+            may_write(call)
+                && act.handlers.iter().any(is_late)
+                && self.old.calls.iter().all(|late| late.index != *index)
+        });
+        writes.map(|(_, (call, _))| call)
+    }
+
+    /// Whether such a request may have caused a difference, because the twin never handles it.
+    fn may_be_of_request(&self, difference: &Difference) -> bool {
+        let Difference { collection, key, field, .. } = difference;
+        self.late_requests().any(|call| match &call.access {
+            Some(access) if collection.kind == CollectionKind::Table => {
+                let assigns =
+                    access.fields.iter().any(|own| own.eq_ignore_ascii_case(outer_field(field)));
+                is_table(collection, &access.store, &access.collection)
+                    && (assigns || key.is_none() || field == PRESENCE)
+            }
+            _ => call.peer.as_ref().is_some_and(|peer| peer.role == collection.role),
+        })
+    }
+
+    /// The columns that the stalled attempt has set with its claim, in lower case.
+    fn claimed_columns(&self, end: &Snapshot) -> BTreeSet<(String, String)> {
+        let usual = self.rivals.jobs.usual.history;
+        let claims = [self.succession.stall.claim, self.succession.first_claim];
+        let mut columns = BTreeSet::new();
+        for write in &usual.row_writes {
+            let is_claim = |call: usize| {
+                claims.contains(&call)
+                    || usual.acts()[call].handlers.iter().any(|call| claims.contains(call))
+            };
+            if !write.call.is_some_and(is_claim) {
+                continue;
+            }
+            for table in
+                end.collections.keys().filter(|one| is_table(one, &write.store, &write.table))
+            {
+                columns.extend(
+                    write
+                        .access
+                        .fields
+                        .iter()
+                        .map(|field| (table.name.clone(), field.to_lowercase())),
+                );
+            }
+        }
+        columns
+    }
+
+    fn effect(&self, breach: StaleBreach, write: usize) -> StaleEffect {
+        let jobs = self.rivals.jobs;
+        let target = Target::of(self.call(write));
+        let stall = self.succession.stall;
+        let mut steps =
+            jobs.attempt(stall).steps.iter().copied().filter(|step| *step >= stall.step);
+        let is_same = |step: &usize| Target::of(jobs.usual.call(*step)) == target;
+        // Another statement is other code, but the shape of a request to a service follows from its values too.
+        let is_alike = |step: &usize| {
+            let call = jobs.usual.call(*step);
+            call.delivery.store.is_none() && call.label() == self.call(write).label()
+        };
+        StaleEffect {
+            breach,
+            succession: self.succession.clone(),
+            first_claim: jobs.usual.call(self.succession.first_claim).clone(),
+            stalled: jobs.usual.call(stall.step).clone(),
+            has_finished: self.scenes.released_ns.is_none(),
+            write: self.call(write).clone(),
+            usual_write: steps.clone().find(is_same).or_else(|| steps.find(is_alike)),
+            collection: None,
+            changes: Vec::new(),
+            is_doubtful: false,
+        }
+    }
+
+    fn of_change(&self, breach: StaleBreach, change: &LateChange) -> StaleEffect {
+        let values = |item: &Option<Item>, field: &str| joined(item.as_ref()?.get(field)?);
+        let fields = change.fields().into_iter().filter(|field| *field != PRESENCE);
+        let fields = fields.map(|field| FieldChange {
+            key: change.before.as_ref().map(|_| change.key.clone()),
+            field: field.into(),
+            without: values(&change.before, field),
+            with: values(&change.after, field),
+        });
+        StaleEffect {
+            collection: Some(change.collection.clone()),
+            changes: fields.collect(),
+            ..self.effect(breach, change.call.root)
+        }
+    }
+}
+
+fn is_table(collection: &Collection, role: &str, table: &str) -> bool {
+    collection.kind == CollectionKind::Table
+        && *collection.role == *role
+        && (names_table(&collection.name, table) || names_table(table, &collection.name))
+}
+
+fn joined(values: &[Value]) -> Option<String> {
+    let texts: Vec<_> = values.iter().map(|value| value.text.as_str()).collect();
+    (!texts.is_empty()).then(|| texts.join(", "))
+}

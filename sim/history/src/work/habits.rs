@@ -1,0 +1,125 @@
+//! What each request of a server is for, as a fault-free run shows it.
+//!
+//! Such a run ends with a minute in which no work is left. A request that goes on in that minute with one answer is a
+//! *poll*, and any other answer to it has brought a job. This holds for any protocol, and needs no list of libraries.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use holdover_wire::ResponseClass;
+
+use super::messages::{Answer, Messages, Target};
+use crate::cause::Rhythm;
+use crate::history::History;
+use crate::operation::{HostKind, Kind, Operation};
+use crate::text::group;
+
+/// A call that starts within this time after another has ended follows from it.
+const BURST_NS: u64 = 50_000_000;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Habit {
+    /// It serves a request of another host.
+    Handler,
+    /// It asks for work. A blocking read or a delivery has no `vain` answer.
+    Poll { vain: Option<Answer> },
+    /// It recurs by itself, as a heartbeat does. One that `closes` also follows each job, as the release of a lock may.
+    Chore { closes: bool },
+    /// Only a job or a start-up makes it.
+    Step,
+}
+
+/// The habit of each request, for each role that sends it.
+pub(crate) struct Habits(BTreeMap<Target, BTreeMap<Arc<str>, Habit>>);
+
+impl Habits {
+    pub(crate) fn learn(usual: &History, messages: &Messages<'_>) -> Self {
+        let operations = &usual.operations;
+        let steps = usual.steps();
+        let calls = (0..operations.len()).filter(|call| is_of_server(&operations[*call]));
+        let mut habits = Self(BTreeMap::new());
+        for calls in group(calls, |call| operations[*call].site).into_values() {
+            let handled_count = calls.iter().filter(|call| is_handling(usual, **call)).count();
+            let habit = if 2 * handled_count > calls.len() {
+                Habit::Handler
+            } else if calls.iter().all(|call| steps[*call].rhythm == Rhythm::Occasional) {
+                Habit::Step
+            } else {
+                recurring(usual, messages, &calls)
+            };
+            habits.set(&operations[calls[0]], habit);
+        }
+        for (index, call) in operations.iter().enumerate() {
+            let is_step = |earlier: usize| habits.of(&operations[earlier]) == Some(&Habit::Step);
+            if call.is_write()
+                && matches!(habits.of(call), Some(Habit::Chore { .. }))
+                && just_before(usual, index).is_some_and(is_step)
+            {
+                habits.set(call, Habit::Chore { closes: true });
+            }
+        }
+        habits
+    }
+
+    fn set(&mut self, call: &Operation, habit: Habit) {
+        self.0.entry(Target::of(call)).or_default().insert(Arc::clone(&call.host.role), habit);
+    }
+
+    /// `None` if no fault-free worker sends it. A standby has the habits of the role that it replaces.
+    pub(crate) fn of(&self, call: &Operation) -> Option<&Habit> {
+        let roles = self.0.get(&Target::of(call))?;
+        roles.get(&call.host.role).or_else(|| roles.values().find(|one| **one != Habit::Handler))
+    }
+
+    /// Whether a call is a poll that has returned work.
+    pub(crate) fn is_claim(&self, history: &History, messages: &Messages<'_>, call: usize) -> bool {
+        let operation = &history.operations[call];
+        let Some(Habit::Poll { vain }) = self.of(operation) else { return false };
+        if operation.kind == Kind::Push {
+            return true;
+        }
+        let answer = messages.answer(call);
+        answer != *vain && answer.is_some_and(|answer| answer.class == ResponseClass::Success)
+    }
+}
+
+/// Whether it is decoded work that a server has sent or was pushed.
+pub(super) fn is_of_server(call: &Operation) -> bool {
+    call.host.kind == HostKind::Server && call.is_work && call.request.is_some()
+}
+
+/// Whether a call lies within a request that its host has answered.
+pub(super) fn is_handling(history: &History, call: usize) -> bool {
+    let end_ns = history.operations[call].end_ns();
+    let mut requests = history.acts()[call].handlers.iter();
+    requests.any(|request| history.operations[*request].answered_ns >= Some(end_ns))
+}
+
+/// The previous work of a call's thread, if the call follows it at once.
+pub(super) fn just_before(history: &History, index: usize) -> Option<usize> {
+    let call = &history.operations[index];
+    let earlier = history.operations[..index].iter().rposition(|earlier| {
+        earlier.host.name == call.host.name && earlier.thread == call.thread && earlier.is_work
+    })?;
+    (call.at_ns <= history.operations[earlier].end_ns() + BURST_NS).then_some(earlier)
+}
+
+fn recurring(usual: &History, messages: &Messages<'_>, calls: &[usize]) -> Habit {
+    let is_answered = |call: &&usize| usual.operations[**call].answered_ns.is_some();
+    let mut answered = calls.iter().rev().filter(is_answered);
+    if let Some((last, previous)) = answered.next().zip(answered.next())
+        && usual.operations[*last].end_ns() >= usual.end_ns / 3 * 2
+    {
+        let vain = messages.answer(*last);
+        let has_others = || calls.iter().any(|call| messages.answer(*call) != vain);
+        let is_poll = vain == messages.answer(*previous) && has_others();
+        // A worker that has never had a job polls like one that has.
+        let is_empty = vain.as_ref().is_some_and(|answer| answer.class != ResponseClass::Success);
+        return if is_poll || is_empty {
+            Habit::Poll { vain }
+        } else {
+            Habit::Chore { closes: false }
+        };
+    }
+    Habit::Poll { vain: None }
+}

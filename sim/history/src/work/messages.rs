@@ -1,0 +1,122 @@
+//! What the calls of a run have said, in a form that can be compared between attempts and between runs.
+
+use std::sync::Arc;
+
+use holdover_wire::{Cell, Cells, Request, ResponseClass};
+
+use crate::comparison::{hide_replicas, replace_words};
+use crate::history::History;
+use crate::operation::Operation;
+use crate::rows::cells;
+use crate::text::{Words, has_digit, text_of};
+
+/// Longer messages are bulk data, and have their ids near the start.
+const WORDS_MAX: usize = 400;
+
+/// A request to a role, whoever sends it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Target {
+    peer: Option<Arc<str>>,
+    request: Option<Arc<Request>>,
+}
+
+impl Target {
+    pub(crate) fn of(call: &Operation) -> Self {
+        let peer = call.peer.as_ref().map(|peer| Arc::clone(&peer.role));
+        Self { peer, request: call.request.clone() }
+    }
+}
+
+/// A response without its ids, times and numbers other than zero. Two vain polls have the same.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Answer {
+    pub(crate) class: ResponseClass,
+    words: Vec<String>,
+}
+
+/// One word of a message.
+struct Value {
+    /// Its column, or else the word before it.
+    name: String,
+    text: String,
+}
+
+pub(crate) struct Messages<'a> {
+    history: &'a History,
+    cells: Vec<Option<Cells>>,
+}
+
+impl<'a> Messages<'a> {
+    pub(crate) fn of(history: &'a History) -> Self {
+        Self { history, cells: cells::decode(&history.operations) }
+    }
+
+    /// `None` if the peer has sent none.
+    pub(crate) fn answer(&self, call: usize) -> Option<Answer> {
+        let class = self.history.operations[call].delivery.served.clone()?;
+        let words = self.returned(call).into_iter().map(|Value { text, .. }| {
+            if has_digit(&text) && text != "0" { String::new() } else { text }
+        });
+        Some(Answer { class, words: words.collect() })
+    }
+
+    pub(crate) fn sent_words(&self, call: usize) -> Words {
+        self.sent(call).into_iter().map(|value| value.text).collect()
+    }
+
+    pub(crate) fn returned_words(&self, call: usize) -> Words {
+        self.returned(call).into_iter().map(|value| value.text).collect()
+    }
+
+    /// Its words with their names and its label, so that job 2 differs from attempt 2.
+    pub(crate) fn named_words(&self, call: usize, has_response: bool) -> Words {
+        let label = self.history.operations[call].label();
+        let mut values = self.sent(call);
+        if has_response {
+            values.extend(self.returned(call));
+        }
+        values.into_iter().map(|Value { name, text }| format!("{label} {name}={text}")).collect()
+    }
+
+    fn sent(&self, call: usize) -> Vec<Value> {
+        match &self.cells[call] {
+            Some(cells) => self.of_rows(cells.written.iter().chain([&cells.conditions])),
+            None => self.of_text(&text_of(&self.history.operations[call].sent)),
+        }
+    }
+
+    fn returned(&self, call: usize) -> Vec<Value> {
+        match &self.cells[call] {
+            Some(cells) => self.of_rows(cells.returned.iter()),
+            None => self.of_text(&text_of(&self.history.operations[call].returned)),
+        }
+    }
+
+    fn of_rows<'b>(&self, rows: impl Iterator<Item = &'b Vec<Cell>>) -> Vec<Value> {
+        let cells = rows.flat_map(|row| row.iter().enumerate());
+        let values = cells.flat_map(|(place, cell)| {
+            let column = cell.column.clone().unwrap_or_else(|| place.to_string());
+            let values = self.of_text(&cell.value).into_iter();
+            values.map(move |Value { name, text }| Value { name: format!("{column} {name}"), text })
+        });
+        values.take(WORDS_MAX).collect()
+    }
+
+    fn of_text(&self, text: &str) -> Vec<Value> {
+        let words = words(&hide_replicas(text, &self.history.replicas));
+        let names = [String::new()].into_iter().chain(words.clone());
+        names.zip(words).map(|(name, text)| Value { name, text }).collect()
+    }
+}
+
+/// The first words of a text. A UUID, a time and a decimal number are one each.
+pub(crate) fn words(text: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    replace_words(text, |word| {
+        if words.len() < WORDS_MAX {
+            words.push(word.to_owned());
+        }
+        false
+    });
+    words
+}
