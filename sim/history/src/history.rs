@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
 
-use holdover_wire::{Boundary, ResponseClass};
+use holdover_wire::{Boundary, Cells, ResponseClass};
 
 use crate::cause::flow::{self, Cause, Step};
 use crate::compensation::mark_cancelled;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
+use crate::rows::cells;
 use crate::rows::table::{Table, Tables};
 use crate::rows::write::{RowWrite, statements};
 use crate::state::collection::State;
@@ -93,6 +94,9 @@ pub struct History {
 pub(crate) struct Derived {
     causes: OnceLock<Vec<Cause>>,
     acts: OnceLock<Vec<Act>>,
+    cells: OnceLock<Vec<Option<Cells>>>,
+    /// The writes that have each line in their request.
+    key_writers: OnceLock<BTreeMap<Vec<u8>, Vec<usize>>>,
     pub(crate) works: OnceLock<Arc<Works>>,
     /// The indices of the clean-ups.
     pub(crate) cleanups: OnceLock<Vec<usize>>,
@@ -176,6 +180,27 @@ impl History {
                 self.has_stopped(host, span_ns)
             })
         })
+    }
+
+    /// The values of each operation that is an SQL call.
+    pub(crate) fn cells(&self) -> &[Option<Cells>] {
+        self.derived.cells.get_or_init(|| cells::decode(&self.operations))
+    }
+
+    /// The indices of the commands that were carried out, and may have changed a key of Redis.
+    pub(crate) fn writers_of_key(&self, key: &str) -> &[usize] {
+        let all = self.derived.key_writers.get_or_init(|| {
+            let mut all = BTreeMap::<_, Vec<_>>::new();
+            for (index, call) in self.operations.iter().enumerate() {
+                if call.is_write() && call.access.is_none() && self.outcomes[index].is_applied {
+                    for line in call.sent_lines().collect::<BTreeSet<_>>() {
+                        all.entry(line.to_vec()).or_default().push(index);
+                    }
+                }
+            }
+            all
+        });
+        all.get(key.as_bytes()).map_or(&[], Vec::as_slice)
     }
 
     /// The calls that a server, and those that it calls, may have made for one of this run's requests.

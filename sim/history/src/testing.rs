@@ -49,12 +49,20 @@ fn literal_cells(requests: &[&[u8]], response: &[u8]) -> Vec<Cells> {
     let row = |text: &str| text.split_whitespace().map(cell).collect();
     let [statement] = requests else { panic!("literal statements cannot share a connection") };
     let statement = String::from_utf8_lossy(statement);
-    let values = row(statement.split_once('|').unwrap_or_default().1);
+    let values: Vec<_> = row(statement.split_once('|').unwrap_or_default().1);
     let mut cells = Cells::default();
     if statement.to_uppercase().starts_with("INSERT") {
         cells.written.push(values);
     } else {
-        cells.conditions = values;
+        let (head, _) = statement.split_once('|').unwrap_or_default();
+        let is_set = |cell: &Cell| {
+            cell.column.as_ref().is_some_and(|column| head.contains(&format!("SET {column} ")))
+        };
+        let (set, conditions): (Vec<_>, _) = values.into_iter().partition(is_set);
+        cells.conditions = conditions;
+        if !set.is_empty() {
+            cells.written.push(set);
+        }
     }
     if !response.is_empty() && !response.starts_with(b"HTTP/") {
         cells.returned.push(row(&String::from_utf8_lossy(response)));
@@ -273,7 +281,12 @@ impl Script {
 
     /// A command to the Redis server `cache`, with its real bytes.
     pub(crate) fn command(&mut self, from: &str, command: &str, results: usize) {
-        self.redis(from, command, results);
+        self.command_at(from, command, command, results);
+    }
+
+    /// Like [`command`](Self::command), at a site that the commands for other keys and values may share.
+    pub(crate) fn command_at(&mut self, from: &str, site: &str, command: &str, results: usize) {
+        self.redis(from, site, results);
         let words: Vec<_> =
             command.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
         let call = self.observed.operations.last_mut().unwrap();

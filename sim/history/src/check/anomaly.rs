@@ -1,6 +1,6 @@
 //! A difference between a run and its references, as data. The harness puts it into words.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use super::rule::RuleId;
 use crate::cause::redelivery_behind;
@@ -18,13 +18,16 @@ use crate::rules::stoppage::Stop;
 use crate::rules::{Breach, Doubt};
 use crate::takeover::StaleEffect;
 
+/// They need the model of work, which is costly, and only an excused anomaly is asked for them.
+type LazyNotices = LazyLock<Vec<Notice>, Box<dyn FnOnce() -> Vec<Notice> + Send>>;
+
 /// A difference that breaks a rule, unless it has an excuse.
 pub struct Anomaly {
     pub rule: RuleId,
     pub evidence: Evidence,
     pub excuse: Option<Excuse>,
     /// The works that its excuse covers in later checks. `None` if it is about one work that is not known.
-    pub(super) notices: Option<Vec<Notice>>,
+    pub(super) notices: Option<LazyNotices>,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
     /// The retry after which it shows, if it follows one.
@@ -56,6 +59,10 @@ impl Anomaly {
             retry: None,
             cleanup: None,
         }
+    }
+
+    pub(super) fn with_notices(self, find: impl FnOnce() -> Vec<Notice> + Send + 'static) -> Self {
+        Self { notices: Some(LazyLock::new(Box::new(find))), ..self }
     }
 
     /// The indices of the run's operations that have made the wrong writes, as far as they are known.
@@ -222,4 +229,6 @@ pub enum Compared {
     WithLateRequests,
     /// They are carried out, and then sent again.
     WithRetries,
+    /// It lacks the requests whose work has recorded its failure.
+    WithoutFailedWork,
 }

@@ -146,7 +146,9 @@ impl Driver {
         let others = self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
         let mut look = Look::at(run, moment, self.has_finished_jobs);
         for Excused { anomaly, excuse, .. } in others.flat_map(|other| &other.excused) {
-            for notice in anomaly.notices.clone().unwrap_or_else(|| vec![Notice::default()]) {
+            for notice in
+                anomaly.notices.as_deref().cloned().unwrap_or_else(|| vec![Notice::default()])
+            {
                 if !look.notices.contains(&notice) {
                     look.notices.push(notice);
                 }

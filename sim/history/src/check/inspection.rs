@@ -33,7 +33,7 @@ fn anomaly(Complaint { rule, explanation, guess }: Complaint, look: &Look<'_>) -
         // A job may need a lease to expire after the faults have healed.
         may_be_mended: look.status.has_jobs && look.status.has_faults,
         // No work has failed, so the question excuses nothing in later checks.
-        notices: Some(Vec::new()),
         ..Anomaly::new(RuleId::Named(rule), evidence, excuse)
     }
+    .with_notices(Vec::new)
 }

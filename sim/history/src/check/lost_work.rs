@@ -12,7 +12,7 @@ use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
 use crate::rules::finishes;
-use crate::rules::missing::{Cover, Item, Judge, Notice};
+use crate::rules::missing::{Cover, Item, Judge, Notice, keep_worst};
 use crate::rules::rows::given_up::{self, Trace};
 use crate::rules::stoppage::{self, Ending};
 use crate::rules::{Doubt, is_declared_effect};
@@ -105,9 +105,11 @@ pub(super) fn explain<'a>(
     // Reading the rows enters the digest, so it waits for the deadline, unless a record would end the waits.
     let is_recorded = matches!(excuse, Some(Excuse::RecordedFailure { .. }));
     let mut all = finishes::all_missing(run, reference, &missing, baseline);
+    // Saved plans do not read the rows for an update that restores a value.
+    let unpaired = all.iter().filter(|write| !finishes::is_lost_return(write, run, reference));
     let needs_rows = (is_recorded || look.moment != Moment::Early)
         && look.status.has_rows
-        && (look.settings.has_declared_states() || is_recorded && all.len() > 1);
+        && (look.settings.has_declared_states() || is_recorded && unpaired.count() > 1);
     let rows = if needs_rows { look.rows().ok() } else { look.rows_if_read() };
     let with_rows = rows.map_or(run, |rows| &rows.history);
     let (mut notices, has_ended_row) = given_up::notices(with_rows, reference, baseline);
@@ -123,13 +125,11 @@ pub(super) fn explain<'a>(
         }
         let experiment = |calls: &[usize]| without(reference, calls, references);
         let judge = Judge::new([with_rows, reference], baseline, &notices, &experiment);
-        let cover = |write: &OutsideWrite| judge.cover(&Item::effect(write));
-        let worst = all.iter().map(|write| cover(write)).max().unwrap_or(Cover::Own);
+        let worst = keep_worst(&mut all, |write| judge.cover(&Item::effect(write)));
         if worst == Cover::Own {
             let excuse = excuse.filter(|_| !is_declared).unwrap_or(Excuse::Declared);
-            return Ok(vec![Anomaly { notices: Some(notices), ..excused(missing[0], excuse) }]);
+            return Ok(vec![excused(missing[0], excuse).with_notices(|| notices)]);
         }
-        all.retain(|write| cover(write) == worst);
         let is_doubtful =
             worst == Cover::Doubtful && !all.iter().any(|write| is_declared_effect(write));
         excuse = is_doubtful.then_some(Excuse::Guess(Doubt::Owner));
@@ -147,10 +147,14 @@ pub(super) fn explain<'a>(
     }
     let anomalies = stoppage.stops.into_iter().filter_map(|stop| {
         let write = *missing.iter().find(|write| write.call == Some(stop.goal))?;
-        let notices = Some(vec![Notice::of_call(stop.goal, reference)]);
+        let notices = {
+            let goal = stop.goal;
+            let reference = Arc::clone(reference);
+            move || vec![Notice::of_call(goal, &reference)]
+        };
         let stopped = Stopped { stop, run: Arc::clone(run), reference: Arc::clone(reference) };
         let evidence = Evidence::Missing { write: write.clone().into(), stopped };
-        Some(Anomaly { notices, ..Anomaly::new(RULE, evidence, excuse.clone()) })
+        Some(Anomaly::new(RULE, evidence, excuse.clone()).with_notices(notices))
     });
     Ok(anomalies.collect())
 }

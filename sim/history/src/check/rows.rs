@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::anomaly::{Anomaly, Evidence, Excuse, Stopped};
+use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place, ReadRows};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::references::{Reference, References, Seed, cancellation, stoppage, without};
@@ -16,10 +16,11 @@ use crate::alignment::Alignment;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
-use crate::rows::{RowDifference, RowWrite, TableDifference, TableId, layout};
+use crate::rows::{RowWrite, TableDifference, TableId, layout};
 use crate::rules::Doubt;
-use crate::rules::missing::{Cover, Item, Judge, Notice};
+use crate::rules::missing::{Item, Judge, Notice};
 use crate::rules::rows::given_up::Trace;
+use crate::rules::rows::uncovered::{self, Doubled};
 use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, given_up, times};
 use crate::rules::stoppage::{self, Ending, Stoppage};
 
@@ -96,7 +97,7 @@ impl Rows {
         let mut judgement = judge(run, &compared, &tables, references)?;
         if !look.moment.follows_skip() {
             self.suspects = Some(tables);
-            judgement.violations.extend(absences(run, compared.bounds(), look.moment, references));
+            judgement.absent = absences(run, compared.bounds(), look.moment, references);
             if let Bounds { most, least: None, .. } = compared.bounds() {
                 judgement.violations.extend(times::extended(
                     run,
@@ -106,19 +107,32 @@ impl Rows {
                 ));
             }
         }
+        let comparison = Comparison { look, references, read, compared };
         if let Moment::Late { from_ns } = look.moment {
-            let mut violations = judgement.violations;
+            let Judgement { mut violations, owed, .. } = judgement;
+            // A retry may have rightly doubled other tables before the skip.
+            let is_new = |table: &TableDifference| {
+                run.retries.is_empty() || rows::is_written_since(table, run, from_ns)
+            };
             violations.retain(|violation| match violation.breach {
-                // A retry may have rightly doubled other tables before the skip.
-                RowBreach::Repeated => {
-                    run.retries.is_empty() || rows::is_written_since(&violation.table, run, from_ns)
-                }
+                RowBreach::Repeated => is_new(&violation.table),
                 RowBreach::Unrecorded(_) => self.has_not_looked(),
                 _ => false,
             });
-            judgement = Judgement { violations, ..Judgement::default() };
+            let mut anomalies =
+                comparison.anomalies(Judgement { violations, ..Judgement::default() });
+            if owed.is_empty() {
+                return Ok(anomalies);
+            }
+            let doubled =
+                comparison.with_judge(&[], &owed, |judge| comparison.doubled(&owed, judge));
+            let doubled = doubled.flatten().filter(|doubled| {
+                doubled.violation.doubt.is_none() && is_new(&doubled.violation.table)
+            });
+            anomalies.extend(doubled.map(|doubled| comparison.anomaly_of_doubled(doubled)));
+            return Ok(anomalies);
         }
-        Ok(Comparison { look, references, read, compared }.anomalies(judgement))
+        Ok(comparison.anomalies(judgement))
     }
 }
 
@@ -229,7 +243,8 @@ impl Comparison<'_> {
             reordered,
             waiting,
             stopped,
-            notices,
+            owed,
+            absent,
         } = judgement;
         let mut anomalies = Vec::new();
         let given_up =
@@ -244,33 +259,28 @@ impl Comparison<'_> {
             anomalies.push(self.excused(table, &excuse));
         }
         for table in recorded {
-            let mut anomaly = self.excused(table, &Excuse::RecordedState);
-            for notice in anomaly.notices.iter_mut().flatten() {
-                notice.is_unclear = true;
-            }
-            anomalies.push(anomaly);
+            let notices = self.notices(&table, self.compared.most().0);
+            let unclear = || notices().into_iter().map(Notice::into_unclear).collect();
+            anomalies.push(self.excused(table, &Excuse::RecordedState).with_notices(unclear));
         }
         for (tables, excuse) in [(reordered, Excuse::OtherOrder), (waiting, Excuse::Declared)] {
             anomalies.extend(tables.into_iter().map(|table| self.excused(table, &excuse)));
         }
-        if violations.is_empty() && anomalies.is_empty() {
+        if violations.is_empty() && absent.is_empty() && anomalies.is_empty() {
             anomalies.extend(self.excused_by_response());
         }
         violations.retain(|violation| self.has_rule(violation));
         anomalies.extend(
             violations.into_iter().map(|violation| self.anomaly(violation, has_marked_row)),
         );
-        // A failure or a question about the stopped work needs no second one.
-        let is_about_stop = |anomaly: &Anomaly| {
-            matches!(&anomaly.evidence,
-            Evidence::Rows { violation, .. } if matches!(violation.breach, RowBreach::Unfinished(_)))
-        };
-        if !anomalies.iter().any(|anomaly| {
-            anomaly.excuse.is_none() || anomaly.is_suspect() && is_about_stop(anomaly)
-        }) {
-            anomalies.extend(
-                self.bystander(stopped, notices).map(|violation| self.anomaly(violation, true)),
-            );
+        // A failure needs no second one.
+        if anomalies.iter().all(|anomaly| anomaly.excuse.is_some()) {
+            let has_question = anomalies.iter().any(|anomaly| {
+                anomaly.is_suspect()
+                    && matches!(&anomaly.evidence, Evidence::Rows { violation, .. }
+                        if matches!(violation.breach, RowBreach::Unfinished(_)))
+            });
+            anomalies.extend(self.beside_failure(stopped, &owed, absent, has_question));
         }
         // A table whose state has an anomaly of its own needs no general note.
         anomalies.retain(|anomaly| {
@@ -284,16 +294,61 @@ impl Comparison<'_> {
         self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
     }
 
-    /// The gravest of the `stopped` rows that no failure covers, if some work has given up. `notices` are those of rows.
-    fn bystander(
+    /// What the work that has given up does not cover: the `absent` rows, and the gravest of the doubled numbers and the
+    /// `stopped` rows. The latter need no second question if the run `has_question` about them.
+    fn beside_failure(
         &self,
         mut stopped: Vec<RowViolation>,
-        mut notices: Vec<Notice>,
-    ) -> Option<RowViolation> {
+        owed: &[TableDifference],
+        mut absent: Vec<RowViolation>,
+        has_question: bool,
+    ) -> Vec<Anomaly> {
+        let Bounds { most, least, .. } = self.compared.bounds();
+        stopped.extend(uncovered::other_numbers(owed, &stopped, most, least.is_some()));
         stopped.retain(|violation| self.has_rule(violation));
+        absent.retain(|violation| self.has_rule(violation));
+        if owed.is_empty() && absent.is_empty() {
+            return Vec::new();
+        }
+        let gravest = self.with_judge(&stopped, owed, |judge| {
+            let rest = |violation: &RowViolation| uncovered::rest_of(violation.clone(), judge);
+            absent = absent.iter().filter_map(rest).collect();
+            let doubled = self.doubled(owed, judge);
+            let is_certain =
+                doubled.as_ref().is_some_and(|doubled| doubled.violation.doubt.is_none());
+            let bystanders =
+                stopped.iter().filter(|_| !has_question && !is_certain).filter_map(rest);
+            let bystander = bystanders.min_by_key(|violation| {
+                (violation.doubt, violation.write.as_ref().map(|write| write.at_ns))
+            });
+            match (bystander, doubled) {
+                (Some(bystander), None) => Some(self.anomaly(bystander, true)),
+                (Some(bystander), _) if bystander.doubt.is_none() => {
+                    Some(self.anomaly(bystander, true))
+                }
+                (_, doubled) => doubled.map(|doubled| self.anomaly_of_doubled(doubled)),
+            }
+        });
+        let absent = absent.into_iter().map(|violation| self.anomaly(violation, true));
+        absent.chain(gravest.flatten()).collect()
+    }
+
+    /// Consults the judge of what the run lacks. `None` unless one of the `owed` rows, or a write after the `stopped` ones,
+    /// says that some work has given up.
+    fn with_judge<T>(
+        &self,
+        stopped: &[RowViolation],
+        owed: &[TableDifference],
+        consult: impl FnOnce(&Judge<'_>) -> T,
+    ) -> Option<T> {
         let run = &self.read.history;
         let baseline = &self.references.baseline();
-        let (reference, _) = self.compared.behind(stopped.first()?);
+        let reference = self.compared.least();
+        let (mut notices, _) = if owed.is_empty() {
+            given_up::notices(run, reference, baseline)
+        } else {
+            given_up::notices_in(owed, run, self.compared.most().0, baseline)
+        };
         let writes = stopped.iter().filter_map(|violation| violation.write.as_ref());
         let goals: Vec<_> = writes.filter_map(|write| write.call).collect();
         if !goals.is_empty() {
@@ -305,25 +360,26 @@ impl Comparison<'_> {
             return None;
         }
         let experiment = |calls: &[usize]| without(reference, calls, self.references);
-        let judge = Judge::new([run, reference], baseline, &notices, &experiment);
-        let uncovered = stopped.into_iter().filter_map(|mut violation| {
-            let mut rows = std::mem::take(&mut violation.table.rows);
-            let cover = |row: &RowDifference| {
-                row.usual
-                    .as_ref()
-                    .map_or(Cover::Own, |usual| judge.cover(&Item::row(&violation.table, usual)))
-            };
-            let worst = rows.iter().map(cover).max().filter(|worst| *worst != Cover::Own)?;
-            rows.retain(|row| cover(row) == worst);
-            violation.table.rows = rows;
-            if worst == Cover::Doubtful {
-                violation.doubt = Some(Doubt::Rows);
-            }
-            Some(violation)
-        });
-        uncovered.min_by_key(|violation| {
-            (violation.doubt, violation.write.as_ref().map(|write| write.at_ns))
-        })
+        Some(consult(&Judge::new([run, reference], baseline, &notices, &experiment)))
+    }
+
+    /// A request with an unknown outcome may rightly have made any write to the number.
+    fn doubled(&self, owed: &[TableDifference], judge: &Judge<'_>) -> Option<Doubled> {
+        if owed.is_empty() || self.compared.bounds().least.is_some() {
+            return None;
+        }
+        let doubled = uncovered::doubled(owed, judge, &self.references.baseline());
+        doubled.filter(|doubled| self.has_rule(&doubled.violation))
+    }
+
+    fn anomaly_of_doubled(&self, doubled: Doubled) -> Anomaly {
+        let mut anomaly = self.anomaly(doubled.violation, true);
+        if doubled.is_against_experiment
+            && let Evidence::Rows { compared, .. } = &mut anomaly.evidence
+        {
+            *compared = Compared::WithoutFailedWork;
+        }
+        anomaly
     }
 
     fn stoppage(&self, reference: &History, goals: &[usize]) -> Stoppage {
@@ -391,27 +447,32 @@ impl Comparison<'_> {
         }
         // Waiting would not lower a count of attempts.
         let may_be_mended = excuse.is_none() || !matches!(violation.breach, RowBreach::Repeated);
-        let notices = Some(self.notices(&violation.table, reference));
+        let notices = self.notices(&violation.table, reference);
         let reference = Arc::clone(reference);
         let evidence = Evidence::Rows { violation: violation.into(), reference, compared, stopped };
-        Anomaly { notices, may_be_mended, ..Anomaly::new(rule, evidence, excuse) }
+        Anomaly { may_be_mended, ..Anomaly::new(rule, evidence, excuse) }.with_notices(notices)
     }
 
-    /// The works of some rows.
-    fn notices(&self, table: &TableDifference, reference: &History) -> Vec<Notice> {
-        let baseline = &self.references.baseline();
-        let notices = table.rows.iter().filter_map(|row| {
-            let missing = || {
-                Some(Notice::of_item(
-                    &Item::row(table, row.usual.as_ref()?),
-                    None,
-                    reference,
-                    baseline,
-                ))
-            };
-            Notice::of_row(table, row, &self.read.history, baseline).or_else(missing)
-        });
-        notices.collect()
+    /// Finds the works of some rows, when that is asked for.
+    fn notices(
+        &self,
+        table: &TableDifference,
+        reference: &Arc<History>,
+    ) -> impl FnOnce() -> Vec<Notice> + use<> {
+        let baseline = self.references.baseline();
+        let run = Arc::clone(&self.read.history);
+        let reference = Arc::clone(reference);
+        let table = table.clone();
+        move || {
+            let notices = table.rows.iter().filter_map(|row| {
+                let missing = || {
+                    let item = Item::row(&table, row.usual.as_ref()?);
+                    Some(Notice::of_item(&item, None, &reference, &baseline))
+                };
+                Notice::of_row(&table, row, &run, &baseline).or_else(missing)
+            });
+            notices.collect()
+        }
     }
 
     fn doubt(&self, violation: &RowViolation) -> Option<Doubt> {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::anomaly::{Anomaly, Evidence, Excuse};
+use super::anomaly::{Anomaly, Compared, Evidence, Excuse};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
 use super::race::Race;
@@ -116,7 +116,8 @@ impl FinalState {
         }
         let chosen = match &self.race {
             Some(race) => StateReferences::of_race(run, race, references)?,
-            None => StateReferences::of(run, look.seed, references)?,
+            None => StateReferences::of(run, look.seed, references)?
+                .or_else(|| StateReferences::beside_failure(run, look, references)),
         };
         let Some(chosen) = chosen else {
             self.suspects = Some(BTreeSet::new());
@@ -164,6 +165,11 @@ impl FinalState {
                 Weight::Question | Weight::Failure => None,
             };
             let reference = Arc::clone(reference);
+            let compared = if violation.is_against_experiment {
+                Compared::WithoutFailedWork
+            } else {
+                compared
+            };
             let evidence = Evidence::State { violation: violation.into(), reference, compared };
             anomalies.push(Anomaly {
                 retry: chosen.retry.clone(),

@@ -11,7 +11,7 @@ use super::write::RowWrite;
 use crate::history::History;
 use crate::text::{Words, common, group};
 
-type Kind = (Arc<str>, String, String, Words);
+pub(crate) type Kind = (Arc<str>, String, String, Words);
 
 /// What the writes of fault-free runs have in common.
 #[derive(Default)]
@@ -44,7 +44,7 @@ impl WriteKinds {
         kinds
     }
 
-    fn kind(&self, write: &RowWrite) -> Kind {
+    pub(crate) fn kind(&self, write: &RowWrite) -> Kind {
         let role = Arc::clone(&write.writer.role);
         (role, write.label.clone(), write.shape.clone(), &write.names & &self.constants)
     }

@@ -20,14 +20,22 @@ use crate::outside::{OutsideWrite, list_item};
 use crate::text::{Words, common, group};
 
 /// The writes of servers that have landed, by route. A repeated update counts once.
-pub(super) fn landed(history: &History) -> BTreeMap<&str, Vec<&OutsideWrite>> {
+fn landed(history: &History) -> BTreeMap<&str, Vec<&OutsideWrite>> {
     let mut updates = BTreeSet::new();
-    let writes = history.writes.iter().filter(|write| {
-        write.write.has_landed()
-            && write.sending.kind != Some(HostKind::Client)
-            && (write.write.role == Role::Effect || updates.insert(&write.timeless))
-    });
+    let writes = of_servers(history)
+        .filter(|write| write.write.role == Role::Effect || updates.insert(&write.timeless));
     group(writes, |write| write.route())
+}
+
+fn of_servers(history: &History) -> impl Iterator<Item = &OutsideWrite> {
+    let landed = history.writes.iter().filter(|write| write.write.has_landed());
+    landed.filter(|write| write.sending.kind != Some(HostKind::Client))
+}
+
+/// The writes of a reference on one route that a run may be found to lack.
+pub(super) fn owed<'a>(reference: &'a History, route: &str) -> Vec<&'a OutsideWrite> {
+    let writes = of_servers(reference).filter(|write| write.route() == route);
+    writes.filter(|write| !is_superseded(write, reference)).collect()
 }
 
 fn item_count(writes: &[&OutsideWrite]) -> usize {
@@ -100,6 +108,8 @@ pub fn all_missing<'a>(
     for (route, usual) in landed(reference) {
         if missing.iter().any(|write| write.route() == route) {
             all.extend(unpaired(own.get(route).map_or(&[], Vec::as_slice), &usual, baseline));
+            let updates = reference.writes.iter().filter(|update| update.route() == route);
+            all.extend(updates.filter(|update| is_lost_return(update, history, reference)));
         }
     }
     all.retain(|write| !is_superseded(write, reference));
@@ -143,7 +153,11 @@ fn shorter_lists<'a>(own: &[&OutsideWrite], usual: &[&'a OutsideWrite]) -> Vec<&
 }
 
 /// Whether an update sets an earlier value again, as in `on`, `off`, `on`, and the run has stopped before it.
-fn is_lost_return(update: &OutsideWrite, history: &History, reference: &History) -> bool {
+pub(crate) fn is_lost_return(
+    update: &OutsideWrite,
+    history: &History,
+    reference: &History,
+) -> bool {
     let Some(object) = update.write.updated_object() else { return false };
     let count = |run: &History| {
         let landed = run.writes.iter().filter(|write| write.write.has_landed());

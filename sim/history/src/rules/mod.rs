@@ -7,6 +7,7 @@ mod attempts;
 pub mod cleanup;
 pub mod copies;
 pub mod data;
+mod doubled;
 pub mod duplicates;
 pub mod finishes;
 pub mod keys;
@@ -23,6 +24,7 @@ pub mod stale;
 pub mod state;
 pub mod stoppage;
 mod superseded;
+mod tally;
 #[cfg(test)]
 mod tests;
 mod variants;

@@ -26,6 +26,15 @@ pub struct Difference {
     pub names_credential: bool,
 }
 
+impl Difference {
+    /// Whether one of a collection's values is the name of a credential.
+    pub(crate) fn names_credential(states: [&State; 2], id: &CollectionId) -> bool {
+        let collections = states.iter().filter_map(|state| state.collections.get(id));
+        let mut values = collections.flat_map(|collection| collection.fields.values().flatten());
+        values.any(|value| announces_credential(&value.text))
+    }
+}
+
 /// A field that differs.
 #[derive(Clone, Debug)]
 pub struct FieldDifference {
@@ -109,9 +118,7 @@ pub(crate) fn differences(states: [&State; 2], layout: &Layout, drawn: &[f64]) -
         }
         if !fields.is_empty() {
             let is_torn = id.source == Source::File && has_torn_file(states, id, &fields);
-            let collections = states.iter().filter_map(|state| state.collections.get(id));
-            let mut values = collections.flat_map(|one| one.fields.values().flatten());
-            let names_credential = values.any(|value| announces_credential(&value.text));
+            let names_credential = Difference::names_credential(states, id);
             all.push(Difference { id: id.clone(), fields, is_torn, names_credential });
         }
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName};
-use crate::text::{Words, group, words_of};
+use crate::text::group;
 use crate::work::Relation;
 
 /// The indices are those of the reference's operations.
@@ -15,8 +15,6 @@ pub(crate) struct Writes {
     pub(crate) lacking: Option<usize>,
     /// The last that it has made more often.
     pub(crate) repeated: Option<usize>,
-    /// The words of the repeated writes that no lacking one has.
-    pub(crate) repeated_words: Words,
     /// Whether a request has overtaken earlier work, or several senders have no fixed order.
     pub(crate) may_be_reordered: bool,
 }
@@ -50,6 +48,12 @@ pub(crate) fn steady_sites(runs: &[std::sync::Arc<History>]) -> BTreeSet<SiteNam
     counts.reduce(|one, other| &one & &other).into_iter().flatten().map(|(site, _)| site).collect()
 }
 
+/// The indices of the writes at those sites.
+pub(crate) fn at_steady_sites(run: &History, steady_sites: &BTreeSet<SiteName>) -> Vec<usize> {
+    let sites = by_site(run).into_iter().filter(|(site, _)| steady_sites.contains(site));
+    sites.flat_map(|(_, calls)| calls).collect()
+}
+
 impl Writes {
     pub(crate) fn of(
         run: &History,
@@ -62,21 +66,12 @@ impl Writes {
         let senders: BTreeSet<_> = own_requests.iter().map(|request| &request.host.name).collect();
         let overlap = |pair: &[&Operation]| pair[1].at_ns < pair[0].end_ns();
         let may_be_reordered = senders.len() > 1 || own_requests.windows(2).any(overlap);
-        let mut writes =
-            Self { lacking: None, repeated: None, repeated_words: Words::new(), may_be_reordered };
-        let mut lacking_words = Words::new();
+        let mut writes = Self { lacking: None, repeated: None, may_be_reordered };
         for (site, usual_calls) in &usual {
             let own_calls = own.get(site).map_or(&[][..], Vec::as_slice);
             writes.lacking =
                 writes.lacking.into_iter().chain(usual_calls.get(own_calls.len()).copied()).min();
-            let words =
-                usual_calls.iter().flat_map(|call| words_of(&reference.operations[*call].sent));
-            if own_calls.len() < usual_calls.len() {
-                lacking_words.extend(words);
-            } else if own_calls.len() > usual_calls.len() {
-                let sent = group(own_calls, |call| &run.operations[**call].sent);
-                let copies = sent.into_iter().filter(|(_, calls)| calls.len() > 1);
-                writes.repeated_words.extend(copies.flat_map(|(data, _)| words_of(data)));
+            if own_calls.len() > usual_calls.len() {
                 writes.repeated = writes.repeated.max(usual_calls.last().copied());
             }
             let counterparts = counterparts([run, reference], [own_calls, usual_calls]);
@@ -95,7 +90,6 @@ impl Writes {
                     });
             }
         }
-        writes.repeated_words.retain(|word| !lacking_words.contains(word));
         writes
     }
 }
@@ -105,14 +99,17 @@ fn counterparts(
     [run, reference]: [&History; 2],
     [own, usual]: [&[usize]; 2],
 ) -> Vec<Option<usize>> {
+    if own.len() >= usual.len() {
+        return own[..usual.len()].iter().copied().map(Some).collect();
+    }
+    let works = run.works();
     let mut left = own.to_vec();
     let counterpart = |call: &usize| {
+        let owner = works.counterpart(&reference.works().owners[*call], reference.works());
         let may_be_same = |other: &usize| {
-            let works = run.works();
-            let owner = works.counterpart(&reference.works().owners[*call], reference.works());
             works.relation_between(&works.owners[*other], &owner) != Relation::Apart
         };
-        let place = left.iter().position(|other| own.len() >= usual.len() || may_be_same(other))?;
+        let place = left.iter().position(may_be_same)?;
         Some(left.remove(place))
     };
     usual.iter().map(counterpart).collect()

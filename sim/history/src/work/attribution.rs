@@ -8,6 +8,7 @@
 //! Last, the [jobs](super::jobs) are split off.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use holdover_wire::Change;
 
@@ -205,21 +206,37 @@ impl Attribution<'_> {
         }
     }
 
-    fn follow_threads(&mut self) {
-        let Works { all, owners, .. } = &mut self.works;
+    /// The times at which each work has a running job: from a claim to the last write to the claimed row. Without such
+    /// a write, nothing shows its end.
+    fn attempt_spans_ns(&self) -> BTreeMap<WorkId, Vec<RangeInclusive<u64>>> {
+        let mut spans_ns = BTreeMap::<_, Vec<_>>::new();
         let attempts = self.stretches.iter().filter(|stretch| stretch.has_claim);
-        let claims = attempts.filter_map(|stretch| owners[*stretch.acts.first()?].known());
-        let claimed: BTreeSet<_> = claims.flatten().copied().collect();
+        for &claim in attempts.filter_map(|stretch| stretch.acts.first()) {
+            let writers = self.facts[claim].only_row().map(|row| self.works.writers(row));
+            let last_ns = writers.into_iter().flatten().map(|act| self.acts[*act].at_ns).max();
+            let from_ns = self.acts[claim].at_ns;
+            let until_ns = last_ns.filter(|last_ns| *last_ns > from_ns).unwrap_or(u64::MAX);
+            for work in self.works.owners[claim].known().into_iter().flatten() {
+                spans_ns.entry(*work).or_default().push(from_ns..=until_ns);
+            }
+        }
+        spans_ns
+    }
+
+    fn follow_threads(&mut self) {
+        let spans_ns = self.attempt_spans_ns();
+        let Works { all, owners, .. } = &mut self.works;
         for Stretch { has_claim, acts } in &self.stretches {
-            // A job also updates the rows of requests that have no job, such as the account of a sign-up.
+            // A job also updates the rows of requests that have no job just then, such as the account of a sign-up.
             if *has_claim
                 && let Some(job) = acts.first().and_then(|claim| owners[*claim].known()).cloned()
             {
-                let has_no_job = |work: &WorkId| {
-                    !claimed.contains(work)
-                        && job.iter().all(|own| all[*own].origin != all[*work].origin)
-                };
                 for act in acts {
+                    let has_no_job = |work: &WorkId| {
+                        let mut attempts = spans_ns.get(work).into_iter().flatten();
+                        !attempts.any(|span_ns| span_ns.contains(&self.acts[*act].at_ns))
+                            && job.iter().all(|own| all[*own].origin != all[*work].origin)
+                    };
                     if owners[*act].known().is_some_and(|works| works.iter().all(has_no_job)) {
                         owners[*act] = Owner::Known(job.clone());
                     }

@@ -8,7 +8,6 @@ use super::ids;
 use super::touch::{RowId, TableIndex};
 use crate::cause::Rhythm;
 use crate::history::History;
-use crate::rows::cells;
 use crate::rows::table::{Table, names_table};
 use crate::text::{Words, text_of};
 
@@ -50,7 +49,7 @@ impl<'a> Facts<'a> {
         let tables = history.tables.as_deref().unwrap_or_default();
         let mut all = Self { acts: Vec::new(), tables, indices: BTreeMap::new() };
         let steps = history.steps();
-        let decoded = cells::decode(operations);
+        let decoded = history.cells();
         let mut polls = BTreeSet::new();
         for (index, act) in history.acts().iter().enumerate() {
             let step = steps.get(index);

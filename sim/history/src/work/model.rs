@@ -198,6 +198,13 @@ impl Works {
         }
     }
 
+    /// Whether two sets have a work in common. Unlike a [relation](Self::relation), it ignores what depends on what.
+    pub(crate) fn overlap(&self, works: &BTreeSet<WorkId>, others: &BTreeSet<WorkId>) -> bool {
+        let is_same =
+            |own: &WorkId, other: &WorkId| self.relation_of(*own, *other) == Relation::Same;
+        works.iter().any(|own| others.iter().any(|other| is_same(own, other)))
+    }
+
     /// Whether two things belong to one work.
     pub(crate) fn relation_between(&self, owner: &Owner, other: &Owner) -> Relation {
         match other.known() {

@@ -27,6 +27,7 @@ pub(super) fn reference_line(compared: Compared) -> String {
         Compared::WithCopyInSequence => "has the request and its copy in sequence",
         Compared::WithLateRequests => "gets the requests that the client saw fail only at its end",
         Compared::WithRetries => "carries out the requests that the client saw fail twice",
+        Compared::WithoutFailedWork => "lacks the requests whose work has failed",
     };
     format!("\n  The reference is a fault-free run that {reference}.")
 }

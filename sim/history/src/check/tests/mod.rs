@@ -1,5 +1,6 @@
 //! The driver and the checks, on literal histories.
 
+mod amounts;
 mod bookkeeping;
 mod cleanup;
 mod driver;

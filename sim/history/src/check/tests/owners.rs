@@ -224,3 +224,28 @@ fn a_second_row_for_one_order_does_not_stand_for_that_of_a_failed_one() {
     let run = Literal::new(&side("paid", ["1 20", "2 30"]), &[&side("failed", ["2 30"; 2])]);
     assert_eq!(judge(&run), "fails: same-data");
 }
+
+#[test]
+fn a_failure_does_not_excuse_another_update_that_restores_a_value() {
+    let side = |states: [&str; 3], updates: [bool; 3]| {
+        let rows = (1..).zip(states).map(|(id, state)| format!(", {id} {state}"));
+        let table = format!("orders: id state{}", rows.collect::<String>());
+        Arc::new(run(&[&table], |script| {
+            for (place, value) in ["on", "off", "on"].into_iter().enumerate() {
+                let id = u32::try_from(place).unwrap() + 1;
+                script.request(&format!("POST /orders {id}"), Works, |script| {
+                    script.sql("web", &format!("INSERT orders | id={id}"), 1);
+                    if updates[place] {
+                        script.call("web", &format!(r#"PATCH /lamps/a {{"is":"{value}"}}"#), Works);
+                    }
+                    script.sql("web", &set(id, states[place]), 1);
+                    ""
+                });
+            }
+        }))
+    };
+    let usual = side(["paid"; 3], [true; 3]);
+    let with = |states| judge(&Literal::new(&usual, &[&side(states, [true, true, false])]));
+    assert_eq!(with(["paid", "paid", "failed"]), "");
+    assert_eq!(with(["failed", "paid", "paid"]), "fails: work-finishes");
+}

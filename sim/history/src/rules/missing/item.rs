@@ -87,8 +87,7 @@ impl Item {
     pub(super) fn all(place: &Place, run: &History, baseline: &Baseline) -> Vec<Self> {
         match place {
             Place::Route(route) => {
-                let writes = finishes::landed(run).remove(&**route).unwrap_or_default();
-                writes.into_iter().map(Self::effect).collect()
+                finishes::owed(run, route).into_iter().map(Self::effect).collect()
             }
             Place::Table(id) => {
                 let tables = run.tables.iter().flatten().filter(|table| id_of(table) == *id);
@@ -143,17 +142,22 @@ impl Item {
                 if id.source == Source::Key =>
             {
                 let member: Words = words::tokens(text).map(Into::into).collect();
-                let writes = (0..run.operations.len()).filter(|index| {
-                    let call = &run.operations[*index];
-                    call.is_write()
-                        && run.outcomes[*index].is_applied
-                        && call.sent_lines().any(|line| line == record.as_bytes())
-                        && (!path.contains("[]") || member.is_subset(&words_of(&call.sent)))
+                let writes = run.writers_of_key(record).iter().copied().filter(|call| {
+                    !path.contains("[]") || member.is_subset(&words_of(&run.operations[*call].sent))
                 });
                 writes.collect()
             }
             (Content::Row(_) | Content::Value { .. }, _) => Vec::new(),
         }
+    }
+
+    /// Those of a row's writers that may have set one of its columns.
+    pub(crate) fn setters(&self, column: &str, run: &History) -> Vec<usize> {
+        let mut writers = self.writers(run);
+        writers.retain(|act| {
+            run.acts()[*act].row_write.is_some_and(|write| run.row_writes[write].assigns(column))
+        });
+        writers
     }
 
     /// The work that its own words name, or else those of the rest of its record.
@@ -197,7 +201,9 @@ pub(super) fn lacks(run: &History, reference: &History, baseline: &Baseline) -> 
         .into_iter()
         .map(|write| Lack { item: Item::effect(write), form: Form::Nothing })
         .collect();
-    for table in layout::differences(run, reference, &baseline.layout).unwrap_or_default() {
+    let mut tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
+    tables.extend(layout::absent_rows(run, reference, &baseline.layout));
+    for table in tables {
         for row in &table.rows {
             let growths = row.columns.iter().map(|column| {
                 let [own, usual] = row.values_of(column).map(|value| value?.parse::<f64>().ok());

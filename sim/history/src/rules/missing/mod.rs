@@ -6,26 +6,27 @@
 //! The model of work says whose an item is in the reference. Unless that covers it, an experiment decides:
 //! a reference without the failed requests lacks exactly what depends on them.
 //!
-//! Comparisons mask ids, so they cannot say which of two like items is missing. Such items form a *class*, and the
-//! failed works cover as many as they own there. An amount that several works share must be the experiment's.
+//! Like items are judged together, as a [class]. A row that the run has too is also judged by its [columns].
 
 pub(crate) mod calls;
+mod class;
+mod columns;
 mod item;
 mod notice;
 
 use std::cell::{OnceCell, RefCell};
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use self::class::Classes;
 pub(crate) use self::item::Item;
-use self::item::{Form, Lack, Place, lacks};
+use self::item::{Lack, Place, lacks};
 pub use self::notice::Notice;
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::text::{Words, common, group, has_digit};
-use crate::work::{ID_CHARS_MIN, Origin, Owner, Relation, WorkId, marks};
+use crate::text::group;
+use crate::work::{Owner, Relation, WorkId};
 
 /// Each may cost two runs, so notices that allow more leave a question.
 const READINGS_MAX: usize = 6;
@@ -45,32 +46,37 @@ pub type Experiment<'a> = &'a dyn Fn(&[usize]) -> Option<Arc<History>>;
 /// One answer to the question of which works of the reference have given up.
 struct Reading {
     ended: BTreeSet<WorkId>,
-    /// What a reference without their requests lacks.
+    /// A reference without their requests, and what that lacks.
+    experiment: OnceCell<Option<Arc<History>>>,
     dependents: OnceCell<Option<Vec<Lack>>>,
     covers: RefCell<BTreeMap<Item, Cover>>,
 }
 
 impl Reading {
     fn of(ended: BTreeSet<WorkId>) -> Self {
-        Self { ended, dependents: OnceCell::new(), covers: RefCell::default() }
+        Self {
+            ended,
+            experiment: OnceCell::new(),
+            dependents: OnceCell::new(),
+            covers: RefCell::default(),
+        }
     }
 }
 
-/// The reference's items in one place, by their classes.
-struct Classes {
-    /// The words that tell items apart in any run.
-    telling: Words,
-    members: BTreeMap<Words, Vec<Item>>,
+/// What does not depend on the notices.
+#[derive(Default)]
+struct Shared {
+    lacks: OnceCell<Vec<Lack>>,
+    classes: RefCell<BTreeMap<Place, Rc<Classes>>>,
 }
 
 pub(crate) struct Judge<'a> {
     run: &'a History,
     reference: &'a History,
     baseline: &'a Baseline,
-    notices: &'a [Notice],
+    notices: Vec<Notice>,
     experiment: Experiment<'a>,
-    lacks: Vec<Lack>,
-    classes: RefCell<BTreeMap<Place, Rc<Classes>>>,
+    shared: Rc<Shared>,
     /// The works of the notices whose owners are known.
     certain: Reading,
     /// Those and the possible works of the other notices. `None` if there are no others.
@@ -81,45 +87,77 @@ impl<'a> Judge<'a> {
     pub(crate) fn new(
         [run, reference]: [&'a History; 2],
         baseline: &'a Baseline,
-        notices: &'a [Notice],
+        notices: &[Notice],
         experiment: Experiment<'a>,
     ) -> Self {
-        let owner = |notice: &Notice| notice.owner_in(reference, baseline);
-        let (known, mut others): (Vec<_>, Vec<_>) =
-            notices.iter().partition(|notice| owner(notice).known().is_some());
-        let mut ended: BTreeSet<_> =
-            known.iter().flat_map(|notice| owner(notice).candidates()).collect();
-        // A request has failed as a whole only if a state of its own says so.
-        let batches: Vec<_> =
-            ended.iter().filter_map(|work| reference.works().all[*work].parent).collect();
-        ended.retain(|work| {
-            let is_own_state = |notice: &&Notice| {
-                notice.replaces.is_some() && owner(notice).candidates().contains(work)
-            };
-            !batches.contains(work) || known.iter().any(is_own_state)
-        });
-        // One failure may leave a state, a line in a log and an alert.
-        others.retain(|notice| {
-            let count = notices.iter().filter(|other| other.place() == notice.place()).count();
-            let is_new_state =
-                notice.replaces.is_some() && known.iter().all(|other| other.replaces.is_none());
-            count > ended.len() || is_new_state
-        });
-        let mut judge = Self {
+        let without_notices = Self {
             run,
             reference,
             baseline,
-            notices,
+            notices: Vec::new(),
             experiment,
-            lacks: if notices.is_empty() { Vec::new() } else { lacks(run, reference, baseline) },
-            classes: RefCell::default(),
+            shared: Rc::default(),
+            certain: Reading::of(BTreeSet::new()),
+            possible: None,
+        };
+        without_notices.with_further(notices)
+    }
+
+    /// The judge of the same runs that also has these notices.
+    pub(crate) fn with_further(&self, further: &[Notice]) -> Self {
+        let notices = [&self.notices, further].concat();
+        let (ended, others) = ended_works(&notices, self.reference, self.baseline);
+        let mut judge = Self {
+            notices: notices.clone(),
+            shared: Rc::clone(&self.shared),
             certain: Reading::of(ended),
             possible: None,
+            ..*self
         };
         if !others.is_empty() {
             judge.possible = Some(judge.readings(&others));
         }
         judge
+    }
+
+    /// The run and its reference.
+    pub(crate) fn sides(&self) -> [&'a History; 2] {
+        [self.run, self.reference]
+    }
+
+    pub(crate) fn has_notices(&self) -> bool {
+        !self.notices.is_empty()
+    }
+
+    /// The only reading that the notices allow, or else the part on which all agree.
+    fn reading(&self) -> &Reading {
+        match self.possible.as_deref() {
+            Some([only]) => only,
+            _ => &self.certain,
+        }
+    }
+
+    /// Whether an act of the reference belongs to work that has given up. One that only depends on that is apart.
+    pub(crate) fn relation_to_ended(&self, act: usize) -> Relation {
+        let works = self.reference.works();
+        let owner = works.owners[act].known();
+        let is_in = |reading: &Reading| owner.is_none_or(|own| works.overlap(own, &reading.ended));
+        let may_be_in = |readings: &Vec<Reading>| readings.is_empty() || readings.iter().any(is_in);
+        if !self.has_notices() {
+            Relation::Apart
+        } else if works.all.len() <= 1 || owner.is_some() && is_in(self.reading()) {
+            Relation::Same
+        } else if owner.is_none() || self.possible.as_ref().is_some_and(may_be_in) {
+            Relation::Uncertain
+        } else {
+            Relation::Apart
+        }
+    }
+
+    /// The reference that lacks exactly the work that has given up, if there is one. It may cost two runs.
+    pub(crate) fn without_ended(&self) -> Option<&History> {
+        let reading = self.reading();
+        if self.has_failed_job(reading) { None } else { self.experiment(reading) }
     }
 
     /// The ways to assign works to the notices whose owners are not known.
@@ -141,7 +179,7 @@ impl<'a> Judge<'a> {
             }
         }
         if are_added {
-            for lack in &self.lacks {
+            for lack in self.lacks() {
                 add(lack.item.owner(self.reference, self.baseline));
             }
         }
@@ -151,7 +189,7 @@ impl<'a> Judge<'a> {
             selections.iter().map(|some| Reading::of(some | &self.certain.ended)).collect();
         if are_added {
             let open_count = |reading: &Reading| {
-                self.lacks
+                self.lacks()
                     .iter()
                     .filter(|lack| self.cover_in(reading, &lack.item) != Cover::Own)
                     .count()
@@ -199,190 +237,74 @@ impl<'a> Judge<'a> {
         reading.covers.borrow()[item]
     }
 
-    /// Hands the covers that the ended works have in the class of `model` to the items that the run lacks there.
-    fn judge_class(&self, reading: &Reading, model: &Item) {
-        let classes = self.classes(&model.place);
-        let class = &model.words() & &classes.telling;
-        let is_member = |lack: &&Lack| {
-            lack.item.place == model.place && &lack.item.words() & &classes.telling == class
-        };
-        let unlisted = Lack { item: model.clone(), form: Form::OtherValue };
-        let mut lacking: Vec<_> = self.lacks.iter().filter(is_member).collect();
-        if lacking.iter().all(|lack| lack.item != *model) {
-            lacking.push(&unlisted);
-        }
-        let is_replaced = |lack: &Lack| {
-            self.notices.iter().any(|notice| notice.replaces.as_ref() == Some(&lack.item))
-        };
-        lacking.sort_by_cached_key(|lack| (!is_replaced(lack), self.relation(&lack.item, reading)));
-        let members = classes.members.get(&class).into_iter().flatten();
-        let relations: Vec<_> = members.map(|item| self.relation(item, reading)).collect();
-        let count_up_to =
-            |limit: Relation| relations.iter().filter(|relation| **relation <= limit).count();
-        let replaced = self.notices.iter().filter_map(|notice| notice.replaces.as_ref());
-        let replaced_count =
-            replaced.filter(|item| lacking.iter().any(|lack| lack.item == **item)).count();
-        let mut own_count = count_up_to(Relation::Same).max(replaced_count);
-        let mut possible_count = count_up_to(Relation::Uncertain);
-        let has_amount = lacking.iter().any(|lack| matches!(lack.form, Form::OtherAmount(_)));
-        let dependents =
-            if lacking.len() > own_count || has_amount { self.dependents(reading) } else { None };
-        let dependents: Option<Vec<_>> =
-            dependents.map(|all| all.iter().filter(is_member).collect());
-        let are_absent = lacking.iter().all(|lack| lack.form == Form::Nothing);
-        if let Some(count) = dependents.as_ref().map(Vec::len) {
-            // A failure may also change a value that its request leaves alone, such as a count of errors.
-            possible_count = if are_absent { possible_count.min(count) } else { possible_count };
-            if are_absent && self.is_of_other_origin(model, reading, Ordering::Greater) {
-                // It needs the failed request, but perhaps only the part of that which has succeeded.
-                possible_count = count;
-            } else if !self.has_failed_job(reading) {
-                own_count = own_count.max(count);
-            }
-        } else if !are_absent && self.is_of_other_origin(model, reading, Ordering::Less) {
-            // The request that has made a row, such as a sign-up, is only a guess for its later updates.
-            possible_count = lacking.len();
-        }
-        for (place, lack) in lacking.into_iter().enumerate() {
-            let mut cover = match place {
-                _ if place < own_count => Cover::Own,
-                _ if place < possible_count => Cover::Doubtful,
-                _ => Cover::None,
-            };
-            if let Form::OtherAmount(growths) = &lack.form {
-                let is_right = dependents
-                    .as_ref()
-                    .and_then(|all| is_explained(growths, all, self.has_failed_job(reading)));
-                cover = match (is_right, self.lacks_write_of_another(&lack.item, reading)) {
-                    (Some(true), _) => Cover::Own,
-                    (_, Some(true)) if dependents.is_some() || cover != Cover::Doubtful => {
-                        Cover::None
-                    }
-                    (Some(false), _) => Cover::Doubtful,
-                    // The number may follow from the failure, as that of the next invoice does.
-                    (None, Some(_)) => cover.min(Cover::Doubtful),
-                    (None, None) => cover,
-                };
-            }
-            reading.covers.borrow_mut().insert(lack.item.clone(), cover);
-        }
-    }
-
     /// Whether only one of a request's jobs has given up. The experiment leaves out all of them.
     fn has_failed_job(&self, reading: &Reading) -> bool {
         reading.ended.iter().any(|work| self.reference.works().all[*work].parent.is_some())
     }
 
-    /// Whether an item's known owners are requests of another origin than the ended works, and in this order to them.
-    fn is_of_other_origin(&self, item: &Item, reading: &Reading, order: Ordering) -> bool {
-        let all = &self.reference.works().all;
-        let is_other = |own: &WorkId| {
-            matches!(all[*own].origin, Origin::Request(_))
-                && reading
-                    .ended
-                    .iter()
-                    .all(|work| own.cmp(work) == order && all[*own].origin != all[*work].origin)
-        };
-        item.owner(self.reference, self.baseline)
-            .known()
-            .is_some_and(|works| works.iter().all(is_other))
-    }
-
-    /// A word tells items apart if the clients of both runs have sent it, or if it is no number and never varies.
-    fn classes(&self, place: &Place) -> Rc<Classes> {
-        let Self { run, reference, baseline, .. } = *self;
-        let mut all = self.classes.borrow_mut();
-        let classes = all.entry(place.clone()).or_insert_with(|| {
-            let words = |run: &History| {
-                Item::all(place, run, baseline).iter().flat_map(Item::words).collect()
-            };
-            let mut telling = common(baseline.runs.iter().map(|run| words(run)));
-            telling.retain(|word| {
-                !has_digit(word) && !run.replicas.iter().any(|name| name.starts_with(word))
-            });
-            telling.extend(&run.sent_words() & &reference.sent_words());
-            telling.extend(marks::among(&words(reference)));
-            telling.retain(|word| word.len() >= ID_CHARS_MIN);
-            let members =
-                group(Item::all(place, reference, baseline), |item| &item.words() & &telling);
-            Rc::new(Classes { telling, members })
-        });
-        Rc::clone(classes)
-    }
-
-    /// An item belongs to each work that has written it.
-    fn relation(&self, item: &Item, reading: &Reading) -> Relation {
-        let works = self.reference.works();
-        let writers = item.writers(self.reference);
-        let mut owners: Vec<_> = writers.iter().map(|act| works.owners[*act].clone()).collect();
-        // A request has added the rows of all its jobs.
-        let of_job = |owner: &Owner| {
-            owner.known().into_iter().flatten().any(|work| works.all[*work].parent.is_some())
-        };
-        if owners.iter().any(of_job) {
-            owners.retain(of_job);
-        }
-        if owners.iter().all(|owner| owner.known().is_none()) {
-            owners = vec![item.named_owner(self.reference, self.baseline)];
-        }
-        let relations = owners.iter().map(|owner| works.relation(owner, &reading.ended));
-        let mut replaced = self.notices.iter().filter_map(|notice| notice.replaces.as_ref());
-        match relations.min().unwrap_or(Relation::Uncertain) {
-            Relation::Uncertain if replaced.any(|state| state.shares_record(item)) => {
-                Relation::Same
-            }
-            relation => relation,
-        }
-    }
-
-    /// Whether works that have not given up have made a write to an item less often than in the reference. `None` if
-    /// its writes are not seen.
-    fn lacks_write_of_another(&self, item: &Item, reading: &Reading) -> Option<bool> {
-        let Self { run, reference, .. } = *self;
-        let writers = item.writers(reference);
-        let works = reference.works();
-        let is_owed =
-            |act: &usize| works.relation(&works.owners[*act], &reading.ended) == Relation::Apart;
-        let is_short = |act: usize| {
-            let owed = reference.writes_like(reference, act).filter(is_owed);
-            run.writes_like(reference, act).count() < owed.count()
-        };
-        let sites =
-            group(writers.iter().copied().filter(is_owed), |act| reference.acts()[*act].site);
-        (!writers.is_empty()).then(|| sites.values().any(|acts| is_short(acts[0])))
-    }
-
-    fn dependents<'b>(&self, reading: &'b Reading) -> Option<&'b [Lack]> {
-        let dependents = reading.dependents.get_or_init(|| {
+    /// The reference without the requests of the ended works.
+    fn experiment<'b>(&self, reading: &'b Reading) -> Option<&'b History> {
+        let made = reading.experiment.get_or_init(|| {
             let all = &self.reference.works().all;
             let requests =
                 reading.ended.iter().map(|work| &all[all[*work].parent.unwrap_or(*work)].calls);
-            if requests.clone().any(Vec::is_empty) {
+            if reading.ended.is_empty() || requests.clone().any(Vec::is_empty) {
                 return None;
             }
-            let calls: Vec<_> = requests.flatten().copied().collect();
-            Some(lacks(&*(self.experiment)(&calls)?, self.reference, self.baseline))
+            (self.experiment)(&requests.flatten().copied().collect::<Vec<_>>())
         });
+        made.as_deref()
+    }
+
+    fn dependents<'b>(&self, reading: &'b Reading) -> Option<&'b [Lack]> {
+        let dependents = reading
+            .dependents
+            .get_or_init(|| Some(lacks(self.experiment(reading)?, self.reference, self.baseline)));
         dependents.as_deref()
+    }
+
+    fn lacks(&self) -> &[Lack] {
+        self.shared.lacks.get_or_init(|| lacks(self.run, self.reference, self.baseline))
     }
 }
 
-/// Whether some amounts have the `growths` that they have without the failed requests, or less if only a part of those
-/// has failed. `None` if the experiment has changed none of them.
-fn is_explained(
-    growths: &BTreeMap<String, f64>,
-    dependents: &[&Lack],
-    has_part_failed: bool,
-) -> Option<bool> {
-    /// The difference of two decimal amounts is not exact in binary.
-    const TOLERANCE: f64 = 1e-9;
-    let least_share = if has_part_failed { 0.0 } else { 1.0 - TOLERANCE };
-    let results = dependents.iter().filter_map(|dependent| {
-        let Form::OtherAmount(usual) = &dependent.form else { return None };
-        let shares = growths.iter().filter_map(|(name, growth)| Some(growth / usual.get(name)?));
-        shares.map(|share| (least_share..=1.0 + TOLERANCE).contains(&share)).min()
+/// Keeps the items that are covered least, and returns their cover.
+pub(crate) fn keep_worst<T>(items: &mut Vec<T>, cover: impl Fn(&T) -> Cover) -> Cover {
+    let covers: Vec<_> = items.iter().map(cover).collect();
+    let worst = covers.iter().copied().max().unwrap_or(Cover::Own);
+    let mut covers = covers.into_iter();
+    items.retain(|_| covers.next() == Some(worst));
+    worst
+}
+
+/// The works that the notices with known owners have ended, and the notices that need a guess.
+fn ended_works<'a>(
+    notices: &'a [Notice],
+    reference: &History,
+    baseline: &Baseline,
+) -> (BTreeSet<WorkId>, Vec<&'a Notice>) {
+    let mut known = Vec::new();
+    let mut others = Vec::new();
+    for notice in notices {
+        match notice.owner_in(reference, baseline) {
+            Owner::Known(works) => known.push((notice, works)),
+            Owner::Guessed(_) | Owner::Unknown => others.push(notice),
+        }
+    }
+    let mut ended: BTreeSet<_> = known.iter().flat_map(|(_, works)| works).copied().collect();
+    // A request has failed as a whole only if a state of its own says so.
+    let batches: Vec<_> =
+        ended.iter().filter_map(|work| reference.works().all[*work].parent).collect();
+    let states: Vec<_> = known.iter().filter(|(notice, _)| notice.replaces.is_some()).collect();
+    ended.retain(|work| {
+        !batches.contains(work) || states.iter().any(|(_, works)| works.contains(work))
     });
-    results.max()
+    // One failure may leave a state, a line in a log and an alert.
+    others.retain(|notice| {
+        let count = notices.iter().filter(|other| other.place() == notice.place()).count();
+        count > ended.len() || notice.replaces.is_some() && states.is_empty()
+    });
+    (ended, others)
 }
 
 fn cover_of(relation: Relation) -> Cover {

@@ -58,7 +58,17 @@ impl Notice {
         baseline: &Baseline,
     ) -> Option<Self> {
         let replaces = row.usual.as_ref().map(|usual| Item::row(table, usual));
-        Some(Self::of_item(&Item::row(table, row.own.as_ref()?), replaces, run, baseline))
+        let item = Item::row(table, row.own.as_ref()?);
+        let mut notice = Self::of_item(&item, replaces, run, baseline);
+        // Another work may have written to the row since, as by adding to an amount.
+        let states = row.columns.iter().filter(|column| !row.differs_in_number(column));
+        let setters = states.filter_map(|column| item.setters(column, run).pop());
+        if let Some(last) = setters.max_by_key(|act| run.acts()[*act].at_ns)
+            && let owner @ Owner::Known(_) = &run.works().owners[last]
+        {
+            notice.owner = owner.clone();
+        }
+        Some(notice)
     }
 
     /// That of the operation with this index.
@@ -81,6 +91,10 @@ impl Notice {
         } else {
             owner
         }
+    }
+
+    pub(crate) fn into_unclear(self) -> Self {
+        Self { is_unclear: true, ..self }
     }
 
     pub(crate) fn owner(&self) -> &Owner {

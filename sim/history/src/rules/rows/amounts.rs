@@ -12,24 +12,23 @@ use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
 use crate::rows::mask::TableId;
-use crate::rows::{RowDifference, RowWrite, TableDifference, kinds, layout};
-use crate::rules::missing::Item;
+use crate::rows::{RowWrite, layout};
+use crate::rules::doubled::{are_equal, is_off_by};
 use crate::text::{Words, body_of};
 
-/// Whether two numbers differ by an amount among `sent`, at most this many times. A difference that is no more than
-/// the number of repetitions may only count them.
+/// Whether two values [are off by](is_off_by) a whole amount among `sent`, or by the second.
 pub(super) fn is_off_by_amount(
     values: [Option<&str>; 2],
     sent: &Words,
     repetitions: usize,
 ) -> bool {
-    let [Some(own), Some(usual)] = values.map(|value| whole_number(value?)) else { return false };
-    let excess = own.abs_diff(usual);
-    let repetitions = repetitions as u64;
-    let is_amount =
-        |amount: u64| sent.contains(&amount.to_string()) || amount == usual.unsigned_abs();
-    let is_multiple = |times: u64| excess.is_multiple_of(times) && is_amount(excess / times);
-    excess > repetitions && (1..=repetitions).any(is_multiple)
+    let number = |value: Option<&str>| value?.parse::<f64>().ok();
+    let [Some(own), Some(usual)] = values.map(number) else { return false };
+    let is_amount = |amount: f64| {
+        amount.fract() == 0.0
+            && (sent.contains(&amount.to_string()) || are_equal(amount, usual.abs()))
+    };
+    is_off_by([own, usual], repetitions, is_amount)
 }
 
 pub(super) fn has_leaf_off_by_amount(
@@ -62,61 +61,6 @@ pub(super) fn sent(run: &History) -> Words {
         sent.extend(words::tokens(&body).filter(|word| !keys.contains(word)).map(String::from));
     }
     sent
-}
-
-/// The rows that have had further writes, and are off by a [`sent`] amount for each. Another work's missing write hides those
-/// from the counts of their table. A row that `is_covered` may have had its amount taken back.
-pub(super) fn applied_again(
-    table: &TableDifference,
-    [run, reference]: [&History; 2],
-    is_covered: impl Fn(&RowDifference) -> bool,
-) -> Option<RowViolation> {
-    let sent = sent(run);
-    let mut write = None;
-    let mut doubled = table.clone();
-    doubled.rows.retain(|row| {
-        row.columns.iter().any(|column| {
-            let [Some(own), Some(usual)] = row.values_of(column).map(|value| whole_number(value?))
-            else {
-                return false;
-            };
-            let [own_writes, usual_writes] =
-                [(run, &row.own), (reference, &row.usual)].map(|(history, fields)| {
-                    let acts =
-                        fields.iter().flat_map(|fields| Item::row(table, fields).writers(history));
-                    let writes = acts.filter_map(|act| {
-                        Some(&history.row_writes[history.acts()[act].row_write?])
-                    });
-                    // A handler of a failure may set the number with a statement of its own.
-                    writes
-                        .filter(|write| {
-                            write.assigns(column) && kinds::statement_count(reference, write) > 0
-                        })
-                        .collect::<Vec<_>>()
-                });
-            let count = own_writes.len().saturating_sub(usual_writes.len()) as u64;
-            let excess = own.abs_diff(usual);
-            let is_doubled = count > 0
-                && excess > count
-                && excess.is_multiple_of(count)
-                && sent.contains(&(excess / count).to_string())
-                && own_writes
-                    .iter()
-                    .all(|own| usual_writes.iter().any(|usual| usual.names == own.names))
-                && !is_covered(row);
-            if is_doubled {
-                write = usual_writes.last().copied();
-            }
-            is_doubled
-        })
-    });
-    Some(RowViolation {
-        breach: RowBreach::Repeated,
-        table: doubled,
-        write: Some(write?.clone()),
-        is_against_least: false,
-        doubt: None,
-    })
 }
 
 /// A decimal column prints 730 as `730.00`.

@@ -4,17 +4,19 @@ use holdover_standin::words;
 use memchr::memmem;
 
 use super::claims::Claims;
+use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::Operation;
 use crate::rows::layout::{self, Layout};
 use crate::rows::{RowDifference, TableDifference, has_grown_by, kinds};
-use crate::work::Relation;
+use crate::rules::tally::Tally;
 
 /// The compared tables that differ in anything else. `None` unless the rows of both runs were read.
 pub(in crate::rules) fn differences(
     run: &History,
     reference: &History,
     layout: &Layout,
+    baseline: &Baseline,
 ) -> Option<Vec<TableDifference>> {
     let mut tables = layout::differences(run, reference, layout)?;
     if tables.is_empty() {
@@ -35,7 +37,7 @@ pub(in crate::rules) fn differences(
             row.own.is_none() || row.usual.is_none() || !row.columns.is_empty()
         });
         for row in rows {
-            if is_of_two_works(&row, table, [run, reference]) {
+            if is_copy(&row, table, [run, reference], baseline) {
                 table.rows.extend(row.apart());
             } else {
                 table.rows.push(row);
@@ -47,18 +49,17 @@ pub(in crate::rules) fn differences(
 }
 
 /// Whether one work's second copy of a row was taken for a version of the row that another work lacks.
-fn is_of_two_works(
+fn is_copy(
     row: &RowDifference,
     table: &TableDifference,
-    [run, reference]: [&History; 2],
+    sides @ [_, reference]: [&History; 2],
+    baseline: &Baseline,
 ) -> bool {
-    let is_apart = |column: &String| {
-        let [own, usual] =
-            row.values_of(column).map(|value| run.works().named_in(value.unwrap_or_default()));
-        !kinds::writes_to(reference, table).any(|write| write.assigns(column))
-            && (row.has_twin || run.works().relation_between(&own, &usual) == Relation::Apart)
-    };
-    row.equals_other && row.columns.iter().any(is_apart)
+    let is_fixed =
+        |column: &String| !kinds::writes_to(reference, table).any(|write| write.assigns(column));
+    row.equals_other
+        && row.columns.iter().any(is_fixed)
+        && (row.has_twin || !Tally::of_insertions(table, sides, baseline).further.is_empty())
 }
 
 /// The statements that take the next number of a sequence. A rollback does not return it.

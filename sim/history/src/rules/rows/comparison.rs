@@ -14,7 +14,7 @@ use crate::operation::HostKind;
 use crate::rows::mask::{MASK, id_of};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
-use crate::rules::missing::{Cover, Experiment, Item, Judge, Notice};
+use crate::rules::missing::Experiment;
 use crate::rules::violation::Doubt;
 use crate::text::Words;
 use crate::webhook::order::{self, Order};
@@ -237,12 +237,7 @@ impl<'a> Comparison<'a, '_> {
             writes.retain(|write| {
                 kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, *write))
             });
-            let Some(&write) = writes.first() else {
-                if !lacking.is_empty() {
-                    all.extend(self.changed_amounts(table));
-                }
-                continue;
-            };
+            let Some(&write) = writes.first() else { continue };
             let is_unset = |column: &String| {
                 writes.iter().any(|write| write.is_indirect() || write.assigns(column))
             };
@@ -260,43 +255,6 @@ impl<'a> Comparison<'a, '_> {
             });
         }
         all
-    }
-
-    /// The rows in which only amounts of the workload differ. One work's further write may offset another's missing one.
-    fn changed_amounts(&self, table: &TableDifference) -> Option<RowViolation> {
-        let mut changed = table.clone();
-        changed.rows.retain(|row| {
-            let is_amount = |column: &String| {
-                row.differs_in_number(column)
-                    && kinds::writes_to(self.bounds.most, table).any(|write| write.assigns(column))
-            };
-            !row.columns.is_empty() && row.columns.iter().all(is_amount)
-        });
-        (!changed.rows.is_empty()).then(|| RowViolation {
-            breach: RowBreach::Unexplained,
-            table: changed,
-            write: None,
-            is_against_least: self.bounds.least.is_some(),
-            doubt: Some(Doubt::Rows),
-        })
-    }
-
-    /// The first table with an amount that other work has applied twice, beside that which has given up.
-    pub(super) fn doubled_beside(
-        &self,
-        notices: &[Notice],
-        tables: &[TableDifference],
-    ) -> Option<RowViolation> {
-        if notices.is_empty() || self.bounds.least.is_some() {
-            return None;
-        }
-        let sides = [self.run, self.bounds.most];
-        let judge = Judge::new(sides, self.baseline, notices, self.experiment);
-        tables.iter().find_map(|table| {
-            super::amounts::applied_again(table, sides, |row| {
-                row.usual.iter().all(|usual| judge.cover(&Item::row(table, usual)) == Cover::Own)
-            })
-        })
     }
 
     /// Whether the work may have taken a shorter way to its end, as a task does that need not wait for its child. Every

@@ -245,7 +245,17 @@ pub(crate) fn notices(
     baseline: &Baseline,
 ) -> (Vec<Notice>, bool) {
     let tables = layout::differences(run, reference, &baseline.layout).unwrap_or_default();
-    let marks = Marks::of(&tables, run, reference, &baseline.write_kinds.new_names(run));
+    notices_in(&tables, run, reference, baseline)
+}
+
+/// Like [`notices`], among the rows of these tables.
+pub(crate) fn notices_in(
+    tables: &[TableDifference],
+    run: &History,
+    reference: &History,
+    baseline: &Baseline,
+) -> (Vec<Notice>, bool) {
+    let marks = Marks::of(tables, run, reference, &baseline.write_kinds.new_names(run));
     (marks.notices(run, baseline), marks.has_ended_row())
 }
 

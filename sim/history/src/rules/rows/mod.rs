@@ -22,13 +22,14 @@ mod renumbered;
 mod stale;
 pub mod times;
 mod token;
+pub(crate) mod uncovered;
 mod unrecorded;
 mod values;
 
 use std::collections::BTreeSet;
 
 use super::finishes;
-use super::missing::{Experiment, Notice};
+use super::missing::Experiment;
 use super::violation::Doubt;
 use crate::baseline::Baseline;
 use crate::history::History;
@@ -53,7 +54,7 @@ pub struct Bounds<'a> {
 }
 
 /// The ways in which rows can be wrong.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum RowBreach {
     /// A change was made twice, or an older one was made again.
     Repeated,
@@ -86,7 +87,7 @@ pub enum RowBreach {
 }
 
 /// A table that ends wrong.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct RowViolation {
     /// What is wrong.
     pub breach: RowBreach,
@@ -117,8 +118,10 @@ pub struct Judgement {
     pub waiting: Vec<TableDifference>,
     /// The rows that lack a write. Once some work has given up, those of other work still count.
     pub stopped: Vec<RowViolation>,
-    /// The rows that say that their work has given up, if any has stopped.
-    pub notices: Vec<Notice>,
+    /// All tables whose differences no uncertain request explains, if any work has stopped.
+    pub owed: Vec<TableDifference>,
+    /// The questions about rows that another order of racing clients may lack too. A failure may answer them.
+    pub absent: Vec<RowViolation>,
 }
 
 impl Judgement {
@@ -226,7 +229,7 @@ pub fn judge(
     }
     let claims = Claims::of(bounds.most);
     let against = |reference| {
-        let mut tables = bookkeeping::differences(run, reference, &baseline.layout)?;
+        let mut tables = bookkeeping::differences(run, reference, &baseline.layout, baseline)?;
         tables.retain(|table| selected.contains(&table.id()));
         Some(tables)
     };
@@ -289,9 +292,7 @@ pub fn judge(
     }
     judgement.stopped = comparison.stopped_rows(&lacking, &owed);
     if !judgement.stopped.is_empty() {
-        judgement.notices = marks.notices(run, baseline);
-        let doubled = comparison.doubled_beside(&judgement.notices, &owed);
-        judgement.violations.extend(doubled);
+        judgement.owed = owed;
     }
     Some(judgement)
 }

@@ -6,6 +6,7 @@
 //!
 //! The rules of rows know more about SQL than a read shows, so a difference that the rows have too is left to them.
 
+mod amounts;
 mod notices;
 mod repetition;
 mod weight;
@@ -15,15 +16,13 @@ use self::weight::Scale;
 pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
 pub use self::witness::{may_show_work, witnesses};
+use super::doubled::are_equal;
 use super::missing::{Experiment, Notice};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::{TableDifference, layout, names_table};
 use crate::state::writes::Writes;
 use crate::state::{self, Difference, FieldDifference, PRESENCE, Value};
-
-/// The difference of two decimal amounts is not exact in binary.
-const ROUNDING_MAX: f64 = 1e-6;
 
 /// A collection that differs from a reference.
 #[derive(Clone, Debug)]
@@ -34,6 +33,8 @@ pub struct StateViolation {
     pub weight: Weight,
     /// The index of the reference's write that the run has repeated or lacks, if one explains it.
     pub write: Option<usize>,
+    /// Whether its usual values are those of a reference without the requests whose work has failed.
+    pub is_against_experiment: bool,
 }
 
 /// What has happened to a collection.
@@ -107,7 +108,7 @@ fn counts_added_row(field: &FieldDifference, tables: &[&TableDifference]) -> boo
         let mut amounts = added()
             .flat_map(|row| row.values.iter().flatten())
             .filter_map(|value| value.parse::<f64>().ok());
-        step > 1.0 && amounts.any(|amount| (amount.abs() - step).abs() < ROUNDING_MAX)
+        step > 1.0 && amounts.any(|amount| are_equal(amount.abs(), step))
     })
 }
 
@@ -131,9 +132,10 @@ pub fn judge(
     circumstances: Circumstances<'_>,
 ) -> Vec<StateViolation> {
     let states = [run, reference].map(|run| baseline.state.view(run));
-    let ([Some(own), Some(usual)], [_, ..]) = (&states, &differences[..]) else {
+    let [Some(own), Some(usual)] = &states else { return Vec::new() };
+    if differences.is_empty() && circumstances.notices.is_empty() {
         return Vec::new();
-    };
+    }
     let writes = Writes::of(run, reference, &baseline.steady_sites);
     let sent = run.sent_words();
     let scale = Scale {

@@ -4,41 +4,54 @@ use std::collections::BTreeSet;
 
 use holdover_standin::words;
 
+use super::amounts::Amounts;
 use super::weight::{Scale, Weight, is_bookkeeping};
 use super::{StateBreach, StateViolation};
 use crate::history::History;
-use crate::rules::missing::{Cover, Item, Judge, Notice};
+use crate::rules::missing::{Cover, Item, Judge, Notice, keep_worst};
 use crate::state::{CollectionId, FieldDifference, Source, Value};
 use crate::text::{Words, has_digit, words_of};
 
 /// Lowers the weight of what failed work lacks. A state that no reference has raises a question in its place.
-pub(super) fn apply(all: &mut [StateViolation], scale: &Scale<'_>) {
+pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
     let Scale { run, reference, baseline, circumstances, .. } = *scale;
     let failures = scale.states[0].new_failures(scale.states[1]);
     let mut notices: Vec<_> =
         failures.iter().map(|(id, path, value)| notice(id, path, value, all, scale)).collect();
-    notices.extend(circumstances.notices.iter().filter(|notice| !notice.is_unclear).cloned());
-    let asked = add_unknown_states(&mut notices, all, scale);
-    let unclear = circumstances.notices.iter().filter(|notice| notice.is_unclear);
-    let with_unclear: Vec<_> = notices.iter().chain(unclear).cloned().collect();
-    if with_unclear.is_empty() {
-        return;
-    }
-    let judge = Judge::new([run, reference], baseline, &notices, circumstances.experiment);
-    let lenient = Judge::new([run, reference], baseline, &with_unclear, circumstances.experiment);
+    let (unclear, clear): (Vec<_>, Vec<_>) =
+        circumstances.notices.iter().cloned().partition(|notice| notice.is_unclear);
+    notices.extend(clear);
+    let mut judge = Judge::new([run, reference], baseline, &notices, circumstances.experiment);
+    let asked = first_unknown_state(&judge, all, scale).map(|(asked, notices)| {
+        judge = judge.with_further(&notices);
+        asked
+    });
+    let with_unclear = (!unclear.is_empty()).then(|| judge.with_further(&unclear));
+    let lenient = with_unclear.as_ref().unwrap_or(&judge);
+    let amounts = Amounts::new(scale, lenient);
+    let mut doubts = Vec::new();
     for (index, violation) in all.iter_mut().enumerate() {
-        let fields = &violation.difference.fields;
         let is_failure = violation.weight == Weight::Failure;
-        if is_failure && fields.iter().any(|field| scale.is_doubled(field)) {
-            violation.breach = StateBreach::Repeated;
-            violation.write = scale.writes.repeated;
-            continue;
+        match if is_failure { amounts.doubled(&violation.difference) } else { None } {
+            Some(doubled) if doubled.weight == Weight::Failure && doubled.is_against_experiment => {
+                *violation = doubled;
+                continue;
+            }
+            Some(doubled) if doubled.weight == Weight::Failure => {
+                violation.breach = doubled.breach;
+                violation.write = doubled.write;
+                continue;
+            }
+            _ if !lenient.has_notices() => continue,
+            doubled => doubts.extend(doubled),
         }
+        let fields = &violation.difference.fields;
         let is_repeated = is_failure && violation.breach == StateBreach::Repeated;
         if is_repeated && fields.iter().any(|field| field.is_copy) {
             continue;
         }
-        let covers = fields.iter().map(|field| {
+        let mut rest = violation.difference.clone();
+        let worst = keep_worst(&mut rest.fields, |field| {
             let id = &violation.difference.id;
             // A record that has such a state of its own would have to say that it has failed too.
             let has_own_state = failures
@@ -50,16 +63,11 @@ pub(super) fn apply(all: &mut [StateViolation], scale: &Scale<'_>) {
                 // The items of a list may be the steps of one job.
                 (true, cover) if field.path.contains("[]") => cover.max(Cover::Doubtful),
                 (true, _) => Cover::None,
-                (false, Cover::None) => cover(&lenient, violation, field).max(Cover::Doubtful),
+                (false, Cover::None) => cover(lenient, violation, field).max(Cover::Doubtful),
                 (false, _) if has_copy(id, field, scale) => Cover::Doubtful,
                 (false, cover) => cover,
             }
         });
-        let covers: Vec<_> = covers.collect();
-        let worst = covers.iter().copied().max().unwrap_or(Cover::Own);
-        let mut rest = violation.difference.clone();
-        let mut of_field = covers.iter();
-        rest.fields.retain(|_| of_field.next() == Some(&worst));
         let mut uncovered = scale.weigh(rest);
         uncovered.weight = uncovered.weight.min(match worst {
             Cover::Own if !is_repeated => Weight::Note,
@@ -78,6 +86,11 @@ pub(super) fn apply(all: &mut [StateViolation], scale: &Scale<'_>) {
             _ => *violation = uncovered,
         }
     }
+    if lenient.has_notices() {
+        doubts.extend(amounts.offset_keys());
+    }
+    // They come first, because they say more than another question about the same number.
+    all.splice(..0, doubts);
 }
 
 /// Whether a key or a file has one of the reference's values twice. No failure excuses that.
@@ -126,13 +139,13 @@ fn notice(
     Notice::of_item(&Item::value(id, path, value), replaces, scale.run, scale.baseline)
 }
 
-/// Adds the first field with states that no reference has, and that `notices` do not explain. Returns the indices of its
-/// violation and of the field there.
-fn add_unknown_states(
-    notices: &mut Vec<Notice>,
+/// The first field with states that no reference has, and that the judge does not explain. Returns the indices of its
+/// violation and of the field there, and the notices of those states.
+fn first_unknown_state(
+    judge: &Judge<'_>,
     all: &[StateViolation],
     scale: &Scale<'_>,
-) -> Option<(usize, usize)> {
+) -> Option<((usize, usize), Vec<Notice>)> {
     let known = &known_words(scale.reference) | &scale.sent;
     let is_new = |value: &&Value| {
         !value.is_failure
@@ -141,32 +154,21 @@ fn add_unknown_states(
             && !matches!(&*value.text, "true" | "false" | "null")
             && words::tokens(&value.timeless).any(|word| !known.contains(word))
     };
-    let judge = Judge::new(
-        [scale.run, scale.reference],
-        scale.baseline,
-        notices,
-        scale.circumstances.experiment,
-    );
     let (index, place) = all.iter().enumerate().find_map(|(index, violation)| {
         let place = violation.difference.fields.iter().position(|field| {
             violation.breach != StateBreach::Torn
                 && !field.usual.is_empty()
                 && !is_bookkeeping(&field.path)
                 && field.own.iter().any(|value| is_new(&value))
-                && cover(&judge, violation, field) != Cover::Own
+                && cover(judge, violation, field) != Cover::Own
         })?;
         Some((index, place))
     })?;
     let difference = &all[index].difference;
     let field = &difference.fields[place];
-    notices.extend(
-        field
-            .own
-            .iter()
-            .filter(is_new)
-            .map(|value| notice(&difference.id, &field.path, value, all, scale)),
-    );
-    Some((index, place))
+    let states = field.own.iter().filter(is_new);
+    let notices = states.map(|value| notice(&difference.id, &field.path, value, all, scale));
+    Some(((index, place), notices.collect()))
 }
 
 /// The words that a reference passes through, as far as its messages and its end show them.

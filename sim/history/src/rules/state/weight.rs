@@ -148,7 +148,7 @@ impl Scale<'_> {
             _ => None,
         };
         let weight = weight.min(self.limit(&difference));
-        StateViolation { difference, breach, weight, write }
+        StateViolation { difference, breach, weight, write, is_against_experiment: false }
     }
 
     fn breach(&self, id: &CollectionId, field: &FieldDifference) -> StateBreach {
@@ -156,8 +156,6 @@ impl Scale<'_> {
         let is_amount = field.path != PRESENCE && field.numbers().is_some();
         if self.circumstances.is_race {
             StateBreach::Wrong
-        } else if self.is_doubled(field) {
-            StateBreach::Repeated
         } else if self.writes.lacking.is_some() || is_missing_file {
             StateBreach::Unfinished
         } else if self.writes.repeated.is_some() && is_amount {
@@ -174,21 +172,6 @@ impl Scale<'_> {
 
     fn mentions_client(&self, value: &Value) -> bool {
         words::tokens(&value.timeless).any(|word| word.len() > 1 && self.sent.contains(word))
-    }
-
-    /// Whether a number is off by an amount that a client has sent, and that a repeated write has, or is twice that amount.
-    pub(super) fn is_doubled(&self, field: &FieldDifference) -> bool {
-        let is_off = |[own, usual]: &[f64; 2]| {
-            let step = (own - usual).abs();
-            let is_twice = (own - 2.0 * usual).abs() < f64::EPSILON;
-            let amount = step.to_string();
-            step > 1.0
-                && self.sent.contains(&amount)
-                && (is_twice || self.writes.repeated_words.contains(&amount))
-        };
-        self.writes.repeated.is_some()
-            && field.path != PRESENCE
-            && field.numbers().is_some_and(|pairs| pairs.iter().any(is_off))
     }
 
     /// Whether a client writes one of these keys, by itself or through the handler of its request.

@@ -1,0 +1,211 @@
+//! The amounts that one job loses or doubles beside another job's failure.
+
+use std::sync::Arc;
+
+use super::records::record;
+use super::{Literal, verdict};
+use crate::History;
+use crate::check::{Driver, Reference, Setup, Stage};
+use crate::state::State;
+use crate::testing::Link::Works;
+use crate::testing::{Script, run};
+
+const CLAIM: &str = "UPDATE jobs SET state WHERE queued |";
+
+/// Queues one job for each request, and lets a worker do the `work` of each.
+fn queue(script: &mut Script, requests: &[String], work: impl Fn(&mut Script, usize)) {
+    for (job, request) in requests.iter().enumerate() {
+        let mut parts = request.split("; ");
+        script.request(parts.next().unwrap(), Works, |script| {
+            parts.for_each(|statement| script.sql("web", statement, 1));
+            script.sql("web", &format!("INSERT jobs | id={}", job + 1), 1);
+            ""
+        });
+    }
+    for job in 0..requests.len() {
+        script.sql("worker", CLAIM, 1);
+        script.returns(&format!("id={}", job + 1));
+        work(script, job);
+        script.sql("worker", &format!("DELETE jobs | id={}", job + 1), 1);
+    }
+    for _ in 0..6 {
+        script.wait(30);
+        script.sql("worker", CLAIM, 0);
+    }
+}
+
+/// The first failure or question. `without` is the reference that lacks the failed request, if there is one.
+fn judge(usual: &Arc<History>, own: &Arc<History>, without: Option<&Arc<History>>) -> String {
+    let is_experiment = |reference: Reference<'_>| matches!(reference, Reference::Until { .. });
+    let run = Literal::new(usual, &[own]).with_reference(is_experiment, without);
+    let mut driver = Driver::new(Setup { has_stores: true, has_state: true, ..Setup::default() });
+    let mut result = verdict(&mut driver, Stage::Work, &run);
+    if !result.starts_with("fails") {
+        result = verdict(&mut driver, Stage::State, &run);
+    }
+    result.split(", ").find(|part| !part.starts_with("notes")).unwrap_or_default().into()
+}
+
+/// A tip's job adds to a prepared account this often, and a check's job then sets the account's state.
+fn checked_account(tip_count: usize, state: Option<&str>) -> Arc<History> {
+    let requests = [r#"POST /tips {"cents":30}"#, "POST /checks"].map(String::from);
+    let account =
+        format!("accounts: id state cents, 7 {} {}", state.unwrap_or("new"), 30 * tip_count);
+    let history = run(&["jobs: id state", &account], |script| {
+        queue(script, &requests[..=usize::from(state.is_some())], |script, job| {
+            if job == 1 {
+                let state = state.unwrap();
+                return script.sql(
+                    "worker",
+                    &format!("UPDATE accounts SET state | {state} id=7"),
+                    1,
+                );
+            }
+            for _ in 0..tip_count {
+                script.sql("worker", "UPDATE accounts SET cents | 30 id=7", 1);
+            }
+        });
+    });
+    history.into()
+}
+
+#[test]
+fn a_failed_row_excuses_no_column_that_another_request_sets() {
+    let usual = checked_account(1, Some("valid"));
+    let without = checked_account(1, None);
+    let with = |count| judge(&usual, &checked_account(count, Some("failed")), Some(&without));
+    assert_eq!([1, 0, 2].map(with), ["", "fails: work-finishes", "fails: same-data"]);
+}
+
+/// An order's job ends in this state, and a later tip's job adds to the order's row this often.
+fn tipped_order(state: &str, tip_count: usize) -> Arc<History> {
+    let requests = ["POST /orders; INSERT orders | id=7", r#"POST /tips {"cents":30}"#];
+    let order = format!("orders: id state tip, 7 {state} {}", 30 * tip_count);
+    let history = run(&["jobs: id state", &order], |script| {
+        queue(script, &requests.map(String::from), |script, job| {
+            if job == 0 {
+                return script.sql("worker", &format!("UPDATE orders SET state | {state} id=7"), 1);
+            }
+            for _ in 0..tip_count {
+                script.sql("worker", "UPDATE orders SET tip | 30 id=7", 1);
+            }
+        });
+    });
+    history.into()
+}
+
+#[test]
+fn a_lost_amount_in_the_row_that_the_failed_request_has_added_is_a_question() {
+    let with = |count| judge(&tipped_order("paid", 1), &tipped_order("failed", count), None);
+    assert_eq!([1, 0, 2].map(with), ["", "asks: work-finishes", "fails: same-data"]);
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Store {
+    Row,
+    Key,
+}
+
+/// An order: its account, its amount, the number of times that its job adds that, and its final state.
+type Order = (&'static str, usize, usize, &'static str);
+
+/// Each order's job adds its amount to an account that starts with 100. If it `recomputes`, it sets the sum of all orders.
+fn accounts(store: Store, orders: &[Order], recomputes: bool) -> Arc<History> {
+    let sum = |name: &str| {
+        let own = orders.iter().filter(|order| order.0 == name);
+        let cents = own.map(|(_, cents, count, _)| cents * if recomputes { 1 } else { *count });
+        100 + cents.sum::<usize>()
+    };
+    let mut tables =
+        ["jobs: id state", "orders: id state", "accounts: name cents"].map(String::from);
+    let mut requests = Vec::new();
+    for (id, (name, cents, _, state)) in (1..).zip(orders) {
+        requests.push(format!("POST /orders {name} {cents}; INSERT orders | id={id}"));
+        tables[1].extend([format!(", {id} {state}")]);
+    }
+    let mut records = Vec::new();
+    for name in ["anna", "boris"] {
+        match store {
+            Store::Row => tables[2].extend([format!(", {name} {}", sum(name))]),
+            Store::Key => records.push(record(&format!("account:{name}={}", sum(name)))),
+        }
+    }
+    let mut history = run(&tables.each_ref().map(String::as_str), |script| {
+        queue(script, &requests, |script, job| {
+            let (name, cents, count, state) = orders[job];
+            let sum = sum(name);
+            for _ in 0..count {
+                let update = |value| format!("UPDATE accounts SET cents | {value} name={name}");
+                match (store, recomputes) {
+                    (Store::Row, false) => script.sql("worker", &update(cents.to_string()), 1),
+                    (Store::Row, true) => script.sql("worker", &update(format!("cents={sum}")), 1),
+                    (Store::Key, false) => {
+                        script.command_at(
+                            "worker",
+                            "INCRBY account",
+                            &format!("INCRBY account:{name} {cents}"),
+                            1,
+                        );
+                    }
+                    (Store::Key, true) => {
+                        script.command_at(
+                            "worker",
+                            "SET account",
+                            &format!("SET account:{name} {sum}"),
+                            1,
+                        );
+                    }
+                }
+            }
+            script.sql("worker", &format!("UPDATE orders SET state | {state} id={}", job + 1), 1);
+        });
+    });
+    history.state = Some(State { has_redis: true, ..State::new(records, 1_767_225_600, &[]) });
+    history.into()
+}
+
+/// The verdicts if the first order's job writes once or twice, and the second order fails without its write.
+fn beside_failure(
+    store: Store,
+    second: (&'static str, usize),
+    recomputes: bool,
+    has_experiment: bool,
+) -> [String; 2] {
+    let side = |orders: &[Order]| accounts(store, orders, recomputes);
+    let first = |count| ("anna", 30, count, "paid");
+    let usual = side(&[first(1), (second.0, second.1, 1, "paid")]);
+    let without = has_experiment.then(|| side(&[first(1)]));
+    [1, 2].map(|count| {
+        judge(&usual, &side(&[first(count), (second.0, second.1, 0, "failed")]), without.as_ref())
+    })
+}
+
+#[test]
+fn a_doubled_amount_fails_although_failed_work_lacks_the_same_write() {
+    for store in [Store::Row, Store::Key] {
+        for (second, has_experiment) in [
+            (("boris", 30), false),
+            (("boris", 30), true),
+            (("anna", 30), true),
+            (("anna", 50), true),
+        ] {
+            let verdicts = beside_failure(store, second, false, has_experiment);
+            assert_eq!(verdicts, ["", "fails: same-data"], "{second:?} in {store:?}");
+        }
+    }
+}
+
+#[test]
+fn without_an_experiment_a_repeated_write_to_a_shared_total_is_a_question() {
+    for store in [Store::Row, Store::Key] {
+        let verdicts = beside_failure(store, ("anna", 50), false, false);
+        assert_eq!(verdicts, ["", "asks: same-data"], "{store:?}");
+    }
+}
+
+#[test]
+fn a_total_that_is_set_twice_is_not_doubled() {
+    for store in [Store::Row, Store::Key] {
+        assert_eq!(beside_failure(store, ("anna", 30), true, true), ["", ""], "{store:?}");
+    }
+}

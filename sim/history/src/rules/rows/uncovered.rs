@@ -1,0 +1,138 @@
+//! The rows that are still wrong once some work has given up.
+//!
+//! The counts of a table's writes say little then: the failed work lacks some, and another's repetition may offset that.
+//! So each row goes before the [judge](crate::rules::missing), and each number is [weighed](crate::rules::doubled) by the
+//! writes of each work.
+
+use super::{RowBreach, RowViolation, amounts};
+use crate::baseline::Baseline;
+use crate::history::History;
+use crate::rows::{RowDifference, TableDifference, kinds, layout};
+use crate::rules::doubled::{Amount, Doubling};
+use crate::rules::missing::{Cover, Judge, keep_worst};
+use crate::rules::tally::Tally;
+use crate::rules::violation::Doubt;
+use crate::text::Words;
+
+/// A table with a number that is doubled, or may be.
+pub(crate) struct Doubled {
+    pub(crate) violation: RowViolation,
+    /// Whether its usual values are those of the reference without the failed requests.
+    pub(crate) is_against_experiment: bool,
+}
+
+/// A violation with only those of its rows that are covered least. `None` if all are covered.
+pub(crate) fn rest_of(mut violation: RowViolation, judge: &Judge<'_>) -> Option<RowViolation> {
+    let mut rows = std::mem::take(&mut violation.table.rows);
+    match keep_worst(&mut rows, |row| judge.cover_row(&violation.table, row)) {
+        Cover::Own => return None,
+        Cover::Doubtful => violation.doubt = Some(Doubt::Rows),
+        Cover::None => {}
+    }
+    violation.table.rows = rows;
+    Some(violation)
+}
+
+/// A question for each table that lacks no write, and has rows in which only the workload's numbers differ.
+pub(crate) fn other_numbers(
+    owed: &[TableDifference],
+    stopped: &[RowViolation],
+    reference: &History,
+    is_against_least: bool,
+) -> Vec<RowViolation> {
+    let complete =
+        owed.iter().filter(|table| stopped.iter().all(|other| other.table.id() != table.id()));
+    let questions = complete.map(|table| {
+        let mut changed = table.clone();
+        changed.rows.retain(|row| {
+            let is_amount = |column: &String| {
+                row.differs_in_number(column)
+                    && kinds::writes_to(reference, table).any(|write| write.assigns(column))
+            };
+            !row.columns.is_empty() && row.columns.iter().all(is_amount)
+        });
+        let breach = RowBreach::Unexplained;
+        RowViolation {
+            breach,
+            table: changed,
+            write: None,
+            is_against_least,
+            doubt: Some(Doubt::Rows),
+        }
+    });
+    questions.collect()
+}
+
+/// The most certain of the doubled numbers. `owed` are the tables that differ from the judge's reference.
+pub(crate) fn doubled(
+    owed: &[TableDifference],
+    judge: &Judge<'_>,
+    baseline: &Baseline,
+) -> Option<Doubled> {
+    let [run, _] = judge.sides();
+    let sent = amounts::sent(run);
+    let offset = offset_rows(judge, baseline);
+    let rows =
+        owed.iter().chain(&offset).flat_map(|table| table.rows.iter().map(move |row| (table, row)));
+    let all = rows.flat_map(|(table, row)| {
+        row.columns.iter().filter_map(|column| weigh(table, row, column, judge, &sent))
+    });
+    all.min_by_key(|doubled| doubled.violation.doubt)
+}
+
+fn weigh(
+    table: &TableDifference,
+    row: &RowDifference,
+    column: &str,
+    judge: &Judge<'_>,
+    sent: &Words,
+) -> Option<Doubled> {
+    let [_, reference] = judge.sides();
+    let [own, usual] = row.values_of(column).map(|value| value?.parse().ok());
+    let amount =
+        Amount { own: own?, usual: usual?, tally: judge.tally_of_column(table, row, column), sent };
+    let without = || judge.value_without_ended(table, row, column).flatten();
+    let Doubling { write, is_certain, is_against_experiment } =
+        amount.doubling(judge, || without()?.parse().ok())?;
+    let mut shown = row.clone();
+    if is_against_experiment {
+        let mut fields = shown.usual.iter_mut().flatten();
+        fields.find(|(own, _)| own.name == column)?.1 = without();
+    }
+    let violation = RowViolation {
+        breach: RowBreach::Repeated,
+        table: TableDifference { rows: vec![shown], ..table.clone() },
+        write: reference.acts()[write].row_write.map(|write| reference.row_writes[write].clone()),
+        is_against_least: false,
+        doubt: (!is_certain).then_some(Doubt::Rows),
+    };
+    Some(Doubled { violation, is_against_experiment })
+}
+
+/// The rows of the run and of its reference, with the columns that both have unlike the reference without the failed
+/// requests. That one is made only if the counts of some write cancel.
+fn offset_rows(judge: &Judge<'_>, baseline: &Baseline) -> Vec<TableDifference> {
+    let sides @ [run, reference] = judge.sides();
+    if !Tally::of_row_writes(sides, baseline, |_| true).has_offset(reference) {
+        return Vec::new();
+    }
+    let Some(without) = judge.without_ended() else { return Vec::new() };
+    let [mut tables, usual] = [run, reference]
+        .map(|history| layout::differences(history, without, &baseline.layout).unwrap_or_default());
+    for table in &mut tables {
+        let id = table.id();
+        let usual_rows =
+            || usual.iter().filter(|other| other.id() == id).flat_map(|other| &other.rows);
+        table.rows.retain_mut(|row| {
+            let is_version =
+                |other: &&RowDifference| other.usual.is_some() && other.usual == row.usual;
+            let Some(other) = usual_rows().find(is_version) else { return false };
+            let mut columns = std::mem::take(&mut row.columns);
+            columns.retain(|column| row.values_of(column)[0] == other.values_of(column)[0]);
+            row.columns = columns;
+            row.usual.clone_from(&other.own);
+            true
+        });
+    }
+    tables
+}

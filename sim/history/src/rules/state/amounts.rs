@@ -1,0 +1,198 @@
+//! Brings the numbers of keys, files and answers before the [judge of doubled amounts](crate::rules::doubled).
+//!
+//! The commands that have changed a key are seen. For a file or an answer, any write that has its difference stands in.
+
+use std::cell::OnceCell;
+
+use super::weight::{Scale, Weight};
+use super::{StateBreach, StateViolation};
+use crate::rules::doubled::{Amount, Doubling, Numbers, are_equal};
+use crate::rules::missing::{Item, Judge};
+use crate::rules::tally::{Pair, Tally};
+use crate::state::layout::Precision;
+use crate::state::writes::at_steady_sites;
+use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, State, Value};
+use crate::work::Relation;
+
+pub(super) struct Amounts<'a> {
+    scale: &'a Scale<'a>,
+    judge: &'a Judge<'a>,
+    /// All writes of the workload.
+    whole: OnceCell<Tally>,
+}
+
+impl<'a> Amounts<'a> {
+    pub(super) fn new(scale: &'a Scale<'a>, judge: &'a Judge<'a>) -> Self {
+        Self { scale, judge, whole: OnceCell::new() }
+    }
+
+    /// The most certain of a collection's doubled numbers, as a violation of its own.
+    pub(super) fn doubled(
+        &self,
+        Difference { id, fields, .. }: &Difference,
+    ) -> Option<StateViolation> {
+        let fields = fields.iter().filter(|field| field.path != PRESENCE);
+        let all = fields.flat_map(|field| {
+            let pairs = self.versions(id, field).into_iter();
+            pairs.filter_map(|values| self.weigh(id, &field.path, values))
+        });
+        all.max_by_key(|violation| violation.weight)
+    }
+
+    /// The keys that end as in the reference only because a repeated write offsets one that failed work lacks.
+    pub(super) fn offset_keys(&self) -> Vec<StateViolation> {
+        let Scale { reference, baseline, states: [own, usual], .. } = *self.scale;
+        let keys =
+            own.collections.iter().filter(|(id, _)| id.source == Source::Key && !own.omits(id));
+        let mut all = Vec::new();
+        for (id, collection) in keys {
+            for (path, values) in &collection.fields {
+                if baseline.state.precision(id, path) != Some(&Precision::Values) {
+                    continue;
+                }
+                for value in values.iter().filter(|value| value.number().is_some()) {
+                    if let Some(other) = in_record(usual, id, path, value)
+                        && other.text == value.text
+                        && self.whole().has_offset(reference)
+                    {
+                        all.extend(self.weigh(id, path, [value, other]));
+                    }
+                }
+            }
+        }
+        all
+    }
+
+    /// Each number that only the run has, with that of its record in the reference. Generated names differ between
+    /// runs, so such records are paired by the order of their numbers.
+    fn versions<'b>(
+        &'b self,
+        id: &CollectionId,
+        field: &'b FieldDifference,
+    ) -> Vec<[&'b Value; 2]> {
+        let [own, usual] = [&field.own, &field.usual].map(|values| {
+            let mut numbers: Vec<_> =
+                values.iter().filter_map(|value| Some((value.number()?, value))).collect();
+            numbers.sort_by(|(number, _), (other, _)| number.total_cmp(other));
+            numbers
+        });
+        let pairs = own.iter().enumerate().filter_map(|(place, (_, value))| {
+            let by_order = || (own.len() == usual.len()).then(|| usual[place].1);
+            Some([
+                *value,
+                in_record(self.scale.states[1], id, &field.path, value).or_else(by_order)?,
+            ])
+        });
+        pairs.collect()
+    }
+
+    fn weigh(
+        &self,
+        id: &CollectionId,
+        path: &str,
+        values @ [own, usual]: [&Value; 2],
+    ) -> Option<StateViolation> {
+        let Scale { baseline, sent, .. } = self.scale;
+        let numbers = [own.number()?, usual.number()?];
+        let items = values.map(|value| Item::value(id, path, value));
+        let tally = self
+            .tally_of_key(&items, path)
+            .unwrap_or_else(|| self.tally_of_step(&items[1], numbers));
+        let without = || {
+            let state = baseline.state.view(self.judge.without_ended()?)?;
+            in_record(&state, id, path, usual).cloned()
+        };
+        let amount = Amount { own: numbers[0], usual: numbers[1], tally, sent };
+        let Doubling { write, is_certain, is_against_experiment } =
+            amount.doubling(self.judge, || without()?.number())?;
+        let usual = if is_against_experiment { without()? } else { usual.clone() };
+        let field = FieldDifference {
+            path: path.into(),
+            own: vec![own.clone()],
+            usual: vec![usual],
+            is_copy: false,
+        };
+        let names_credential = Difference::names_credential(self.scale.states, id);
+        let difference =
+            Difference { id: id.clone(), fields: vec![field], is_torn: false, names_credential };
+        let weighed = self.scale.weigh(difference);
+        Some(StateViolation {
+            breach: StateBreach::Repeated,
+            weight: if is_certain { weighed.weight } else { weighed.weight.min(Weight::Question) },
+            write: Some(write),
+            is_against_experiment,
+            ..weighed
+        })
+    }
+
+    /// The commands that have changed a field of a key, apart from the fills of a cache. `None` if there are none.
+    fn tally_of_key(&self, [own, usual]: &[Item; 2], path: &str) -> Option<Tally> {
+        let sides @ [run, reference] = self.judge.sides();
+        let mut acts = [(own, run), (usual, reference)].map(|(item, history)| {
+            let mut writers = item.writers(history);
+            writers.retain(|call| !history.operations[*call].fills_cache());
+            writers
+        });
+        let field = path.rsplit('.').next().unwrap_or_default().as_bytes();
+        let names_field = |side: usize, call: usize| {
+            sides[side].operations[call].sent_lines().any(|line| line == field)
+        };
+        if acts[1].iter().any(|call| names_field(1, *call)) {
+            for (side, calls) in acts.iter_mut().enumerate() {
+                calls.retain(|call| names_field(side, *call));
+            }
+        }
+        (!acts[1].is_empty()).then(|| Tally::of(sides, acts, self.scale.baseline))
+    }
+
+    /// The writes that have the difference between two numbers. Any further one counts if the number has exactly doubled.
+    fn tally_of_step(&self, usual_item: &Item, [own, usual]: [f64; 2]) -> Tally {
+        let [run, reference] = self.judge.sides();
+        let has_step = |act: usize, history| {
+            Numbers::of(act, history)
+                .is_some_and(|numbers| numbers.has_operand((own - usual).abs()))
+        };
+        let mut tally = self.whole().clone();
+        if are_equal(own, 2.0 * usual) && !tally.further.iter().any(|pair| has_step(pair.own, run))
+        {
+            tally.further.truncate(1);
+            return Tally { further: tally.further, ..Tally::default() };
+        }
+        tally.made.retain(|pair| has_step(pair.own, run));
+        tally.further.retain(|pair| has_step(pair.own, run));
+        tally.novel.retain(|act| has_step(*act, run));
+        tally.lacking.retain(|act| has_step(*act, reference));
+        // A record that names the work of a further write has nothing to do with the writes of others.
+        let works = reference.works();
+        let owner = usual_item.owner(reference, self.scale.baseline);
+        let relation = |act: usize| works.relation_between(&works.owners[act], &owner);
+        if tally.further.iter().any(|Pair { usual, .. }| relation(*usual) == Relation::Same) {
+            tally.lacking.retain(|act| relation(*act) != Relation::Apart);
+        }
+        tally
+    }
+
+    fn whole(&self) -> &Tally {
+        self.whole.get_or_init(|| {
+            let baseline = self.scale.baseline;
+            let sides = self.judge.sides();
+            Tally::of(
+                sides,
+                sides.map(|history| at_steady_sites(history, &baseline.steady_sites)),
+                baseline,
+            )
+        })
+    }
+}
+
+/// The only value of a field in the record of `value`.
+fn in_record<'a>(
+    state: &'a State,
+    id: &CollectionId,
+    path: &str,
+    value: &Value,
+) -> Option<&'a Value> {
+    let mut values = state.values(id, path).iter().filter(|other| other.record == value.record);
+    let first = values.next()?;
+    (!path.contains("[]") && values.next().is_none()).then_some(first)
+}
