@@ -9,6 +9,7 @@ use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
 use crate::rules::stoppage::{Ending, Stoppage};
+use crate::rules::{copies, retries, state};
 use crate::text::response_status;
 
 /// The seed of a reference.
@@ -89,6 +90,39 @@ pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Op
     let first = &run.operations[*stop.overtakers.first()?];
     let is_cancelled = !references.stops_without(run, &stop.overtakers);
     is_cancelled.then(|| Excuse::Cancelled(first.label().into()))
+}
+
+/// Whether two histories have the same effects, rows, keys, files and answers, as far as those were read.
+pub(super) fn end_alike(history: &History, other: &History, baseline: &Baseline) -> bool {
+    retries::ends_as(history, other, baseline)
+        && state::differences(history, other, baseline).is_empty()
+}
+
+/// Whether the latest retries of the run's `requests` must count once. `twice` is the reference `once` with those retries.
+///
+/// A `PUT` or a `DELETE` does so in spite of a write between its attempts, if that write makes no difference: a reference
+/// in which the copy directly follows its original must end as `twice` does.
+pub(super) fn count_once(
+    run: &History,
+    requests: &[usize],
+    [once, twice]: [&Arc<History>; 2],
+    references: &dyn References,
+) -> bool {
+    let firsts: Vec<_> = requests.iter().map(|call| &run.operations[*call]).collect();
+    let latest = retries::latest(run, &firsts).unwrap_or_default();
+    if latest.iter().all(|retry| copies::counts_once(run, retry)) {
+        return true;
+    }
+    let &[request] = requests else { return false };
+    let baseline = &references.baseline();
+    run.operations[request].has_idempotent_method()
+        && !end_alike(twice, once, baseline)
+        && references.get(Reference::WithCopy { plain: once, run, request }).is_some_and(
+            |adjacent| {
+                adjacent.state.is_some() == twice.state.is_some()
+                    && end_alike(twice, &adjacent, baseline)
+            },
+        )
 }
 
 /// The reference `plain` without the clients' calls with these indices.

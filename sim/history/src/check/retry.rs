@@ -17,7 +17,7 @@ use std::sync::Arc;
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::outcome::{Halt, NotJudged, Outcome, Remark};
-use super::references::{Reference, References, Seed};
+use super::references::{Reference, References, Seed, count_once};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use super::{effects, lost_work, rows};
@@ -195,8 +195,8 @@ impl Comparison<'_> {
             let reference = Reference::Retried { plain, source: once, requests };
             references.get(reference).ok_or(NotJudged::NoReference)
         };
-        let counts_once = retries.iter().all(|retry| copies::counts_once(run, retry));
         let twice = &again(once, sources)?;
+        let counts_once = count_once(run, &failed.calls, [once, twice], references);
         let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
         if !counts_once && is_right(twice) {
             let is_settled = !hides_second_payment([once, twice], baseline);

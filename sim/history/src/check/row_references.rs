@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::anomaly::Compared;
 use super::matched::Matched;
 use super::outcome::Remark;
-use super::references::{Reference, References, Seed};
+use super::references::{Reference, References, Seed, end_alike};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::TableId;
@@ -73,6 +73,12 @@ impl RowReferences {
                 // A server that refuses the copy in sequence must end as if it had come alone.
                 if !copies.iter().any(|copy| copy.is_carried_out) {
                     return Some(Self { copy: CopyOutcome::RefusedInSequence, ..found });
+                }
+                // The writes between the two have made no difference, so this is the same request after all.
+                if run.operations[request].has_idempotent_method()
+                    && end_alike(run, &serial, baseline)
+                {
+                    return Some(found);
                 }
                 if !copies::have_same_requests(run, &serial) && !are_equal(run, &serial) {
                     return None;

@@ -6,7 +6,7 @@ use super::anomaly::{Compared, Retried};
 use super::look::Look;
 use super::outcome::NotJudged;
 use super::race::Race;
-use super::references::{Reference, References, Seed};
+use super::references::{Reference, References, Seed, count_once};
 use super::retry;
 use super::row_references::RowReferences;
 use crate::alignment::{Alignment, Bound};
@@ -171,14 +171,14 @@ impl StateReferences {
         let resent = retries::first_attempts(run);
         let alignment = Alignment::of(run, once, baseline);
         let failed = alignment.failed().filter(|(_, own)| resent.contains(own));
-        let (sources, requests): (Vec<_>, Vec<_>) =
-            failed.map(|(usual, own)| (usual, &run.operations[own])).unzip();
+        let (sources, calls): (Vec<_>, Vec<_>) = failed.unzip();
+        let requests: Vec<_> = calls.iter().map(|call| &run.operations[*call]).collect();
         let latest = retries::latest(run, &requests).filter(|latest| !latest.is_empty());
         let latest = latest.ok_or(NotJudged::NoReference)?;
         let again =
             |plain| get(references, Reference::Retried { plain, source: once, requests: &sources });
-        let counts_once = latest.iter().all(|retry| copies::counts_once(run, retry));
         let twice = again(once)?;
+        let counts_once = count_once(run, &calls, [once, &twice], references);
         if !counts_once && is_right(&twice) {
             return Ok(None);
         }

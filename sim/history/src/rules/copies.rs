@@ -3,6 +3,9 @@
 //! A webhook or a request with an idempotency key is always the same request. So is a `PUT` or a `DELETE`, unless another
 //! write comes between its attempts. For example, `PUT /cart` rightly fills the cart again after `POST /checkout` has
 //! emptied it. It does not matter whether the client, a proxy or holdover repeats it.
+//!
+//! These functions see only one run. The checks also test whether such a write has mattered, with a reference in which the
+//! copy directly follows its original.
 
 use std::collections::BTreeMap;
 

@@ -153,3 +153,103 @@ fn after_another_write_only_a_key_makes_it_the_same_request() {
     assert!(!is_second(KEYED, "POST /checkout", Works));
     assert!(is_second("PUT /order [1,2]", "PUT /order [2,1]", Works));
 }
+
+/// When a repetition of the `PUT` arrives.
+#[derive(Clone, Copy, PartialEq)]
+enum Repeated {
+    Never,
+    AtOnce,
+    AfterOtherWrite,
+}
+
+/// The verdict on a `PUT` that is repeated after a `POST`. Each changes a number as its function says.
+fn judged_after_write(
+    place: Place,
+    sender: Sender,
+    put: fn(u32) -> u32,
+    post: fn(u32) -> u32,
+) -> String {
+    let history = |link, repeated| {
+        let write = |script: &mut Script, verb: &str| match place {
+            Place::Record(_) => script.redis("web", &format!("{verb} account | 30"), 1),
+            _ => script.sql("web", &format!("UPDATE users SET cents WHERE {verb} | 30"), 1),
+        };
+        let mut sum = if link == LosesRequest { 100 } else { put(100) };
+        sum = match repeated {
+            Repeated::Never => post(sum),
+            Repeated::AtOnce => post(put(sum)),
+            Repeated::AfterOtherWrite => put(post(sum)),
+        };
+        let steps = |script: &mut Script| {
+            let handle = |script: &mut Script| {
+                write(script, "GRANT");
+                "200"
+            };
+            script.request(PUT, link, handle);
+            if repeated == Repeated::AtOnce {
+                script.copy(PUT, handle);
+            }
+            script.request("POST /checkout", Works, |script| {
+                write(script, "SPEND");
+                ""
+            });
+            match (repeated, sender) {
+                (Repeated::AfterOtherWrite, Sender::Proxy) => script.copy(PUT, handle),
+                (Repeated::AfterOtherWrite, _) => script.retry(PUT, handle),
+                _ => {}
+            }
+        };
+        match place {
+            Place::Record(record) => ending(&record.replace('N', &sum.to_string()), steps),
+            _ => with_row("cents", &sum.to_string(), steps),
+        }
+    };
+    let link = if sender == Sender::Proxy { Works } else { LosesResponse };
+    let mut run = Literal::new(
+        &history(Works, Repeated::Never),
+        &[&history(link, Repeated::AfterOtherWrite)],
+    );
+    let stage = match (place, sender) {
+        (Place::Record(_), _) => Stage::State,
+        (_, Sender::Holdover) => Stage::Retry,
+        _ => Stage::Work,
+    };
+    if stage == Stage::Retry {
+        run.histories.insert(0, history(link, Repeated::Never));
+    }
+    let least = history(LosesRequest, Repeated::Never);
+    let late = history(LosesRequest, Repeated::AfterOtherWrite);
+    let twice = history(Works, Repeated::AfterOtherWrite);
+    let adjacent = history(Works, Repeated::AtOnce);
+    run.other = Some(Box::new(move |reference| {
+        let chosen = match reference {
+            Reference::SameRequests { bound: Bound::Least, .. } => &least,
+            Reference::Retried { plain, .. } if Arc::ptr_eq(plain, &least) => &late,
+            Reference::Retried { .. } => &twice,
+            Reference::WithCopy { .. } => &adjacent,
+            _ => return None,
+        };
+        Some(Some(Arc::clone(chosen)))
+    }));
+    let setup = Setup { has_stores: true, has_retries: true, has_state: true, ..Setup::default() };
+    verdict(&mut Driver::new(setup), stage, &run)
+}
+
+#[test]
+fn a_put_counts_once_if_the_write_between_its_attempts_makes_no_difference() {
+    for place in STORES {
+        for sender in [Sender::Proxy, Sender::Holdover] {
+            let verdict = judged_after_write(place, sender, |sum| sum + 30, |sum| sum + 7);
+            assert_eq!(verdict, "fails: same-data", "{sender:?} in {place:?}");
+            let verdict = judged_after_write(place, sender, |sum| sum.max(130), |sum| sum + 7);
+            assert_eq!(verdict, "", "{sender:?} in {place:?}");
+        }
+    }
+}
+
+#[test]
+fn a_put_may_restore_what_a_write_between_its_attempts_has_removed() {
+    for place in STORES {
+        assert_eq!(judged_after_write(place, Sender::Holdover, |_| 130, |_| 20), "", "{place:?}");
+    }
+}
