@@ -189,3 +189,37 @@ fn a_released_plan_reads_no_further_table() {
         assert_eq!((judge(&run), run.reads.get()), (String::new(), 0));
     }
 }
+
+#[test]
+fn a_failure_answers_the_question_about_its_own_absent_row() {
+    let side = |bids: &[&str], failed: &str| {
+        let state = |client: &str| if client == failed { "failed" } else { "done" };
+        let orders = CLIENTS.map(|client| format!(", {client} {}", state(client))).concat();
+        let rows: Vec<_> = bids.iter().map(|client| format!(", {client} 20")).collect();
+        let tables = [
+            format!("orders: owner state{orders}"),
+            format!("bids: owner amount{}", rows.concat()),
+        ];
+        Arc::new(run(&[&tables[0], &tables[1]], |script| {
+            for client in CLIENTS {
+                script.request(&format!("POST /orders {client}"), Works, |script| {
+                    if bids.contains(&client) {
+                        script.sql("web", &format!("INSERT bids | owner={client} 20"), 1);
+                    }
+                    script.sql(
+                        "web",
+                        &format!("INSERT orders | owner={client} {}", state(client)),
+                        1,
+                    );
+                    ""
+                });
+            }
+        }))
+    };
+    let questions = ["bob", "ann"].map(|failed| {
+        let own = side(&["cyd"], failed);
+        let baseline = Baseline::learn(vec![side(&CLIENTS, ""), side(&CLIENTS[1..], "")]).into();
+        judge(&Literal { baseline, ..Literal::new(&own, &[&own]) }).contains("asks: same-data")
+    });
+    assert_eq!(questions, [false, true]);
+}
