@@ -15,7 +15,7 @@ use crate::rows::cells;
 use crate::rows::table::{Table, Tables};
 use crate::rows::write::{RowWrite, statements};
 use crate::state::collection::State;
-use crate::text::{Words, request_line};
+use crate::text::Words;
 use crate::transaction::transactions;
 use crate::webhook::event::{SentEvent, settle_copies};
 use crate::work::handlers::{self, Act};
@@ -319,14 +319,12 @@ impl History {
         requests.find(|request| request.end_ns() >= at_ns).is_some_and(|next| next.at_ns > at_ns)
     }
 
-    /// Whether a later request could cancel the work that is done at a time. Another `POST` to its route is other work.
+    /// Whether a later request could cancel the work that is done at a time.
     pub(crate) fn is_cancellable(&self, at_ns: u64) -> bool {
         let requests = self.requests.iter().map(|request| &self.operations[request.call]);
         let (earlier, later): (Vec<_>, Vec<_>) = requests.partition(|call| call.at_ns <= at_ns);
-        let is_sibling = |call: &Operation| {
-            earlier.last().is_some_and(|cause| cause.site == call.site)
-                && matches!(request_line(&call.sent), Some(("POST", _)))
-        };
+        let is_sibling =
+            |call: &Operation| earlier.last().is_some_and(|cause| call.is_sibling_of(cause));
         self.is_overtakable(at_ns) && !later.into_iter().all(is_sibling)
     }
 

@@ -151,6 +151,12 @@ impl Operation {
         matches!(request_line(&self.sent), Some(("PUT" | "DELETE", _)))
     }
 
+    /// Whether it is another creation at the site of an earlier request. That is other work, and cancels nothing.
+    pub(crate) fn is_sibling_of(&self, earlier: &Self) -> bool {
+        self.site == earlier.site
+            && request_line(&self.sent).is_none_or(|(method, _)| method == "POST")
+    }
+
     /// The name of the other end.
     pub fn peer_name(&self) -> Option<&str> {
         self.peer.as_ref().map(|peer| &*peer.name)

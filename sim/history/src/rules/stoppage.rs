@@ -14,7 +14,6 @@ use crate::cause::{Rhythm, Step, Trail};
 use crate::history::History;
 use crate::operation::{Operation, SiteName, Store};
 use crate::outside::OutsideWrite;
-use crate::text::request_line;
 
 /// The change that would have let the work finish.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -276,10 +275,8 @@ impl Progress<'_> {
         if !is_late && request.is_some_and(|request| request.end_ns() >= landed_ns) {
             return Vec::new();
         }
-        let is_sibling = |later: &Operation| {
-            request.is_some_and(|request| request.site == later.site)
-                && request_line(&later.sent).is_none_or(|(method, _)| method == "POST")
-        };
+        let is_sibling =
+            |later: &Operation| request.is_some_and(|request| later.is_sibling_of(request));
         let later = self.alignment.acknowledged().filter(|(usual, own)| {
             let usual = &self.reference.operations[*usual];
             usual.at_ns > landed_ns && !is_sibling(usual) && self.history.outcomes[*own].is_applied
