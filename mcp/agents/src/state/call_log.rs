@@ -18,6 +18,8 @@ const VISITS_MAX: usize = 20_000;
 pub(super) struct Entry {
     pub(super) exchange: Exchange,
     pub(super) sources: Vec<CallId>,
+    /// The time of its first attempt.
+    pub(super) started_ns: u64,
     pub(super) attempts: usize,
     /// Whether a response reported success.
     pub(super) is_acknowledged: bool,
@@ -50,11 +52,11 @@ impl CallLog {
         } else if let Some(ResponseText { call, text }) = record.event.get() {
             self.texts.insert(call.clone(), text.clone());
         } else if let Some(attempt) = record.event.get() {
-            self.add_attempt(attempt);
+            self.add_attempt(attempt, record.at_ns);
         }
     }
 
-    fn add_attempt(&mut self, attempt: &Attempt) {
+    fn add_attempt(&mut self, attempt: &Attempt, at_ns: u64) {
         let (Attempt::Sent { call: name, .. }
         | Attempt::Done { call: name, .. }
         | Attempt::Refused { call: name, .. }
@@ -68,6 +70,7 @@ impl CallLog {
             self.entries.push(Entry {
                 exchange: Exchange { id, call, content: Value::Null },
                 sources: self.sources.remove(&id).unwrap_or_default(),
+                started_ns: at_ns,
                 attempts: 0,
                 is_acknowledged: false,
                 has_open_attempt: false,

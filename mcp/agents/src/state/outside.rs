@@ -137,6 +137,7 @@ impl OutsideCheck {
                 .collect(),
             is_deferred: self.waits_for_jobs && self.survey.deferred_writes(&call.tool) > 0,
             predecessors: predecessors.map(|other| other.exchange.id).collect(),
+            started_ns: entry.started_ns,
             attempts: entry.attempts,
             has_succeeded: has_succeeded(entry, usual),
             usually_succeeds: usual.content.is_some(),

@@ -134,8 +134,39 @@ impl<'a, M: Mark> Comparison<'a, M> {
             let calls = self.course(&order, experiments)?;
             Some(calls.iter().flat_map(Call::expected).map(reduced::<M>).collect())
         };
-        let works: Vec<_> = works.collect();
-        calls::covers(self.landed().map(reduced::<M>).collect(), &works, without)
+        let mut works: Vec<_> = works.collect();
+        let mut landed: Vec<_> = self.landed().map(reduced::<M>).collect();
+        self.remove_writes_of_stopped_calls(&mut landed, &mut works);
+        calls::covers(landed, &works, without)
+    }
+
+    /// Removes each write that no other call can have made from the run and from a stopped call, so that it cannot stand
+    /// for an equal one that is lost. A call makes no write before it begins.
+    fn remove_writes_of_stopped_calls(
+        &self,
+        landed: &mut Vec<OutsideWrite>,
+        works: &mut [CallWork],
+    ) {
+        let owners = self.calls.iter().zip(&*works).filter(|(_, work)| !work.has_stopped);
+        let owed = owners.flat_map(|(call, work)| {
+            work.writes.iter().map(|write| (write.route().to_owned(), call.started_ns))
+        });
+        let mut owed: Vec<_> = owed.collect();
+        landed.retain(|write| {
+            let is_owed = |(route, started_ns): &(String, u64)| {
+                route == write.route() && *started_ns <= write.at_ns
+            };
+            if let Some(place) = owed.iter().position(is_owed) {
+                owed.remove(place);
+                return true;
+            }
+            let mut stopped = works.iter_mut().filter(|work| work.has_stopped);
+            let removed = stopped.find_map(|work| {
+                let place = work.writes.iter().position(|usual| usual.route() == write.route())?;
+                Some(work.writes.remove(place))
+            });
+            removed.is_none()
+        });
     }
 }
 

@@ -54,6 +54,8 @@ pub struct Call<M> {
     pub is_deferred: bool,
     /// The calls that had ended before it began.
     pub predecessors: BTreeSet<M>,
+    /// The time of its first attempt in the run.
+    pub started_ns: u64,
     /// The number of times that its client has sent it.
     pub attempts: usize,
     /// Whether its client was told that it had succeeded.

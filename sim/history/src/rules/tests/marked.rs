@@ -38,6 +38,7 @@ fn calls(usual: &[&[&str]]) -> Vec<Call<usize>> {
         values: BTreeSet::new(),
         is_deferred: false,
         predecessors: (1..mark).collect(),
+        started_ns: 0,
         attempts: 1,
         has_succeeded: true,
         usually_succeeds: true,
@@ -275,4 +276,17 @@ fn the_missing_write_of_a_deferred_call_is_an_open_job() {
     assert_eq!(loss(&calls, &[]), None);
     assert!(Comparison::new(&sent(&[]), &calls).has_open_job());
     assert!(!Comparison::new(&sent(&[FIRST]), &calls).has_open_job());
+}
+
+#[test]
+fn the_write_of_a_failed_call_does_not_stand_for_that_of_a_call_that_began_later() {
+    let mail_ns = sent(&[MAIL]).writes[0].at_ns;
+    let with_start = |started_ns, run: &[&str]| {
+        let mut all = with_failure(&[&[MAIL], &[MAIL]]);
+        all[1].started_ns = started_ns;
+        doubts(&[&all, &course(&[(2, &[MAIL])])], run)
+    };
+    assert_eq!(with_start(mail_ns + 1, &[MAIL]), [None]);
+    assert_eq!(with_start(mail_ns + 1, &[MAIL, MAIL]), []);
+    assert_eq!(with_start(mail_ns - 1, &[MAIL]), []);
 }
