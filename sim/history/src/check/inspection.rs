@@ -32,8 +32,8 @@ fn anomaly(Complaint { rule, explanation, guess }: Complaint, look: &Look<'_>) -
     Anomaly {
         // A job may need a lease to expire after the faults have healed.
         may_be_mended: look.status.has_jobs && look.status.has_faults,
-        // No work has failed, so the question excuses nothing in later checks.
         ..Anomaly::new(RuleId::Named(rule), evidence, excuse)
     }
+    // No work has failed, so the question excuses nothing in later checks.
     .with_notices(Vec::new)
 }

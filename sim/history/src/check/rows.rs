@@ -273,15 +273,17 @@ impl Comparison<'_> {
         anomalies.extend(
             violations.into_iter().map(|violation| self.anomaly(violation, has_marked_row)),
         );
-        // A failure needs no second one.
-        if anomalies.iter().all(|anomaly| anomaly.excuse.is_some()) {
-            let has_question = anomalies.iter().any(|anomaly| {
-                anomaly.is_suspect()
-                    && matches!(&anomaly.evidence, Evidence::Rows { violation, .. }
-                        if matches!(violation.breach, RowBreach::Unfinished(_)))
-            });
-            anomalies.extend(self.beside_failure(stopped, &owed, absent, has_question));
-        }
+        let is_about_stop = |anomaly: &Anomaly| {
+            matches!(&anomaly.evidence,
+            Evidence::Rows { violation, .. } if matches!(violation.breach, RowBreach::Unfinished(_)))
+        };
+        // A failure or a question about the stopped work needs no second one.
+        let is_reported = anomalies.iter().any(|anomaly| {
+            anomaly.excuse.is_none() || anomaly.is_suspect() && is_about_stop(anomaly)
+        });
+        let suspects =
+            if is_reported { Vec::new() } else { self.with_other_numbers(stopped, &owed) };
+        anomalies.extend(self.beside_failure(&suspects, &owed, absent));
         // A table whose state has an anomaly of its own needs no general note.
         anomalies.retain(|anomaly| {
             anomaly.excuse != Some(Excuse::RecordedState)
@@ -294,40 +296,40 @@ impl Comparison<'_> {
         self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
     }
 
-    /// What the work that has given up does not cover: the `absent` rows, and the gravest of the doubled numbers and the
-    /// `stopped` rows. The latter need no second question if the run `has_question` about them.
-    fn beside_failure(
+    /// The `stopped` rows, and those of other tables that have other numbers.
+    fn with_other_numbers(
         &self,
         mut stopped: Vec<RowViolation>,
         owed: &[TableDifference],
-        mut absent: Vec<RowViolation>,
-        has_question: bool,
-    ) -> Vec<Anomaly> {
+    ) -> Vec<RowViolation> {
         let Bounds { most, least, .. } = self.compared.bounds();
         stopped.extend(uncovered::other_numbers(owed, &stopped, most, least.is_some()));
         stopped.retain(|violation| self.has_rule(violation));
+        stopped
+    }
+
+    /// What the work that has given up does not cover: the `absent` rows, and the gravest of the doubled numbers and the
+    /// `stopped` rows.
+    fn beside_failure(
+        &self,
+        stopped: &[RowViolation],
+        owed: &[TableDifference],
+        mut absent: Vec<RowViolation>,
+    ) -> Vec<Anomaly> {
         absent.retain(|violation| self.has_rule(violation));
         if owed.is_empty() && absent.is_empty() {
             return Vec::new();
         }
-        let gravest = self.with_judge(&stopped, owed, |judge| {
+        let gravest = self.with_judge(stopped, owed, |judge| {
             let rest = |violation: &RowViolation| uncovered::rest_of(violation.clone(), judge);
             absent = absent.iter().filter_map(rest).collect();
-            let doubled = self.doubled(owed, judge);
-            let is_certain =
-                doubled.as_ref().is_some_and(|doubled| doubled.violation.doubt.is_none());
-            let bystanders =
-                stopped.iter().filter(|_| !has_question && !is_certain).filter_map(rest);
-            let bystander = bystanders.min_by_key(|violation| {
+            let doubled = self.doubled(owed, judge).map(|doubled| self.anomaly_of_doubled(doubled));
+            let bystander = stopped.iter().filter_map(rest).min_by_key(|violation| {
                 (violation.doubt, violation.write.as_ref().map(|write| write.at_ns))
             });
-            match (bystander, doubled) {
-                (Some(bystander), None) => Some(self.anomaly(bystander, true)),
-                (Some(bystander), _) if bystander.doubt.is_none() => {
-                    Some(self.anomaly(bystander, true))
-                }
-                (_, doubled) => doubled.map(|doubled| self.anomaly_of_doubled(doubled)),
-            }
+            let bystander = bystander.map(|violation| self.anomaly(violation, true));
+            let suspects = doubled.into_iter().chain(bystander);
+            suspects.min_by_key(|anomaly| (!anomaly.is_suspect(), anomaly.excuse.is_some()))
         });
         let absent = absent.into_iter().map(|violation| self.anomaly(violation, true));
         absent.chain(gravest.flatten()).collect()
@@ -344,10 +346,12 @@ impl Comparison<'_> {
         let run = &self.read.history;
         let baseline = &self.references.baseline();
         let reference = self.compared.least();
-        let (mut notices, _) = if owed.is_empty() {
-            given_up::notices(run, reference, baseline)
+        let mut notices = if owed.is_empty() {
+            // No question is asked about an unknown state unless work has stopped, so that excuses nothing.
+            let (notices, has_ended_row) = given_up::notices(run, reference, baseline);
+            if has_ended_row { notices } else { Vec::new() }
         } else {
-            given_up::notices_in(owed, run, self.compared.most().0, baseline)
+            given_up::notices_in(owed, run, self.compared.most().0, baseline).0
         };
         let writes = stopped.iter().filter_map(|violation| violation.write.as_ref());
         let goals: Vec<_> = writes.filter_map(|write| write.call).collect();

@@ -6,6 +6,8 @@ use std::cell::OnceCell;
 
 use super::weight::{Scale, Weight};
 use super::{StateBreach, StateViolation};
+use crate::baseline::Baseline;
+use crate::history::History;
 use crate::rules::doubled::{Amount, Doubling, Numbers, are_equal};
 use crate::rules::missing::{Item, Judge};
 use crate::rules::tally::{Pair, Tally};
@@ -17,7 +19,6 @@ use crate::work::Relation;
 pub(super) struct Amounts<'a> {
     scale: &'a Scale<'a>,
     judge: &'a Judge<'a>,
-    /// All writes of the workload.
     whole: OnceCell<Tally>,
 }
 
@@ -45,6 +46,9 @@ impl<'a> Amounts<'a> {
         let keys =
             own.collections.iter().filter(|(id, _)| id.source == Source::Key && !own.omits(id));
         let mut all = Vec::new();
+        if keys.clone().next().is_none() || !self.whole().has_offset(reference) {
+            return all;
+        }
         for (id, collection) in keys {
             for (path, values) in &collection.fields {
                 if baseline.state.precision(id, path) != Some(&Precision::Values) {
@@ -53,7 +57,6 @@ impl<'a> Amounts<'a> {
                 for value in values.iter().filter(|value| value.number().is_some()) {
                     if let Some(other) = in_record(usual, id, path, value)
                         && other.text == value.text
-                        && self.whole().has_offset(reference)
                     {
                         all.extend(self.weigh(id, path, [value, other]));
                     }
@@ -173,16 +176,17 @@ impl<'a> Amounts<'a> {
     }
 
     fn whole(&self) -> &Tally {
-        self.whole.get_or_init(|| {
-            let baseline = self.scale.baseline;
-            let sides = self.judge.sides();
-            Tally::of(
-                sides,
-                sides.map(|history| at_steady_sites(history, &baseline.steady_sites)),
-                baseline,
-            )
-        })
+        self.whole.get_or_init(|| all_writes(self.judge.sides(), self.scale.baseline))
     }
+}
+
+/// The writes whose number follows from the workload.
+pub(super) fn all_writes(sides: [&History; 2], baseline: &Baseline) -> Tally {
+    Tally::of(
+        sides,
+        sides.map(|history| at_steady_sites(history, &baseline.steady_sites)),
+        baseline,
+    )
 }
 
 /// The only value of a field in the record of `value`.

@@ -133,7 +133,12 @@ pub fn judge(
 ) -> Vec<StateViolation> {
     let states = [run, reference].map(|run| baseline.state.view(run));
     let [Some(own), Some(usual)] = &states else { return Vec::new() };
-    if differences.is_empty() && circumstances.notices.is_empty() {
+    // A repeated write may offset one that failed work lacks.
+    let may_hide_amount = || {
+        !circumstances.notices.is_empty()
+            && amounts::all_writes([run, reference], baseline).has_offset(reference)
+    };
+    if differences.is_empty() && !may_hide_amount() {
         return Vec::new();
     }
     let writes = Writes::of(run, reference, &baseline.steady_sites);

@@ -12,7 +12,8 @@ use crate::rules::missing::{Cover, Item, Judge, Notice, keep_worst};
 use crate::state::{CollectionId, FieldDifference, Source, Value};
 use crate::text::{Words, has_digit, words_of};
 
-/// Lowers the weight of what failed work lacks. A state that no reference has raises a question in its place.
+/// Lowers the weight of what failed work lacks, but not that of a doubled number. A state that no reference has raises a
+/// question in its place.
 pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
     let Scale { run, reference, baseline, circumstances, .. } = *scale;
     let failures = scale.states[0].new_failures(scale.states[1]);
@@ -88,6 +89,9 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
     }
     if lenient.has_notices() {
         doubts.extend(amounts.offset_keys());
+    }
+    if circumstances.has_question || asked.is_some() {
+        doubts.retain(|violation| violation.weight == Weight::Failure);
     }
     // They come first, because they say more than another question about the same number.
     all.splice(..0, doubts);
