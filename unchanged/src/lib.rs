@@ -25,6 +25,7 @@
 //! | `sched_getaffinity`, `sysconf` | Two processors |
 //! | `getpid` | A different id for each host and boot |
 //! | `getrandom`, `getentropy`, `/dev/urandom`, `/dev/random`, the `fastrand` crate in tasks | Derived from the seed |
+//! | `Uuid::now_v7` | Its latest time and its counter belong to the host's process. The crate redirects this function before `main`. |
 //! | `epoll_wait`, `poll`, `eventfd` and related calls | The engine learns the runtime's next deadline, so idle time is skipped. |
 //! | `socket`, `connect`, `send`, `recv` and related calls | TCP, UDP and Unix sockets on the simulated network |
 //! | `getaddrinfo`, `gethostname` | The names of the hosts |
@@ -80,6 +81,7 @@ cfg_if::cfg_if! {
         mod syscall;
         mod thread;
         mod trap;
+        mod uuid_v7;
         mod wait;
     } else {
         mod unsupported;

@@ -14,6 +14,7 @@ mod signal;
 mod slow_disk;
 mod stop_bugs;
 mod stop_conformance;
+mod uuid_v7;
 
 use std::env;
 use std::process::{Command, Output};

@@ -1,5 +1,6 @@
 //! The engine's state for one host.
 
+use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -89,6 +90,8 @@ pub(super) struct Host {
     pub(super) slow_call_ends_ns: u64,
     /// The operating system's random streams for this boot, by label.
     pub(super) random: BTreeMap<&'static str, Box<ChaCha8Rng>>,
+    /// See [`process_state`](super::machine::process_state).
+    pub(super) process_states: Vec<Arc<dyn Any + Send + Sync>>,
     pub(super) process: Option<ProcessView>,
 }
 
@@ -144,6 +147,7 @@ impl Host {
             blocked_until_ns: 0,
             slow_call_ends_ns: 0,
             random: BTreeMap::new(),
+            process_states: Vec::new(),
             process: None,
         }
     }
@@ -167,6 +171,7 @@ impl Host {
             self.clock.reboot(now_ns);
         }
         self.random.clear();
+        self.process_states.clear();
         self.process_number = PROCESSES.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -208,6 +213,8 @@ pub(super) struct Lifecycle {
     pub(super) is_upgraded: bool,
     /// `None` if the user has set none. The process then outlives its main task.
     pub(super) policy: Option<RestartPolicy>,
+    /// The main task has returned an error without a policy.
+    pub(super) has_failed_unsupervised: bool,
     /// The process was killed or has exited, and the machine is up.
     pub(super) has_ended: bool,
     /// The process has ended, but is not dropped yet and its sockets are still open.

@@ -21,7 +21,7 @@
 
 use std::cell::RefCell;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Once, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::thread;
 use std::time::Duration;
 
@@ -106,6 +106,20 @@ pub fn process_id() -> Option<i32> {
         FIRST + PER_HOST * host as u64 + core.hosts[host].boots % PER_HOST
     })?;
     i32::try_from(id).ok()
+}
+
+/// The calling host's value of type `T`, in place of a library's static. Each of its processes makes a new one.
+#[doc(hidden)]
+pub fn process_state<T: Send + Sync + 'static>(make: fn() -> T) -> Option<Arc<T>> {
+    context::try_with_current(|core, host| {
+        let states = &mut core.hosts[host].process_states;
+        let known = states.iter().find_map(|state| Arc::clone(state).downcast().ok());
+        known.unwrap_or_else(|| {
+            let state = Arc::new(make());
+            states.push(Arc::<T>::clone(&state));
+            state
+        })
+    })
 }
 
 /// Returns the calling host's monotonic time. Its origin differs between hosts and between reboots,
