@@ -19,6 +19,7 @@ mod http;
 mod import_cycles;
 mod interventions;
 mod pages;
+mod rust_services;
 mod saved_failures;
 mod search;
 mod shrinking;

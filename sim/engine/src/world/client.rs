@@ -62,7 +62,8 @@ impl<E: fmt::Display> Ended for Result<(), E> {
 pub const CLIENT_SUCCEEDS: &str = "client-succeeds";
 
 /// The rule that a host breaks when its main task returns an error.
-const HOST_SUCCEEDS: &str = "host-succeeds";
+#[doc(hidden)]
+pub const HOST_SUCCEEDS: &str = "host-succeeds";
 
 impl World {
     /// Adds a [host](Self::host) whose main task returns a `Result`, so that it can use `?`.
@@ -158,6 +159,14 @@ impl World {
         self.core.borrow_mut().ending.accepts = Some(Box::new(accepts));
     }
 
+    /// The host whose main task has ended the run with an error, because it has no restart policy.
+    #[doc(hidden)]
+    pub fn unsupervised_failure(&self) -> Option<String> {
+        let core = self.core.borrow();
+        let host = core.hosts.iter().find(|host| host.lifecycle.has_failed_unsupervised)?;
+        Some(host.name.to_string())
+    }
+
     /// Returns the names of the clients that have not finished.
     pub fn busy_clients(&self) -> Vec<String> {
         let core = self.core.borrow();
@@ -214,6 +223,9 @@ impl Core {
             }
             self.exit(host, 1);
         } else {
+            if self.accepts_violation(host) {
+                self.hosts[host].lifecycle.has_failed_unsupervised = true;
+            }
             self.task_fails(
                 host,
                 HOST_SUCCEEDS,

@@ -172,9 +172,9 @@ pub use active::Delivery;
 #[doc(hidden)]
 pub use built_in::emit_evidence;
 pub use by_hand::{ByHand, by_hand, connections, lookup};
-#[doc(hidden)]
-pub use client::CLIENT_SUCCEEDS;
 pub use client::Ended;
+#[doc(hidden)]
+pub use client::{CLIENT_SUCCEEDS, HOST_SUCCEEDS};
 pub use clock::START_UNIX_NS;
 #[doc(hidden)]
 pub use clock::{START_TIMES_UNIX_S, nanoseconds};

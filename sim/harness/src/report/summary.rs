@@ -405,6 +405,11 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
             counted(tests.len(), "test")
         ));
     }
+    if results.surviving_state().is_some() {
+        lines.push(
+            "NOT CHECKED: state that survives in a `static`, which needs `.isolated()`".into(),
+        );
+    }
     for data in results.unread_state() {
         lines.push(one_line(&format!("NOT CHECKED: {data}, which holdover could not read")));
     }

@@ -35,6 +35,7 @@ mod reach;
 mod receipt_loss;
 mod reference_plan;
 mod references;
+mod restart_advice;
 mod routine;
 mod side_run;
 pub(crate) mod takeovers;
@@ -251,7 +252,9 @@ fn execute(
     let result =
         own_panic::catch(|| trial.execute(purpose).map_err(|found| trial.root_cause(found)));
     let explain = |finding| advice.advise(finding, &trial.execution.world, system.interface());
-    let mut run = trial.result(result.err().map(explain));
+    let finding = result.err().map(explain);
+    let mut run =
+        trial.result(finding.map(|found| restart_advice::advise(found, &trial.execution.world)));
     let mut activity = trial.take_activity();
     activity.relies_on_rules = relies_on_rules;
     if needs_verdict {

@@ -54,6 +54,10 @@ pub(crate) enum BlindSpot {
     UnwrittenDestination {
         host: String,
     },
+    /// Fault-free runs of one plan differ, first on this in-process host if that is known.
+    SurvivingState {
+        host: Option<String>,
+    },
     /// Each run has only one of this many tests.
     SeparateTests {
         count: usize,
@@ -112,6 +116,7 @@ impl BlindSpot {
             | Self::InProcess { .. }
             | Self::TestData { .. }
             | Self::UnwrittenDestination { .. }
+            | Self::SurvivingState { .. }
             | Self::SeparateTests { .. }
             | Self::FailingTests { .. }
             | Self::LocalTests { .. }
@@ -131,6 +136,7 @@ impl BlindSpot {
             Self::InProcess { client, .. } => format!("in-process work of {client}"),
             Self::TestData { client, .. } => format!("own writes of {client}"),
             Self::UnwrittenDestination { host } => format!("no write to {host}"),
+            Self::SurvivingState { .. } => "state that outlives a run".into(),
             Self::SeparateTests { .. } => "races between tests".into(),
             Self::FailingTests { .. } => "tests that fail alone".into(),
             Self::LocalTests { .. } => "tests that reach no server".into(),
@@ -226,6 +232,17 @@ impl BlindSpot {
                 "the destination {host} accepted no write while the workload ran, so no fault was aimed at \
                  one. Let a client wait for its work, or declare `background_jobs`."
             ),
+            Self::SurvivingState { host } => {
+                let place =
+                    host.as_ref().map(|host| format!(", first on {host}")).unwrap_or_default();
+                format!(
+                    "two fault-free runs of one plan differ{place}. The likely cause is state that survives in a \
+                     `static` or in a captured value, such as a counter. All hosts share it and no crash resets \
+                     it, so an id that repeats in production looks unique here, and replays differ. Add \
+                     `.isolated()` to the system, which gives each host its own statics, and also seeds hash \
+                     order, clocks and `select!`."
+                )
+            }
             Self::SeparateTests { count } => format!(
                 "each run had one of {count} tests, so races between different tests were not tried. Requests that \
                  cause the same work got their faults in only one test."

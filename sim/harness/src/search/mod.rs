@@ -50,6 +50,7 @@ mod shard;
 mod sites;
 mod suite;
 mod survey;
+mod surviving_state;
 mod swarm;
 pub(crate) mod takeover;
 mod targets;

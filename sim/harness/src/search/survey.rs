@@ -20,7 +20,7 @@ use super::profile::Profile;
 use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
 use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::suite::{Audience, Suite};
-use super::targets::{Observed, WAIT_US_MAX};
+use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
@@ -87,7 +87,7 @@ impl Survey {
             None => Suite::survey(&cached, hang_after, &Audience::none())?.map(Arc::new),
         };
         let first = first.map(|FirstRun { plan, run, census, .. }| QuietRun { plan, run, census });
-        let (observed, mut drawn, hung) =
+        let Observation { observed, censuses: mut drawn, hung, repeats } =
             Observed::within(&cached, hang_after, first, suite.as_deref())?;
         check_destinations(&observed)?;
         let censuses = || drawn.iter().map(|(_, census)| census);
@@ -131,6 +131,9 @@ impl Survey {
             blind_spots: suite.as_deref().map(BlindSpot::of_suite).unwrap_or_default(),
             may_miss_timeout: true,
         };
+        if survey.hung.is_none() {
+            survey.blind_spots.extend(repeats.blind_spot(&cached, hang_after));
+        }
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
         if needs_timeout && survey.has_unmodified_code() {

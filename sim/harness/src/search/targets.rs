@@ -10,6 +10,7 @@ use super::Profile;
 use super::census::{self, Census, Moment};
 use super::quiet_run::{PROGRAM_WORKLOAD_US, QuietRun};
 use super::suite::Suite;
+use super::surviving_state::Repeats;
 use super::ways::Ways;
 use crate::evidence::EventName;
 use crate::fault::{Fault, FaultKind};
@@ -78,6 +79,16 @@ pub struct Observed {
 /// A workload and its fault-free run.
 type WorkloadCensus = (Value, Census);
 
+/// The [`Observed`] facts, with the runs behind them.
+pub(super) struct Observation {
+    pub(super) observed: Observed,
+    /// The simplest workload comes first.
+    pub(super) censuses: Vec<WorkloadCensus>,
+    pub(super) hung: Option<HungPlan>,
+    /// Those of the simplest workload.
+    pub(super) repeats: Repeats,
+}
+
 /// The number of random workloads observed in addition to the simplest.
 const DRAWN: u64 = 3;
 
@@ -91,16 +102,16 @@ impl Observed {
     ///
     /// Fails if the system has no client or rejects its own workload.
     pub fn new(system: &AnySystem) -> Result<Self, PlanError> {
-        Self::within(system, HANG_AFTER, None, None).map(|(observed, ..)| observed)
+        Self::within(system, HANG_AFTER, None, None).map(|observation| observation.observed)
     }
 
-    /// Like [`new`](Self::new), and also returns the runs, simplest first, and any plan that hung.
+    /// Like [`new`](Self::new), and also returns the runs.
     pub(super) fn within(
         system: &AnySystem,
         hang_after: Duration,
         first: Option<QuietRun>,
         suite: Option<&Suite>,
-    ) -> Result<(Self, Vec<WorkloadCensus>, Option<HungPlan>), PlanError> {
+    ) -> Result<Observation, PlanError> {
         let mut hung = None;
         let mut observed = Self {
             system: system.clone(),
@@ -112,12 +123,14 @@ impl Observed {
         let (mut looks, mut censuses) = (Vec::new(), Vec::new());
         let first =
             first.map_or_else(|| QuietRun::of(system, system.simplest(), hang_after), Ok)?;
+        let mut repeats = Repeats::of(&first.plan, &first.run);
         let drawn = suite.is_none().then(|| run_drawn(system, &first, hang_after));
         let tests = suite.into_iter().flat_map(|suite| &suite.others).cloned().map(Ok);
         for quiet_run in std::iter::once(Ok(first)).chain(drawn.into_iter().flatten()).chain(tests)
         {
             let QuietRun { plan, run, census } = quiet_run?;
             observed.add(&run, &census);
+            repeats.add(&plan, &run);
             censuses.push((plan.work.clone(), census));
             looks.push(run.hosts.iter().map(|host| host.name.clone()).collect::<Vec<_>>());
             if run.finding.is_some() {
@@ -133,7 +146,7 @@ impl Observed {
         observed.targets.replaceable = environment.losable().map(str::to_owned).collect();
         let is_other = |host: &&String| !observed.targets.replaceable.contains(host);
         observed.targets.others = observed.targets.hosts.iter().filter(is_other).cloned().collect();
-        Ok((observed, censuses, hung))
+        Ok(Observation { observed, censuses, hung, repeats })
     }
 
     fn add(&mut self, run: &Run, census: &Census) {

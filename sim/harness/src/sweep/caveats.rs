@@ -30,8 +30,8 @@ impl Outcome {
         }
         if is_in_process && !self.divergences.is_empty() {
             caveats.push(
-                "runs of one seed differ if a static carries state between them, such as a counter or \
-                 the one in `Uuid::now_v7`."
+                "runs of one seed differ if a `static` carries state between them, such as a counter. \
+                 `.isolated()` gives each host its own statics."
                     .into(),
             );
             if !cfg!(tokio_unstable) {

@@ -232,6 +232,13 @@ impl Results {
         })
     }
 
+    /// The blind spot of state that outlives a run, if there is one. It keeps the exit code, because such state may be
+    /// harmless.
+    pub(crate) fn surviving_state(&self) -> Option<&BlindSpot> {
+        let mut spots = self.definition.blind_spots.iter();
+        spots.find(|spot| matches!(spot, BlindSpot::SurvivingState { .. }))
+    }
+
     /// The blind spots that only the whole sweep shows.
     pub(crate) fn late_blind_spots(&self) -> Vec<BlindSpot> {
         let stand_ins = self.unreached_stand_ins().into_iter();
@@ -339,6 +346,7 @@ impl Results {
             names.push(format!("a missing receipt `{kind}` for {rule}"));
         }
         names.extend(self.late_blind_spots().iter().map(BlindSpot::title));
+        names.extend(self.surviving_state().map(BlindSpot::title));
         for test in self.failing_tests().unwrap_or_default() {
             names.push(format!("the failing test {test}"));
         }

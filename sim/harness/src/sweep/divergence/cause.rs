@@ -62,7 +62,8 @@ impl Clues {
             Symptom::Timing => "The same step comes at another time, so a delay varies. ",
             Symptom::Unknown => "",
         };
-        let causes = match (interface.is_file() || self.is_in_program, self.symptom) {
+        let is_of_program = interface.is_file() || self.is_in_program;
+        let causes = match (is_of_program, self.symptom) {
             (true, Symptom::Order) => {
                 "a hash table or shuffle that is seeded by `rdrand` in generated code or a FIPS module, \
                  or the listing of a real directory that changes"
@@ -79,7 +80,12 @@ impl Clues {
             }
             (false, _) => "a static, hash map order, a real clock, real randomness or a thread",
         };
-        format!("{symptom}The likely causes are outside the simulation: {causes}.")
+        let remedy = if is_of_program {
+            ""
+        } else {
+            " If the hosts run in-process, `.isolated()` removes these causes: no state then survives in a `static`."
+        };
+        format!("{symptom}The likely causes are outside the simulation: {causes}.{remedy}")
     }
 }
 

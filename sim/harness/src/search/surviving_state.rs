@@ -1,0 +1,74 @@
+//! Detects state that outlives a run of in-process hosts, as that in a `static` does.
+//!
+//! A plan determines its run, so two runs of one plan differ only if something outside the simulation has changed in
+//! between. State that no packet, event or file shows is not detected.
+
+use std::time::Duration;
+
+use super::blind_spots::BlindSpot;
+use crate::plan::Plan;
+use crate::run::{Finding, Run, watchdog};
+use crate::system::AnySystem;
+use crate::system::horizon::LookAhead;
+use crate::world::World;
+
+/// A fault-free plan with the digests of the runs that the survey has made of it.
+pub(super) struct Repeats {
+    plan: Plan,
+    digests: Vec<[u8; 32]>,
+    has_passed: bool,
+}
+
+impl Repeats {
+    pub(super) fn of(plan: &Plan, run: &Run) -> Self {
+        Self { plan: plan.clone(), digests: Vec::new(), has_passed: run.finding.is_none() }
+    }
+
+    /// Keeps the digest if the run is one of this plan.
+    pub(super) fn add(&mut self, plan: &Plan, run: &Run) {
+        if *plan == self.plan && !has_hung(run) {
+            self.digests.push(run.digest);
+        }
+    }
+
+    /// Compares the runs, after making a second if there is only one. A plan that fails is repeated for its report anyway.
+    pub(super) fn blind_spot(
+        mut self,
+        system: &AnySystem,
+        hang_after: Duration,
+    ) -> Option<BlindSpot> {
+        if !self.has_passed || system.interface().is_file() {
+            return None;
+        }
+        let in_process = system.rehearse(&self.plan).ok().filter(World::has_in_process_hosts);
+        let guests = in_process?.guests();
+        // As in a census.
+        let system = system.looking_ahead(LookAhead::Never);
+        let repeat = |prepare: fn(&mut World)| {
+            let run = watchdog::run(&system, &self.plan, hang_after, prepare);
+            run.ok().filter(|run| !has_hung(run))
+        };
+        if self.digests.len() == 1 {
+            self.digests.push(repeat(|_| ())?.digest);
+        }
+        if self.digests.iter().all(|digest| *digest == self.digests[0]) {
+            return None;
+        }
+        // State that only the first run changes, such as a set of seen keys, leaves later runs equal.
+        let first_to_differ = || {
+            let one = repeat(World::record_trace)?.trace;
+            let other = repeat(World::record_trace)?.trace;
+            let (moment, _) = one.into_iter().zip(other).find(|(one, other)| one != other)?;
+            Some(moment.host?.to_string())
+        };
+        let host = first_to_differ();
+        if host.as_ref().is_some_and(|host| guests.contains(host)) {
+            return None;
+        }
+        Some(BlindSpot::SurvivingState { host })
+    }
+}
+
+fn has_hung(run: &Run) -> bool {
+    matches!(run.finding, Some(Finding::Hang { .. }))
+}
