@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 use holdover_engine::evidence::conceal;
 use holdover_engine::world::guest::{
-    FrozenPart, Guest, IntoGuest, Kernel, OutputLine, SeveralTasks, SourceLine, StopsAtOnce,
-    Upgradable, Visitable,
+    FrozenPart, Guest, IntoGuest, Kernel, OutputLine, Preset, SeveralTasks, SourceLine,
+    StopsAtOnce, Upgradable, Visitable,
 };
 use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{TlsTerminator, World, nanoseconds};
@@ -114,6 +114,10 @@ impl Guest for ProgramHost {
 
     fn tls(&self) -> Option<Arc<dyn TlsTerminator>> {
         self.program.tls.clone()
+    }
+
+    fn preset(&self) -> Option<Preset> {
+        self.program.preset.clone()
     }
 
     fn set_name(&mut self, name: &str) {

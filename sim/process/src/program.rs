@@ -11,6 +11,7 @@ use std::{env, fmt, fs};
 
 use holdover_engine::interface::Interface;
 use holdover_engine::world::TlsTerminator;
+use holdover_engine::world::guest::Preset;
 use holdover_logs::Mapping;
 
 use crate::container::{Container, Overrides};
@@ -81,6 +82,7 @@ pub struct Program {
     pub(crate) preparing_clients: Vec<String>,
     pub(crate) first_boot_observer: Option<Arc<dyn FirstBootObserver>>,
     pub(crate) interface: Interface,
+    pub(crate) preset: Option<Preset>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -169,6 +171,7 @@ impl Program {
             preparing_clients: Vec::new(),
             first_boot_observer: None,
             interface: Interface::Rust,
+            preset: None,
         }
     }
 

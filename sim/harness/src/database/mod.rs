@@ -1,7 +1,8 @@
 //! The databases of a system, whose rows must end as they do without faults.
 //!
 //! A [`Database`] names a host that has rows. It brings the rules `same-data`, `effect-recorded` and
-//! `work-finishes`, which need no change to the application.
+//! `work-finishes`, which need no change to the application. The presets `Postgres`, `MySql` and `Redis` are compared
+//! without one, which then only changes their settings.
 //!
 //! ```
 //! use holdover::database::Database;

@@ -1,4 +1,4 @@
-//! Facts about a saved plan that do not affect its run.
+//! Facts about a saved plan. Only [`Note::DefaultStores`] affects its run.
 //!
 //! They are the last lines of the file's opening comment, because `SavedPlan` cannot gain a field and
 //! released versions reject keys that they do not know.
@@ -6,8 +6,10 @@
 /// A kind of note.
 #[derive(Clone, Copy)]
 pub(crate) enum Note {
-    /// The command that runs the test which saved the plan. The newest kind of note comes first, because
-    /// released versions read no note before an unknown one.
+    /// The run compared a Rust system's presets and the tables of its racing clients. The newest kind of note comes
+    /// first, because released versions read no note before an unknown one.
+    DefaultStores,
+    /// The command that runs the test which saved the plan.
     Test,
     /// The architecture on which programs or isolated hosts ran.
     Architecture,
@@ -23,7 +25,8 @@ pub(crate) enum Note {
 }
 
 impl Note {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
+        Self::DefaultStores,
         Self::Test,
         Self::Architecture,
         Self::Program,
@@ -36,6 +39,7 @@ impl Note {
 
     pub(super) fn prefix(self) -> &'static str {
         match self {
+            Self::DefaultStores => "compares: ",
             Self::Test => "saved by: ",
             Self::Architecture => "architecture: ",
             Self::Program => "program: ",

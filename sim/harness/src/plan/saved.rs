@@ -204,6 +204,21 @@ impl SavedPlan {
 
     pub(crate) fn record_test(&mut self, command: &str) {
         Note::Test.prepend(&mut self.told, command);
+        if self.has_default_stores() {
+            self.record_default_stores();
+        }
+    }
+
+    /// See [`AnySystem::as_saved`](crate::system::AnySystem::as_saved).
+    pub(crate) fn has_default_stores(&self) -> bool {
+        Note::DefaultStores.read(&self.told).next().is_some()
+    }
+
+    /// Adds that note, or moves it before all others.
+    pub(crate) fn record_default_stores(&mut self) {
+        Note::DefaultStores.write(&mut self.told, None);
+        Note::DefaultStores
+            .prepend(&mut self.told, "presets and racing clients (a replay needs this line)");
     }
 
     /// Returns whether the plan was read from a file of an older format.

@@ -344,6 +344,7 @@ pub fn summary(outcome: &Outcome) -> String {
 /// Reports a replay. If the plan came from a `file`, compares the result with the saved one.
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
     let Shown { saved, run, divergence } = shown;
+    let system = &system.as_saved(saved);
     let mut text = match &run.finding {
         Some(finding) => finding_report(system, shown, finding, page),
         None => run_details(system, shown, page),

@@ -45,7 +45,7 @@ impl Triage {
             || is_takeover(plan)
             || !world.programs().is_empty()
             || !system.stand_ins().is_empty()
-            || !system.stores(&plan.work).is_empty()
+            || !system.stores_in(world, &plan.work).is_empty()
             || !system.read_back(&plan.work).is_empty();
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {

@@ -187,6 +187,7 @@ impl Replayed {
         if !self.standing().is_refound() || saved.is_handwritten() || self.shown.is_known() {
             return Ok(false);
         }
+        let system = &system.as_saved(saved);
         let has_packet_numbers =
             saved.plan.faults.iter().any(|one| matches!(one.trigger, Trigger::BeforePacket { .. }));
         let can_run = has_packet_numbers && !matches!(run.finding, Some(Finding::Hang { .. }));

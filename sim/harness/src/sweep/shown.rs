@@ -148,8 +148,13 @@ pub fn save(
     let (name, told) = (system.name(), system.tell(plan));
     let found = finding.map_or(NOTHING, Finding::class);
     let mut saved = SavedPlan::new(&name, &told, plan.clone(), found, explanation, digest);
-    if let Some(world) = rebuild(system, plan, finding) {
-        saved.record_programs(&world);
+    let world = rebuild(system, plan, finding);
+    if let Some(world) = &world {
+        saved.record_programs(world);
+    }
+    let may_have_stores = |world: World| !system.stores_in(&world, &plan.work).is_empty();
+    if system.has_default_stores() && world.is_none_or(may_have_stores) {
+        saved.record_default_stores();
     }
     saved
 }
@@ -195,6 +200,7 @@ pub fn replay_with(
 }
 
 pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
+    let examiner = &Examiner { system: &examiner.system.as_saved(&saved), ..*examiner };
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan, injections: Injections| {
         let watch = move |world: &mut World| injections.attach(world);

@@ -7,7 +7,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use holdover_events::event::EventKind;
-use holdover_history::rows::RacingTables;
 use holdover_history::state::read_back::Readers;
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -29,6 +28,7 @@ use crate::situation::Situation;
 use crate::stand_in::StandIn;
 use crate::stand_in::rules::{Declaration, of_stand_ins};
 use crate::wire::Labels;
+use crate::world::guest::Preset;
 use crate::world::{LinkProfile, World, WorldConfig};
 
 /// The field of a system file's workload that names its test.
@@ -36,11 +36,16 @@ pub(super) const TEST: &str = "test";
 
 /// A type-erased [`System`] whose workload is a JSON value. Create one with `into()`.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct AnySystem {
     erased: Arc<dyn Erased>,
     pub(super) is_isolated: bool,
     /// Whether each run has the boot seed of its seed. A system file keeps it in the workload instead.
     pub(super) shares_boots: bool,
+    /// See [`AnySystem::as_saved`].
+    pub(super) omits_default_stores: bool,
+    /// The presets of each workload, by host.
+    pub(super) presets: Memo<Vec<(String, Preset)>>,
     pub(super) settings: RunSettings,
     pub(super) calibrations: Calibrations,
     pub(crate) references: ReferenceCache,
@@ -249,6 +254,8 @@ impl<S: System> From<S> for AnySystem {
             erased: Arc::new(system),
             is_isolated: false,
             shares_boots: false,
+            omits_default_stores: false,
+            presets: Memo::default(),
             settings,
             calibrations: Calibrations::default(),
             references: ReferenceCache::default(),
@@ -341,13 +348,8 @@ impl AnySystem {
     }
 
     /// See [`System::databases`].
-    pub(crate) fn stores(&self, work: &Value) -> Vec<Database> {
+    pub(super) fn declared_stores(&self, work: &Value) -> Vec<Database> {
         self.erased.databases(work)
-    }
-
-    /// The [stores](Self::stores) that have rows.
-    pub(crate) fn databases(&self, work: &Value) -> Vec<Database> {
-        self.stores(work).into_iter().filter(Database::has_rows).collect()
     }
 
     /// See [`System::destinations`].
@@ -401,6 +403,7 @@ impl AnySystem {
         for safeguard in &mut safeguards {
             safeguard.system.is_isolated |= self.is_isolated;
             safeguard.system.shares_boots |= self.shares_boots;
+            safeguard.system.omits_default_stores |= self.omits_default_stores;
         }
         safeguards
     }
@@ -421,14 +424,6 @@ impl AnySystem {
             clients.clear();
         }
         clients
-    }
-
-    pub(crate) fn racing_tables(&self, work: &Value) -> RacingTables {
-        if self.switches(work).refines_state || self.erased.environment().has_racing_clients {
-            RacingTables::Compared
-        } else {
-            RacingTables::LeftOut
-        }
     }
 
     /// The clients whose reads are sent again.

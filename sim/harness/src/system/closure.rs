@@ -135,6 +135,9 @@ impl Closure {
     }
 
     /// Compares the rows of a [database](crate::database) with those of fault-free runs.
+    ///
+    /// The presets `Postgres`, `MySql` and `Redis` are compared anyway. Name one here only to change its settings, or
+    /// to leave it out with `Database::postgres("db").ignore("*")`.
     #[must_use]
     pub fn database(mut self, database: Database) -> Self {
         self.databases.push(database);

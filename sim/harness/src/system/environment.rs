@@ -56,7 +56,6 @@ pub struct Environment {
     /// The clients whose failed writes are sent again.
     pub(super) retried_clients: BTreeSet<String>,
     pub(super) read_back: Readers,
-    pub(super) has_racing_clients: bool,
 }
 
 /// One assumption of a fault model.
@@ -516,14 +515,6 @@ impl Environment {
     #[must_use]
     pub fn with_retries_of_failed_writes(mut self, client: &str) -> Self {
         self.retried_clients.insert(client.into());
-        self
-    }
-
-    /// Says that the order of the clients may decide on rows, such as which of them gets version 1. Such a table is then
-    /// compared as far as fault-free runs agree on it. By default it is left out, so that saved plans keep their digests.
-    #[must_use]
-    pub fn with_racing_clients(mut self) -> Self {
-        self.has_racing_clients = true;
         self
     }
 

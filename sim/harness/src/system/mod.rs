@@ -48,6 +48,7 @@ mod read_back;
 pub(crate) mod references;
 mod run_settings;
 mod scope;
+mod stores;
 mod suite;
 mod switches;
 pub(crate) mod webhooks;
@@ -159,7 +160,8 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// The hosts whose rows must end as they do without faults. Each brings its rules.
+    /// The hosts whose rows must end as they do without faults. Each brings its rules. A preset is among them even if
+    /// it is not listed. See [`Closure::database`].
     fn databases(&self, _work: &Self::Work) -> Vec<Database> {
         Vec::new()
     }

@@ -288,7 +288,7 @@ impl AnySystem {
     /// Identifies the fault-free runs of a workload.
     pub(crate) fn calibration_key(&self, mut work: Value) -> String {
         self.set_boot_seed(&mut work, None);
-        format!("{} {} {work}", self.is_isolated, self.shares_boots)
+        format!("{} {} {} {work}", self.is_isolated, self.shares_boots, self.omits_default_stores)
     }
 
     /// Lets the programs of a plan's world use the cache.

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use holdover_engine::world::guest::PresetKind;
+
 use super::error::ServiceError;
 use super::options::{Init, Options, shell};
 use super::recipe::Recipe;
@@ -136,6 +138,6 @@ impl MySql {
             .arg(server)
             .args(arguments())
             .arg(format!("--datadir={DATA}"));
-        Ok(program.ready_on_line("ready for connections"))
+        Ok(self.0.mark(program, PresetKind::MySql).ready_on_line("ready for connections"))
     }
 }

@@ -4,6 +4,8 @@ use std::io::{self, Read as _};
 use std::path::{self, Path, PathBuf};
 use std::{env, fs};
 
+use holdover_engine::world::guest::{Preset, PresetKind};
+
 use super::error::ServiceError;
 use crate::program::Program;
 
@@ -66,8 +68,20 @@ impl Options {
 
     /// The user's last value for a setting, in lower case.
     pub(super) fn setting(&self, name: &str) -> Option<String> {
+        self.exact_setting(name).map(str::to_ascii_lowercase)
+    }
+
+    fn exact_setting(&self, name: &str) -> Option<&str> {
         let (_, value) = self.settings.iter().rfind(|(own, _)| own.eq_ignore_ascii_case(name))?;
-        Some(value.to_ascii_lowercase())
+        Some(value)
+    }
+
+    /// Marks `program` as the server that these options describe. Only Redis has a password among its settings.
+    pub(super) fn mark(&self, program: Program, kind: PresetKind) -> Program {
+        let port = self.exact_setting("port").and_then(|port| port.parse().ok());
+        let password = self.exact_setting("requirepass").filter(|password| !password.is_empty());
+        let preset = Preset { kind, port, password: password.map(Into::into) };
+        Program { preset: Some(preset), ..program }
     }
 
     /// The contents of the init scripts, under file names that sort in their order.

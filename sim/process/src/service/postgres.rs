@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
+use holdover_engine::world::guest::PresetKind;
+
 use super::error::ServiceError;
 use super::options::{Init, Options, beside, shell};
 use super::recipe::Recipe;
@@ -150,6 +152,7 @@ impl Postgres {
             .env("PGDATA", DATA)
             // Fast shutdown, as in the official image. SIGTERM would wait for every client.
             .stop_signal(libc::SIGINT);
+        let program = self.0.mark(program, PresetKind::Postgres);
         Ok(if self.logs_readiness() {
             program.ready_on_line("database system is ready to accept connections")
         } else {

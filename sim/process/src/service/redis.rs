@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use holdover_engine::world::guest::PresetKind;
+
 use super::error::ServiceError;
 use super::options::{Init, Options, beside};
 use super::recipe::Recipe;
@@ -127,6 +129,7 @@ impl Redis {
             .arg(server)
             .args(settings())
             .env("DATA", DATA);
+        let program = self.0.mark(program, PresetKind::Redis);
         if self.logs_readiness() {
             return Ok(program.ready_on_line("Ready to accept connections"));
         }

@@ -3,6 +3,7 @@
 //! A guest has the same contract as any host: run until idle, then name the next deadline.
 
 mod kernel;
+mod preset;
 mod settings;
 mod source;
 mod visit;
@@ -19,6 +20,8 @@ pub use super::tls::TLS_AUTHORITY_PATH;
 use super::{HostOptions, TlsTerminator, World};
 use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
+#[doc(hidden)]
+pub use preset::{Preset, PresetKind};
 pub(super) use settings::Settings;
 pub use source::{FaultLocation, FrozenPart, SourceLine};
 pub use visit::Visitable;
@@ -66,6 +69,12 @@ pub trait Guest {
 
     /// The terminator, if the host's clients may use [TLS](World::tls).
     fn tls(&self) -> Option<Arc<dyn TlsTerminator>> {
+        None
+    }
+
+    /// Its database server, if it runs a preset.
+    #[doc(hidden)]
+    fn preset(&self) -> Option<Preset> {
         None
     }
 

@@ -231,7 +231,9 @@ pub(super) fn settings_place(host: &str, interface: Interface) -> String {
     if interface.is_file() {
         format!("[hosts.{}]", toml_key(host))
     } else {
-        "its `Database`".into()
+        format!(
+            "its `Database`, which a preset gets from a line such as `.database(Database::postgres({host:?}))`"
+        )
     }
 }
 

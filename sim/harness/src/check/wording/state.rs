@@ -232,7 +232,7 @@ impl StateWording<'_> {
         let line = ignore_line(subject, self.interface);
         let place = match self.violation.difference.id.source {
             _ if self.interface.is_file() => format!("[hosts.{}]", toml_key(self.host)),
-            Source::Key => format!("`Database::redis({:?})`", self.host),
+            Source::Key => format!("`Database::redis({:?})` in `.database(..)`", self.host),
             Source::Read | Source::File => format!("`Database::files({:?})`", self.host),
         };
         format!("If this is intended, add `{line}` to {place}. {}", ignore_warning(subject))

@@ -22,6 +22,7 @@ use super::triage::Triage;
 use super::{Finding, INSPECTOR, Run, STEPS_MAX, references, settle_time};
 use crate::check::settings::Settings;
 use crate::check::store::Databases;
+use crate::database::Database;
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
 use crate::rule::{Broken, Inspection, Rules};
@@ -118,6 +119,7 @@ impl<'a> Execution<'a> {
         };
         let mut world = World::new(plan.seed, config);
         let rules = system.build(&mut world, plan)?;
+        let stores = system.stores_in(&world, &plan.work);
         world.set_filesystem(system.environment().assumed_filesystem());
         system.attach_cache(&mut world, plan);
         prepare(&mut world);
@@ -150,14 +152,11 @@ impl<'a> Execution<'a> {
         } else {
             FactWatch::attach(&stand_ins, &mut world)
         };
+        let (databases, record_stores) = stores.into_iter().partition(Database::has_rows);
         let settings = Settings {
             stand_ins,
-            databases: Databases::new(system.databases(&plan.work)),
-            record_stores: system
-                .stores(&plan.work)
-                .into_iter()
-                .filter(|store| !store.has_rows())
-                .collect(),
+            databases: Databases::new(databases),
+            record_stores,
             read_back: system.read_back(&plan.work),
             refines_state: system.switches(&plan.work).refines_state,
             retried_clients: system.retried_clients(&plan.work),
