@@ -44,7 +44,7 @@ fn stall(link: &str, progress: &str, route: &str) -> String {
 }
 
 #[test]
-fn a_sweep_starts_with_a_takeover_whose_plan_survives_the_fix() {
+fn a_sweep_starts_with_a_takeover_whose_plan_replays() {
     require_python!();
     let folder = renders("gives-up unfenced-finish", "20");
     let parts = [
@@ -126,6 +126,18 @@ fn a_thread_is_replaced_by_another_of_its_process() {
     let parts = ["another attempt on worker took over", "ends as `incomplete`"];
     assert_run(renders("threads gives-up unfenced-finish", "20").path(), &fault, 1, &parts);
     assert_run(renders("threads gives-up", "20").path(), &fault, 0, &[HOLDS]);
+}
+
+#[test]
+fn a_deposed_leader_must_not_publish() {
+    require_python!();
+    for (mode, code, part) in [("unfenced-publish", 1, "wrote to the destination web"), ("", 0, HOLDS)] {
+        let folder = renders(mode, "20");
+        let path = folder.path().join("holdover.toml");
+        let file = fs::read_to_string(&path).unwrap().replace("'queue'", "'board'").replace("'work'", "'lead'");
+        fs::write(&path, file.replace("[hosts.web]", "[hosts.web]\ndestination = true")).unwrap();
+        assert_output(folder.path(), &["sweep", "--seeds", "1", "-j1", "--no-shrink"], code, &[part]);
+    }
 }
 
 #[test]

@@ -89,6 +89,39 @@ def work():
         time.sleep(2)
 
 
+def board():
+    """A lease for the leader, the price that it should publish, and the published one."""
+    state = {"holder": None, "until": 0, "epoch": 0, "wanted": 0, "price": 0}
+
+    def handle(path, worker=None, epoch=None, price=None):
+        if path == "/lease":
+            if state["holder"] != worker and state["until"] > time.time():
+                return 200, {"leader": False}
+            state["epoch"] += state["holder"] != worker
+            state.update(holder=worker, until=time.time() + LEASE_S)
+            return 200, {"leader": True, **{name: state[name] for name in ["epoch", "wanted", "price"]}}
+        if path == "/jobs":
+            state["wanted"] = 10
+        elif epoch != state["epoch"] and "unfenced-publish" not in MODE:
+            return 409, {}
+        else:
+            state["price"] = price
+        return 200, {}
+
+    serve(handle)
+
+
+def lead():
+    while True:
+        try:
+            lease = post("web", "/lease", worker=os.uname().nodename)[1]
+            if lease["leader"] and lease["wanted"] != lease["price"]:
+                post("web", "/publish", epoch=lease["epoch"], price=lease["wanted"])
+        except OSError as error:
+            print(error, flush=True)
+        time.sleep(2)
+
+
 def threads():
     import _thread  # noqa: PLC0415 - only this role needs it
 

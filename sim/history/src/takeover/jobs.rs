@@ -91,15 +91,23 @@ impl<'a> Jobs<'a> {
         own.expect("a stall comes from these jobs")
     }
 
+    /// The latest request that has made or kept the stalled worker the leader, if it is one.
+    pub(super) fn election(&self, stall: Stall) -> Option<usize> {
+        let host = &self.usual.call(stall.step).host.name;
+        let mut earlier = self.usual.history.operations[..stall.step].iter();
+        earlier.rposition(|call| call.host.name == *host && self.habits.is_election(call))
+    }
+
     /// Whether the attempt has written anything before it stalls, as it must to hold a lease of its own.
     pub fn follows_write(&self, stall: Stall) -> bool {
-        let mut earlier = self.attempt(stall).calls().take_while(|call| *call != stall.step);
+        let earlier = self.attempt(stall).calls().take_while(|call| *call != stall.step);
+        let mut earlier = earlier.chain(self.election(stall));
         earlier.any(|call| self.usual.call(call).writes || self.usual.call(call).kind == Kind::Push)
     }
 
     /// The hosts and threads that poll as the stalled worker does, itself included.
     pub fn pollers(&self, stall: Stall) -> BTreeSet<(&str, Option<u64>)> {
-        let target = Target::of(self.usual.call(stall.claim));
+        let target = Target::of(self.usual.call(self.election(stall).unwrap_or(stall.claim)));
         let polls = self.usual.history.operations.iter().filter(|call| Target::of(call) == target);
         polls.map(|call| (&*call.host.name, call.thread)).collect()
     }

@@ -1,11 +1,12 @@
 //! Finds the successor of a stalled attempt, in a run in which that never resumes.
 //!
-//! A later attempt is the successor if it reaches the stalled step or a later one, and either of these holds:
+//! A later attempt is the successor if it reaches the stalled step or a later one, and one of these holds:
 //!
 //! * It has the *same work*. Each fault-free attempt has words that no other has, such as `job=7`, and the later attempt
 //!   shares more of those with the stalled one than with any other.
 //! * It has the *same lock*, which may guard other work by then. The stalled attempt was granted a request that has since
 //!   been refused to another, and the later attempt is granted that request too.
+//! * Its host has become the *leader* in the place of the stalled one.
 //!
 //! The run must repeat the fault-free one up to the stall.
 
@@ -79,7 +80,11 @@ impl Jobs<'_> {
             };
             let lease = rivals.lease(step);
             let has_lock = |lease| rivals.takes_lock(claim, lease);
-            if !rivals.is_same_work(claim, step, &words) && !lease.is_some_and(has_lock) {
+            let is_successor = match self.election(stall) {
+                Some(election) => rivals.grant(election, step).is_some(),
+                None => rivals.is_same_work(claim, step, &words) || lease.is_some_and(has_lock),
+            };
+            if !is_successor {
                 continue;
             }
             if lease.is_none() && !self.follows_write(stall) {
@@ -154,10 +159,23 @@ impl Rivals<'_> {
 
     /// Whether a call has been granted what a fault-free one with the same request was.
     pub(super) fn is_granted(&self, call: usize, usual: usize) -> bool {
-        if usual == self.stall.claim {
+        if let Some(Habit::Poll { .. }) = self.jobs.habits.of(self.jobs.usual.call(usual)) {
             return self.jobs.habits.is_claim(self.run.history, &self.run.messages, call);
         }
         self.run.messages.answer(call) == self.jobs.usual.messages.answer(usual)
+    }
+
+    /// The first call since the stall with which the host of a `step` was granted what a fault-free call was.
+    fn grant(&self, usual: usize, step: usize) -> Option<usize> {
+        let target = Target::of(self.jobs.usual.call(usual));
+        let stalled_ns = self.jobs.usual.call(self.stall.step).at_ns;
+        (0..step).find(|index| {
+            let call = self.run.call(*index);
+            call.at_ns > stalled_ns
+                && call.host.name == self.run.call(step).host.name
+                && Target::of(call) == target
+                && self.is_granted(*index, usual)
+        })
     }
 
     /// The calls between the stall and the successor's `step` that were refused what a fault-free one was granted.
@@ -180,7 +198,7 @@ impl Rivals<'_> {
             usual.call(*call).delivery.served == Some(ResponseClass::Success)
                 && self.refusals(*call, step).next().is_some()
         });
-        leases.min_by_key(|call| !usual.call(*call).writes)
+        self.jobs.election(self.stall).or_else(|| leases.min_by_key(|call| !usual.call(*call).writes))
     }
 
     /// Whether a call asks for the lock that the fault-free `lease` has taken. A token that is made for it may differ.
@@ -203,7 +221,9 @@ impl Rivals<'_> {
     }
 
     fn succession(&self, claim: &Claim, first_claim: usize, step: usize) -> Succession {
-        let second_claim = self.run.call(self.alike(claim, first_claim).unwrap_or(claim.call));
+        let election = self.jobs.election(self.stall).and_then(|usual| self.grant(usual, step));
+        let second_claim = election.or_else(|| self.alike(claim, first_claim));
+        let second_claim = self.run.call(second_claim.unwrap_or(claim.call));
         let held = self.run.call(step);
         let stalled = self.jobs.usual.call(self.stall.step);
         // The first claim has lasted from the stall to the last refusal, or at least to the end of a blocking read.

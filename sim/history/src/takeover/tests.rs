@@ -1,1 +1,246 @@
-//! Takeovers on literal histories.
+//! Takeovers on literal histories. The workers `a` and `b` poll the table `jobs`.
+
+use std::sync::Arc;
+
+use super::*;
+use crate::history::History;
+use crate::testing::{Script, run};
+
+const CLAIM: &str = "UPDATE jobs SET state = ?, attempt = ?, worker = ?";
+const FINISH: &str = "UPDATE jobs SET state = ?, result = ?";
+
+fn claim(script: &mut Script, worker: &str, job: u8, attempt: u8) {
+    script.sql(worker, CLAIM, 1);
+    script.returns(&format!("id={job} attempt={attempt}"));
+}
+
+fn finish(script: &mut Script, worker: &str, job: u8, rows: usize) {
+    script.wait(1);
+    script.sql(worker, &format!("{FINISH} | id={job}"), rows);
+}
+
+fn idle(script: &mut Script, workers: &[&str]) {
+    for _ in 0..6 {
+        script.wait(5);
+        for worker in workers {
+            script.sql(worker, CLAIM, 0);
+        }
+    }
+}
+
+/// `a` does the first of `count` jobs, and `b` the others.
+fn usual(count: u8, tables: &[&str]) -> History {
+    run(tables, |script| {
+        for job in 1..=count {
+            let worker = if job == 1 { "a" } else { "b" };
+            claim(script, worker, job, 1);
+            finish(script, worker, job, 1);
+        }
+        idle(script, &["a", "b"]);
+    })
+}
+
+fn successor(usual: &History, stalled: &History) -> Option<Succession> {
+    let jobs = Jobs::of(usual);
+    match jobs.successor(jobs.stalls()[0][0], stalled, &|_| false) {
+        Rehearsed::Succession(succession) => Some(*succession),
+        Rehearsed::Unclaimed | Rehearsed::Nothing => None,
+    }
+}
+
+#[test]
+fn a_job_has_its_claim_and_each_request_stalls_once() {
+    let usual = usual(3, &[]);
+    assert_eq!(Jobs::of(&usual).stalls(), [[Stall { claim: 0, step: 1 }]]);
+}
+
+#[test]
+fn only_an_attempt_at_the_same_job_is_a_successor() {
+    let stalled = |jobs: &'static [(u8, u8)]| {
+        run(&[], |script| {
+            claim(script, "a", 1, 1);
+            idle(script, &["b"]);
+            for (job, attempt) in jobs {
+                claim(script, "b", *job, *attempt);
+                finish(script, "b", *job, 1);
+            }
+            idle(script, &["b"]);
+        })
+    };
+    let usual = usual(2, &[]);
+    assert!(successor(&usual, &stalled(&[(2, 1)])).is_none());
+    // The numbers are those of the second job's first attempt, in another order.
+    let found = successor(&usual, &stalled(&[(2, 1), (1, 2)])).unwrap();
+    assert_eq!(found.second_claim.returned, ["id=1 attempt=2"]);
+    assert_eq!(found.step.sent, [format!("{FINISH} | id=1")]);
+    assert_eq!(found.hold_ns / 1_000_000_000, 8, "one poll, and the time to react");
+}
+
+#[test]
+fn a_lock_has_a_successor_even_if_it_guards_other_work() {
+    let work = |script: &mut Script, worker: &str, task: &str, lock: &str| {
+        script.command(worker, "LLEN tasks", 1);
+        script.command(worker, &format!("SET {lock} token{task}0000 NX"), 1);
+        script.command(worker, &format!("LREM tasks {task}"), 1);
+    };
+    let release = |script: &mut Script, worker: &str| script.command(worker, "DEL lock", 1);
+    let idle = |script: &mut Script| {
+        for _ in 0..6 {
+            script.wait(5);
+            script.command("b", "LLEN tasks", 0);
+        }
+    };
+    let usual = run(&[], |script| {
+        for (worker, task) in [("b", "7"), ("b", "8")] {
+            work(script, worker, task, "lock");
+            release(script, worker);
+        }
+        idle(script);
+    });
+    let jobs = Jobs::of(&usual);
+    let stall = jobs.stall_at(3).unwrap();
+    let has_successor = |is_refused: bool| {
+        let stalled = run(&[], |script| {
+            work(script, "b", "7", "lock");
+            script.wait(1);
+            if is_refused {
+                script.command("a", "LLEN tasks", 1);
+                script.command("a", "SET lock token90000 NX", 0);
+            }
+            script.wait(10);
+            work(script, "a", "8", "lock");
+            release(script, "a");
+        });
+        matches!(jobs.successor(stall, &stalled, &|_| false), Rehearsed::Succession(_))
+    };
+    assert!(has_successor(true));
+    assert!(!has_successor(false), "nothing shows that the lock was held");
+}
+
+/// The ends of the further runs. The old attempt has left what the run ends with.
+struct Ends {
+    own: Arc<History>,
+    twin: Arc<History>,
+    references: Vec<Arc<History>>,
+    is_destination: bool,
+}
+
+impl Experiment for Ends {
+    fn until(&self, _: u64) -> Option<Arc<History>> {
+        Some(Arc::clone(&self.own))
+    }
+
+    fn twin(&self) -> Option<Arc<History>> {
+        Some(Arc::clone(&self.twin))
+    }
+
+    fn rehearsal(&self) -> Arc<History> {
+        Arc::clone(&self.twin)
+    }
+
+    fn references(&self) -> Vec<Arc<History>> {
+        self.references.clone()
+    }
+
+    fn is_destination(&self, host: &str) -> bool {
+        self.is_destination && host == "db"
+    }
+
+    fn reads(&self, role: &str) -> bool {
+        role == "db"
+    }
+
+    fn compares(&self, _: &Collection) -> bool {
+        true
+    }
+}
+
+/// `b` has finished the job with the tables `twin`. `a` then resumes, and leaves `own`. A `;` separates tables.
+fn verdict(references: [&str; 2], twin: &str, own: &str, is_destination: bool) -> &'static str {
+    let ending = |tables: &str, late_rows: Option<usize>| {
+        Arc::new(run(&tables.split("; ").collect::<Vec<_>>(), |script| {
+            claim(script, "a", 1, 1);
+            idle(script, &["b"]);
+            claim(script, "b", 1, 2);
+            finish(script, "b", 1, 1);
+            idle(script, &["b"]);
+            if let Some(rows) = late_rows {
+                finish(script, "a", 1, rows);
+            }
+        }))
+    };
+    let references =
+        references.map(|tables| Arc::new(usual(1, &tables.split("; ").collect::<Vec<_>>())));
+    let ends = Ends {
+        own: ending(own, Some(usize::from(own != twin))),
+        twin: ending(twin, None),
+        references: references.clone().into(),
+        is_destination,
+    };
+    let scenes = Scenes {
+        before: Arc::clone(&ends.twin),
+        after: Arc::clone(&ends.own),
+        end: Arc::clone(&ends.own),
+        resumed_ns: ends.twin.end_ns() + 1,
+        released_ns: None,
+        now_s: 1_767_225_600,
+    };
+    let succession = successor(&references[0], &ends.twin).unwrap();
+    match judge(&Jobs::of(&references[0]), &succession, &scenes, &ends).unwrap() {
+        Verdict::Unchanged => "holds",
+        Verdict::Harmless(..) => "note",
+        Verdict::Broken(effect) if effect.is_doubtful => "question",
+        Verdict::Broken(_) => "failure",
+    }
+}
+
+#[test]
+fn a_late_write_fails_only_if_it_changes_the_result() {
+    // A column, its values in two references, and then its values without and with the late write.
+    for (column, values, expected) in [
+        ("result", ["passed", "passed", "passed", "passed"], "holds"),
+        ("result", ["passed", "passed", "passed", "incomplete"], "failure"),
+        ("state", ["done", "done", "done", "failed"], "failure"),
+        ("result", ["passed", "passed", "passed", "NULL"], "failure"),
+        (
+            "output",
+            [r#"{"attempt":1}"#, r#"{"attempt":1}"#, r#"{"attempt":2}"#, r#"{"attempt":1}"#],
+            "failure",
+        ),
+        ("total", ["75", "75", "75", "110"], "failure"),
+        ("receipt", ["r81x", "r07k", "r55q", "NULL"], "failure"),
+        ("receipt", ["r81x", "r07k", "r55q", "unpaid"], "failure"),
+        ("receipt", ["r81x", "r07k", "r55q", "r63z"], "note"),
+        ("attempt", ["1", "1", "2", "1"], "note"),
+        ("finisher", ["a", "a", "b", "a"], "note"),
+        ("ended", ["1767225601", "1767225601", "1767225632", "1767225663"], "note"),
+        ("version", ["2", "2", "2", "3"], "question"),
+        ("error", ["NULL", "NULL", "NULL", "slow"], "question"),
+    ] {
+        let [first, second, twin, own] =
+            values.map(|value| format!("jobs: id {column}, 1 {value}"));
+        assert_eq!(verdict([&first, &second], &twin, &own, false), expected, "{column} {values:?}");
+    }
+}
+
+#[test]
+fn an_added_row_is_weighed_by_what_the_references_and_the_twin_add() {
+    // A table, and its rows in a reference, without the late write and with it.
+    for (table, rows, expected) in [
+        ("charges", [", 1 paid", ", 1 paid", ", 1 paid, 2 paid"], "failure"),
+        ("job_log", [", 1 paid", ", 1 paid", ", 1 paid, 2 paid"], "question"),
+        ("refunds", ["", "", ", 1 sent"], "question"),
+        ("tries", [", 1 began", ", 1 began, 2 began", ", 1 began, 2 began, 3 began"], "note"),
+        ("charges", [", 1 paid", ", 1 paid", ""], "failure"),
+    ] {
+        let [usual, twin, own] = rows.map(|rows| format!("jobs: id, 1; {table}: id state{rows}"));
+        assert_eq!(verdict([&usual; 2], &twin, &own, false), expected, "{table} {rows:?}");
+    }
+}
+
+#[test]
+fn a_destination_admits_not_even_bookkeeping() {
+    let [usual, twin] = ["jobs: id attempt, 1 1", "jobs: id attempt, 1 2"];
+    assert_eq!(verdict([usual; 2], twin, usual, true), "failure");
+    assert_eq!(verdict([usual; 2], twin, twin, true), "holds");
+}

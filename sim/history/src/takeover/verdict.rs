@@ -268,7 +268,9 @@ impl Judge<'_> {
                     && held_ns.contains(&own.end_ns())
                     && self.rivals.is_granted(*call, *first_claim)
             })?;
-            let is_same = if *first_claim == stall.claim {
+            let is_same = if jobs.habits.is_election(run.call(call)) {
+                held.host.name != run.call(call).host.name
+            } else if *first_claim == stall.claim {
                 self.rivals.is_same_work(attempt, usize::MAX, &own_words)
             } else {
                 self.rivals.names_lock(call, *first_claim)

@@ -2,8 +2,10 @@
 //!
 //! Such a run ends with a minute in which no work is left. A request that goes on in that minute with one answer is a
 //! *poll*, and any other answer to it has brought a job. This holds for any protocol, and needs no list of libraries.
+//!
+//! A write that one host is granted, while the others are refused and do no work, elects a *leader*. It counts as a poll too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use holdover_wire::ResponseClass;
@@ -30,14 +32,17 @@ pub(crate) enum Habit {
 }
 
 /// The habit of each request, for each role that sends it.
-pub(crate) struct Habits(BTreeMap<Target, BTreeMap<Arc<str>, Habit>>);
+pub(crate) struct Habits {
+    all: BTreeMap<Target, BTreeMap<Arc<str>, Habit>>,
+    elections: BTreeSet<Target>,
+}
 
 impl Habits {
     pub(crate) fn learn(usual: &History, messages: &Messages<'_>) -> Self {
         let operations = &usual.operations;
         let steps = usual.steps();
         let calls = (0..operations.len()).filter(|call| is_of_server(&operations[*call]));
-        let mut habits = Self(BTreeMap::new());
+        let mut habits = Self { all: BTreeMap::new(), elections: BTreeSet::new() };
         for calls in group(calls, |call| operations[*call].site).into_values() {
             let handled_count = calls.iter().filter(|call| is_handling(usual, **call)).count();
             let habit = if 2 * handled_count > calls.len() {
@@ -49,6 +54,7 @@ impl Habits {
             };
             habits.set(&operations[calls[0]], habit);
         }
+        habits.learn_elections(usual, messages);
         for (index, call) in operations.iter().enumerate() {
             let is_step = |earlier: usize| habits.of(&operations[earlier]) == Some(&Habit::Step);
             if call.is_write()
@@ -61,13 +67,60 @@ impl Habits {
         habits
     }
 
+    fn learn_elections(&mut self, usual: &History, messages: &Messages<'_>) {
+        let operations = &usual.operations;
+        let calls = || (0..operations.len()).filter(|call| is_of_server(&operations[*call]));
+        let habit = |call: usize| self.of(&operations[call]);
+        let host = |call: usize| &operations[call].host.name;
+        let steps = calls().filter(|call| {
+            habit(*call) == Some(&Habit::Step) && operations[*call].at_ns >= usual.start_ns()
+        });
+        let workers: BTreeSet<_> = steps.map(host).collect();
+        let claims = calls().filter(|call| self.is_claim(usual, messages, *call));
+        let queues: BTreeSet<_> = claims.map(|call| Target::of(&operations[call])).collect();
+        let writes = calls().filter(|call| {
+            let own = &operations[*call];
+            own.writes && own.answered_ns.is_some() && habit(*call) != Some(&Habit::Handler)
+        });
+        let mut elections = Vec::new();
+        for (target, own) in group(writes, |call| Target::of(&operations[*call])) {
+            let (held, refused): (Vec<_>, Vec<_>) =
+                own.iter().partition(|call| workers.contains(host(**call)));
+            let Some(first) = refused.first().copied() else { continue };
+            let vain = messages.answer(first);
+            // Otherwise it only decides who does the housekeeping.
+            let asks_for_jobs = |call: usize| {
+                let other = Target::of(&operations[call]);
+                host(call) == host(first) && other != target && queues.contains(&other)
+            };
+            if !held.is_empty()
+                && refused.len() > 1
+                && refused.iter().all(|call| messages.answer(*call) == vain)
+                && held.iter().all(|call| messages.answer(*call) != vain)
+                && !calls().any(asks_for_jobs)
+            {
+                elections.push((target, own, vain));
+            }
+        }
+        for (target, calls, vain) in elections {
+            self.elections.insert(target);
+            for call in calls {
+                self.set(&operations[call], Habit::Poll { vain: vain.clone() });
+            }
+        }
+    }
+
+    pub(crate) fn is_election(&self, call: &Operation) -> bool {
+        self.elections.contains(&Target::of(call))
+    }
+
     fn set(&mut self, call: &Operation, habit: Habit) {
-        self.0.entry(Target::of(call)).or_default().insert(Arc::clone(&call.host.role), habit);
+        self.all.entry(Target::of(call)).or_default().insert(Arc::clone(&call.host.role), habit);
     }
 
     /// `None` if no fault-free worker sends it. A standby has the habits of the role that it replaces.
     pub(crate) fn of(&self, call: &Operation) -> Option<&Habit> {
-        let roles = self.0.get(&Target::of(call))?;
+        let roles = self.all.get(&Target::of(call))?;
         roles.get(&call.host.role).or_else(|| roles.values().find(|one| **one != Habit::Handler))
     }
 
