@@ -27,7 +27,7 @@ pub struct Anomaly {
     pub evidence: Evidence,
     pub excuse: Option<Excuse>,
     /// The works that its excuse covers in later checks. `None` if it is about one work that is not known.
-    pub(super) notices: Option<LazyNotices>,
+    pub(super) notices: Option<Box<LazyNotices>>,
     /// Whether waiting could remove it, as a refund removes a second charge.
     pub may_be_mended: bool,
     /// The retry after which it shows, if it follows one.
@@ -62,7 +62,7 @@ impl Anomaly {
     }
 
     pub(super) fn with_notices(self, find: impl FnOnce() -> Vec<Notice> + Send + 'static) -> Self {
-        Self { notices: Some(LazyLock::new(Box::new(find))), ..self }
+        Self { notices: Some(Box::new(LazyLock::new(Box::new(find)))), ..self }
     }
 
     /// The indices of the run's operations that have made the wrong writes, as far as they are known.

@@ -146,9 +146,8 @@ impl Driver {
         let others = self.ledgers.iter().filter(|other| other.stage != self.ledgers[index].stage);
         let mut look = Look::at(run, moment, self.has_finished_jobs);
         for Excused { anomaly, excuse, .. } in others.flat_map(|other| &other.excused) {
-            for notice in
-                anomaly.notices.as_deref().cloned().unwrap_or_else(|| vec![Notice::default()])
-            {
+            let notices = anomaly.notices.as_ref().map(|notices| notices.to_vec());
+            for notice in notices.unwrap_or_else(|| vec![Notice::default()]) {
                 if !look.notices.contains(&notice) {
                     look.notices.push(notice);
                 }
