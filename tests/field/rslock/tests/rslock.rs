@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use holdover::database::Database;
 use holdover::prelude::*;
 use holdover::process::Redis;
 use holdover::system::Closure;
@@ -60,6 +61,8 @@ fn clients(how: Work, redis: Redis) -> Closure {
             STORES.iter().for_each(|store| world.start_after(client, store));
         }
     })
+    // Redis holds only locks, which the rules judge.
+    .database(Database::redis("store").ignore("*"))
     .environment(environment())
     .rule(|| {
         let meaning = "No client gets a lock while another holds a valid one.";

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover::database::Database;
 use holdover::prelude::*;
 use holdover::process::Redis;
 use holdover::system::Closure;
@@ -67,6 +68,8 @@ fn workers(setting: Setting) -> Closure {
         // The workers run on timers, so the client only sets the length of the run.
         world.client("day", || sleep(Duration::from_secs(3)));
     })
+    // Redis holds only locks, which the rules judge.
+    .database(Database::redis("store").ignore("*"))
     .settles_within(Duration::from_secs(5))
     .environment(
         // Redis expires keys by its wall clock.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use holdover::database::Database;
 use holdover::fault::Fault;
 use holdover::prelude::*;
 use holdover::process::Redis;
@@ -45,6 +46,8 @@ fn door() -> Closure {
         });
         world.start_after("door", "counter");
     })
+    // The client gives up an increment that fails, so the count depends on the faults.
+    .database(Database::redis("counter").ignore("*"))
 }
 
 #[test]
