@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::census::{Census, Moment};
 use super::core_faults::CoreFaults;
 use super::suite::Suite;
+use super::surviving_state::SurvivingState;
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::interface::{Interface, Setting};
 use crate::plan::role_of;
@@ -54,10 +55,7 @@ pub(crate) enum BlindSpot {
     UnwrittenDestination {
         host: String,
     },
-    /// Fault-free runs of one plan differ, first on this in-process host if that is known.
-    SurvivingState {
-        host: Option<String>,
-    },
+    SurvivingState(SurvivingState),
     /// Each run has only one of this many tests.
     SeparateTests {
         count: usize,
@@ -116,7 +114,7 @@ impl BlindSpot {
             | Self::InProcess { .. }
             | Self::TestData { .. }
             | Self::UnwrittenDestination { .. }
-            | Self::SurvivingState { .. }
+            | Self::SurvivingState(_)
             | Self::SeparateTests { .. }
             | Self::FailingTests { .. }
             | Self::LocalTests { .. }
@@ -136,7 +134,7 @@ impl BlindSpot {
             Self::InProcess { client, .. } => format!("in-process work of {client}"),
             Self::TestData { client, .. } => format!("own writes of {client}"),
             Self::UnwrittenDestination { host } => format!("no write to {host}"),
-            Self::SurvivingState { .. } => "state that outlives a run".into(),
+            Self::SurvivingState(_) => "state that outlives a run".into(),
             Self::SeparateTests { .. } => "races between tests".into(),
             Self::FailingTests { .. } => "tests that fail alone".into(),
             Self::LocalTests { .. } => "tests that reach no server".into(),
@@ -232,7 +230,7 @@ impl BlindSpot {
                 "the destination {host} accepted no write while the workload ran, so no fault was aimed at \
                  one. Let a client wait for its work, or declare `background_jobs`."
             ),
-            Self::SurvivingState { host } => {
+            Self::SurvivingState(SurvivingState { host }) => {
                 let place =
                     host.as_ref().map(|host| format!(", first on {host}")).unwrap_or_default();
                 format!(

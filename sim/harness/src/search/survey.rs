@@ -132,7 +132,8 @@ impl Survey {
             may_miss_timeout: true,
         };
         if survey.hung.is_none() {
-            survey.blind_spots.extend(repeats.blind_spot(&cached, hang_after));
+            let state = repeats.surviving_state(&cached, hang_after);
+            survey.blind_spots.extend(state.map(BlindSpot::SurvivingState));
         }
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;

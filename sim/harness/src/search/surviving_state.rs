@@ -5,12 +5,20 @@
 
 use std::time::Duration;
 
-use super::blind_spots::BlindSpot;
+use serde::{Deserialize, Serialize};
+
 use crate::plan::Plan;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::world::World;
+
+/// Fault-free runs of one plan have differed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SurvivingState {
+    /// The in-process host on which they first differ, if that is known.
+    pub(super) host: Option<String>,
+}
 
 /// A fault-free plan with the digests of the runs that the survey has made of it.
 pub(super) struct Repeats {
@@ -32,11 +40,11 @@ impl Repeats {
     }
 
     /// Compares the runs, after making a second if there is only one. A plan that fails is repeated for its report anyway.
-    pub(super) fn blind_spot(
+    pub(super) fn surviving_state(
         mut self,
         system: &AnySystem,
         hang_after: Duration,
-    ) -> Option<BlindSpot> {
+    ) -> Option<SurvivingState> {
         if !self.has_passed || system.interface().is_file() {
             return None;
         }
@@ -65,7 +73,7 @@ impl Repeats {
         if host.as_ref().is_some_and(|host| guests.contains(host)) {
             return None;
         }
-        Some(BlindSpot::SurvivingState { host })
+        Some(SurvivingState { host })
     }
 }
 

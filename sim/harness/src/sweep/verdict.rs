@@ -236,7 +236,7 @@ impl Results {
     /// harmless.
     pub(crate) fn surviving_state(&self) -> Option<&BlindSpot> {
         let mut spots = self.definition.blind_spots.iter();
-        spots.find(|spot| matches!(spot, BlindSpot::SurvivingState { .. }))
+        spots.find(|spot| matches!(spot, BlindSpot::SurvivingState(_)))
     }
 
     /// The blind spots that only the whole sweep shows.
