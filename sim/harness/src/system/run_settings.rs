@@ -288,7 +288,8 @@ impl AnySystem {
     /// Identifies the fault-free runs of a workload.
     pub(crate) fn calibration_key(&self, mut work: Value) -> String {
         self.set_boot_seed(&mut work, None);
-        format!("{} {} {} {work}", self.is_isolated, self.shares_boots, self.omits_default_stores)
+        let omits_stores = self.omits_stores_of(&work);
+        format!("{} {} {omits_stores} {work}", self.is_isolated, self.shares_boots)
     }
 
     /// Lets the programs of a plan's world use the cache.

@@ -38,6 +38,15 @@ impl AnySystem {
         if !self.has_default_stores() {
             return self.declared_stores(work);
         }
+        self.stores_by_default(work)
+    }
+
+    /// Whether [`as_saved`](Self::as_saved) has changed the runs of a workload. Otherwise they share their references.
+    pub(super) fn omits_stores_of(&self, work: &Value) -> bool {
+        self.omits_default_stores && !self.stores_by_default(work).is_empty()
+    }
+
+    fn stores_by_default(&self, work: &Value) -> Vec<Database> {
         let find = |_: &Pulse| {
             let plan = Plan {
                 seed: Seed(0),
