@@ -105,6 +105,11 @@ impl<'a> Input<'a> {
     }
 }
 
+/// The values of a request's query and body, by their dotted paths. `None` if the body cannot be decompressed.
+pub fn request_fields(request: &Request) -> Option<BTreeMap<String, String>> {
+    Some(words::leaves(&Input::read(request).ok()?.fields()))
+}
+
 /// The segments of a path or URL.
 pub(crate) fn segments(path: &str) -> impl Iterator<Item = &str> {
     let skipped = if path.contains("://") && !path.starts_with('/') { 2 } else { 0 };

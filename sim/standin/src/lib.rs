@@ -32,6 +32,8 @@ mod write;
 
 #[doc(hidden)]
 pub use api::{Answer, Api, Definition, Now, Provider};
+#[doc(hidden)]
+pub use body::request_fields;
 pub use error::DefinitionError;
 pub use idempotency::Idempotency;
 #[doc(hidden)]

@@ -51,7 +51,11 @@ pub use self::{
     interceptor::{Intercepted, Interceptor},
     interceptor_detector::InterceptorDetector,
     names::{Names, SHAPE_MARK},
-    protocols::{Protocol, http1, http2::cancels_stream, postgres, redis, smtp},
+    protocols::{
+        Protocol, http1,
+        http2::{cancels_stream, decode_requests},
+        postgres, redis, smtp,
+    },
     redelivery::expects_redelivery,
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},

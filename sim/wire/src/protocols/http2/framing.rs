@@ -121,6 +121,23 @@ pub fn cancels_stream(mut bytes: &[u8]) -> bool {
     has_cancellation
 }
 
+/// The complete frames of the first stream that has headers in `bytes`, from those headers on.
+pub(super) fn first_stream(mut bytes: &[u8]) -> Vec<u8> {
+    let mut stream = None;
+    let mut own = Vec::new();
+    while let Some(header) = Header::of(bytes)
+        && let Some(frame) = bytes.split_off(..header.frame_bytes)
+    {
+        if header.kind == HEADERS {
+            stream = stream.or(Some(header.stream));
+        }
+        if stream == Some(header.stream) {
+            own.extend_from_slice(frame);
+        }
+    }
+    own
+}
+
 fn take_31_bits(bytes: &mut &[u8]) -> Option<u32> {
     Some(bytes.try_get_u32().ok()? & (u32::MAX >> 1))
 }

@@ -11,6 +11,7 @@ pub use self::framing::cancels_stream;
 use self::framing::{Kind, Malformed, PREFACE, Reader, Unit};
 use self::proxy::StreamProxy;
 pub(crate) use self::requests::Requests;
+pub use self::requests::decode_requests;
 use self::stream::Stream;
 use super::Protocol;
 use crate::bounded_map::BoundedMap;
