@@ -274,6 +274,62 @@ fn an_id_must_name_one_intent_and_an_intent_have_one_id() {
     }
 }
 
+/// The server accepts a payment once the ledger has it, and a worker dispatches it.
+fn queued_payments(is_durable: bool) -> Closure {
+    let system = holdover::system("payments", move |world| {
+        let durable = Rc::<RefCell<Vec<Value>>>::default();
+        world.host_with("ledger", OPTIONS, move || {
+            let open = if is_durable { Rc::clone(&durable) } else { Rc::default() };
+            serve(move |path, body: Value| {
+                let mut open = open.borrow_mut();
+                match &*path {
+                    "/operations" => open.push(body),
+                    "/done" => open.retain(|operation| *operation != body),
+                    _ => {}
+                }
+                std::future::ready((200, open.first().cloned().unwrap_or_default()))
+            })
+        });
+        world.host_with("server", OPTIONS, || {
+            serve(|_, body| async {
+                holdover::fs::File::create("journal").unwrap().sync_all().unwrap();
+                insist("ledger", "POST /operations", body).await
+            })
+        });
+        world.host_with("worker", OPTIONS, || async {
+            loop {
+                sleep(SECOND).await;
+                let (_, operation) = insist("ledger", "GET /next", json!({})).await;
+                if !operation.is_null() {
+                    insist("api", "POST /charges", operation.clone()).await;
+                    insist("ledger", "POST /done", operation).await;
+                }
+            }
+        });
+        world.client_with("user", OPTIONS, || async {
+            insist("server", "POST /pay", json!({ "operation_id": "payment-1", "order": "mug" }))
+                .await;
+        });
+    });
+    system.stand_in(StandIn::new("api").idempotency(Idempotency::field("operation_id")))
+}
+
+#[test]
+fn an_accepted_operation_must_survive_a_restart_of_its_ledger() {
+    for (is_durable, status, ending) in
+        [(true, Status::Pass, "was dispatched afterwards."), (false, Status::Fail, "and was lost.")]
+    {
+        let review = Checklist::Identity.of(queued_payments(is_durable)).run().unwrap();
+        let report = terminal(&review, &Saved::new());
+        let summary = &review.observations[3].summary;
+        assert_eq!(review.table.rows[3].status, status, "{report}");
+        assert!(
+            summary.starts_with("ledger and worker crashed") && summary.ends_with(ending),
+            "{report}"
+        );
+    }
+}
+
 #[test]
 fn a_copy_of_a_request_needs_no_setting_but_respects_an_exclusion() {
     let review = assert_rows(Checklist::Identity, payments(Ids::Bound), "pppp");

@@ -30,7 +30,7 @@ pub(super) struct View<'a> {
     pub(super) dispatches: Vec<Dispatch<'a>>,
 }
 
-fn mentions(call: &Operation, text: &str) -> bool {
+pub(super) fn mentions(call: &Operation, text: &str) -> bool {
     let data = call.sent.concat();
     let sent = String::from_utf8_lossy(&data);
     // A binary protocol may put a printable length before a value.

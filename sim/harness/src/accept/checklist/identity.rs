@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_events::event::{Event, OperationStatus};
+use holdover_history::HostKind;
 use holdover_standin::words::{contains_whole, has_any};
 use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Submission};
 use super::barrier::{Barrier, NOT_TOGETHER, Pair};
-use super::dispatch::{Dispatch, ID_BYTES_MIN, View, is_stored_write};
+use super::dispatch::{Dispatch, ID_BYTES_MIN, View, is_stored_write, mentions};
 use super::runs::{Moment, RECOVERY_US, Runs, Unexercised};
 use super::verdict::{RowResult, RowText};
 use crate::accept::Status;
@@ -537,21 +538,74 @@ impl<'a> View<'a> {
         Some(self.unless_broken(RowResult::any(self.all_pairs().filter_map(result))?.in_one_run()))
     }
 
-    /// Kills the sender of a dispatch just before it.
+    /// Restarts the sender of a dispatch just before it. If the operation survives that, each ledger restarts with it.
     fn crash(
         &self,
         runs: &mut Runs<'_>,
         dispatch: &Dispatch<'a>,
     ) -> Result<RowResult, Unexercised> {
-        let attempt = dispatch.attempt;
+        let mut results = vec![self.crash_with(runs, dispatch, None)?];
+        if results[0].status == Status::Pass {
+            for ledger in self.ledgers(dispatch) {
+                let result =
+                    self.crash_with(runs, dispatch, Some(ledger)).unwrap_or_else(Into::into);
+                if result.status == Status::NotExercised {
+                    let reason = result.observation().summary;
+                    runs.notes.insert(format!(
+                        "{ledger} stores operations, and its restart was not judged. {reason}"
+                    ));
+                } else {
+                    results.insert(0, result);
+                }
+            }
+        }
+        Ok(RowResult::all(results).expect("the sender's crash has a result"))
+    }
+
+    /// The other servers to which an operation's id is written before its dispatch.
+    fn ledgers(&self, Dispatch { attempt, cause, id }: &Dispatch<'a>) -> BTreeSet<&'a str> {
+        let earlier =
+            self.trial.history.operations.get(cause.call..attempt.call).unwrap_or_default();
+        let writes = earlier.iter().filter(|call| {
+            call.host.kind == HostKind::Server
+                && call.is_write()
+                && !call.is_idle
+                && id.is_some_and(|id| mentions(call, id))
+        });
+        let peers = writes.filter_map(|call| call.peer.as_ref());
+        let servers = peers.filter(|peer| peer.kind == HostKind::Server).map(|peer| &*peer.name);
+        servers.filter(|host| ![&*attempt.sender, &*attempt.destination].contains(host)).collect()
+    }
+
+    fn crash_with(
+        &self,
+        runs: &mut Runs<'_>,
+        dispatch: &Dispatch<'a>,
+        ledger: Option<&str>,
+    ) -> Result<RowResult, Unexercised> {
+        let Dispatch { attempt, cause, .. } = dispatch;
         let Moment { trigger, at_us } = self.trial.request(attempt.call)?;
-        let crash = runs.restart(self.trial, &attempt.sender, trigger);
+        let hosts: Vec<_> = ledger.into_iter().chain([&*attempt.sender]).collect();
+        let crashes: Vec<_> =
+            hosts.iter().map(|host| runs.restart(self.trial, host, trigger.clone())).collect();
         let trial =
-            runs.with_faults(ROWS[3].name, self.trial, &[crash], [at_us, at_us + RECOVERY_US])?;
+            runs.with_faults(ROWS[3].name, self.trial, &crashes, [at_us, at_us + RECOVERY_US])?;
         let view = View::of(&trial);
+        let crash = format!("{} crashed just before `{}`", hosts.join(" and "), attempt.route);
+        // A client that has been told of its success has no reason to try again.
+        let is_owed = ledger.is_some()
+            && self.has_succeeded(cause)
+            && self.trial.operation(cause.call).end_ns() < attempt.at_ns;
         let result = match dispatch.id {
             _ if !self.is_prepared(dispatch) => RowResult::unexercised(NO_JOURNAL),
-            Some(id) => view.recovery(attempt, id, at_us * 1_000),
+            Some(id) => match view.recovery(attempt, id, &crash, at_us * 1_000) {
+                Some(result) => result,
+                None if is_owed => RowResult::fail(
+                    &trial,
+                    format!("{crash}. Its operation `{id}` had been accepted, and was lost."),
+                ),
+                None => RowResult::unexercised(NO_RECOVERY),
+            },
             None => RowResult::unexercised(NO_ID),
         };
         Ok(view.unless_broken(result))
@@ -576,10 +630,14 @@ impl<'a> View<'a> {
                 .any(|call| is_stored_write(call) && during_ns.contains(&call.at_ns))
     }
 
-    /// Judges the run in which an attempt with this id was never sent.
-    fn recovery(&self, prepared: &Attempt, id: &str, crashed_ns: u64) -> RowResult {
-        let Attempt { sender, route, .. } = prepared;
-        let crash = format!("{sender} crashed just before `{route}`");
+    /// Judges the run in which an attempt with this id was never sent. `None` if its intent was neither dispatched nor closed.
+    fn recovery(
+        &self,
+        prepared: &Attempt,
+        id: &str,
+        crash: &str,
+        crashed_ns: u64,
+    ) -> Option<RowResult> {
         let later: Vec<_> = (self.dispatches.iter())
             .filter(|one| one.attempt.at_ns > crashed_ns && one.attempt.has_intent_of(prepared))
             .collect();
@@ -590,7 +648,7 @@ impl<'a> View<'a> {
                     if operation_id.as_str() == id
             )
         });
-        if later.iter().any(|one| one.id == Some(id)) {
+        Some(if later.iter().any(|one| one.id == Some(id)) {
             RowResult::pass(
                 self.trial,
                 format!("{crash}. Its operation `{id}` was dispatched afterwards."),
@@ -600,15 +658,14 @@ impl<'a> View<'a> {
                 self.trial,
                 format!("{crash}. Its operation `{id}` was closed as never sent."),
             )
-        } else if let Some(other) = later.iter().find_map(|one| one.id) {
+        } else {
+            let other = later.iter().find_map(|one| one.id)?;
             RowResult::fail(
                 self.trial,
                 format!(
                     "{crash}. Its operation `{id}` was abandoned, and the intent was dispatched as `{other}`."
                 ),
             )
-        } else {
-            RowResult::unexercised(NO_RECOVERY)
-        }
+        })
     }
 }
