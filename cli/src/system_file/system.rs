@@ -104,8 +104,8 @@ pub(super) struct Work {
     /// verdicts without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     reads_state: bool,
-    /// Turns on [`Switches::refines_state`], and judges paths from the project's directory. Earlier releases' plans keep their
-    /// digests without it.
+    /// Turns on [`Switches::refines_state`] and the check of ids, and judges paths from the project's directory. Earlier
+    /// releases' plans keep their digests and verdicts without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     refines_state: bool,
     /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
@@ -533,6 +533,7 @@ impl System for ProgramSystem {
             omits_retries: !work.retries_failed,
             omits_read_back: !work.reads_state,
             refines_state: work.refines_state,
+            omits_ids: !work.refines_state,
             uses_current_apis: work.current_apis,
             omits_public_addresses: !work.public_addresses,
         }

@@ -30,6 +30,7 @@ mod exec;
 mod handwritten_plans;
 mod horizon;
 mod host_keys;
+mod ids;
 mod in_process;
 mod interrupts;
 mod known_failures;

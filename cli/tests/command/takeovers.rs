@@ -131,12 +131,22 @@ fn a_thread_is_replaced_by_another_of_its_process() {
 #[test]
 fn a_deposed_leader_must_not_publish() {
     require_python!();
-    for (mode, code, part) in [("unfenced-publish", 1, "wrote to the destination web"), ("", 0, HOLDS)] {
+    for (mode, code, part) in
+        [("unfenced-publish", 1, "wrote to the destination web"), ("", 0, HOLDS)]
+    {
         let folder = renders(mode, "20");
         let path = folder.path().join("holdover.toml");
-        let file = fs::read_to_string(&path).unwrap().replace("'queue'", "'board'").replace("'work'", "'lead'");
+        let file = fs::read_to_string(&path)
+            .unwrap()
+            .replace("'queue'", "'board'")
+            .replace("'work'", "'lead'");
         fs::write(&path, file.replace("[hosts.web]", "[hosts.web]\ndestination = true")).unwrap();
-        assert_output(folder.path(), &["sweep", "--seeds", "1", "-j1", "--no-shrink"], code, &[part]);
+        assert_output(
+            folder.path(),
+            &["sweep", "--seeds", "1", "-j1", "--no-shrink"],
+            code,
+            &[part],
+        );
     }
 }
 

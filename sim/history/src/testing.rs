@@ -177,6 +177,36 @@ impl Script {
         self.answer(index, ResponseClass::Success, body, Link::Works);
     }
 
+    /// A request with a header such as `Idempotency-Key: a`, or none. `handle` returns a status and a body.
+    pub(crate) fn request_with(
+        &mut self,
+        ends: [&str; 2],
+        [text, header]: [&str; 2],
+        link: Link,
+        handle: impl FnOnce(&mut Self) -> String,
+    ) {
+        let (index, _) = self.send_http(ends, text);
+        if !header.is_empty() {
+            let sent = &mut self.observed.operations[index].sent[0];
+            *sent = String::from_utf8_lossy(sent)
+                .replacen("\r\n", &format!("\r\n{header}\r\n"), 1)
+                .into();
+        }
+        let response = handle(self);
+        self.respond(index, &response);
+        if link == Link::LosesResponse {
+            self.observed.operations[index].delivery.reply = None;
+        }
+    }
+
+    /// Makes the latest request of `user` one that holdover has sent.
+    pub(crate) fn mark_as_retry(&mut self) {
+        let call =
+            self.observed.operations.iter_mut().rfind(|call| &*call.host.name == "user").unwrap();
+        call.delivery.packet = None;
+        call.delivery.is_retry = true;
+    }
+
     /// A request that holdover sends again for `user`. `handle` returns a status and a body, or nothing if no response comes.
     pub(crate) fn retry(&mut self, text: &str, handle: impl FnOnce(&mut Self) -> &'static str) {
         let (index, _) = self.send_http(["user", "web"], text);

@@ -204,6 +204,8 @@ fn line(fact: &Fact, host: &str, tables: &str, interface: Interface) -> Option<S
         | Fact::RepeatsWithoutFaults
         | Fact::NoReference
         | Fact::RetryDiffers
+        | Fact::AcceptedChange
+        | Fact::UnjudgedChange
         | Fact::FailedGuess { .. }
         | Fact::MisleadingGuess { .. }
         | Fact::Question(_)

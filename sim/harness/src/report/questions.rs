@@ -96,9 +96,14 @@ impl Asked {
             text.lines().map(|line| [margin, &one_line(line), "\n"].concat()).collect()
         };
         let test = self.test.as_ref().map(|test| format!(" of {test}")).unwrap_or_default();
+        let faults = if self.faults.is_empty() {
+            "there was no fault".into()
+        } else {
+            self.faults.join(", and ")
+        };
         [
             one_line(&format!("QUESTION {}", self.question)) + "\n",
-            indented(&format!("In one run{test}, {}.", self.faults.join(", and ")), "  "),
+            indented(&format!("In one run{test}, {faults}."), "  "),
             indented(&format!("Then {}", self.evidence), "  "),
             self.reproduction_lines(),
             "  If yes, this lets it pass:\n".into(),

@@ -236,6 +236,14 @@ fn remark(host: &str, operation: &str, fact: &Fact, interface: Interface) -> Opt
             "warning: a retry of {request} was rejected, because it had the same key but another time or \
              nonce. Send the same parameters in each attempt"
         ),
+        Fact::AcceptedChange => format!(
+            "note: {request} is not refused if it has a used id and another payload. That breaks one-intent-per-key \
+             in a system that names a destination"
+        ),
+        Fact::UnjudgedChange => format!(
+            "warning: one-intent-per-key did not check whether {request} is refused if it has a used id and another \
+             payload, because holdover could send no valid one. Let a test send it"
+        ),
         Fact::FailedGuess { status, body } => {
             format!("warning: a program failed after {}", guess(status, body))
         }

@@ -192,6 +192,10 @@ pub(crate) enum Fact {
     VirtualTable,
     /// No reference has the answers, keys and files. This fact has no host.
     NoUsualState,
+    /// A server of a system without a destination has accepted this request with a used id and another payload.
+    AcceptedChange,
+    /// No experiment has shown whether it refuses that.
+    UnjudgedChange,
 }
 
 impl Fact {

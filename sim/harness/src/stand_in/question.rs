@@ -119,6 +119,18 @@ impl Question {
             Doubt::LateWrite => {
                 format!("May a replaced worker change `{operation}` on {host} like this?")
             }
+            Doubt::SharedId => format!(
+                "May these two requests {request} have one id? They may be one intent, or {host} may keep them apart."
+            ),
+            Doubt::NewId => format!(
+                "Is the extra {request} harmless? It looks like a second attempt, but has a new id."
+            ),
+            Doubt::NewResult => format!(
+                "Has the second {request} had no effect? It has the id of the first, but its response has another number."
+            ),
+            Doubt::ChangedPayload => format!(
+                "May {request} succeed with a used id and this other payload? The change may be no part of the intent."
+            ),
             Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
             Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
@@ -165,6 +177,10 @@ impl Question {
             | Doubt::OtherCall
             | Doubt::Substitute
             | Doubt::LateWrite
+            | Doubt::SharedId
+            | Doubt::NewId
+            | Doubt::NewResult
+            | Doubt::ChangedPayload
             | Doubt::EachHost => {
                 return self.known(interface);
             }
@@ -203,6 +219,13 @@ impl Question {
                     format!("# Add this line to [hosts.{}]\n{} = true", toml_key(host), self.rule)
                 } else {
                     ".exact_data(true)".into()
+                }
+            }
+            Doubt::SharedId | Doubt::NewId | Doubt::NewResult | Doubt::ChangedPayload => {
+                if interface.is_file() {
+                    format!("# Add this line to [hosts.{}]\nsame-data = true", toml_key(host))
+                } else {
+                    format!(".database(Database::files({host:?}).exact_data(true))")
                 }
             }
             Doubt::Update

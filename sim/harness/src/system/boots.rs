@@ -53,8 +53,10 @@ pub(super) struct RunSettings {
     pub(super) preparation_jobs: usize,
     /// Whether runs end without their final checks, because the caller needs no verdict.
     pub(super) skips_verdict: bool,
-    /// Whether runs omit the checks that always need a reference. None of those fails a fault-free run.
+    /// Whether runs omit the checks that always need a reference. Only that of ids could fail a fault-free run.
     pub(super) skips_comparisons: bool,
+    /// Whether a changed payload under a used id gets only a note, although the system names a destination.
+    pub(super) allows_changed_payloads: bool,
     pub(super) skips_probes: bool,
     pub(super) records_calls: bool,
     pub(super) first_plans: Arc<[Plan]>,
@@ -73,6 +75,7 @@ impl Default for RunSettings {
             preparation_jobs: 1,
             skips_verdict: false,
             skips_comparisons: false,
+            allows_changed_payloads: false,
             skips_probes: false,
             records_calls: false,
             first_plans: Arc::default(),

@@ -142,6 +142,18 @@ impl AnySystem {
         system
     }
 
+    /// This system for the runs of a checklist, in which a changed payload is the matter of one row and not of all.
+    pub(crate) fn allowing_changed_payloads(&self) -> Self {
+        let mut system = self.clone();
+        system.settings.allows_changed_payloads = true;
+        system
+    }
+
+    /// Whether its servers must refuse a used id with another payload.
+    pub(crate) fn refuses_changed_payloads(&self) -> bool {
+        !self.settings.allows_changed_payloads && !self.destinations().is_empty()
+    }
+
     pub(crate) fn skips_comparisons(&self) -> bool {
         self.settings.skips_comparisons
     }

@@ -16,6 +16,8 @@ pub struct Switches {
     /// Whether a reading of the state ends with its last answer, reads are probed for later writes, all
     /// rules see responses without their compression, and the tables of racing clients are compared.
     pub refines_state: bool,
+    /// Whether the ids that the system's own servers receive are not checked.
+    pub omits_ids: bool,
     /// Whether every stand-in follows its provider's current API, whatever its own setting.
     pub uses_current_apis: bool,
     /// Whether every stand-in has a private address, whatever its own setting.

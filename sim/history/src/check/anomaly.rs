@@ -9,6 +9,7 @@ use crate::history::History;
 use crate::operation::Operation;
 use crate::outside::OutsideWrite;
 use crate::rows::TableDifference;
+use crate::rules::ids::IdViolation;
 use crate::rules::missing::Notice;
 use crate::rules::races::RaceViolation;
 use crate::rules::retries::FirstAttempt;
@@ -137,15 +138,9 @@ pub enum Evidence {
     /// A write to a stand-in that only the run has, or only its reference.
     Write(Box<OutsideWrite>),
     /// Two writes that must not both have occurred. The second is the site.
-    Writes {
-        breach: Breach,
-        pair: Box<[OutsideWrite; 2]>,
-    },
+    Writes { breach: Breach, pair: Box<[OutsideWrite; 2]> },
     /// A write of the reference that the run never made.
-    Missing {
-        write: Box<OutsideWrite>,
-        stopped: Stopped,
-    },
+    Missing { write: Box<OutsideWrite>, stopped: Stopped },
     Rows {
         violation: Box<RowViolation>,
         reference: Arc<History>,
@@ -159,21 +154,17 @@ pub enum Evidence {
         statuses: [[Option<u16>; 2]; 3],
     },
     /// An answer, some keys or some files.
-    State {
-        violation: Box<StateViolation>,
-        reference: Arc<History>,
-        compared: Compared,
-    },
+    State { violation: Box<StateViolation>, reference: Arc<History>, compared: Compared },
+    /// The late write of a replaced worker.
     Takeover(Box<StaleEffect>),
+    /// Two requests with ids to one of the system's own servers.
+    Ids(Box<IdViolation>),
     /// The output of a rule's command.
     Output(Difference),
     /// The explanation of a rule that inspects the state itself.
     Inspection(String),
     /// Likewise, with the write that its question is about.
-    InspectedWrite {
-        write: Box<OutsideWrite>,
-        explanation: String,
-    },
+    InspectedWrite { write: Box<OutsideWrite>, explanation: String },
 }
 
 impl Evidence {
@@ -188,6 +179,7 @@ impl Evidence {
             | Self::Missing { .. }
             | Self::State { .. }
             | Self::Takeover(_)
+            | Self::Ids(_)
             | Self::Output(_)
             | Self::Inspection(_)
             | Self::InspectedWrite { .. } => None,

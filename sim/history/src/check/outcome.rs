@@ -150,6 +150,16 @@ pub enum Remark {
         request: String,
         status: u16,
     },
+    /// A server has accepted a used id with another payload, in a system without a destination.
+    AcceptedChange {
+        server: Arc<str>,
+        request: String,
+    },
+    /// No experiment has shown whether a server refuses that.
+    UnjudgedChange {
+        server: Arc<str>,
+        request: String,
+    },
     /// The rows before this client's clean-up could not be compared.
     UnjudgedCleanup {
         client: Arc<str>,

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
+
 use super::anomaly::{Excuse, Stopped};
 use crate::alignment::Bound;
 use crate::baseline::Baseline;
@@ -32,6 +34,8 @@ pub enum Reference<'a> {
     WithCopy { plain: &'a Arc<History>, run: &'a History, request: usize },
     /// The reference `plain`, at whose end the requests with these indices in `source` are sent. Both have one seed.
     Retried { plain: &'a Arc<History>, source: &'a Arc<History>, requests: &'a [usize] },
+    /// The reference `plain`, at whose end these bytes are sent, each in the name of its client's call with an index.
+    Varied { plain: &'a Arc<History>, requests: &'a [(usize, Bytes)] },
     /// The reference `plain`, whose servers receive none of the clients' calls with these indices. They are the last
     /// that write.
     Until { plain: &'a Arc<History>, denied: &'a [usize] },

@@ -5,6 +5,7 @@
 use super::cleanup::BeforeCleanup;
 use super::drawn_amounts::DrawnAmounts;
 use super::effects::Effects;
+use super::ids::Ids;
 use super::inspection::Inspection;
 use super::look::{Check, LONG_WAIT, SHORT_WAIT};
 use super::lost_work::LostWork;
@@ -26,6 +27,8 @@ pub struct Setup {
     /// Whether clients are read back, or keys or files are read.
     pub has_state: bool,
     pub has_inspections: bool,
+    /// The check of the ids that its own servers receive, unless its plan is of an earlier release.
+    pub ids: Option<Ids>,
     /// Whether some client's failed writes are sent again.
     pub has_retries: bool,
     /// The names of the `same-result` rules.
@@ -55,6 +58,9 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
         checks.push((Stage::Work, Box::new(DrawnAmounts)));
         checks.push((Stage::Work, Box::new(BeforeCleanup)));
     }
+    if let Some(ids) = setup.ids {
+        checks.push((Stage::Ids, Box::new(ids)));
+    }
     if setup.has_retries {
         checks.push((Stage::Retry, Box::<Retry>::default()));
     }
@@ -81,6 +87,7 @@ pub enum Stage {
     /// The `same-result` rule with this index.
     Output(usize),
     Work,
+    Ids,
     Retry,
     Race,
     Takeover,
@@ -111,8 +118,8 @@ impl Stage {
             Self::Inspection => (&[LONG_WAIT][..], false, IfHalted::StandsAtLimit),
             Self::Output(_) => (BOTH, true, IfHalted::StandsAtLimit),
             Self::Work | Self::Retry | Self::State => (BOTH, true, IfHalted::NotJudgedAtLimit),
-            // The runs of an experiment are compared at one time.
-            Self::Race | Self::Takeover => (&[][..], false, IfHalted::Stands),
+            // The runs of an experiment are compared at one time, and waiting takes no request back.
+            Self::Race | Self::Takeover | Self::Ids => (&[][..], false, IfHalted::Stands),
         };
         Schedule { waits, waits_for_suspects, if_halted }
     }

@@ -10,6 +10,7 @@ pub mod data;
 mod doubled;
 pub mod duplicates;
 pub mod finishes;
+pub mod ids;
 pub mod keys;
 pub mod late;
 pub mod marked;

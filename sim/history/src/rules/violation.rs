@@ -104,6 +104,14 @@ pub enum Doubt {
     Substitute,
     /// What a replaced worker has changed may be bookkeeping.
     LateWrite,
+    /// Two requests with one id may be one intent, or their receiver may keep them apart.
+    SharedId,
+    /// The request with the new id may be no second attempt, or may have had no further effect.
+    NewId,
+    /// The number in which the response to a retry differs may name no second effect.
+    NewResult,
+    /// The changed field may be no part of the intent, or the response may be a refusal.
+    ChangedPayload,
 }
 
 impl<'a> Violation<'a> {

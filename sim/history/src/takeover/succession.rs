@@ -198,7 +198,9 @@ impl Rivals<'_> {
             usual.call(*call).delivery.served == Some(ResponseClass::Success)
                 && self.refusals(*call, step).next().is_some()
         });
-        self.jobs.election(self.stall).or_else(|| leases.min_by_key(|call| !usual.call(*call).writes))
+        self.jobs
+            .election(self.stall)
+            .or_else(|| leases.min_by_key(|call| !usual.call(*call).writes))
     }
 
     /// Whether a call asks for the lock that the fault-free `lease` has taken. A token that is made for it may differ.

@@ -93,7 +93,7 @@ pub(crate) struct Works {
     /// The owner of each [act](super::handlers::Act).
     pub(crate) owners: Vec<Owner>,
     /// The request that each act has handled.
-    pub(super) handled: Vec<Option<usize>>,
+    pub(crate) handled: Vec<Option<usize>>,
     /// The works that have each id.
     pub(super) holders: BTreeMap<String, BTreeSet<WorkId>>,
     /// The acts that have written each row.

@@ -160,7 +160,7 @@ impl<'a> Runs<'a> {
     pub(super) fn new(sweep: &'a Sweep, progress: &'a dyn Fn(&str)) -> Self {
         Self {
             sweep,
-            system: sweep.system.cached_for_one_seed(),
+            system: sweep.system.cached_for_one_seed().allowing_changed_payloads(),
             progress,
             trials: Vec::new(),
             left_out: 0,

@@ -3,6 +3,7 @@
 mod contrast;
 mod credential;
 mod expiry;
+mod ids;
 mod race;
 pub(crate) mod remarks;
 mod retry;
@@ -238,6 +239,7 @@ impl Wording<'_> {
                 .words()
             }
             Evidence::Takeover(effect) => TakeoverWording { effect, interface, secrets }.words(),
+            Evidence::Ids(violation) => ids::words(violation, secrets),
             Evidence::Output(difference) => {
                 Words { problem: format!("the output {}", difference.text), ..Words::default() }
             }

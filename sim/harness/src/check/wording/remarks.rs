@@ -35,6 +35,8 @@ pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
         Remark::RetryFails { server, request, status } => {
             (server, request, Fact::RetryFails { status })
         }
+        Remark::AcceptedChange { server, request } => (server, request, Fact::AcceptedChange),
+        Remark::UnjudgedChange { server, request } => (server, request, Fact::UnjudgedChange),
         Remark::UnjudgedCleanup { client, request } => (client, request, Fact::UnjudgedCleanup),
         Remark::LateWrite { server, request } => (server, request, Fact::LateWrite),
         Remark::UnjudgedTakeover { worker, reason } => {

@@ -66,6 +66,7 @@ impl Violation {
             | Evidence::Rows { .. }
             | Evidence::Race { .. }
             | Evidence::Takeover(_)
+            | Evidence::Ids(_)
             | Evidence::State { .. } => {
                 symptom.site = diagnosis.as_ref().map(|diagnosis| diagnosis.site.to_string());
             }

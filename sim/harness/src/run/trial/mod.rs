@@ -6,7 +6,9 @@ mod view;
 
 use std::time::Duration;
 
-use holdover_history::check::{Anomaly, DefaultRule, Driver, Halt, Moment, Remark, Setup, Stage};
+use holdover_history::check::{
+    Anomaly, DefaultRule, Driver, Halt, Ids, Moment, Remark, Setup, Stage,
+};
 
 use super::absences::check_absences;
 use super::diagnosis::Diagnosis;
@@ -76,6 +78,9 @@ impl<'a> Trial<'a> {
             setup.has_stores = execution.settings.databases.is_some();
             setup.has_state = execution.settings.has_state();
             setup.has_retries = !execution.settings.retried_clients.is_empty();
+            if !execution.settings.is_empty() && !system.switches(&plan.work).omits_ids {
+                setup.ids = Some(Ids { has_destination: system.refuses_changed_payloads() });
+            }
             setup.result_rules = commands.iter().map(|(rule, _)| rule.clone()).collect();
             setup.race = race.as_ref().map(|race| race.check.clone());
         }
@@ -219,7 +224,11 @@ impl<'a> Trial<'a> {
         let within = self.execution.settles_within;
         let result =
             self.execution.advance(|world| crash_loop::watch(world, recovery.healed_at, within));
-        let result = result.and_then(|()| self.check(Stage::Work));
+        // A wrong id explains the rows that are missing or doubled because of it.
+        let result = result.and_then(|()| match self.check(Stage::Work) {
+            work @ (Ok(()) | Err(Finding::Broken(_))) => self.check(Stage::Ids).and(work),
+            halt => halt,
+        });
         let result = result.and_then(|()| self.check(Stage::Retry));
         let result = result.and_then(|()| self.check(Stage::State));
         self.execution.runner.rules.replace(rules);
@@ -250,12 +259,13 @@ impl<'a> Trial<'a> {
 
     /// A client that fails or hangs may be only the symptom.
     pub(super) fn root_cause(&mut self, finding: Finding) -> Finding {
-        if (finding.aborts_run() || finding.is_saved_as(EVERYTHING_SETTLES))
-            && let Ok(Some(cause)) = self.fail_with(|driver, view| Ok(driver.root_cause(view)))
-        {
+        if !finding.aborts_run() && !finding.is_saved_as(EVERYTHING_SETTLES) {
+            return finding;
+        }
+        if let Ok(Some(cause)) = self.fail_with(|driver, view| Ok(driver.root_cause(view))) {
             return Finding::Broken(cause);
         }
-        finding
+        self.check(Stage::Ids).err().unwrap_or(finding)
     }
 
     /// The runs of a race or a takeover are compared at one time, and have no late retries.

@@ -1,6 +1,6 @@
 //! What a run reports of its checks.
 
-use holdover_history::check::{DefaultRule, Remark, RuleId};
+use holdover_history::check::{DefaultRule, Evidence, Remark, RuleId};
 
 use super::Trial;
 use crate::check::wording::{Wording, remarks};
@@ -97,12 +97,19 @@ impl Trial<'_> {
             if is_of_program && run.faults_fired.is_empty() {
                 watch.blame_latest_guess(finding.host(), world);
             }
-        } else if !run.faults_fired.is_empty() {
-            watch.excuse_effects();
+        } else {
+            let has_faults = !run.faults_fired.is_empty();
+            if has_faults {
+                watch.excuse_effects();
+            }
             // Only a run that passes has shown how its work ends.
             let contenders = self.race.as_ref().map(|race| &race.contenders);
             let wording = Wording { settings, world, interface: system.interface(), contenders };
-            for mut entry in self.driver.excused().filter_map(|excused| wording.fact(excused)) {
+            // Only ids can be wrong in a run that has nothing to be compared with.
+            let excused = self.driver.excused().filter(|excused| {
+                has_faults || matches!(excused.anomaly.evidence, Evidence::Ids(_))
+            });
+            for mut entry in excused.filter_map(|excused| wording.fact(excused)) {
                 if let (.., Fact::Question(question)) = &mut entry {
                     question.test = system.test_name(&self.execution.plan.work);
                 }

@@ -12,6 +12,7 @@ use holdover_history::check::{
 };
 use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
+use holdover_history::rules::ids::KeyedRequest;
 use holdover_history::{Baseline, Bound, History, comparison};
 
 use super::earlier::EarlierReferences;
@@ -34,7 +35,7 @@ use crate::run::timetable::{Timetable, recorded};
 use crate::run::{FailureSite, Finding, Purpose, execute, history_beyond_horizon};
 use crate::system::calibrations::Calibration;
 use crate::system::horizon::LookAhead;
-use crate::world::World;
+use crate::world::{RecordedRequest, World};
 
 /// An anomaly that fails its run.
 pub(in crate::run) struct Failure {
@@ -131,6 +132,7 @@ impl<'a, 'b> View<'a, 'b> {
                     violation.write.iter().map(|write| (*write, place)).collect(),
                 )
             }
+            Evidence::Ids(violation) => return self.diagnosis_of_ids(anomaly, &violation.pair[1]),
             Evidence::Race { .. } | Evidence::State { .. } => {
                 (self.race?.scene.clone(), self.race?.steps.clone())
             }
@@ -157,6 +159,15 @@ impl<'a, 'b> View<'a, 'b> {
         Some(diagnosis)
     }
 
+    /// Its one step is the request in a reference, which has the sender's source line.
+    fn diagnosis_of_ids(&self, anomaly: &Anomaly, request: &KeyedRequest) -> Option<Diagnosis> {
+        let recipe = self.references().timed(0);
+        let reference = self.references().observe(&recipe).history.clone().unwrap_or_default();
+        let step = request.counterpart_in(&reference).map(|call| (call, StepPlace::Occurrences));
+        let site = self.site(anomaly)?;
+        Some(Diagnosis::new(anomaly.rule.clone(), site, &recipe, &reference, step.as_slice()))
+    }
+
     fn site(&self, Anomaly { evidence, cleanup, .. }: &Anomaly) -> Option<FailureSite> {
         let Execution { world, triage, .. } = &**self.execution.borrow();
         match evidence {
@@ -178,6 +189,13 @@ impl<'a, 'b> View<'a, 'b> {
                 Some(FailureSite::of_call(&calls[stop.site], calls))
             }
             Evidence::Race { stake, .. } => Some(FailureSite::of_stake(stake)),
+            Evidence::Ids(violation) => {
+                let KeyedRequest { receiver, label, .. } = violation.pair[1].clone();
+                Some(FailureSite::of_stake(&Stake::Response {
+                    server: receiver.role,
+                    request: label,
+                }))
+            }
             Evidence::InspectedWrite { write, .. } => {
                 Some(FailureSite::of_stake(&Stake::Write(write.clone())))
             }
@@ -246,6 +264,18 @@ impl<'a, 'b> View<'a, 'b> {
                     retries,
                     has_outputs: false,
                     ..self.made(plain).recipe
+                })
+            }
+            Reference::Varied { plain, requests } => {
+                let Made { recipe, observation, .. } = self.made(plain);
+                let retries = requests.iter().map(|(request, variant)| {
+                    let call = &observation.calls[*request];
+                    RecordedRequest { bytes: call.with_secrets(variant), ..recorded(call) }
+                });
+                references.make(ReferencePlan {
+                    retries: retries.collect(),
+                    has_outputs: false,
+                    ..recipe
                 })
             }
             Reference::Until { plain, denied } => {

@@ -5,6 +5,7 @@ mod bookkeeping;
 mod cleanup;
 mod driver;
 mod effects;
+mod ids;
 mod marks;
 mod owners;
 mod race;
