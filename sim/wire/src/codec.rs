@@ -65,6 +65,9 @@ pub enum FrameKind {
     Relabel(Request),
     /// More of the stream's latest request, which asks for one more response.
     Prompt,
+    /// It asks for a response that only shows the connection to be alive, as a pool does before and after each use. It
+    /// travels with the stream's latest request, but is no part of that one's outcome.
+    Ping,
     /// The start of a response whose outcome is already known. The request stays pending.
     ResponseHead(Response),
     /// The end of the response to the stream's oldest pending request. It replaces a head.

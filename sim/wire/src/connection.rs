@@ -88,7 +88,7 @@ impl Connection {
         let stream = frame.stream;
         let message = match frame.kind {
             FrameKind::Request { .. } | FrameKind::Push(_) => Some(self.start(from, stream)),
-            FrameKind::Relabel(_) | FrameKind::Prompt | FrameKind::More => {
+            FrameKind::Relabel(_) | FrameKind::Prompt | FrameKind::Ping | FrameKind::More => {
                 self.current(from, stream)
             }
             FrameKind::ResponseHead(_) => self.oldest_pending(stream),
@@ -99,7 +99,9 @@ impl Connection {
                 None
             }
         };
-        if let FrameKind::Request { expects_response: true, .. } | FrameKind::Prompt = frame.kind
+        if let FrameKind::Request { expects_response: true, .. }
+        | FrameKind::Prompt
+        | FrameKind::Ping = frame.kind
             && let Some(message) = message
         {
             *self.pending.entry((stream, message)).or_default() += 1;

@@ -178,7 +178,9 @@ impl<S: Store> StoreProxy<S> {
         let asks = |frame: &&Frame| {
             matches!(
                 frame.kind,
-                FrameKind::Request { expects_response: true, .. } | FrameKind::Prompt
+                FrameKind::Request { expects_response: true, .. }
+                    | FrameKind::Prompt
+                    | FrameKind::Ping
             )
         };
         self.decode(to, from, bytes).iter().filter(asks).count()

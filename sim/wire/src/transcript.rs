@@ -61,6 +61,8 @@ pub struct Answer {
     pub response: Response,
     /// The time at which the outcome was known.
     pub at_ns: u64,
+    /// The time of its last segment, apart from the responses to pings.
+    pub end_ns: u64,
     /// Its first and last segment.
     pub segments: RangeInclusive<usize>,
 }
@@ -78,6 +80,7 @@ struct Message {
     /// The segments of each side that belong to it.
     segments: [BTreeSet<usize>; 2],
     due_count: usize,
+    has_ping: bool,
     answers: Vec<Answer>,
     /// Whether the last answer is only a head.
     is_answering: bool,
@@ -207,6 +210,7 @@ impl Transcript {
             FrameKind::Push(request) => _ = self.start(from, stream, request, bytes.start),
             FrameKind::Relabel(request) => self.messages[index].request = request,
             FrameKind::Prompt => self.messages[index].due_count += 1,
+            FrameKind::Ping => self.messages[index].has_ping = true,
             FrameKind::ResponseHead(response) => self.respond(index, response, &segments, true),
             FrameKind::Response(response) => self.respond(index, response, &segments, false),
             FrameKind::More | FrameKind::Noise | FrameKind::Undecoded => {}
@@ -229,6 +233,7 @@ impl Transcript {
             bytes: at..at,
             segments: Default::default(),
             due_count: 0,
+            has_ping: false,
             answers: Vec::new(),
             is_answering: false,
             is_pipelined: previous
@@ -243,12 +248,21 @@ impl Transcript {
     fn respond(&mut self, index: usize, response: Response, segments: &[usize], is_head: bool) {
         let (Some(&first), Some(&last)) = (segments.first(), segments.last()) else { return };
         let message = &mut self.messages[index];
+        if message.has_ping
+            && message.answers.len() >= message.due_count
+            && let Some(answer) = message.answers.last_mut()
+        {
+            // The values of later statements are decoded from all that the server has sent.
+            answer.segments = *answer.segments.start()..=last;
+            return;
+        }
         let had_head = std::mem::replace(&mut message.is_answering, is_head);
         let (at_ns, first) = match message.answers.pop_if(|_| had_head) {
             Some(head) => (head.at_ns, *head.segments.start()),
             None => (self.segments[if is_head { first } else { last }].at_ns, first),
         };
-        message.answers.push(Answer { response, at_ns, segments: first..=last });
+        let end_ns = self.segments[last].at_ns;
+        message.answers.push(Answer { response, at_ns, end_ns, segments: first..=last });
     }
 
     /// Whether a segment was sent together with the one before it.
@@ -390,7 +404,8 @@ impl Transcript {
         let first = answers().map(|answer| *answer.segments.start()).min()?;
         let last = answers().map(|answer| *answer.segments.end()).max()?;
         let at_ns = answers().map(|answer| answer.at_ns).max()?;
-        Some(Answer { response, at_ns, segments: first..=last })
+        let end_ns = answers().map(|answer| answer.end_ns).max()?;
+        Some(Answer { response, at_ns, end_ns, segments: first..=last })
     }
 
     /// All that the server sent between these bytes of the client and its next ones.
@@ -402,7 +417,8 @@ impl Transcript {
         // Encrypted bytes always differ, so only their number is compared.
         let kind = format!("{} bytes", self.offsets(last).end - self.offsets(first).start);
         let response = Response::new(&kind, ResponseClass::Success, kind.as_bytes());
-        Some(Answer { response, at_ns: self.segments[first].at_ns, segments: first..=last })
+        let [at_ns, end_ns] = [first, last].map(|index| self.segments[index].at_ns);
+        Some(Answer { response, at_ns, end_ns, segments: first..=last })
     }
 }
 

@@ -132,3 +132,27 @@ fn a_field_with_few_words_selects_an_operation() {
     let found = sites(words().enumerate().map(request));
     assert!(found.len() == 2 && !found.concat().contains("charge"), "{found:?}");
 }
+
+#[test]
+fn a_pools_ping_is_no_part_of_the_statement_before_it() {
+    const READY: &[u8] = b"Z\0\0\0\x05I";
+    const SYNC: &[u8] = b"S\0\0\0\x04";
+    let packets: [(Side, &[u8]); 7] = [
+        (Side::Client, b"\0\0\0\x10\0\x03\0\0user\0a\0\0"),
+        (Side::Server, b"R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I"),
+        (Side::Client, b"Q\0\0\0\x12DELETE FROM a\0"),
+        (Side::Server, b"C\0\0\0\x0dDELETE 1\0Z\0\0\0\x05I"),
+        (Side::Client, SYNC),
+        (Side::Server, READY),
+        (Side::Client, SYNC),
+    ];
+    let segment = |(at_ns, (from, data)): (u64, (Side, &[u8]))| Segment {
+        from,
+        at_ns,
+        data: data.to_vec().into(),
+    };
+    let transcript = Transcript::of((0..).zip(packets).map(segment).collect());
+    let answer = transcript.answer(&transcript.turns[1]).unwrap();
+    assert_eq!((&*answer.response.kind, answer.at_ns, answer.end_ns), ("DELETE 1", 3, 3));
+    assert_eq!(answer.segments, 3..=5);
+}

@@ -229,14 +229,15 @@ impl Traffic<'_> {
             let (own, packets) = (&transcripts[observer], &self.seen[observer]);
             for turn in joined(own.turns.iter().filter(|turn| turn.from == from)) {
                 let response_at = |side: Side| {
-                    let Answer { response, at_ns, segments } = transcripts[side].answer(&turn)?;
+                    let Answer { response, at_ns, end_ns, segments } =
+                        transcripts[side].answer(&turn)?;
                     let packets =
                         self.seen[side][*segments.start()].0..=self.seen[side][*segments.end()].0;
                     let own = self.seen[side][segments].iter().map(|(_, packet)| packet);
                     let own: Vec<_> = own.filter(|packet| sender(packet) != from).collect();
                     Some(Response {
                         at_ns,
-                        end_ns: own.last().map_or(at_ns, |packet| packet.at_ns),
+                        end_ns,
                         data: own.iter().map(|packet| packet.data.clone()).collect(),
                         kind: response.kind,
                         class: response.class,

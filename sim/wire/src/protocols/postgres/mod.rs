@@ -67,6 +67,8 @@ struct Postgres {
     /// The portal that the latest request has bound.
     portal: Option<Vec<u8>>,
     has_bound_commit: bool,
+    /// The tag of the client's latest message.
+    latest_tag: u8,
     results: Results,
     conflicts: Conflicts,
     /// Whether the transaction has failed, so that the server ignores its statements.
@@ -179,6 +181,8 @@ impl Postgres {
     fn message(&mut self, tag: u8, body: &[u8]) -> Option<FrameKind> {
         let mut strings = body.split(|byte| *byte == 0);
         let [first, second] = std::array::from_fn(|_| strings.next().unwrap_or_default());
+        let is_ping = tag == b'S' && b"SQ".contains(&self.latest_tag);
+        self.latest_tag = tag;
         let request = match tag {
             // The proxy's own rollback belongs to the statement before it, so both ends count alike.
             b'P' | b'B' | b'C' if first.ends_with(refusal::ROLLBACK.as_bytes()) => {
@@ -222,7 +226,7 @@ impl Postgres {
             b'S' | b'F' => {
                 self.conflicts.end_implicit();
                 self.results.expect(Awaited::Ready)?;
-                return Some(FrameKind::Prompt);
+                return Some(if is_ping { FrameKind::Ping } else { FrameKind::Prompt });
             }
             _ => return Some(FrameKind::More),
         };
