@@ -24,13 +24,14 @@ def serve(handle):
         status, body = handle(request.path, **json.loads(request.body))
         request.respond(status, json.dumps(body).encode())
 
-    light_http.Server(answer).serve_forever()
+    # A stalled thread keeps its connection open.
+    light_http.Server(answer, is_threaded="threads" in MODE).serve_forever()
 
 
 def queue():
     import sqlite3  # noqa: PLC0415 - it is slow, and only this role needs it
 
-    db = sqlite3.connect("/queue.db", isolation_level=None)
+    db = sqlite3.connect("/queue.db", isolation_level=None, check_same_thread=False)
     db.execute(
         """CREATE TABLE IF NOT EXISTS jobs (
             id INTEGER PRIMARY KEY, video, state DEFAULT 'queued', attempt DEFAULT 0, until, result)"""

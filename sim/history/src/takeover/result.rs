@@ -160,7 +160,7 @@ impl Comparison<'_> {
         let usual_count =
             self.usual.iter().map(|end| all_values(end, cell).len()).max().unwrap_or(0);
         // The takeover alone adds such values, so each stands for one attempt.
-        let is_per_attempt = twin.len() > usual_count;
+        let is_per_attempt = twin.len().max(all_values(self.unheld, cell).len()) > usual_count;
         let is_claimed = self.is_claimed(cell);
         match cell.own.len().cmp(&cell.without.len()) {
             std::cmp::Ordering::Equal => self.weigh_replacement(cell, usual_count),
@@ -255,7 +255,8 @@ impl Comparison<'_> {
         let count = |end: &Snapshot| {
             end.collections.get(cell.collection).map_or(0, |items| items.all.len())
         };
-        let has_item_per_attempt = self.usual.iter().all(|end| count(end) < count(self.twin));
+        let has_item_per_attempt =
+            self.usual.iter().all(|end| count(end) < count(self.twin).max(count(self.unheld)));
         let may_be_id = column.is_some_and(Column::may_refer);
         if is_bookkeeping(name) || may_be_id || has_item_per_attempt {
             return Weight::Doubtful;
