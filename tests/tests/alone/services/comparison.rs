@@ -53,7 +53,9 @@ fn add_shop<F: Future<Output = io::Result<()>>>(
 /// A shop that sends Redis `VERB total 5` for each order.
 fn redis_shop(verb: &'static str) -> Closure {
     system("shop", move |world| {
-        world.program("db", Redis::new().setting("port", "7000").setting("requirepass", "Sesame"));
+        // An idle server otherwise wakes ten times a second.
+        let redis = Redis::new().setting("hz", "1");
+        world.program("db", redis.setting("port", "7000").setting("requirepass", "Sesame"));
         add_shop(world, move |_| async move {
             let mut db = BufReader::new(TcpStream::connect("db:7000").await?);
             for command in [&["AUTH", "Sesame"][..], &[verb, "total", "5"]] {
