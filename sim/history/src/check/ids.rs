@@ -160,11 +160,8 @@ fn anomaly(violation: IdViolation, look: &Look<'_>) -> Anomaly {
     let is_exact = look.settings.is_exact(Place::Records(&violation.pair[1].receiver.role));
     let excuse = violation.doubt.filter(|_| !is_exact).map(Excuse::Guess);
     // A question about an id excuses no missing work.
-    Anomaly {
-        notices: Some(Vec::new()),
-        may_be_mended: false,
-        ..Anomaly::new(rule, Evidence::Ids(violation.into()), excuse)
-    }
+    Anomaly { may_be_mended: false, ..Anomaly::new(rule, Evidence::Ids(violation.into()), excuse) }
+        .with_notices(Vec::new)
 }
 
 /// Makes each reference, and reads its requests, on first use.
