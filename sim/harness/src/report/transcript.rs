@@ -5,7 +5,7 @@ use super::stuck::Standstill;
 use crate::plan::Plan;
 use crate::rule::account::StepPlace;
 use crate::run::located::Located;
-use crate::run::races::is_staging;
+use crate::run::staged::is_staging;
 use crate::run::{Finding, Run, WorkStep, watchdog};
 use crate::stand_in::sender::call_of;
 use crate::sweep::Shown;

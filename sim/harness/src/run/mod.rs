@@ -38,6 +38,7 @@ mod references;
 mod restart_advice;
 mod routine;
 mod side_run;
+pub(crate) mod staged;
 pub(crate) mod takeovers;
 mod timetable;
 mod triage;

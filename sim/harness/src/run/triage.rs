@@ -13,7 +13,7 @@ use super::failure_site::FailureSite;
 use super::finding::Finding;
 use super::impact::Impact;
 use super::missing_work::MissingWork;
-use super::takeovers::is_takeover;
+use super::staged::is_takeover;
 use crate::plan::Plan;
 use crate::rule::{
     Absence, AddClient, Broken, Circumstances, Claim, Demand, Inspection, Judge, KnownFailure,

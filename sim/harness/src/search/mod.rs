@@ -68,7 +68,7 @@ use serde_json::Value;
 use crate::plan::{Plan, QUIET_LINK};
 use crate::random::{Seed, between};
 use crate::run::Run;
-use crate::run::takeovers::is_takeover;
+use crate::run::staged::is_takeover;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::system::{AnySystem, Environment, boots};
 use crate::world::{Order, World};

@@ -16,7 +16,7 @@ use super::tenure::tenures;
 use super::{Clock, Found, Place, Trace, VERSION, withheld};
 use crate::fault::Fault;
 use crate::plan::{Plan, PlanError};
-use crate::run::races::is_race;
+use crate::run::staged::is_race;
 use crate::run::{Finding, Run, watchdog};
 use crate::system::AnySystem;
 use crate::wire::ROW_READER;

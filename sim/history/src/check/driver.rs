@@ -13,7 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, LONG_WAIT, Look, Moment, Run, SHORT_WAIT};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, Setup, Stage};
 use crate::rules::missing::Notice;

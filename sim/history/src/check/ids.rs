@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Look, Place};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed};
 use super::rule::DefaultRule;
 use crate::alignment::Bound;

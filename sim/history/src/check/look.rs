@@ -6,7 +6,8 @@ use std::sync::Arc;
 use holdover_events::clock_range::ClockRange;
 
 use super::anomaly::{Anomaly, Excuse};
-use super::outcome::{Halt, NotJudged, Outcome};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome};
 use super::references::{References, Seed};
 use super::rule::DefaultRule;
 use crate::history::History;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use super::anomaly::{Anomaly, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place};
-use super::outcome::{Halt, NotJudged, Outcome};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome};
 use super::references::{Reference, References, Seed, cancellation, stoppage, without};
 use super::rule::DefaultRule;
 use crate::alignment::{Alignment, Bound};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::outcome::NotJudged;
+use super::not_judged::NotJudged;
 use super::references::{Reference, References, Seed};
 use crate::alignment::{Alignment, Bound};
 use crate::baseline::Baseline;

@@ -8,7 +8,8 @@ use holdover_wire::RACE_HOLD_US;
 
 use super::anomaly::{Anomaly, Evidence, Excuse, Stake};
 use super::look::{Check, Look, Place};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References};
 use super::rule::DefaultRule;
 use crate::baseline::Baseline;

@@ -16,7 +16,8 @@ use std::sync::Arc;
 
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed, count_once};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;

@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place, ReadRows};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed, cancellation, stoppage, without};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;

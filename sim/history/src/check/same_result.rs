@@ -5,7 +5,8 @@
 
 use super::anomaly::{Anomaly, Evidence};
 use super::look::{Check, Look, Output};
-use super::outcome::{Halt, NotJudged, Outcome};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome};
 use super::references::References;
 use super::rule::RuleId;
 use crate::alignment::{Alignment, Bound};

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::race::Race;
 use super::references::{Reference, References, Seed, without};
 use super::retry;

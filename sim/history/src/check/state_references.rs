@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::anomaly::{Compared, Retried};
 use super::look::Look;
-use super::outcome::NotJudged;
+use super::not_judged::NotJudged;
 use super::race::Race;
 use super::references::{Reference, References, Seed, count_once};
 use super::retry;

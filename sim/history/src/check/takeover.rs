@@ -2,7 +2,8 @@
 
 use super::anomaly::{Anomaly, Evidence, Excuse};
 use super::look::{Check, Look};
-use super::outcome::{Halt, NotJudged, Outcome, Remark};
+use super::not_judged::NotJudged;
+use super::outcome::{Halt, Outcome, Remark};
 use super::references::References;
 use super::rule::DefaultRule;
 use crate::rules::Doubt;

@@ -15,7 +15,6 @@ use holdover_history::race::{Contender, Culprit, Disorder};
 
 use super::reference_plan::ReferencePlan;
 use super::references::References;
-use super::takeovers::is_takeover;
 use super::timetable::Timetable;
 use crate::check::wording::Contenders;
 use crate::database::Database;
@@ -25,7 +24,7 @@ use crate::policy::Policy;
 use crate::rule::account::StepPlace;
 use crate::system::AnySystem;
 use crate::wire::{self, Counted, site_role};
-use crate::world::{FiredFault, UnknownHost, World};
+use crate::world::{UnknownHost, World};
 use arrangement::Arrangement;
 pub(crate) use choice::{Candidate, candidates};
 use stage::{Scene, Stage};
@@ -50,17 +49,6 @@ pub(super) struct Race {
 pub(crate) fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
     system.stores(&plan.work).iter().any(Database::is_read)
         || !system.read_back(&plan.work).is_empty()
-}
-
-/// Whether a plan's only fault is a race.
-pub(crate) fn is_race(plan: &Plan) -> bool {
-    let [planned] = &plan.faults[..] else { return false };
-    planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Race(_)))
-}
-
-/// Whether a fault is only the means of a race or a takeover. Reports leave it out.
-pub(crate) fn is_staging(plan: &Plan, fired: &FiredFault) -> bool {
-    (is_race(plan) || is_takeover(plan)) && fired.plan_index.is_some_and(|index| index > 0)
 }
 
 impl Race {

@@ -14,10 +14,8 @@ use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
 use holdover_history::{Alignment, Baseline, Bound, History};
 
-use super::execution::Execution;
 use super::located::Located;
 use super::reference_plan::{DENIAL_MARGIN_US, ReferencePlan, WAIT};
-use super::side_run::side_run;
 use super::timetable::Timetable;
 use super::{Purpose, Run, execute, settle_time, watchdog};
 use crate::fault::{ClockRange, PlannedFault, Trigger};
@@ -120,25 +118,6 @@ impl<'a> References<'a> {
         let own = Arc::<Pulse>::default();
         pulse.follow(Some(Arc::clone(&own)));
         Self { hosts: self.hosts.clone(), pulse: own, cleanup: self.cleanup.clone(), ..*self }
-    }
-
-    /// Lets `conduct` advance a run of the plan without its faults and its rules. `None` if it cannot start.
-    pub(super) fn experiment<T: Send>(
-        &self,
-        conduct: impl Fn(&mut Execution<'_>) -> T + Sync,
-    ) -> Option<T> {
-        let system = &self.system.without_verdict();
-        let plan = &Plan { faults: Vec::new(), ..self.plan.clone() };
-        let _chore = system.chores().begin(Chore::Reference);
-        side_run(&self.pulse, |prepare| {
-            let mut result = None;
-            let mut serve = |execution: &mut Execution<'_>| {
-                execution.runner.rules.take();
-                result = Some(conduct(execution));
-            };
-            execute(system, plan, prepare, Purpose::Serve(&mut serve), |_, _| ()).ok()?;
-            result
-        })
     }
 
     /// Makes several references side by side.

@@ -6,6 +6,7 @@
 
 mod choice;
 mod course;
+mod experiment;
 mod rehearsal;
 
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use super::Finding;
 use super::execution::Execution;
 use super::reference_plan::ReferencePlan;
 use super::references::{Made, References};
+use super::staged::is_takeover;
 use crate::check::settings::Settings;
 use crate::database::Database;
 use crate::fault::{ProxyFaultKind, Successor};
@@ -51,12 +53,6 @@ fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
         || !system.destinations().is_empty();
     let demands = system.rules(&plan.work).unwrap_or_default().demands();
     has_data && demands.iter().all(|own| own.name != DefaultRule::NoStaleEffect.name())
-}
-
-/// Whether a plan's only fault is a takeover.
-pub(crate) fn is_takeover(plan: &Plan) -> bool {
-    let [planned] = &plan.faults[..] else { return false };
-    planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Takeover(_)))
 }
 
 fn scene(references: &References<'_>) -> Option<Made> {

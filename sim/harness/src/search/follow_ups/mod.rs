@@ -20,7 +20,7 @@ use super::fingerprint::fingerprint;
 use super::hold::{self, Reactions};
 use crate::fault::{Fault, Trigger};
 use crate::plan::Plan;
-use crate::run::takeovers::is_takeover;
+use crate::run::staged::is_takeover;
 use crate::world::LinkProfile;
 pub(super) use queue::Queue;
 pub(crate) use queue::{FollowUp, NewSite};

@@ -14,7 +14,7 @@ use super::{Conversation, effect_ns};
 use crate::plan::Plan;
 use crate::rule::clues::Clues;
 use crate::run::Run;
-use crate::run::races::is_staging;
+use crate::run::staged::is_staging;
 use crate::wire::Call;
 use crate::world::{FiredFault, nanoseconds};
 

@@ -1,0 +1,29 @@
+//! A run whose course its caller conducts.
+
+use crate::plan::Plan;
+use crate::run::execution::Execution;
+use crate::run::references::References;
+use crate::run::side_run::side_run;
+use crate::run::{Purpose, execute};
+use crate::system::chores::Chore;
+
+impl References<'_> {
+    /// Lets `conduct` advance a run of the plan without its faults and its rules. `None` if it cannot start.
+    pub(super) fn experiment<T: Send>(
+        &self,
+        conduct: impl Fn(&mut Execution<'_>) -> T + Sync,
+    ) -> Option<T> {
+        let system = &self.system.without_verdict();
+        let plan = &Plan { faults: Vec::new(), ..self.plan.clone() };
+        let _chore = system.chores().begin(Chore::Reference);
+        side_run(&self.pulse, |prepare| {
+            let mut result = None;
+            let mut serve = |execution: &mut Execution<'_>| {
+                execution.runner.rules.take();
+                result = Some(conduct(execution));
+            };
+            execute(system, plan, prepare, Purpose::Serve(&mut serve), |_, _| ()).ok()?;
+            result
+        })
+    }
+}
