@@ -144,6 +144,7 @@ const BANS: &[Ban] = &[
         directories: SIMULATED,
         exceptions: &[
             ("sim/src/compat/accept.rs", "a constant table that no run changes"),
+            ("sim/history/src/check/anomaly.rs", "a field of one run's anomaly, in no static"),
             ("sim/standin/src/provider/stripe/mod.rs", "a constant catalog that no run changes"),
         ],
     },

@@ -26,7 +26,7 @@ pub enum NotJudged {
     NoComparedData,
     /// The fault model allows no fault that would stall the worker.
     ExcludedStall,
-    /// A server has served nobody while it waited for the stalled request.
+    /// A server has served no other host while it waited for the stalled request.
     BlockedServer,
     /// The run has failed while the worker was stalled.
     FailedStall,

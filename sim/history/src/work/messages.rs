@@ -13,7 +13,7 @@ use crate::text::{Words, has_digit, text_of};
 /// Longer messages are bulk data, and have their ids near the start.
 const WORDS_MAX: usize = 400;
 
-/// A request to a role, whoever sends it.
+/// A request to a role, from any host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Target {
     peer: Option<Arc<str>>,
