@@ -38,6 +38,8 @@ pub enum NotJudged {
     NoLateCall,
     /// A server whose data is not read has accepted a late write.
     UnseenWrite,
+    /// The files of the workers have changed after the worker resumed.
+    LocalWrite,
     /// The rest are about races.
     NoFaultFreeRun,
     NoContender,

@@ -84,6 +84,19 @@ struct Cell<'a> {
     without: Vec<&'a Value>,
 }
 
+impl Cell<'_> {
+    fn difference(&self, weight: Weight) -> Difference {
+        Difference {
+            collection: self.collection.clone(),
+            key: self.key.map(String::from),
+            field: self.field.into(),
+            own: self.own.iter().copied().cloned().collect(),
+            without: self.without.iter().copied().cloned().collect(),
+            weight,
+        }
+    }
+}
+
 impl Comparison<'_> {
     /// The differences in an item that existed when the worker resumed, or else in the later ones together.
     pub(super) fn differences(
@@ -113,19 +126,42 @@ impl Comparison<'_> {
         // An item that only one run has is weighed as a whole.
         let content: Vec<_> = cells.iter().skip(1).flat_map(|cell| cell.own.clone()).collect();
         let presence = cells.first().filter(|cell| cell.field == PRESENCE);
+        if presence.is_some() && key.is_none() && self.has_equal_counts(collection) {
+            return self.replacements(collection, cells.iter().skip(1).map(|cell| cell.field));
+        }
         let whole = presence.map(|cell| self.weigh(cell, &content));
         if whole.is_none() && values(&own, PRESENCE).len() != values(&twin, PRESENCE).len() {
             return Vec::new();
         }
-        let difference = |cell: &Cell<'_>| Difference {
-            collection: collection.clone(),
-            key: key.map(String::from),
-            field: cell.field.into(),
-            own: cell.own.iter().copied().cloned().collect(),
-            without: cell.without.iter().copied().cloned().collect(),
-            weight: whole.unwrap_or_else(|| self.weigh(cell, &cell.own)),
-        };
-        cells.iter().map(difference).collect()
+        let weight = |cell: &Cell<'_>| whole.unwrap_or_else(|| self.weigh(cell, &cell.own));
+        cells.iter().map(|cell| cell.difference(weight(cell))).collect()
+    }
+
+    fn has_equal_counts(&self, collection: &Collection) -> bool {
+        let count = |end: &Snapshot| end.collections.get(collection).map(|items| items.all.len());
+        count(self.own) == count(self.twin)
+    }
+
+    /// The differences if new items have taken the place of others, as after a `DELETE` and an `INSERT`.
+    fn replacements<'b>(
+        &self,
+        collection: &Collection,
+        fields: impl Iterator<Item = &'b str>,
+    ) -> Vec<Difference> {
+        let mut differences = Vec::new();
+        for field in fields {
+            let [own, twin] = [self.own, self.twin].map(|end| -> Vec<Value> {
+                let items = end.collections.get(collection).into_iter();
+                items.flat_map(|items| items.values(field)).cloned().collect()
+            });
+            let without = only_in(&twin, &own);
+            let cell = Cell { collection, key: None, field, own: only_in(&own, &twin), without };
+            // The new item has a key of its own, whatever it says.
+            if !self.column(&cell).is_some_and(|column| column.is_key) {
+                differences.push(cell.difference(self.weigh(&cell, &cell.own)));
+            }
+        }
+        differences
     }
 
     fn fields(&self, end: &Snapshot, collection: &Collection, key: Option<&str>) -> Item {

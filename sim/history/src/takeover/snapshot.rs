@@ -78,6 +78,15 @@ impl Snapshot {
         self.collections.get(collection)?.all.get(key)
     }
 
+    /// Whether two snapshots have the same items in some collections.
+    pub(super) fn is_like(&self, other: &Self, is_compared: impl Fn(&Collection) -> bool) -> bool {
+        let [own, other] = [self, other].map(|snapshot| {
+            let compared = snapshot.collections.iter().filter(|(id, _)| is_compared(id));
+            compared.map(|(id, items)| (id, &items.all))
+        });
+        own.eq(other)
+    }
+
     fn value(&self, text: &str) -> Option<Value> {
         let timeless = mask_times(text, self.now_s);
         (!matches!(text, "" | "null")).then(|| Value { text: text.into(), timeless })
@@ -120,7 +129,7 @@ impl Snapshot {
         // Replicas may each have a file with this table.
         match self.collections.get_mut(&collection) {
             Some(earlier) => {
-                earlier.all.extend(items.all.into_iter().map(|(key, item)| (key + " ", item)))
+                earlier.all.extend(items.all.into_iter().map(|(key, item)| (key + " ", item)));
             }
             None => drop(self.collections.insert(collection, items)),
         }

@@ -237,14 +237,14 @@ impl Rivals<'_> {
         let arrival_ns = self.alike(claim, self.stall.step).map(|call| self.run.call(call).at_ns);
         let further_ns = held.at_ns.saturating_sub(arrival_ns.unwrap_or(held.at_ns));
         let left_ns = lasted_ns.max(waited_ns).saturating_sub(further_ns);
-        let wanted_ns = self.jobs.poll_interval_ns(self.stall) + REACTION_NS;
+        let reaction_ns = self.jobs.poll_interval_ns(self.stall) + REACTION_NS;
         Succession {
             stall: self.stall,
             first_claim,
             second_claim: second_claim.clone(),
             step: held.clone(),
             stop_ns: stop_before_ns(self.run.history, step),
-            hold_ns: wanted_ns.min(left_ns / 3 * 2).max(SECOND_NS),
+            hold_ns: reaction_ns.min(left_ns / 3 * 2).max(SECOND_NS),
         }
     }
 }

@@ -232,6 +232,8 @@ fn an_added_row_is_weighed_by_what_the_references_and_the_twin_add() {
         ("refunds", ["", "", ", 1 sent"], "question"),
         ("tries", [", 1 began", ", 1 began, 2 began", ", 1 began, 2 began, 3 began"], "note"),
         ("charges", [", 1 paid", ", 1 paid", ""], "failure"),
+        ("results", [", 1 passed", ", 1 passed", ", 2 incomplete"], "failure"),
+        ("results", [", 1 passed", ", 1 passed", ", 2 passed"], "note"),
     ] {
         let [usual, twin, own] = rows.map(|rows| format!("jobs: id, 1; {table}: id state{rows}"));
         assert_eq!(verdict([&usual; 2], &twin, &own, false), expected, "{table} {rows:?}");

@@ -151,7 +151,7 @@ impl Judge<'_> {
             return Ok(Verdict::Broken(effect.into()));
         }
         if changes.is_empty() && unseen.is_empty() {
-            return Ok(Verdict::Unchanged);
+            return self.unchanged();
         }
         if let Some(effect) = self.other_result(&changes, &unseen)? {
             return Ok(Verdict::Broken(effect.into()));
@@ -162,8 +162,21 @@ impl Judge<'_> {
                 let write = self.call(change.call.root).clone();
                 Ok(Verdict::Harmless(change.collection.clone(), write.into()))
             }
-            None if unseen.is_empty() => Ok(Verdict::Unchanged),
+            None if unseen.is_empty() => self.unchanged(),
             None => Err(NotJudged::UnseenWrite),
+        }
+    }
+
+    /// No call shows who has written a worker's own files, so the old attempt may have.
+    fn unchanged(&self) -> Result<Verdict, NotJudged> {
+        let role = &self.call(self.old.calls[0].root).host.role;
+        let after = self.snapshot(&self.scenes.after);
+        let is_own =
+            |id: &Collection| id.role == *role && id.kind != CollectionKind::Records(Source::Read);
+        if self.before.is_like(&after, is_own) {
+            Ok(Verdict::Unchanged)
+        } else {
+            Err(NotJudged::LocalWrite)
         }
     }
 
@@ -181,12 +194,9 @@ impl Judge<'_> {
         let roles: BTreeSet<_> = peers.map(|peer| &peer.role).collect();
         let end_ns = self.old.end_ns();
         let after = self.snapshot(&self.scenes.after);
-        let items = |snapshot: &Snapshot| {
-            let own = snapshot.collections.iter().filter(|(id, _)| roles.contains(&id.role));
-            own.map(|(id, items)| (id.clone(), items.all.clone())).collect::<Vec<_>>()
-        };
         if roles.is_empty()
-            || end_ns <= self.scenes.after.end_ns && items(&self.before) == items(&after)
+            || end_ns <= self.scenes.after.end_ns
+                && self.before.is_like(&after, |id| roles.contains(&id.role))
         {
             return Ok(Vec::new());
         }
@@ -208,16 +218,31 @@ impl Judge<'_> {
         alike.all(|call| usual.messages.answer(call) != answer)
     }
 
+    /// Whether a role is a store or a stand-in that is read, or has tables of its own.
+    fn is_read(&self, role: &str) -> bool {
+        let mut collections = self.before.collections.keys();
+        self.experiment.reads(role)
+            || collections.any(|id| *id.role == *role && id.kind == CollectionKind::Table)
+    }
+
     /// The accepted writes to servers that keep their data to themselves.
     fn unseen_writes(&self, changes: &[LateChange]) -> Vec<LateCall> {
         let acts = self.rivals.run.history.acts();
         let is_unseen = |late: &LateCall| {
             let Some(peer) = &self.call(late.index).peer else { return false };
-            let is_passed_on =
-                self.old.calls.iter().any(|other| acts[other.index].handlers.contains(&late.index));
-            !self.experiment.reads(&peer.role)
+            let mut further = self.old.calls.iter().map(|other| other.index);
+            let is_passed_on = further.any(|index| {
+                let call = self.call(index);
+                acts[index].handlers.contains(&late.index)
+                    && (call.writes || call.peer.as_ref().is_some_and(|to| self.is_read(&to.role)))
+            });
+            // An answer in other words may echo the stale value.
+            let answer = self.rivals.run.messages.answer(late.index);
+            let may_be_accepted = !self.is_refused(late.index)
+                || answer.is_some_and(|answer| answer.class == ResponseClass::Success);
+            !self.is_read(&peer.role)
                 && !is_passed_on
-                && !self.is_refused(late.index)
+                && may_be_accepted
                 && changes.iter().all(|change| change.collection.role != peer.role)
         };
         self.old.writes().filter(is_unseen).collect()
@@ -229,12 +254,24 @@ impl Judge<'_> {
         change.before.is_none() && earlier.any(|late| self.is_refused(late.root))
     }
 
+    /// Whether the peer of a late call has refused it, or an earlier write of the old attempt.
+    fn follows_refusal(&self, index: usize) -> bool {
+        let mut earlier = self.old.calls.iter().take_while(|late| late.index < index);
+        self.is_refused(index)
+            || earlier.any(|late| {
+                let call = self.call(late.index);
+                call.writes
+                    && call.peer_name() == self.call(index).peer_name()
+                    && self.is_refused(late.index)
+            })
+    }
+
     fn at_destination(&self, changes: &[LateChange], unseen: &[LateCall]) -> Option<StaleEffect> {
         let breach = |call: usize| {
             Some(StaleBreach::Destination(Arc::clone(&self.call(call).peer.as_ref()?.role)))
         };
         let landed = changes.iter().filter(|change| {
-            let is_rejection = |call| change.before.is_none() && self.is_refused(call);
+            let is_rejection = |call| change.before.is_none() && self.follows_refusal(call);
             !change.is_shared
                 && !change.fields().is_empty()
                 && change.call.at_destination.is_some_and(|call| !is_rejection(call))
@@ -249,6 +286,7 @@ impl Judge<'_> {
                 .released_ns
                 .is_some_and(|released_ns| self.call(late.index).end_ns() <= released_ns)
                 && late.at_destination == Some(late.index)
+                && !self.is_refused(late.index)
                 && Target::of(self.call(late.root)) == Target::of(held)
         };
         let late = unseen.iter().find(is_first)?;
@@ -275,9 +313,10 @@ impl Judge<'_> {
             } else {
                 self.rivals.names_lock(call, *first_claim)
             };
-            // A query that finds the job takes nothing.
-            (is_same && (run.call(call).writes || held.host.name != run.call(call).host.name))
-                .then_some(call)
+            // A query that finds the job takes nothing, unless another host goes on to write.
+            let goes_on = held.host.name != run.call(call).host.name
+                && attempt.calls().any(|step| run.call(step).writes && !run.call(step).is_idle);
+            (is_same && (run.call(call).writes || goes_on)).then_some(call)
         })?;
         let claimed_ns = self.call(third).end_ns();
         let authority = &self.call(third).peer.as_ref()?.role;
@@ -372,10 +411,10 @@ impl Judge<'_> {
         end: &'b Snapshot,
         has_unseen_write: bool,
     ) -> BTreeSet<(&'b Collection, Option<&'b str>)> {
-        let changed = changes
+        let own = changes
             .iter()
             .map(|change| (&change.collection, change.before.as_ref().map(|_| &*change.key)));
-        let mut items: BTreeSet<_> = changed.collect();
+        let mut items: BTreeSet<_> = own.collect();
         // The twin's worker never does its other work either.
         if self.late_requests().next().is_none() && !self.has_other_job() {
             for collection in self.before.collections.keys().chain(end.collections.keys()) {

@@ -49,7 +49,8 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
     for (index, call) in calls() {
         let habit = habits.of(call);
         match habit {
-            Some(Habit::Handler | Habit::Chore { closes: false }) => {}
+            Some(Habit::Handler) if is_handling(history, index) => {}
+            Some(Habit::Chore { closes: false }) => {}
             Some(Habit::Chore { closes: true }) => {
                 let earlier = just_before(history, index);
                 let own = all.iter_mut().rfind(|claim| claim.steps.last().copied() == earlier);
@@ -66,12 +67,15 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
                 }
             }
             None if is_fresh_handler(history, index) => {}
-            Some(Habit::Step) | None => {
+            Some(Habit::Step | Habit::Handler) | None => {
                 let own_ids = &ids[index] - &constants;
                 let shared_count = |claim: &Claim| ids[claim.call].intersection(&own_ids).count();
                 let Some(place) = owner(history, &all, call, shared_count) else { continue };
-                // Otherwise it is housekeeping that is too rare for a fault-free run.
-                if habit.is_some() || !all[place].has_polled || shared_count(&all[place]) > 0 {
+                // Otherwise it is housekeeping that is too rare for a fault-free run, or a handler's task.
+                if habit == Some(&Habit::Step)
+                    || habit.is_none() && !all[place].has_polled
+                    || shared_count(&all[place]) > 0
+                {
                     all[place].steps.push(index);
                 }
             }

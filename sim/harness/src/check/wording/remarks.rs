@@ -81,6 +81,7 @@ fn clause(reason: NotJudged) -> String {
             "no request of the old attempt arrived after the worker had resumed"
         }
         NotJudged::UnseenWrite => "a server whose data is not read accepted a late write",
+        NotJudged::LocalWrite => "the workers' own files changed, and no request shows by whom",
         NotJudged::NoFaultFreeRun => "the fault-free run failed",
         NotJudged::NoContender => {
             "its fault is at no write of a request or a job that can meet the rival with that number"

@@ -176,7 +176,7 @@ impl takeover::Experiment for Experiment<'_> {
 
     fn compares(&self, collection: &takeover::Collection) -> bool {
         let role = &*collection.role;
-        let (rule, place) = match collection.kind {
+        let (default, place) = match collection.kind {
             takeover::CollectionKind::Table => {
                 (DefaultRule::SameData, Place::Table(role, &collection.name))
             }
@@ -187,6 +187,6 @@ impl takeover::Experiment for Experiment<'_> {
             // These are left to `effect-once`.
             takeover::CollectionKind::Effects => return false,
         };
-        self.settings.has_rule(rule, place)
+        self.settings.has_rule(default, place)
     }
 }

@@ -199,18 +199,15 @@ impl<'a, 'b> View<'a, 'b> {
             Evidence::InspectedWrite { write, .. } => {
                 Some(FailureSite::of_stake(&Stake::Write(write.clone())))
             }
-            Evidence::Takeover(effect) => Some(match &effect.collection {
-                Some(collection) => {
-                    FailureSite::of_data(takeover::site_label(collection, &world.secrets()))
+            Evidence::Takeover(effect) => {
+                if let Some(collection) = &effect.collection {
+                    let label = takeover::site_label(collection, &world.secrets());
+                    return Some(FailureSite::of_data(label));
                 }
-                None => {
-                    let server = Arc::clone(&effect.write.peer.as_ref()?.role);
-                    FailureSite::of_stake(&Stake::Response {
-                        server,
-                        request: effect.write.label().into(),
-                    })
-                }
-            }),
+                let server = Arc::clone(&effect.write.peer.as_ref()?.role);
+                let request = effect.write.label().into();
+                Some(FailureSite::of_stake(&Stake::Response { server, request }))
+            }
             Evidence::Rows { .. } => evidence.table().map(FailureSite::of_table),
             Evidence::State { violation, .. } => {
                 Some(FailureSite::of_data(site_label(&violation.difference.id, &world.secrets())))

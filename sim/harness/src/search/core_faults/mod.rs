@@ -150,14 +150,8 @@ impl CoreFaults {
             let mut timed = timing::cells(&all, census, &catalogue.environment, compares_results);
             let scenario = core.scenarios.len();
             let test = *tests.entry(system.test_name(&plan.work)).or_insert_with(|| {
-                timed.extend(races::cells(
-                    &all,
-                    system,
-                    plan,
-                    &catalogue.environment,
-                    &mut listed_races,
-                ));
                 let environment = &catalogue.environment;
+                timed.extend(races::cells(&all, system, plan, environment, &mut listed_races));
                 timed.extend(takeovers::cells(&all, system, plan, environment, &mut staged_steps));
                 (census.steps, scenario)
             });

@@ -285,7 +285,9 @@ fn an_attempt_without_a_known_owner_is_a_question_if_an_intent_lacks_its_id() {
     let run = |ids: &[&str]| {
         let mut ledger = Ledger::default();
         Arc::new(history(&[], |script| {
-            ids.iter().for_each(|id| ledger.post(script, "cron", id, r#""fee":5"#, Works))
+            for id in ids {
+                ledger.post(script, "cron", id, r#""fee":5"#, Works);
+            }
         }))
     };
     let usual = run(&["op-a", "op-b"]);
@@ -321,7 +323,9 @@ impl Api {
     /// The workload sends `bodies` with one key, and holdover then sends its `probes`.
     fn history(mut self, bodies: &[&str], probes: &[Message]) -> Arc<History> {
         Arc::new(history(&[], |script| {
-            bodies.iter().for_each(|body| self.post(script, "k1", body));
+            for body in bodies {
+                self.post(script, "k1", body);
+            }
             for Message { head, body } in probes {
                 self.post(
                     script,
