@@ -29,7 +29,7 @@ def serve(handle):
 
 
 def queue():
-    import sqlite3  # noqa: PLC0415 - it is slow, and only this role needs it
+    import sqlite3  # It is slow, and only this role needs it.
 
     db = sqlite3.connect("/queue.db", isolation_level=None, check_same_thread=False)
     db.execute(
@@ -124,7 +124,7 @@ def lead():
 
 
 def threads():
-    import _thread  # noqa: PLC0415 - only this role needs it
+    import _thread  # Only this role needs it.
 
     _thread.start_new_thread(work, ())
     time.sleep(1)
