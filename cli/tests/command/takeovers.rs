@@ -54,9 +54,9 @@ fn a_sweep_starts_with_a_takeover_whose_plan_replays() {
         "claimed a job with `POST /claim` to web",
         "took over with `POST /claim` to web",
         "its old attempt's `POST /finish` to web took effect",
-        "first in cell 0 of the matrix at `table jobs`",
+        "first in cell 1 of the matrix at `table jobs`",
     ];
-    assert_output(folder.path(), &["sweep", "--seeds", "1", "-j1", "--no-shrink"], 1, &parts);
+    assert_output(folder.path(), &["sweep", "--seeds", "2", "-j1", "--no-shrink"], 1, &parts);
     let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
     let plan = plan.to_str().unwrap();
     let replayed = assert_output(folder.path(), &["replay", plan], 1, &["FAILED no-stale-effect"]);

@@ -94,7 +94,7 @@ def board():
     """A lease for the leader, the price that it should publish, and the published one."""
     state = {"holder": None, "until": 0, "epoch": 0, "wanted": 0, "price": 0}
 
-    def handle(path, worker=None, epoch=None, price=None):
+    def handle(path, worker=None, epoch=None, price=None, video=None):
         if path == "/lease":
             if state["holder"] != worker and state["until"] > time.time():
                 return 200, {"leader": False}
@@ -102,11 +102,11 @@ def board():
             state.update(holder=worker, until=time.time() + LEASE_S)
             return 200, {"leader": True, **{name: state[name] for name in ["epoch", "wanted", "price"]}}
         if path == "/jobs":
-            state["wanted"] = 10
-        elif epoch != state["epoch"] and "unfenced-publish" not in MODE:
+            state["wanted"] = 10 * len(video)
+            return 201, {}
+        if epoch != state["epoch"] and "unfenced-publish" not in MODE:
             return 409, {}
-        else:
-            state["price"] = price
+        state["price"] = price
         return 200, {}
 
     serve(handle)

@@ -40,6 +40,8 @@ pub enum NotJudged {
     UnseenWrite,
     /// The files of the workers have changed after the worker resumed.
     LocalWrite,
+    /// A late write and another request may each have made a change at a destination.
+    SharedChange,
     /// The rest are about races.
     NoFaultFreeRun,
     NoContender,

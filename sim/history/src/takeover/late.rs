@@ -178,8 +178,10 @@ impl<'a> OldAttempt<'a> {
         }
         let said = &self.run.messages.sent_words(index) | &self.run.messages.returned_words(index);
         let words_of = |text: &str| words(&hide_replicas(text, &history.replicas));
-        let values = versions.into_iter().flatten().flat_map(Item::values).flatten();
-        let values: Words = values.flat_map(|value| words_of(&value.text)).collect();
+        let [old, new] = versions.map(|item| -> Words {
+            let values = item.into_iter().flat_map(Item::values).flatten();
+            values.flat_map(|value| words_of(&value.text)).collect()
+        });
         let is_table = |table: &str| {
             names_table(&collection.name, table) || names_table(table, &collection.name)
         };
@@ -187,7 +189,8 @@ impl<'a> OldAttempt<'a> {
             names_collection: collection.kind == CollectionKind::Table
                 && call.access.as_ref().is_some_and(|access| is_table(&access.collection)),
             names_key: words_of(key).iter().all(|word| said.contains(word)),
-            value_count: values.intersection(&said).count(),
+            new_value_count: (&new - &old).intersection(&said).count(),
+            value_count: (&new | &old).intersection(&said).count(),
         })
     }
 }
@@ -197,6 +200,8 @@ impl<'a> OldAttempt<'a> {
 struct Likeness {
     names_collection: bool,
     names_key: bool,
+    /// The values that only the later version has.
+    new_value_count: usize,
     value_count: usize,
 }
 

@@ -156,8 +156,10 @@ impl Judge<'_> {
         if let Some(effect) = self.other_result(&changes, &unseen)? {
             return Ok(Verdict::Broken(effect.into()));
         }
-        let mut others = changes.iter().filter(|change| !self.records_rejection(change));
-        match others.next() {
+        if changes.iter().any(|change| change.is_shared && change.call.at_destination.is_some()) {
+            return Err(NotJudged::SharedChange);
+        }
+        match changes.iter().find(|change| !self.records_rejection(change)) {
             Some(change) => {
                 let write = self.call(change.call.root).clone();
                 Ok(Verdict::Harmless(change.collection.clone(), write.into()))

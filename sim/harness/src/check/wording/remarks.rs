@@ -82,6 +82,7 @@ fn clause(reason: NotJudged) -> String {
         }
         NotJudged::UnseenWrite => "a server whose data is not read accepted a late write",
         NotJudged::LocalWrite => "the workers' own files changed, and no request shows by whom",
+        NotJudged::SharedChange => "another request may have made the change at the destination",
         NotJudged::NoFaultFreeRun => "the fault-free run failed",
         NotJudged::NoContender => {
             "its fault is at no write of a request or a job that can meet the rival with that number"
