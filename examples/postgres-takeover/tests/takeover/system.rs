@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use example_postgres_takeover::change::Change;
 use example_postgres_takeover::worker::{Version, Writing};
+use holdover::database::Database;
 use holdover::events::design::guarantee::Guarantee;
 use holdover::events::event::Event;
 use holdover::prelude::*;
@@ -56,6 +57,11 @@ impl System for Billing {
         Invariants::claiming(Guarantee { revocation: false, ..Guarantee::default() })
             .with_requests(distinct_changes(jobs).len())
             .into()
+    }
+
+    /// The receipts judge this system, and its rivals may commit in either order.
+    fn databases(&self, _: &Self::Work) -> Vec<Database> {
+        vec![Database::postgres("db").ignore("*")]
     }
 
     /// The auditor is part of the test. All faults apply to the database and the workers.
