@@ -1,7 +1,7 @@
 //! The runs of a [staged takeover](holdover_history::takeover).
 //!
 //! A plan names only a step of a job, and how far the successor has got when the worker resumes. A
-//! [rehearsal](rehearsal) stalls the worker there for good, and so measures when the successor comes. The plan's own run
+//! [`rehearsal`] stalls the worker there for good, and so measures when the successor comes. The plan's own run
 //! repeats that up to its moment. A saved plan therefore survives a fix, and a change of the lease.
 
 mod choice;
