@@ -80,8 +80,8 @@ fn only_an_attempt_at_the_same_job_is_a_successor() {
 fn a_lock_has_a_successor_even_if_it_guards_other_work() {
     let work = |script: &mut Script, worker: &str, task: &str, lock: &str| {
         script.command(worker, "LLEN tasks", 1);
-        script.command_at(worker, "SET", &format!("SET {lock} token{task}0000 NX"), 1);
-        script.command_at(worker, "LREM", &format!("LREM tasks {task}"), 1);
+        script.command_at(worker, "SET lock", &format!("SET {lock} token{task}0000 NX"), 1);
+        script.command_at(worker, "LREM tasks", &format!("LREM tasks {task}"), 1);
     };
     let release = |script: &mut Script, worker: &str| script.command(worker, "DEL lock", 1);
     let idle = |script: &mut Script| {
@@ -105,7 +105,7 @@ fn a_lock_has_a_successor_even_if_it_guards_other_work() {
             script.wait(1);
             if is_refused {
                 script.command("a", "LLEN tasks", 1);
-                script.command_at("a", "SET", "SET lock token90000 NX", 0);
+                script.command_at("a", "SET lock", "SET lock token90000 NX", 0);
             }
             script.wait(10);
             work(script, "a", "8", "lock");
