@@ -32,6 +32,10 @@ pub(crate) struct Candidate {
 
 /// The takeovers of a fault-free plan, most promising first.
 pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec<Candidate> {
+    // A staged takeover fails the correct version of `examples/relay`, so no Rust sweep chooses one.
+    if !system.interface().is_file() {
+        return Vec::new();
+    }
     let system = &system.recording_calls();
     let references = References::new(system, plan, policy, Arc::default());
     let scene = if are_judged(system, plan) { scene(&references) } else { None };
