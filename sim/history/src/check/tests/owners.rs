@@ -249,3 +249,38 @@ fn a_failure_does_not_excuse_another_update_that_restores_a_value() {
     assert_eq!(with(["paid", "paid", "failed"]), "");
     assert_eq!(with(["failed", "paid", "paid"]), "fails: work-finishes");
 }
+
+#[test]
+fn the_next_order_may_get_the_invoice_number_of_a_failed_one() {
+    let number = |id: u32, text: &str| format!("UPDATE orders SET invoice | {text} id={id}");
+    let usual = history(
+        &["orders: id item state invoice, 1 mug paid INV-1, 2 cup paid INV-2"],
+        &[
+            ORDERS[0],
+            ORDERS[1],
+            &number(1, "INV-1"),
+            &set(1, "paid"),
+            &number(2, "INV-2"),
+            &set(2, "paid"),
+        ],
+    );
+    let without = history(
+        &["orders: id item state invoice, 1 cup paid INV-1"],
+        &["POST /orders cup; INSERT orders | id=1", &number(1, "INV-1"), &set(1, "paid")],
+    );
+    let with = |text: &str, without| {
+        let own = history(
+            &[&format!("orders: id item state invoice, 1 mug failed NULL, 2 cup paid {text}")],
+            &[ORDERS[0], ORDERS[1], &set(1, "failed"), &number(2, text), &set(2, "paid")],
+        );
+        let is_experiment =
+            |reference: Reference<'_>| matches!(reference, Reference::Retried { .. });
+        let run = Literal::new(&usual, &[&own]).with_reference(is_experiment, without);
+        judge(&run)
+    };
+    assert_eq!(
+        ["INV-1", "INV-7"].map(|text| with(text, Some(&without))),
+        ["", "fails: work-finishes"]
+    );
+    assert_eq!(with("INV-1", None), "asks: work-finishes");
+}

@@ -4,8 +4,12 @@
 //! for the failure, but that column is no part of the failed work.
 
 use super::{Cover, Item, Judge};
+use crate::comparison::replace_words;
+use crate::history::History;
+use crate::rows::mask::id_of;
 use crate::rows::{RowDifference, TableDifference, layout};
 use crate::rules::tally::Tally;
+use crate::text::{group, has_digit};
 use crate::work::Relation;
 
 impl Judge<'_> {
@@ -17,7 +21,20 @@ impl Judge<'_> {
                 let covers = row.columns.iter().map(|column| self.cover_column(table, row, column));
                 covers.max().unwrap_or(Cover::Own)
             }
+            other if row.columns.iter().all(|column| differs_in_digits(row, column)) => {
+                let covers = row.columns.iter().map(|column| self.cover_digits(table, row, column));
+                covers.max().map_or(other, |cover| cover.min(other))
+            }
             other => other,
+        }
+    }
+
+    /// A number in a text may follow from the failure, as that of the next invoice does.
+    fn cover_digits(&self, table: &TableDifference, row: &RowDifference, column: &str) -> Cover {
+        match self.value_without_ended(table, row, column) {
+            Some(value) if value.as_deref() == row.values_of(column)[0] => Cover::Own,
+            None if self.tally_of_column(table, row, column).lacking.is_empty() => Cover::Doubtful,
+            Some(_) | None => Cover::None,
         }
     }
 
@@ -61,14 +78,52 @@ impl Judge<'_> {
         row: &RowDifference,
         column: &str,
     ) -> Option<Option<String>> {
-        let tables =
-            layout::differences(self.without_ended()?, self.reference, &self.baseline.layout)?;
+        let without = self.without_ended()?;
+        let tables = layout::differences(without, self.reference, &self.baseline.layout)?;
         let rows =
             tables.iter().filter(|other| other.id() == table.id()).flat_map(|other| &other.rows);
         let value = match rows.into_iter().find(|other| other.usual == row.usual) {
             Some(changed) => changed.own.as_ref().map(|_| changed.values_of(column)[0])?,
+            // That reference has other serial ids, so its comparison masks the digits of every text.
+            None if differs_in_digits(row, column) => Some(unmasked(without, table, row, column)?),
             None => row.values_of(column)[1],
         };
         Some(value.map(String::from))
     }
+}
+
+/// Whether a column has two texts such as `INV-1` and `INV-2`.
+fn differs_in_digits(row: &RowDifference, column: &str) -> bool {
+    let [Some(own), Some(usual)] = row.values_of(column) else { return false };
+    !row.differs_in_number(column)
+        && replace_words(own, has_digit) == replace_words(usual, has_digit)
+}
+
+/// The value of a column in the rows of `history` that share most of the other compared values of a row. `None` if they
+/// disagree.
+fn unmasked<'a>(
+    history: &'a History,
+    table: &TableDifference,
+    row: &RowDifference,
+    column: &str,
+) -> Option<&'a str> {
+    let fixed = row.own.iter().flatten().filter(|(other, value)| {
+        !other.is_serial
+            && !other.may_refer()
+            && !row.columns.contains(&other.name)
+            && row.values.contains(value)
+    });
+    let fixed: Vec<_> = fixed.collect();
+    let mut candidates = Vec::new();
+    for replica in history.tables.iter().flatten().filter(|other| id_of(other) == table.id()) {
+        for values in &replica.rows {
+            let cell = |name: &str| values.get(replica.place_of(name)?)?.as_deref();
+            let shared =
+                fixed.iter().filter(|(other, value)| cell(&other.name) == value.as_deref());
+            candidates.push((shared.count(), cell(column)));
+        }
+    }
+    let (_, nearest) = group(candidates, |(shared_count, _)| *shared_count).pop_last()?;
+    let (_, value) = nearest[0];
+    if nearest.iter().all(|(_, other)| *other == value) { value } else { None }
 }
