@@ -21,7 +21,7 @@ use crate::rows::{RowWrite, TableDifference, TableId, layout};
 use crate::rules::Doubt;
 use crate::rules::missing::{Item, Judge, Notice};
 use crate::rules::rows::given_up::Trace;
-use crate::rules::rows::uncovered::{self, Doubled};
+use crate::rules::rows::uncovered::{self, Doubled, Suspects};
 use crate::rules::rows::{self, Bounds, Judgement, RowBreach, RowViolation, given_up, times};
 use crate::rules::stoppage::{self, Ending, Stoppage};
 
@@ -243,7 +243,8 @@ impl Comparison<'_> {
             has_marked_row,
             reordered,
             waiting,
-            stopped,
+            mut stopped,
+            suspects,
             owed,
             absent,
         } = judgement;
@@ -282,9 +283,9 @@ impl Comparison<'_> {
         let is_reported = anomalies.iter().any(|anomaly| {
             anomaly.excuse.is_none() || anomaly.is_suspect() && is_about_stop(anomaly)
         });
-        let suspects =
-            if is_reported { Vec::new() } else { self.with_other_numbers(stopped, &owed) };
-        anomalies.extend(self.beside_failure(&suspects, &owed, absent));
+        stopped.retain(|violation| !is_reported && self.has_rule(violation));
+        let suspects = if is_reported { Vec::new() } else { suspects };
+        anomalies.extend(self.beside_failure(&stopped, &suspects, &owed, absent));
         // A table whose state has an anomaly of its own needs no general note.
         anomalies.retain(|anomaly| {
             anomaly.excuse != Some(Excuse::RecordedState)
@@ -297,23 +298,12 @@ impl Comparison<'_> {
         self.look.settings.has_rule(rule_of(breach), Place::Table(&table.role, &table.path))
     }
 
-    /// The `stopped` rows, and those of other tables that have other numbers.
-    fn with_other_numbers(
-        &self,
-        mut stopped: Vec<RowViolation>,
-        owed: &[TableDifference],
-    ) -> Vec<RowViolation> {
-        let Bounds { most, least, .. } = self.compared.bounds();
-        stopped.extend(uncovered::other_numbers(owed, &stopped, most, least.is_some()));
-        stopped.retain(|violation| self.has_rule(violation));
-        stopped
-    }
-
-    /// What the work that has given up does not cover: the `absent` rows, and the gravest of the doubled numbers and the
-    /// `stopped` rows.
+    /// What the work that has given up does not cover: the `absent` rows, and the gravest of the doubled numbers, the
+    /// `stopped` rows and the `suspects`.
     fn beside_failure(
         &self,
         stopped: &[RowViolation],
+        suspects: &[Suspects],
         owed: &[TableDifference],
         mut absent: Vec<RowViolation>,
     ) -> Vec<Anomaly> {
@@ -325,12 +315,14 @@ impl Comparison<'_> {
             let rest = |violation: &RowViolation| uncovered::rest_of(violation.clone(), judge);
             absent = absent.iter().filter_map(rest).collect();
             let doubled = self.doubled(owed, judge).map(|doubled| self.anomaly_of_doubled(doubled));
-            let bystander = stopped.iter().filter_map(rest).min_by_key(|violation| {
+            let others = suspects.iter().filter_map(|rows| rows.rest(judge));
+            let others = others.filter(|violation| self.has_rule(violation));
+            let bystander = stopped.iter().filter_map(rest).chain(others).min_by_key(|violation| {
                 (violation.doubt, violation.write.as_ref().map(|write| write.at_ns))
             });
             let bystander = bystander.map(|violation| self.anomaly(violation, true));
-            let suspects = doubled.into_iter().chain(bystander);
-            suspects.min_by_key(|anomaly| (!anomaly.is_suspect(), anomaly.excuse.is_some()))
+            let all = doubled.into_iter().chain(bystander);
+            all.min_by_key(|anomaly| (!anomaly.is_suspect(), anomaly.excuse.is_some()))
         });
         let absent = absent.into_iter().map(|violation| self.anomaly(violation, true));
         absent.chain(gravest.flatten()).collect()

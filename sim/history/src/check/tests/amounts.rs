@@ -209,3 +209,95 @@ fn a_total_that_is_set_twice_is_not_doubled() {
         assert_eq!(beside_failure(store, ("anna", 30), true, true), ["", ""], "{store:?}");
     }
 }
+
+/// Each order's job makes its statements and then sets its state. `table` is what they leave.
+fn orders_with(table: &str, jobs: &[(&[&str], &str)], has_claims: bool) -> Arc<History> {
+    let mut orders = "orders: id state".to_owned();
+    let mut requests = Vec::new();
+    for ((id, name), (_, state)) in (1..).zip(["anna", "boris"]).zip(jobs) {
+        requests.push(format!("POST /orders {name} 30; INSERT orders | id={id}"));
+        orders.extend([format!(", {id} {state}")]);
+    }
+    let work = |script: &mut Script, job: usize| {
+        let (statements, state) = jobs[job];
+        for statement in statements {
+            script.sql("worker", statement, 1);
+        }
+        script.sql("worker", &format!("UPDATE orders SET state | {state} id={}", job + 1), 1);
+    };
+    let history = run(&["jobs: id state", &orders, table], |script| {
+        if has_claims {
+            return queue(script, &requests, work);
+        }
+        for request in &requests {
+            let (request, statement) = request.split_once("; ").unwrap();
+            script.request(request, Works, |script| {
+                script.sql("web", statement, 1);
+                ""
+            });
+        }
+        for job in 0..jobs.len() {
+            work(script, job);
+        }
+    });
+    history.into()
+}
+
+/// The two orders' jobs each add to the document in their own row this often. The second order may be absent.
+fn documents(counts: [usize; 2], second_state: Option<&str>) -> Arc<History> {
+    let [first, second] = counts.map(|count| format!(r#"{{"credits":{}}}"#, 100 + 30 * count));
+    let table = format!("users: id name data, 7 anna {first}, 8 boris {second}");
+    let first = vec!["UPDATE users SET data | 30 id=7"; counts[0]];
+    let second = vec!["UPDATE users SET data | 30 id=8"; counts[1]];
+    let mut jobs = vec![(&first[..], "paid")];
+    jobs.extend(second_state.map(|state| (&second[..], state)));
+    orders_with(&table, &jobs, true)
+}
+
+#[test]
+fn a_failure_hides_no_document_that_another_request_has_changed_twice() {
+    let usual = documents([1, 1], Some("paid"));
+    let without = documents([1, 0], None);
+    let verdicts = [
+        ([2, 1], "paid", None),
+        ([2, 1], "failed", Some(&without)),
+        ([2, 1], "failed", None),
+        ([2, 0], "failed", Some(&without)),
+    ]
+    .map(|(counts, state, without)| judge(&usual, &documents(counts, Some(state)), without));
+    assert_eq!(
+        verdicts,
+        ["fails: same-data", "fails: same-data", "asks: same-data", "asks: same-data"]
+    );
+    for counts in [[1, 0], [1, 1], [1, 2]] {
+        for without in [None, Some(&without)] {
+            assert_eq!(judge(&usual, &documents(counts, Some("failed")), without), "");
+        }
+    }
+}
+
+#[test]
+fn a_text_that_is_computed_twice_may_follow_from_another_failure() {
+    let side = |text: &str, count: usize, second_state: Option<&str>| {
+        let updates = vec!["UPDATE reports SET text | id=7"; count];
+        let mut jobs = vec![(&updates[..], "paid")];
+        jobs.extend(second_state.map(|state| (&[][..], state)));
+        orders_with(&format!("reports: id text, 7 {text}"), &jobs, true)
+    };
+    let usual = side("sum:60", 1, Some("paid"));
+    let without = side("sum:30", 1, None);
+    assert_eq!(judge(&usual, &side("sum:30", 2, Some("failed")), Some(&without)), "");
+}
+
+#[test]
+fn a_failure_excuses_only_its_own_further_rows() {
+    let [first, second] = ["INSERT parcels | id=1 20", "INSERT parcels | id=2 40"];
+    let further = "INSERT parcels | id=3 70";
+    let table = "parcels: id kilos, 1 20, 2 40";
+    let usual = orders_with(table, &[(&[first], "paid"), (&[second], "paid")], true);
+    let with = |jobs: &[(&[&str], &str)]| {
+        judge(&usual, &orders_with(&format!("{table}, 3 70"), jobs, true), None)
+    };
+    assert_eq!(with(&[(&[first], "paid"), (&[second, further], "failed")]), "");
+    assert_eq!(with(&[(&[first, further], "paid"), (&[second], "failed")]), "asks: same-data");
+}

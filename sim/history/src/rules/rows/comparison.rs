@@ -6,6 +6,7 @@ use holdover_wire::Change;
 use super::annotation::{is_annotation, is_beside_other_work, logs_failure};
 use super::claims::Claims;
 use super::given_up::Marks;
+use super::uncovered::Suspects;
 use super::values::{self, Reading};
 use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, overlap, token};
 use crate::baseline::Baseline;
@@ -357,7 +358,7 @@ impl<'a> Comparison<'a, '_> {
         is_unfinished: bool,
         judgement: &mut Judgement,
     ) {
-        let Self { run, bounds: Bounds { most, has_copy, .. }, baseline, .. } = *self;
+        let Self { run, bounds: Bounds { most, .. }, baseline, .. } = *self;
         let repeated = self.repeated_writes(table);
         // One work's missing row offsets another's copy in the counts of the writes.
         let may_be_repeated =
@@ -365,8 +366,6 @@ impl<'a> Comparison<'a, '_> {
         if is_unfinished && !(may_be_repeated && table.rows.iter().any(|row| row.is_copy)) {
             return;
         }
-        let further_writes: usize =
-            repeated.iter().map(|write| self.repetitions(write, table)).sum();
         let sets_a_column = |write: &&RowWrite| {
             table.rows.iter().flat_map(|row| &row.columns).any(|column| write.assigns(column))
         };
@@ -376,44 +375,14 @@ impl<'a> Comparison<'a, '_> {
         let start_ns = most.start_ns();
         let of_workload = kinds::writes_to(most, table).filter(|write| write.at_ns >= start_ns);
         let write = write.or_else(|| of_workload.max_by_key(guilt));
-        let repeated = if is_unfinished { Vec::new() } else { repeated };
-        let file_write_count = |history: &History| {
-            let writes = history.row_writes.iter().filter(|write| write.call.is_none());
-            writes.filter(|write| write.goes_to(&table.role, &table.path)).count()
-        };
-        let sent = &super::amounts::sent(run);
-        let evidence = values::Evidence {
-            repeated: repeated.clone(),
-            further_writes,
-            further_updates: file_write_count(run).saturating_sub(file_write_count(most)),
-            logs_failure: &|row| logs_failure(row, table, [run, most]),
-            steps_max: attempts::at_steady_site(run, most, baseline).max(further_writes),
-            may_count: &|write, row, column| {
-                is_beside_other_work(write, row, column, most, self.claims)
-            },
-            may_back_off: &|write, row, column| {
-                self.claims.include(write)
-                    && super::back_off::may_be_back_off(write, row, column, sent, [run, most])
-            },
-            further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
-            is_resent: &|row| self.is_resent(row, table, &repeated),
-            is_annotation: is_annotation(table, all, most),
-            names_delivery: &|row, column| self.names_delivery(row, column, table),
-            has_new_statement: kinds::writes_to(run, table)
-                .any(|write| kinds::statement_count(most, write) == 0),
-            has_copy,
-            is_reordered: self.order == Order::Changed,
-            is_learned: &|column, usual| {
-                let is_text = usual
-                    .is_some_and(|usual| usual.parse::<f64>().is_err() && date_of(usual).is_none());
-                baseline.has_value(&table.id(), column, |value| !is_text || usual == Some(value))
-            },
-            has_failed_attempt: run.has_failed_attempt(),
-            is_queue: self.claims.is_queue(table),
-            new_names: self.new_names,
-            sent,
-        };
-        let (breach, doubt) = match values::read(table, &evidence) {
+        let reading = self.with_evidence(table, all, &repeated, |mut evidence| {
+            if is_unfinished {
+                evidence.repeated.clear();
+                evidence.is_resent = &|_| false;
+            }
+            values::read(&table.rows, &evidence)
+        });
+        let (breach, doubt) = match reading {
             Reading::Recorded => return judgement.recorded.push(table.clone()),
             Reading::Unexplained if self.has_only_other_order(table) => {
                 return judgement.reordered.push(table.clone());
@@ -435,5 +404,88 @@ impl<'a> Comparison<'a, '_> {
             is_against_least: false,
             doubt,
         });
+    }
+
+    /// The rows of a table that are not among the `stopped` ones, and would be reported if all work had finished.
+    pub(super) fn suspects(
+        &self,
+        table: &TableDifference,
+        all: &[TableDifference],
+        stopped: &[RowViolation],
+    ) -> Suspects {
+        let own = stopped.iter().find(|other| other.table.id() == table.id());
+        let mut rows = table.rows.clone();
+        rows.retain(|row| !row.is_copy && own.is_none_or(|own| !own.table.rows.contains(row)));
+        // A value that is only inserted may follow from the missing rows, as the number of an invoice does.
+        let is_updated = |column: &String| {
+            kinds::writes_to(self.bounds.most, table).any(|write| write.assigns(column))
+        };
+        let mut repeated = Vec::new();
+        if !rows.is_empty() {
+            self.with_evidence(table, all, &self.repeated_writes(table), |evidence| {
+                rows.retain(|row| match values::read(std::slice::from_ref(row), &evidence) {
+                    Reading::Recorded => false,
+                    Reading::Unexplained => row.columns.iter().any(is_updated),
+                    Reading::MayBeRepeated | Reading::Reordered | Reading::Interleaved => true,
+                    Reading::Repeated => {
+                        repeated.push(row.clone());
+                        true
+                    }
+                });
+            });
+        }
+        Suspects {
+            table: TableDifference { rows, ..table.clone() },
+            repeated,
+            is_against_least: self.bounds.least.is_some(),
+        }
+    }
+
+    fn with_evidence<T>(
+        &self,
+        table: &TableDifference,
+        all: &[TableDifference],
+        repeated: &[&RowWrite],
+        read: impl FnOnce(values::Evidence<'_>) -> T,
+    ) -> T {
+        let Self { run, bounds: Bounds { most, has_copy, .. }, baseline, .. } = *self;
+        let further_writes: usize =
+            repeated.iter().map(|write| self.repetitions(write, table)).sum();
+        let file_write_count = |history: &History| {
+            let writes = history.row_writes.iter().filter(|write| write.call.is_none());
+            writes.filter(|write| write.goes_to(&table.role, &table.path)).count()
+        };
+        let sent = &super::amounts::sent(run);
+        read(values::Evidence {
+            repeated: repeated.to_vec(),
+            further_writes,
+            further_updates: file_write_count(run).saturating_sub(file_write_count(most)),
+            logs_failure: &|row| logs_failure(row, table, [run, most]),
+            steps_max: attempts::at_steady_site(run, most, baseline).max(further_writes),
+            may_count: &|write, row, column| {
+                is_beside_other_work(write, row, column, most, self.claims)
+            },
+            may_back_off: &|write, row, column| {
+                self.claims.include(write)
+                    && super::back_off::may_be_back_off(write, row, column, sent, [run, most])
+            },
+            further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
+            is_resent: &|row| self.is_resent(row, table, repeated),
+            is_annotation: is_annotation(table, all, most),
+            names_delivery: &|row, column| self.names_delivery(row, column, table),
+            has_new_statement: kinds::writes_to(run, table)
+                .any(|write| kinds::statement_count(most, write) == 0),
+            has_copy,
+            is_reordered: self.order == Order::Changed,
+            is_learned: &|column, usual| {
+                let is_text = usual
+                    .is_some_and(|usual| usual.parse::<f64>().is_err() && date_of(usual).is_none());
+                baseline.has_value(&table.id(), column, |value| !is_text || usual == Some(value))
+            },
+            has_failed_attempt: run.has_failed_attempt(),
+            is_queue: self.claims.is_queue(table),
+            new_names: self.new_names,
+            sent,
+        })
     }
 }

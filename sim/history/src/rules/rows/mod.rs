@@ -118,6 +118,8 @@ pub struct Judgement {
     pub waiting: Vec<TableDifference>,
     /// The rows that lack a write. Once some work has given up, those of other work still count.
     pub stopped: Vec<RowViolation>,
+    /// The other rows that differ, if any work has stopped.
+    pub(crate) suspects: Vec<uncovered::Suspects>,
     /// All tables whose differences no uncertain request explains, if any work has stopped.
     pub owed: Vec<TableDifference>,
     /// The questions about rows that another order of racing clients may lack too. A failure may answer them.
@@ -292,6 +294,10 @@ pub fn judge(
     }
     judgement.stopped = comparison.stopped_rows(&lacking, &owed);
     if !judgement.stopped.is_empty() {
+        judgement.suspects = owed
+            .iter()
+            .map(|table| comparison.suspects(table, &owed, &judgement.stopped))
+            .collect();
         judgement.owed = owed;
     }
     Some(judgement)

@@ -6,13 +6,13 @@
 
 use super::{RowBreach, RowViolation, amounts};
 use crate::baseline::Baseline;
-use crate::history::History;
-use crate::rows::{RowDifference, TableDifference, kinds, layout};
+use crate::rows::{RowDifference, RowWrite, TableDifference, layout};
 use crate::rules::doubled::{Amount, Doubling};
-use crate::rules::missing::{Cover, Judge, keep_worst};
+use crate::rules::missing::{Cover, Item, Judge, keep_worst};
 use crate::rules::tally::Tally;
 use crate::rules::violation::Doubt;
 use crate::text::Words;
+use crate::work::Relation;
 
 /// A table with a number that is doubled, or may be.
 pub(crate) struct Doubled {
@@ -33,34 +33,88 @@ pub(crate) fn rest_of(mut violation: RowViolation, judge: &Judge<'_>) -> Option<
     Some(violation)
 }
 
-/// A question for each table that lacks no write, and has rows in which only the workload's numbers differ.
-pub(crate) fn other_numbers(
-    owed: &[TableDifference],
-    stopped: &[RowViolation],
-    reference: &History,
-    is_against_least: bool,
-) -> Vec<RowViolation> {
-    let complete =
-        owed.iter().filter(|table| stopped.iter().all(|other| other.table.id() != table.id()));
-    let questions = complete.map(|table| {
-        let mut changed = table.clone();
-        changed.rows.retain(|row| {
-            let is_amount = |column: &String| {
-                row.differs_in_number(column)
-                    && kinds::writes_to(reference, table).any(|write| write.assigns(column))
-            };
-            !row.columns.is_empty() && row.columns.iter().all(is_amount)
+/// The rows of one table that differ, although they lack no write.
+#[derive(Debug)]
+pub(crate) struct Suspects {
+    pub(super) table: TableDifference,
+    /// Those that would fail as repetitions if all work had finished.
+    pub(super) repeated: Vec<RowDifference>,
+    pub(super) is_against_least: bool,
+}
+
+impl Suspects {
+    /// A value that other work has changed twice, or else a question about the rows that no failure covers.
+    pub(crate) fn rest(&self, judge: &Judge<'_>) -> Option<RowViolation> {
+        let table = &self.table;
+        let repetitions = self.repeated.iter().flat_map(|row| {
+            row.columns.iter().filter_map(|column| self.repetition(row, column, judge))
         });
-        let breach = RowBreach::Unexplained;
+        if let Some(repetition) = repetitions.min_by_key(|violation| violation.doubt) {
+            return Some(repetition);
+        }
+        let mut rows = table.rows.clone();
+        let worst = keep_worst(&mut rows, |row| match (&row.own, &row.usual) {
+            (Some(added), None) => match judge.cover_rest(&Item::row(table, added)) {
+                // Each attempt of the failed work may have added a row.
+                Cover::Doubtful if !self.repeated.contains(row) => Cover::Own,
+                cover => cover,
+            },
+            _ => judge.cover_row(table, row),
+        });
+        (worst != Cover::Own).then(|| self.question(rows))
+    }
+
+    /// It is certain if nothing else in the row differs, and the value is as usual without the failed requests.
+    /// Numbers are left to [`doubled`].
+    fn repetition(
+        &self,
+        row: &RowDifference,
+        column: &str,
+        judge: &Judge<'_>,
+    ) -> Option<RowViolation> {
+        if self.is_against_least || row.differs_in_number(column) {
+            return None;
+        }
+        let tally = judge.tally_of_column(&self.table, row, column);
+        let further = || tally.further.iter().map(|pair| pair.usual);
+        let is_of_other_work = |act: usize| judge.relation_to_ended(act) == Relation::Apart;
+        let act = further().find(|act| is_of_other_work(*act))?;
+        let without = judge.value_without_ended(&self.table, row, column);
+        let without = without.as_ref().map(Option::as_deref);
+        let [own, usual] = row.values_of(column);
+        if without == Some(own) {
+            return None;
+        }
+        let is_certain = without == Some(usual)
+            && row.columns.len() == 1
+            && tally.lacking.is_empty()
+            && tally.novel.is_empty()
+            && tally.further.iter().all(|pair| {
+                let [run, _] = judge.sides();
+                run.works().owners[pair.own].known().is_some() && is_of_other_work(pair.usual)
+            });
+        Some(RowViolation {
+            breach: RowBreach::Repeated,
+            write: usual_write(act, judge),
+            doubt: (!is_certain).then_some(Doubt::Rows),
+            ..self.question(vec![row.clone()])
+        })
+    }
+
+    fn question(&self, rows: Vec<RowDifference>) -> RowViolation {
         RowViolation {
-            breach,
-            table: changed,
+            breach: RowBreach::Unexplained,
+            table: TableDifference { rows, ..self.table.clone() },
             write: None,
-            is_against_least,
+            is_against_least: self.is_against_least,
             doubt: Some(Doubt::Rows),
         }
-    });
-    questions.collect()
+    }
+}
+
+fn usual_write(act: usize, judge: &Judge<'_>) -> Option<RowWrite> {
+    let [_, reference] = judge.sides();
+    reference.acts()[act].row_write.map(|write| reference.row_writes[write].clone())
 }
 
 /// The most certain of the doubled numbers. `owed` are the tables that differ from the judge's reference.
@@ -87,7 +141,6 @@ fn weigh(
     judge: &Judge<'_>,
     sent: &Words,
 ) -> Option<Doubled> {
-    let [_, reference] = judge.sides();
     let [own, usual] = row.values_of(column).map(|value| value?.parse().ok());
     let amount =
         Amount { own: own?, usual: usual?, tally: judge.tally_of_column(table, row, column), sent };
@@ -102,7 +155,7 @@ fn weigh(
     let violation = RowViolation {
         breach: RowBreach::Repeated,
         table: TableDifference { rows: vec![shown], ..table.clone() },
-        write: reference.acts()[write].row_write.map(|write| reference.row_writes[write].clone()),
+        write: usual_write(write, judge),
         is_against_least: false,
         doubt: (!is_certain).then_some(Doubt::Rows),
     };

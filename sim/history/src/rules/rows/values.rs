@@ -62,8 +62,8 @@ pub(super) enum Reading {
     Repeated,
 }
 
-pub(super) fn read(table: &TableDifference, evidence: &Evidence<'_>) -> Reading {
-    let readings = table.rows.iter().map(|row| read_row(row, evidence));
+pub(super) fn read(rows: &[RowDifference], evidence: &Evidence<'_>) -> Reading {
+    let readings = rows.iter().map(|row| read_row(row, evidence));
     let reading = readings.max().unwrap_or(Reading::Recorded);
     if evidence.is_annotation && reading == Reading::Reordered {
         Reading::Unexplained
