@@ -4,7 +4,7 @@
 //! For example, an order of 30 cents makes two `INCRBY`s, and the total is 160 instead of 130.
 //!
 //! If failed work lacks its own write to that number, the two may offset each other. The number is then compared with the
-//! reference that lacks the failed request.
+//! reference that lacks the failed request. If nothing shows whose the writes are, an exact offset raises a question.
 
 use holdover_standin::words;
 use holdover_wire::{Cell, Change};
@@ -107,7 +107,9 @@ impl Amount<'_> {
         let Self { own, usual, ref tally, .. } = *self;
         let [run, reference] = judge.sides();
         let further = self.effective_repetitions(run);
-        let write = further.last()?.usual;
+        let Some(&Pair { usual: write, .. }) = further.last() else {
+            return self.possible_offset(judge, without);
+        };
         let differs = !are_equal(own, usual);
         let has_ended = |act: usize| judge.relation_to_ended(act) == Relation::Same;
         // Nothing but the experiment shows a number that ends as usual to be wrong.
@@ -136,6 +138,27 @@ impl Amount<'_> {
         let is_suspect = is_certain || !further.iter().all(|pair| has_ended(pair.usual));
         let is_against_experiment = expected.is_some();
         is_suspect.then_some(Doubling { write, is_certain, is_against_experiment })
+    }
+
+    /// A number that ends as usual still has the failed request's amount, or else twice the equal one of another request.
+    /// Only the owners of its writes tell those apart.
+    fn possible_offset(
+        &self,
+        judge: &Judge<'_>,
+        without: impl FnOnce() -> Option<f64>,
+    ) -> Option<Doubling> {
+        let [_, .., last] = self.tally.made[..] else { return None };
+        if !are_equal(self.own, self.usual) || self.tally.knows_requests(judge.sides()) {
+            return None;
+        }
+        let [_, reference] = judge.sides();
+        let is_of_two_requests = |amount: f64| {
+            let amount = amount.to_string();
+            reference.requests.iter().filter(|request| request.tokens.contains(&amount)).count() > 1
+        };
+        let doubling =
+            Doubling { write: last.usual, is_certain: false, is_against_experiment: true };
+        is_off_by([self.own, without()?], 1, is_of_two_requests).then_some(doubling)
     }
 
     /// The further writes, apart from those that only assign the final number once more.

@@ -138,6 +138,13 @@ impl Tally {
         Self::of(sides, acts, baseline)
     }
 
+    /// Whether both runs show the request behind each write that is `made`. Otherwise an offset may go unseen.
+    pub(crate) fn knows_requests(&self, [run, reference]: [&History; 2]) -> bool {
+        self.made.iter().all(|pair| {
+            run.works().knows_request(pair.own) && reference.works().knows_request(pair.usual)
+        })
+    }
+
     /// Whether a work lacks a write at a site at which another has a further one, so that their counts cancel.
     pub(crate) fn has_offset(&self, reference: &History) -> bool {
         let site = |act: usize| reference.acts()[act].site;

@@ -38,6 +38,13 @@ pub(crate) struct Work {
     pub(super) returned: Words,
 }
 
+impl Work {
+    /// Whether no fact shows what has started it.
+    fn is_orphan(&self) -> bool {
+        self.calls.is_empty() && self.parent.is_none()
+    }
+}
+
 /// The work to which something belongs.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) enum Owner {
@@ -103,6 +110,13 @@ pub(crate) struct Works {
 impl Works {
     pub(crate) fn writers(&self, row: &RowId) -> &[usize] {
         self.writers.get(row).map_or(&[], Vec::as_slice)
+    }
+
+    /// Whether the facts lead from an act to a request.
+    pub(crate) fn knows_request(&self, act: usize) -> bool {
+        self.owners[act]
+            .known()
+            .is_some_and(|works| works.iter().all(|work| !self.all[*work].is_orphan()))
     }
 
     /// The work that a text names.
@@ -217,10 +231,8 @@ impl Works {
     fn relation_of(&self, own_id: WorkId, other_id: WorkId) -> Relation {
         let own = &self.all[own_id];
         let other = &self.all[other_id];
-        // No fact shows what has started such a job.
-        let is_orphan = |work: &Work| work.calls.is_empty() && work.parent.is_none();
-        let may_be_one = is_orphan(own)
-            || is_orphan(other)
+        let may_be_one = own.is_orphan()
+            || other.is_orphan()
             || own.parent.is_some() && own.parent == other.parent;
         if own_id == other_id || own.parent == Some(other_id) || other.parent == Some(own_id) {
             Relation::Same

@@ -301,3 +301,18 @@ fn a_failure_excuses_only_its_own_further_rows() {
     assert_eq!(with(&[(&[first], "paid"), (&[second, further], "failed")]), "");
     assert_eq!(with(&[(&[first, further], "paid"), (&[second], "failed")]), "asks: same-data");
 }
+
+#[test]
+fn an_exact_offset_is_a_question_if_no_claim_shows_whose_the_writes_are() {
+    let side = |jobs: &[(&[&str], &str)]| {
+        let count: usize = jobs.iter().map(|(statements, _)| statements.len()).sum();
+        orders_with(&format!("totals: name cents, all {}", 100 + 30 * count), jobs, false)
+    };
+    let add = "UPDATE totals SET cents | 30 name=all";
+    let usual = side(&[(&[add], "paid"), (&[add], "paid")]);
+    let without = side(&[(&[add], "paid")]);
+    let with = |count| {
+        judge(&usual, &side(&[(&vec![add; count], "paid"), (&[], "failed")]), Some(&without))
+    };
+    assert_eq!([1, 2].map(with), ["", "asks: same-data"]);
+}

@@ -4,6 +4,8 @@
 //! So each row goes before the [judge](crate::rules::missing), and each number is [weighed](crate::rules::doubled) by the
 //! writes of each work.
 
+use holdover_wire::Change;
+
 use super::{RowBreach, RowViolation, amounts};
 use crate::baseline::Baseline;
 use crate::rows::{RowDifference, RowWrite, TableDifference, layout};
@@ -163,10 +165,13 @@ fn weigh(
 }
 
 /// The rows of the run and of its reference, with the columns that both have unlike the reference without the failed
-/// requests. That one is made only if the counts of some write cancel.
+/// requests. That one is made only if the counts of some write cancel, or those of an update may.
 fn offset_rows(judge: &Judge<'_>, baseline: &Baseline) -> Vec<TableDifference> {
     let sides @ [run, reference] = judge.sides();
-    if !Tally::of_row_writes(sides, baseline, |_| true).has_offset(reference) {
+    let is_update = |write: &RowWrite| write.access.change == Change::Set;
+    if !Tally::of_row_writes(sides, baseline, |_| true).has_offset(reference)
+        && Tally::of_row_writes(sides, baseline, is_update).knows_requests(sides)
+    {
         return Vec::new();
     }
     let Some(without) = judge.without_ended() else { return Vec::new() };
