@@ -11,6 +11,7 @@ use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
 use crate::plan::edit::lasts_for_ever;
 use crate::run::Reach;
+use crate::run::staged::is_takeover;
 use crate::search::Origin;
 use crate::stand_in::facts::Fact;
 use crate::sweep::{Once, system_caveats};
@@ -78,7 +79,8 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(results.own_rules().into_iter().map(
             |rule| match results.withheld_reason(rule) {
                 _ if skipped_rules.iter().any(|skipped| skipped == rule) => {
-                    format!("rule {rule}: not checked, because a race ends the workload early")
+                    let staged = if is_takeover(plan) { "takeover" } else { "race" };
+                    format!("rule {rule}: not checked, because a {staged} ends the workload early")
                 }
                 Some(reason) => format!("rule {rule}: not checked, because {reason}"),
                 None if results.is_in_question(rule) => {

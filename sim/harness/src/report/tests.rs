@@ -105,7 +105,12 @@ fn an_open_point_fails_only_a_strict_sweep() {
     in_process.definition.blind_spots.push(spot);
     let mut without_rule = at_effects(None);
     without_rule.definition.interface = Interface::Rust;
+    let mut unjudged = at_effects(None);
+    let mut takeover = Activity::default();
+    takeover.judged_runs.insert("no-stale-effect".into(), 0);
+    unjudged.counts.situations.add_activity(takeover);
     for (results, point) in [
+        (unjudged, "no witness for no-stale-effect"),
         (at_effects(Some(question())), "1 open question"),
         (at_effects(Some(Fact::SerialServer)), "a race without overlap on api"),
         (at_effects(Some(Fact::NoHandledWebhook)), "no accepted webhook of api"),

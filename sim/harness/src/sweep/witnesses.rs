@@ -24,9 +24,13 @@ impl Results {
         rules
     }
 
-    /// The reason why a system with effects or takeovers was not checked for stale writes, although it claims a fence.
+    /// The reason why a system with effects or takeovers was not checked for stale writes, unless it claims no fence.
     pub(crate) fn unchecked_fence(&self) -> Option<String> {
-        let gap = self.witness_gap(InvariantId::NoStaleEffect.as_str())?;
+        let rule = InvariantId::NoStaleEffect.as_str();
+        if self.judged_runs(rule) == Some(0) && self.decides_coverage() {
+            return Some("workers were replaced, but none of those takeovers was judged".into());
+        }
+        let gap = self.witness_gap(rule)?;
         if gap == Gap::Unclaimed
             || !self.witnesses()?.has_effects_or_takeovers()
             || !self.decides_coverage()
