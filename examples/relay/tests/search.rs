@@ -87,15 +87,13 @@ fn the_timeout_of_a_write_hides_no_bug() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn rows_show_the_bugs_without_receipts() {
-    for (bug, rule) in [
-        (Bug::AdapterCheck, Some("same-data")),
-        (Bug::NewIdOnRetry, Some("same-data")),
-        (Bug::None, None),
-    ] {
+    let rules = [Bug::AdapterCheck, Bug::NewIdOnRetry, Bug::None].map(|bug| {
         let system = relay(Config { bug, receipts: false, ..Config::default() });
         let system = system.destination("destination").database(Database::sqlite("destination"));
-        assert_eq!(first_broken_rule(system, 30).as_deref(), rule, "{bug:?}");
-    }
+        first_broken_rule(system, 30)
+    });
+    let expected = [Some("no-stale-effect"), Some("effect-once"), None];
+    assert_eq!(rules.each_ref().map(Option::as_deref), expected);
 }
 
 #[test]

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::comparison::is_generated;
 use crate::history::History;
-use crate::operation::{Kind, Operation};
+use crate::operation::{Kind, Operation, Store};
 use crate::text::Words;
 use crate::work::claims::{Claim, claims};
 use crate::work::habits::{Habit, Habits};
-use crate::work::messages::{Messages, Target};
+use crate::work::messages::{Messages, Target, words};
 
 /// The attempts of one run.
 pub(super) struct Attempts<'a> {
@@ -20,6 +20,60 @@ pub(super) struct Attempts<'a> {
 impl Attempts<'_> {
     pub(super) fn call(&self, index: usize) -> &Operation {
         &self.history.operations[index]
+    }
+
+    fn attempt_of(&self, step: usize) -> Option<&Claim> {
+        self.claims.iter().find(|claim| claim.steps.contains(&step))
+    }
+
+    /// The words that the attempt of a step had received before it.
+    pub(super) fn received_words(&self, step: usize) -> Words {
+        let calls = self.attempt_of(step).into_iter().flat_map(Claim::calls);
+        let earlier = calls.take_while(|call| *call < step);
+        earlier.flat_map(|call| self.messages.returned_words(call)).collect()
+    }
+
+    /// Whether two steps, each of its own run, make one request, perhaps for different resources.
+    ///
+    /// A path or key may name its resource in plain words, as `/leases/search` and `/leases/checkout` do. Such a word is
+    /// a value if the worker has received it.
+    pub(super) fn is_same_request(&self, step: usize, run: &Attempts<'_>, other: usize) -> bool {
+        let calls = [self.call(step), run.call(other)];
+        if Target::of(calls[0]) == Target::of(calls[1]) {
+            return true;
+        }
+        let roles = calls.map(|call| call.peer.as_ref().map(|peer| &peer.role));
+        if roles[0] != roles[1] || calls[0].delivery.store == Some(Store::Sql) {
+            return false;
+        }
+        let [own_words, other_words] = calls.map(|call| -> Words {
+            let texts = call.request.iter().flat_map(|request| [&request.text, &request.shape]);
+            texts.flat_map(|text| words(&text.replace("{id}", ""))).collect()
+        });
+        let own_name = &own_words - &other_words;
+        let other_name = &other_words - &own_words;
+        !own_name.is_empty()
+            && !other_name.is_empty()
+            && own_name.is_subset(&self.received_words(step))
+            && other_name.is_subset(&run.received_words(other))
+    }
+
+    /// If a poll has only listed jobs, the first write of its attempt asks for one of them. Returns whether a step
+    /// repeats that write for another job of the list.
+    pub(super) fn asks_for_next_job(&self, step: usize) -> bool {
+        let Some(attempt) = self.attempt_of(step) else { return false };
+        let poll = self.call(attempt.call);
+        if poll.writes || poll.kind == Kind::Push {
+            return false;
+        }
+        let Some(&first) = attempt.steps.iter().find(|call| self.call(**call).writes) else {
+            return false;
+        };
+        let listed = self.messages.returned_words(attempt.call);
+        let [first_job, own_job] =
+            [first, step].map(|call| &self.messages.sent_words(call) & &listed);
+        let is_other_job = !first_job.is_subset(&own_job) && !own_job.is_subset(&first_job);
+        is_other_job && self.is_same_request(step, self, first)
     }
 }
 
@@ -60,8 +114,7 @@ impl<'a> Jobs<'a> {
 
     /// The stall before a call, if that is a step of a job.
     pub fn stall_at(&self, step: usize) -> Option<Stall> {
-        let claim = self.usual.claims.iter().find(|claim| claim.steps.contains(&step))?;
-        Some(Stall { claim: claim.call, step })
+        Some(Stall { claim: self.usual.attempt_of(step)?.call, step })
     }
 
     /// For each job that has a new request, the stalls before the first occurrence of each such request.
@@ -98,8 +151,11 @@ impl<'a> Jobs<'a> {
         earlier.rposition(|call| call.host.name == *host && self.habits.is_election(call))
     }
 
-    /// Whether the attempt has written anything before it stalls, as it must to hold a lease of its own.
+    /// Whether the attempt has written anything for its job before it stalls, as it must to hold a lease of its own.
     pub fn follows_write(&self, stall: Stall) -> bool {
+        if self.election(stall).is_none() && self.usual.asks_for_next_job(stall.step) {
+            return false;
+        }
         let earlier = self.attempt(stall).calls().take_while(|call| *call != stall.step);
         let mut earlier = earlier.chain(self.election(stall));
         earlier.any(|call| self.usual.call(call).writes || self.usual.call(call).kind == Kind::Push)

@@ -15,7 +15,7 @@ use crate::operation::{Operation, Store};
 use crate::rows::names_table;
 use crate::state::{Omission, Source};
 use crate::text::Words;
-use crate::work::messages::{Target, words};
+use crate::work::messages::words;
 
 /// A call of the old attempt, or of a server that handles one.
 #[derive(Clone, Copy, Debug)]
@@ -238,11 +238,16 @@ fn own_calls(rivals: &Rivals<'_>, succession: &Succession, resumed_ns: u64) -> V
     let attempt = run.claims.iter().find(|attempt| Some(attempt.call) == claim);
     let steps = attempt.into_iter().flat_map(|attempt| attempt.steps.iter().copied());
     let steps: BTreeSet<_> = steps.chain(find(usual.call(stall.step))).collect();
-    let lease = Target::of(usual.call(succession.first_claim));
+    let lease = succession.first_claim;
+    // A query of a store grants nothing, so the write after it has.
+    let is_listed = lease == stall.claim && usual.call(lease).delivery.store.is_some();
     let late =
         steps.into_iter().filter(|step| run.call(*step).delivery.arrived_ns >= Some(resumed_ns));
     let is_new_lease = |step: usize| {
-        Target::of(run.call(step)) == lease && rivals.is_granted(step, succession.first_claim)
+        if is_listed && run.asks_for_next_job(step) {
+            return run.call(step).delivery.served == Some(ResponseClass::Success);
+        }
+        run.is_same_request(step, usual, lease) && rivals.is_granted(step, lease)
     };
     late.take_while(|step| !is_new_lease(*step)).collect()
 }

@@ -138,8 +138,7 @@ impl Comparison<'_> {
     }
 
     fn has_equal_counts(&self, collection: &Collection) -> bool {
-        let count = |end: &Snapshot| end.collections.get(collection).map(|items| items.all.len());
-        count(self.own) == count(self.twin)
+        self.own.item_count(collection) == self.twin.item_count(collection)
     }
 
     /// The differences if new items have taken the place of others, as after a `DELETE` and an `INSERT`.
@@ -216,16 +215,12 @@ impl Comparison<'_> {
         let [worker, successor] = &self.workers;
         let names =
             |one: &Worker| item.values().flatten().any(|value| one.is_named_by(&value.text));
-        let count = |end: &Snapshot| {
-            end.collections.get(cell.collection).map_or(0, |items| items.all.len())
-        };
         // Otherwise it may be the job itself, which the successor has not written yet.
         let has_sibling = self.before.collections[cell.collection]
             .all
             .values()
             .any(|other| other.values().flatten().any(|value| successor.is_named_by(&value.text)));
-        self.is_own_record(key)
-            || names(worker) && !names(successor) && has_sibling && count(self.before) > 1
+        self.is_own_record(key) || names(worker) && !names(successor) && has_sibling
     }
 
     fn is_claimed(&self, cell: &Cell<'_>) -> bool {
@@ -288,9 +283,7 @@ impl Comparison<'_> {
         if self.is_of_queue(cell) && is_number && (is_plain || is_bookkeeping(name)) {
             return Weight::Bookkeeping;
         }
-        let count = |end: &Snapshot| {
-            end.collections.get(cell.collection).map_or(0, |items| items.all.len())
-        };
+        let count = |end: &Snapshot| end.item_count(cell.collection);
         let has_item_per_attempt =
             self.usual.iter().all(|end| count(end) < count(self.twin).max(count(self.unheld)));
         let may_be_id = column.is_some_and(Column::may_refer);

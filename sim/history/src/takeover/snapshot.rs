@@ -78,6 +78,10 @@ impl Snapshot {
         self.collections.get(collection)?.all.get(key)
     }
 
+    pub(super) fn item_count(&self, collection: &Collection) -> usize {
+        self.collections.get(collection).map_or(0, |items| items.all.len())
+    }
+
     /// Whether two snapshots have the same items in some collections.
     pub(super) fn is_like(&self, other: &Self, is_compared: impl Fn(&Collection) -> bool) -> bool {
         let [own, other] = [self, other].map(|snapshot| {

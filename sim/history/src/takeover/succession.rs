@@ -16,10 +16,9 @@ use super::jobs::{Attempts, Jobs, Stall};
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::text::Words;
 use crate::work::claims::Claim;
 use crate::work::habits::Habit;
-use crate::work::messages::Target;
+use crate::work::messages::{NamedWords, Target};
 
 const SECOND_NS: u64 = 1_000_000_000;
 
@@ -124,11 +123,11 @@ impl Rivals<'_> {
     }
 
     /// For each fault-free attempt, its claim and the words that no other has.
-    pub(super) fn own_words(&self) -> Vec<(usize, Words)> {
+    pub(super) fn own_words(&self) -> Vec<(usize, NamedWords)> {
         let usual = &self.jobs.usual;
         let all: Vec<_> = usual.claims.iter().map(|one| words_of(usual, one, usize::MAX)).collect();
-        let mut seen = Words::new();
-        let mut shared = Words::new();
+        let mut seen = NamedWords::new();
+        let mut shared = NamedWords::new();
         for word in all.iter().flatten() {
             if !seen.insert(word.clone()) {
                 shared.insert(word.clone());
@@ -146,12 +145,17 @@ impl Rivals<'_> {
     }
 
     /// Whether an attempt is at the stalled job, by what it has said up to the request of its `step`.
-    pub(super) fn is_same_work(&self, claim: &Claim, step: usize, own: &[(usize, Words)]) -> bool {
+    pub(super) fn is_same_work(
+        &self,
+        claim: &Claim,
+        step: usize,
+        own: &[(usize, NamedWords)],
+    ) -> bool {
         if own.len() == 1 {
-            return self.alike(claim, self.stall.claim).is_some();
+            return true;
         }
         let words = words_of(self.run, claim, step);
-        let counts = own.iter().map(|(call, own)| (*call, own.intersection(&words).count()));
+        let counts = own.iter().map(|(call, own)| (*call, likeness(own, &words)));
         let (stalled, others): (Vec<_>, Vec<_>) =
             counts.partition(|(call, _)| *call == self.stall.claim);
         others.iter().all(|(_, count)| *count < stalled[0].1)
@@ -162,7 +166,7 @@ impl Rivals<'_> {
         if let Some(Habit::Poll { .. }) = self.jobs.habits.of(self.jobs.usual.call(usual)) {
             return self.jobs.habits.is_claim(self.run.history, &self.run.messages, call);
         }
-        self.run.messages.answer(call) == self.jobs.usual.messages.answer(usual)
+        self.run.messages.own_answer(call) == self.jobs.usual.messages.own_answer(usual)
     }
 
     /// The first call since the stall with which the host of a `step` was granted what a fault-free call was.
@@ -205,10 +209,8 @@ impl Rivals<'_> {
 
     /// Whether a call asks for the lock that the fault-free `lease` has taken. A token that is made for it may differ.
     pub(super) fn names_lock(&self, call: usize, lease: usize) -> bool {
-        let messages = &self.jobs.usual.messages;
-        let earlier = self.jobs.attempt(self.stall).calls().filter(|call| *call < lease);
-        let received: Words = earlier.flat_map(|call| messages.returned_words(call)).collect();
-        let mut name = messages.sent_words(lease);
+        let received = self.jobs.usual.received_words(lease);
+        let mut name = self.jobs.usual.messages.sent_words(lease);
         name.retain(|word| !is_generated(word) || received.contains(word));
         name.is_subset(&self.run.messages.sent_words(call))
     }
@@ -258,8 +260,13 @@ pub fn stop_before_ns(history: &History, call: usize) -> u64 {
     answered_ns.unwrap_or(0).max(at_ns.saturating_sub(LEAD_NS))
 }
 
+/// A small number counts half, because a counter such as an epoch reaches another attempt's value by chance.
+fn likeness(own: &NamedWords, other: &NamedWords) -> usize {
+    own.intersection(other).map(|word| if word.text.parse::<u8>().is_ok() { 1 } else { 2 }).sum()
+}
+
 /// What an attempt has sent and received, up to the request of the call `last`.
-fn words_of(run: &Attempts<'_>, claim: &Claim, last: usize) -> Words {
+fn words_of(run: &Attempts<'_>, claim: &Claim, last: usize) -> NamedWords {
     let calls = claim.calls().filter(|call| *call <= last);
     calls.flat_map(|call| run.messages.named_words(call, call < last)).collect()
 }

@@ -117,6 +117,62 @@ fn a_lock_has_a_successor_even_if_it_guards_other_work() {
     assert!(!has_successor(false), "nothing shows that the lock was held");
 }
 
+#[test]
+fn a_successor_may_claim_with_a_request_that_only_recovers_jobs() {
+    let answered = |script: &mut Script, worker: &str, command: &str, answer: &str| {
+        script.command(worker, command, usize::from(!answer.is_empty()));
+        script.returns(answer);
+    };
+    let idle = |script: &mut Script| {
+        for _ in 0..6 {
+            script.wait(5);
+            answered(script, "b", "XAUTOCLAIM scans", "0");
+            answered(script, "b", "XREADGROUP scans", "");
+        }
+    };
+    let usual = run(&[], |script| {
+        answered(script, "a", "XREADGROUP scans", "4711 annual report");
+        script.command("a", "HSET report", 1);
+        idle(script);
+    });
+    let claim_after = |recovered: &'static str| {
+        let stalled = run(&[], |script| {
+            answered(script, "a", "XREADGROUP scans", "4711 annual report");
+            idle(script);
+            answered(script, "b", "XAUTOCLAIM scans", recovered);
+            script.command("b", "HSET report", 1);
+        });
+        successor(&usual, &stalled).map(|found| found.second_claim.returned)
+    };
+    assert_eq!(claim_after("0 4711 annual report").unwrap(), ["0 4711 annual report"]);
+    assert_eq!(claim_after("1"), None, "a count brings no job");
+}
+
+#[test]
+fn an_epoch_does_not_make_a_successor_look_like_the_next_job() {
+    let work = |script: &mut Script, worker: &str, job: &str| {
+        script.sql(worker, CLAIM, 1);
+        script.returns(job);
+        script.wait(1);
+        script.sql(worker, FINISH, 1);
+    };
+    let usual = run(&[], |script| {
+        work(script, "a", "page=home epoch=1");
+        work(script, "b", "page=news epoch=2");
+        idle(script, &["a", "b"]);
+    });
+    let has_successor = |job: &'static str| {
+        let stalled = run(&[], |script| {
+            script.sql("a", CLAIM, 1);
+            idle(script, &["b"]);
+            work(script, "b", job);
+        });
+        successor(&usual, &stalled).is_some()
+    };
+    assert!(has_successor("epoch=2 page=home"));
+    assert!(!has_successor("epoch=1 page=news"));
+}
+
 /// The ends of the further runs. The old attempt has left what the run ends with.
 struct Ends {
     own: Arc<History>,

@@ -48,8 +48,12 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
     let mut all = Vec::<Claim>::new();
     for (index, call) in calls() {
         let habit = habits.of(call);
+        let latest = || all.iter().rev().take(CANDIDATES_MAX).map(|claim| claim.call);
         match habit {
             Some(Habit::Handler) if is_handling(history, index) => {}
+            Some(Habit::Chore { .. }) if habits.recovers(history, messages, index, latest()) => {
+                all.push(Claim { call: index, steps: Vec::new(), has_polled: false });
+            }
             Some(Habit::Chore { closes: false }) => {}
             Some(Habit::Chore { closes: true }) => {
                 let earlier = just_before(history, index);

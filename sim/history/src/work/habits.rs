@@ -3,6 +3,9 @@
 //! Such a run ends with a minute in which no work is left. A request that goes on in that minute with one answer is a
 //! *poll*, and any other answer to it has brought a job. This holds for any protocol, and needs no list of libraries.
 //!
+//! A request that only recovers abandoned jobs, as `XAUTOCLAIM` does, never has another answer in such a run. It looks like
+//! a chore, until its answer has a job that a poll has brought before.
+//!
 //! A write that one host is granted, while the others are refused and do no work, elects a *leader*. It counts as a poll too.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +17,7 @@ use super::messages::{Answer, Messages, Target};
 use crate::cause::Rhythm;
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
-use crate::text::group;
+use crate::text::{Words, group};
 
 /// A call that starts within this time after another has ended follows from it.
 const BURST_NS: u64 = 50_000_000;
@@ -32,9 +35,12 @@ pub(crate) enum Habit {
 }
 
 /// The habit of each request, for each role that sends it.
+#[derive(Default)]
 pub(crate) struct Habits {
     all: BTreeMap<Target, BTreeMap<Arc<str>, Habit>>,
     elections: BTreeSet<Target>,
+    /// All that each chore has returned.
+    routine_words: BTreeMap<Target, Words>,
 }
 
 impl Habits {
@@ -42,7 +48,7 @@ impl Habits {
         let operations = &usual.operations;
         let steps = usual.steps();
         let calls = (0..operations.len()).filter(|call| is_of_server(&operations[*call]));
-        let mut habits = Self { all: BTreeMap::new(), elections: BTreeSet::new() };
+        let mut habits = Self::default();
         for calls in group(calls, |call| operations[*call].site).into_values() {
             let handled_count = calls.iter().filter(|call| is_handling(usual, **call)).count();
             let habit = if 2 * handled_count > calls.len() {
@@ -52,6 +58,11 @@ impl Habits {
             } else {
                 recurring(usual, messages, &calls)
             };
+            if let Habit::Chore { .. } = habit {
+                let words =
+                    habits.routine_words.entry(Target::of(&operations[calls[0]])).or_default();
+                words.extend(calls.iter().flat_map(|call| messages.returned_words(*call)));
+            }
             habits.set(&operations[calls[0]], habit);
         }
         habits.learn_elections(usual, messages);
@@ -122,6 +133,24 @@ impl Habits {
     pub(crate) fn of(&self, call: &Operation) -> Option<&Habit> {
         let roles = self.all.get(&Target::of(call))?;
         roles.get(&call.host.role).or_else(|| roles.values().find(|one| **one != Habit::Handler))
+    }
+
+    /// Whether a chore has returned most of what one of the earlier `claims` has, which it never does without faults.
+    pub(super) fn recovers(
+        &self,
+        history: &History,
+        messages: &Messages<'_>,
+        chore: usize,
+        claims: impl Iterator<Item = usize>,
+    ) -> bool {
+        let Some(routine) = self.routine_words.get(&Target::of(&history.operations[chore])) else {
+            return false;
+        };
+        let news = |call| &(&messages.returned_words(call) - routine) - &messages.sent_words(call);
+        let recovered = news(chore);
+        // One word may be a count of the jobs that it has only put back.
+        recovered.len() > 1
+            && claims.map(news).any(|job| 2 * job.intersection(&recovered).count() > job.len())
     }
 
     /// Whether a call is a poll that has returned work.

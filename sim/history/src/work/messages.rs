@@ -1,5 +1,6 @@
 //! What the calls of a run have said, in a form that can be compared between attempts and between runs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover_wire::{Cell, Cells, Request, ResponseClass};
@@ -7,7 +8,6 @@ use holdover_wire::{Cell, Cells, Request, ResponseClass};
 use crate::comparison::{hide_replicas, replace_words};
 use crate::history::History;
 use crate::operation::Operation;
-use crate::rows::cells;
 use crate::text::{Words, has_digit, text_of};
 
 /// Longer messages are bulk data, and have their ids near the start.
@@ -35,20 +35,23 @@ pub(crate) struct Answer {
 }
 
 /// One word of a message.
-struct Value {
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Value {
     /// Its column, or else the word before it.
     name: String,
-    text: String,
+    pub(crate) text: String,
 }
+
+pub(crate) type NamedWords = BTreeSet<Value>;
 
 pub(crate) struct Messages<'a> {
     history: &'a History,
-    cells: Vec<Option<Cells>>,
+    cells: &'a [Option<Cells>],
 }
 
 impl<'a> Messages<'a> {
     pub(crate) fn of(history: &'a History) -> Self {
-        Self { history, cells: cells::decode(&history.operations) }
+        Self { history, cells: history.cells() }
     }
 
     /// `None` if the peer has sent none.
@@ -60,6 +63,14 @@ impl<'a> Messages<'a> {
         Some(Answer { class, words: words.collect() })
     }
 
+    /// Its answer without the words that only echo the request, such as the name of a resource or of its holder.
+    pub(crate) fn own_answer(&self, call: usize) -> Option<Answer> {
+        let sent = self.sent_words(call);
+        let mut answer = self.answer(call)?;
+        answer.words.retain(|word| word == "0" || !sent.contains(word));
+        Some(answer)
+    }
+
     pub(crate) fn sent_words(&self, call: usize) -> Words {
         self.sent(call).into_iter().map(|value| value.text).collect()
     }
@@ -69,13 +80,16 @@ impl<'a> Messages<'a> {
     }
 
     /// Its words with their names and its label, so that job 2 differs from attempt 2.
-    pub(crate) fn named_words(&self, call: usize, has_response: bool) -> Words {
+    pub(crate) fn named_words(&self, call: usize, has_response: bool) -> NamedWords {
         let label = self.history.operations[call].label();
         let mut values = self.sent(call);
         if has_response {
             values.extend(self.returned(call));
         }
-        values.into_iter().map(|Value { name, text }| format!("{label} {name}={text}")).collect()
+        values
+            .into_iter()
+            .map(|Value { name, text }| Value { name: format!("{label} {name}"), text })
+            .collect()
     }
 
     fn sent(&self, call: usize) -> Vec<Value> {

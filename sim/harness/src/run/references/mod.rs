@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use holdover_history::rows::teardown_ns;
 use holdover_history::rules::cleanup::Cleanup;
-use holdover_history::{Alignment, Baseline, Bound, History};
+use holdover_history::{Alignment, Baseline, Bound, History, Operation};
 
 use super::located::Located;
 use super::reference_plan::{DENIAL_MARGIN_US, ReferencePlan, WAIT};
@@ -56,15 +56,19 @@ pub(super) struct Made {
     pub(super) history: Arc<History>,
 }
 
+/// The trigger at the first packet of a call.
+pub(super) fn trigger_at(call: &Operation) -> Option<Trigger> {
+    Some(Trigger::BeforePacket {
+        from: call.host.name.to_string(),
+        to: call.peer_name()?.into(),
+        nth: call.delivery.packet?,
+    })
+}
+
 impl Made {
     /// The trigger at a call, by the number of its packet.
     pub(super) fn packet(&self, call: usize) -> Option<Trigger> {
-        let call = &self.history.operations[call];
-        Some(Trigger::BeforePacket {
-            from: call.host.name.to_string(),
-            to: call.peer_name()?.into(),
-            nth: call.delivery.packet?,
-        })
+        trigger_at(&self.history.operations[call])
     }
 
     /// The index of the call at a trigger, which may name its site.

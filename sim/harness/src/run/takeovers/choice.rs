@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use holdover_history::check::NotJudged;
-use holdover_history::takeover::{Jobs, Stall};
+use holdover_history::takeover::{Jobs, Stall, Succession};
 
 use super::{are_judged, is_destination, rehearsal, scene};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Successor};
@@ -32,10 +32,6 @@ pub(crate) struct Candidate {
 
 /// The takeovers of a fault-free plan, most promising first.
 pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec<Candidate> {
-    // A staged takeover fails the correct version of `examples/relay`, so no Rust sweep chooses one.
-    if !system.interface().is_file() {
-        return Vec::new();
-    }
     let system = &system.recording_calls();
     let references = References::new(system, plan, policy, Arc::default());
     let scene = if are_judged(system, plan) { scene(&references) } else { None };
@@ -61,7 +57,13 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
             stalls.remove(0);
         }
         match result {
-            Ok(_) => {}
+            // A worker that asks for the lock of its next job holds none.
+            Ok(rehearsal) => {
+                let Succession { stall: first, first_claim, .. } = rehearsal.succession;
+                stalls.retain(|stall| {
+                    *stall == first || first_claim == stall.claim || jobs.follows_write(*stall)
+                });
+            }
             Err(NotJudged::Unclaimed | NotJudged::ExcludedStall) => continue,
             // One run says why nothing was staged.
             Err(_) => {

@@ -16,7 +16,7 @@ use super::is_destination;
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::run::Finding;
 use crate::run::execution::Execution;
-use crate::run::references::{Made, References};
+use crate::run::references::{Made, References, trigger_at};
 use crate::system::AnySystem;
 use crate::system::references::{Interlude, Rehearsal};
 
@@ -73,14 +73,6 @@ impl Unit {
             }
         }
     }
-}
-
-fn trigger_at(step: &Operation) -> Option<Trigger> {
-    Some(Trigger::BeforePacket {
-        from: step.host.name.to_string(),
-        to: step.peer_name()?.into(),
-        nth: step.delivery.packet?,
-    })
 }
 
 /// The rehearsal of a stall, which all runs of a sweep share.

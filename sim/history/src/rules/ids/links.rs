@@ -10,7 +10,6 @@ use super::request::{self, Basis, Change, Fields, KeyedRequest, Reception, outli
 use crate::comparison::unix_s;
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
-use crate::rows::cells;
 use crate::state::read_back::Message;
 use crate::text::{group, has_digit};
 use crate::work::{ID_CHARS_MIN, Relation, WorkId};
@@ -45,12 +44,11 @@ pub(crate) struct Links<'a> {
     pub(super) requests: Vec<KeyedRequest>,
     /// The acts that have changed data, by the request that they handled.
     writes: OnceCell<BTreeMap<usize, Vec<usize>>>,
-    cells: OnceCell<Vec<Option<Cells>>>,
 }
 
 impl<'a> Links<'a> {
     pub(crate) fn of(run: &'a History) -> Self {
-        Self { run, requests: request::of(run), writes: OnceCell::new(), cells: OnceCell::new() }
+        Self { run, requests: request::of(run), writes: OnceCell::new() }
     }
 
     pub(super) fn sent_by(&self, kind: HostKind) -> impl Iterator<Item = &KeyedRequest> {
@@ -127,9 +125,8 @@ impl<'a> Links<'a> {
                 return write.and_then(|write| write.cells.as_ref()).is_some_and(has_id);
             };
             // A driver may send a number or a UUID in binary.
-            let decoded = || &self.cells.get_or_init(|| cells::decode(&self.run.operations))[*act];
             id.len() >= ID_CHARS_MIN && memmem::find(&call.sent.concat(), id.as_bytes()).is_some()
-                || decoded().as_ref().is_some_and(has_id)
+                || self.run.cells()[*act].as_ref().is_some_and(has_id)
         })
     }
 
