@@ -1,48 +1,77 @@
 //! A database connection with a timeout on every call.
 
-use std::error::Error;
 use std::time::Duration;
 
-use tokio::task::JoinHandle;
+use anyhow::Result;
+use tokio::sync::Mutex;
+use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, NoTls, Row};
 
-/// The database's address.
-pub const URL: &str = "postgres://postgres@db/postgres";
-
 /// The time after which the outcome of a call is unknown.
-pub const TIMEOUT: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The result of a call. After an error, the connection must be replaced.
-pub type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
+/// A parameter that knows its type, so that a statement takes one round trip.
+pub(crate) trait Value: Sync {
+    fn typed(&self) -> (&(dyn ToSql + Sync), Type);
+}
 
+impl Value for i64 {
+    fn typed(&self) -> (&(dyn ToSql + Sync), Type) {
+        (self, Type::INT8)
+    }
+}
+
+impl Value for String {
+    fn typed(&self) -> (&(dyn ToSql + Sync), Type) {
+        (self, Type::TEXT)
+    }
+}
+
+/// It connects on first use, and again after each error.
 pub(crate) struct Database {
-    client: Client,
-    connection: JoinHandle<Result<()>>,
+    url: String,
+    idle: Mutex<Option<Connection>>,
 }
 
 impl Database {
-    pub(crate) async fn connect() -> Result<Self> {
-        let (client, connection) = timeout(TIMEOUT, tokio_postgres::connect(URL, NoTls)).await??;
-        Ok(Self { client, connection: tokio::spawn(async { Ok(connection.await?) }) })
+    pub(crate) fn new(url: &str) -> Self {
+        Self { url: url.into(), idle: Mutex::new(None) }
     }
 
-    /// Evaluates an SQL expression with text parameters, in one round trip.
-    pub(crate) async fn call(
-        &self,
-        expression: &str,
-        parameters: &[&(dyn ToSql + Sync)],
-    ) -> Result<Row> {
-        let parameters: Vec<_> = parameters.iter().map(|value| (*value, Type::TEXT)).collect();
-        let query = format!("SELECT {expression}");
-        Ok(timeout(TIMEOUT, self.client.query_typed_one(&query, &parameters)).await??)
+    /// Runs a statement that returns at most one row.
+    pub(crate) async fn query(&self, sql: &str, values: &[&dyn Value]) -> Result<Option<Row>> {
+        let values: Vec<_> = values.iter().map(|value| value.typed()).collect();
+        let call = async {
+            let mut idle = self.idle.lock().await;
+            let connection = match idle.take() {
+                Some(connection) => connection,
+                None => Connection::open(&self.url).await?,
+            };
+            let row = connection.client.query_typed_opt(sql, &values).await?;
+            *idle = Some(connection);
+            Ok(row)
+        };
+        timeout(TIMEOUT, call).await?
     }
 }
 
-impl Drop for Database {
+struct Connection {
+    client: Client,
+    driver: AbortHandle,
+}
+
+impl Connection {
+    async fn open(url: &str) -> Result<Self> {
+        let (client, driver) = tokio_postgres::connect(url, NoTls).await?;
+        Ok(Self { client, driver: tokio::spawn(driver).abort_handle() })
+    }
+}
+
+impl Drop for Connection {
     fn drop(&mut self) {
         // The task would otherwise keep waiting for a lost response.
-        self.connection.abort();
+        self.driver.abort();
     }
 }
