@@ -25,6 +25,7 @@ mod outcome;
 mod race;
 mod references;
 mod retry;
+mod retry_references;
 mod row_references;
 mod rows;
 mod rule;

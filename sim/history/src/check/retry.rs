@@ -19,6 +19,7 @@ use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::references::{Reference, References, Seed, count_once};
+use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use super::{effects, lost_work, rows};
@@ -190,13 +191,9 @@ impl Comparison<'_> {
             });
         }
         let alignment = Alignment::of(run, once, baseline);
-        let sources = alignment.failed().filter(|(_, own)| failed.calls.contains(own));
-        let sources: &Vec<_> = &sources.map(|(usual, _)| usual).collect();
-        let again = |plain: &Arc<History>, requests: &[usize]| {
-            let reference = Reference::Retried { plain, source: once, requests };
-            references.get(reference).ok_or(NotJudged::NoReference)
-        };
-        let twice = &again(once, sources)?;
+        let retried = RetryReferences::new(&alignment, &failed.calls, once, references);
+        let sources = &retried.sources;
+        let twice = &retried.twice()?;
         let counts_once = count_once(run, &failed.calls, [once, twice], references);
         let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
         if !counts_once && is_right(twice) {
@@ -204,12 +201,11 @@ impl Comparison<'_> {
             return Ok(Outcome { is_settled, ..Outcome::default() });
         }
         let least = &matched(Bound::Least)?;
-        let late = &again(least, sources)?;
+        let late = &retried.late(least)?;
         if is_right(late) {
             return settled;
         }
-        let firsts: Vec<_> = sources.iter().map(|call| &once.operations[*call]).collect();
-        let answer = answer(&retries, &firsts, [twice, late]);
+        let answer = retried.answer(&retries, twice, late);
         let has_done_nothing = retries::has_done_nothing(run, [least, once], baseline);
         // Rows that an attempt has only added are harmless, unless they are why the retry is refused.
         match answer {
@@ -236,7 +232,7 @@ impl Comparison<'_> {
                     let may_count_twice = sources.iter().zip(&retries).all(|(source, retry)| {
                         !some.contains(source) || !copies::counts_once(run, retry)
                     });
-                    if may_count_twice && is_right(&*again(once, &some)?) {
+                    if may_count_twice && is_right(&*retried.again(once, &some)?) {
                         return settled;
                     }
                 }
@@ -251,7 +247,8 @@ impl Comparison<'_> {
         }
         let comparison =
             Comparison { failed, look, references, baseline, run, least, tables, counts_once };
-        let mut anomalies = comparison.against_nearest([once, late, twice])?;
+        let mut anomalies =
+            comparison.against_nearest(&retried.allowed(twice, late, counts_once))?;
         if answer == Answer::Conflict && has_done_nothing {
             anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
         }
@@ -270,15 +267,13 @@ impl Comparison<'_> {
     /// The differences from the reference that explains the run best.
     fn against_nearest(
         &self,
-        [once, late, twice]: [&Arc<History>; 3],
+        allowed: &[(Arc<History>, Compared)],
     ) -> Result<Vec<Anomaly>, NotJudged> {
-        let mut anomalies = self.against(once, Compared::WithFailedRequests)?;
-        for (other, compared) in
-            [(late, Compared::WithLateRequests), (twice, Compared::WithRetries)]
-        {
-            let is_allowed = !self.counts_once || compared != Compared::WithRetries;
-            if is_allowed && anomalies.iter().any(Anomaly::is_suspect) {
-                let others = self.against(other, compared)?;
+        let ((first, compared), rest) = allowed.split_first().ok_or(NotJudged::NoReference)?;
+        let mut anomalies = self.against(first, *compared)?;
+        for (other, compared) in rest {
+            if anomalies.iter().any(Anomaly::is_suspect) {
+                let others = self.against(other, *compared)?;
                 if is_milder(&others, &anomalies) {
                     anomalies = others;
                 }
@@ -458,20 +453,6 @@ fn parts(requests: &[usize]) -> impl Iterator<Item = Vec<usize>> {
         let places = (0..requests.len()).filter(|place| bits >> place & 1 == 1);
         places.map(|place| requests[place]).collect()
     })
-}
-
-/// The least favourable answer to any of the retries. `firsts` are their requests in a reference, and `repetitions` are the
-/// references that have them twice and late.
-pub(super) fn answer(
-    retries: &[&Operation],
-    firsts: &[&Operation],
-    repetitions: [&History; 2],
-) -> Answer {
-    let copies = repetitions.map(|history| retries::latest(history, firsts).unwrap_or_default());
-    let mut answers = retries.iter().zip(firsts).enumerate().map(|(index, (retry, first))| {
-        Answer::of(retry, first, copies.each_ref().map(|copies| copies.get(index).copied()))
-    });
-    answers.find(|answer| *answer != Answer::Accepted).unwrap_or(Answer::Accepted)
 }
 
 /// Whether one reference explains a run better than another. It must not lack any work that the run lacks.

@@ -8,6 +8,7 @@ use super::not_judged::NotJudged;
 use super::race::Race;
 use super::references::{Reference, References, Seed, count_once};
 use super::retry;
+use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
 use crate::alignment::{Alignment, Bound};
 use crate::history::History;
@@ -32,10 +33,11 @@ pub(super) struct StateReferences {
 pub(super) type Choice = Result<Option<StateReferences>, NotJudged>;
 
 fn get(references: &dyn References, reference: Reference<'_>) -> Result<Arc<History>, NotJudged> {
-    references
-        .get(reference)
-        .filter(|history| history.state.is_some())
-        .ok_or(NotJudged::NoReference)
+    with_state(references.get(reference))
+}
+
+fn with_state(reference: Option<Arc<History>>) -> Result<Arc<History>, NotJudged> {
+    reference.filter(|history| history.state.is_some()).ok_or(NotJudged::NoReference)
 }
 
 impl StateReferences {
@@ -170,22 +172,18 @@ impl StateReferences {
         };
         let resent = retries::first_attempts(run);
         let alignment = Alignment::of(run, once, baseline);
-        let failed = alignment.failed().filter(|(_, own)| resent.contains(own));
-        let (sources, calls): (Vec<_>, Vec<_>) = failed.unzip();
-        let requests: Vec<_> = calls.iter().map(|call| &run.operations[*call]).collect();
+        let retried = RetryReferences::new(&alignment, &resent, once, references);
+        let requests: Vec<_> = retried.calls.iter().map(|call| &run.operations[*call]).collect();
         let latest = retries::latest(run, &requests).filter(|latest| !latest.is_empty());
         let latest = latest.ok_or(NotJudged::NoReference)?;
-        let again =
-            |plain| get(references, Reference::Retried { plain, source: once, requests: &sources });
-        let twice = again(once)?;
-        let counts_once = count_once(run, &calls, [once, &twice], references);
+        let twice = with_state(retried.twice().ok())?;
+        let counts_once = count_once(run, &retried.calls, [once, &twice], references);
         if !counts_once && is_right(&twice) {
             return Ok(None);
         }
         let least = least()?;
-        let late = again(&least)?;
-        let firsts: Vec<_> = sources.iter().map(|call| &once.operations[*call]).collect();
-        let answer = retry::answer(&latest, &firsts, [&twice, &late]);
+        let late = with_state(retried.late(&least).ok())?;
+        let answer = retried.answer(&latest, &twice, &late);
         let is_owed = answer == Answer::Accepted || answer == Answer::AlreadyDone && counts_once;
         if is_right(&late) || !is_owed && is_right(&least) {
             return Ok(None);
@@ -194,13 +192,7 @@ impl StateReferences {
             return Err(NotJudged::Unanswered);
         }
         let retry = Some(Arc::new(retry::account(run, &least, requests[0], latest[0])));
-        let mut all = vec![
-            (Arc::clone(once), Compared::WithFailedRequests),
-            (late, Compared::WithLateRequests),
-        ];
-        if !counts_once {
-            all.push((twice, Compared::WithRetries));
-        }
+        let mut all = retried.allowed(&twice, &late, counts_once);
         if answer == Answer::Refused {
             all.push((least, Compared::WithoutFailedRequests));
         }
