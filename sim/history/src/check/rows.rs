@@ -320,6 +320,7 @@ impl Comparison<'_> {
             let bystander = stopped.iter().filter_map(rest).chain(others).min_by_key(|violation| {
                 (violation.doubt, violation.write.as_ref().map(|write| write.at_ns))
             });
+            let bystander = bystander.or_else(|| self.hidden_text(stopped, judge));
             let bystander = bystander.map(|violation| self.anomaly(violation, true));
             let all = doubled.into_iter().chain(bystander);
             all.min_by_key(|anomaly| (!anomaly.is_suspect(), anomaly.excuse.is_some()))
@@ -367,6 +368,14 @@ impl Comparison<'_> {
         }
         let doubled = uncovered::doubled(owed, judge, &self.references.baseline());
         doubled.filter(|doubled| self.has_rule(&doubled.violation))
+    }
+
+    fn hidden_text(&self, stopped: &[RowViolation], judge: &Judge<'_>) -> Option<RowViolation> {
+        if stopped.is_empty() || self.compared.bounds().least.is_some() {
+            return None;
+        }
+        let questions = uncovered::hidden_texts(stopped, judge, &self.references.baseline());
+        questions.into_iter().find(|violation| self.has_rule(violation))
     }
 
     fn anomaly_of_doubled(&self, doubled: Doubled) -> Anomaly {

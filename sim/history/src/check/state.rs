@@ -16,6 +16,8 @@ use super::rule::DefaultRule;
 use super::state_references::StateReferences;
 use crate::baseline::Baseline;
 use crate::history::History;
+use crate::rules::missing::Judge;
+use crate::rules::rows::uncovered::{self, Doubled};
 use crate::rules::state::{self, Circumstances, StateBreach, StateViolation, Weight};
 use crate::rules::{Doubt, cleanup, retries};
 use crate::state::writes::Writes;
@@ -177,6 +179,10 @@ impl FinalState {
                 ..Anomaly::new(rule, evidence, excuse)
             });
         }
+        let is_reported = look.has_question || anomalies.iter().any(Anomaly::is_suspect);
+        if !is_reported && self.race.is_none() && compared == Compared::SameRequests {
+            anomalies.extend(offset_row(run, reference, look, references));
+        }
         Ok(anomalies)
     }
 
@@ -215,6 +221,40 @@ impl FinalState {
             _ => Doubt::Race,
         }
     }
+}
+
+/// A question about a row's total that may end as usual only by a doubled amount. The check of rows has not seen the
+/// failures that are recorded in other stores.
+fn offset_row(
+    run: &History,
+    reference: &Arc<History>,
+    look: &Look<'_>,
+    references: &dyn References,
+) -> Option<Anomaly> {
+    let baseline = &references.baseline();
+    let notices = state::failures(run, reference, baseline);
+    if notices.is_empty() || !look.status.has_rows {
+        return None;
+    }
+    let experiment = |calls: &[usize]| without(reference, calls, references);
+    let judge = Judge::new([run, reference], baseline, &notices, &experiment);
+    let Doubled { violation, is_against_experiment } = uncovered::doubled(&[], &judge, baseline)?;
+    let place = Place::Table(&violation.table.role, &violation.table.path);
+    if !look.settings.has_rule(DefaultRule::SameData, place) {
+        return None;
+    }
+    let excuse = (!look.settings.is_exact(place)).then_some(Excuse::Guess(Doubt::Rows));
+    let evidence = Evidence::Rows {
+        violation: violation.into(),
+        reference: Arc::clone(reference),
+        compared: if is_against_experiment {
+            Compared::WithoutFailedWork
+        } else {
+            Compared::SameRequests
+        },
+        stopped: None,
+    };
+    Some(Anomaly::new(DefaultRule::SameData, evidence, excuse))
 }
 
 /// What only this run cannot compare.

@@ -140,7 +140,7 @@ impl StateReferences {
         Ok(found)
     }
 
-    /// The reference that a run ends as, if some of its work has failed. A key may then be right only by a doubled amount.
+    /// The reference that a run ends as, if some of its work has failed. A total may then be right only by a doubled amount.
     pub(super) fn beside_failure(
         run: &History,
         look: &Look<'_>,
@@ -148,7 +148,7 @@ impl StateReferences {
     ) -> Option<Self> {
         let has_second_request =
             !run.retries.is_empty() || !copies::second_requests(run).is_empty();
-        if look.notices.is_empty() || has_second_request || !run.state.as_ref()?.has_redis {
+        if look.notices.is_empty() || has_second_request {
             return None;
         }
         let baseline = &*references.baseline();

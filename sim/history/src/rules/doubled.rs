@@ -6,24 +6,12 @@
 //! If failed work lacks its own write to that number, the two may offset each other. The number is then compared with the
 //! reference that lacks the failed request. If nothing shows whose the writes are, an exact offset raises a question.
 
-use holdover_standin::words;
-use holdover_wire::{Cell, Change};
-
 use super::missing::Judge;
+use super::numbers::{Numbers, are_equal};
 use super::tally::{Pair, Tally};
 use crate::history::History;
-use crate::text::{Words, text_of};
+use crate::text::{Words, group};
 use crate::work::Relation;
-
-/// The difference of two decimal amounts is not exact in binary.
-const ROUNDING_MAX: f64 = 1e-6;
-
-/// The commands of Redis that replace a value.
-const ASSIGNMENTS: &str = "SET GETSET HMSET HSET MSET PSETEX SETEX ZADD";
-
-pub(super) fn are_equal(number: f64, other: f64) -> bool {
-    (number - other).abs() < ROUNDING_MAX
-}
 
 /// Whether two numbers differ by an amount, at most this many times. A difference that is no more than the number of
 /// repetitions may only count them.
@@ -38,44 +26,11 @@ pub(super) fn is_off_by(
         && (1..=repetitions).any(|count| is_amount(excess / f64::from(count)))
 }
 
-/// The numbers in one write.
-#[derive(Default, PartialEq)]
-pub(super) struct Numbers {
-    /// Those that replace a value.
-    assigned: Vec<f64>,
-    /// Those that it may add or subtract.
-    operands: Vec<f64>,
-}
-
-impl Numbers {
-    /// `None` for a write to a SQLite file. It has no statement, but is known to have changed its row.
-    pub(super) fn of(act: usize, history: &History) -> Option<Self> {
-        let call = history.operations.get(act)?;
-        let number = |text: &str| text.parse::<f64>().ok().filter(|number| number.is_finite());
-        if let Some(cells) = &history.cells()[act] {
-            // The values of an upsert may be added to those of an existing row.
-            let is_assigned = |cell: &&Cell| cell.column.is_some() && call.change() != Change::Add;
-            let (assigned, mut operands): (Vec<_>, Vec<_>) =
-                cells.written.iter().flatten().partition(is_assigned);
-            operands.extend(cells.conditions.iter().filter(|cell| cell.column.is_none()));
-            let [assigned, operands] = [assigned, operands]
-                .map(|cells| cells.iter().filter_map(|cell| number(&cell.value)).collect());
-            return Some(Self { assigned, operands });
-        }
-        let text = text_of(&call.sent);
-        let parts = text.split(|letter: char| !letter.is_alphanumeric() && !"-.".contains(letter));
-        let numbers = parts.filter_map(number).collect();
-        let command = words::tokens(&text).next().unwrap_or_default().to_uppercase();
-        Some(if call.delivery.store.is_some() && words::is_among(&command, ASSIGNMENTS) {
-            Self { assigned: numbers, ..Self::default() }
-        } else {
-            Self { operands: numbers, ..Self::default() }
-        })
-    }
-
-    pub(super) fn has_operand(&self, amount: f64) -> bool {
-        self.operands.iter().any(|operand| are_equal(operand.abs(), amount))
-    }
+/// The numbers that several requests have sent, so that one's can take the place of another's.
+pub(super) fn shared_amounts(reference: &History) -> Vec<f64> {
+    let words = group(reference.requests.iter().flat_map(|request| &request.tokens), |word| *word);
+    let shared = words.into_iter().filter(|(_, copies)| copies.len() > 1);
+    shared.filter_map(|(word, _)| word.parse().ok()).filter(|amount| *amount > 1.0).collect()
 }
 
 /// A number in a run and in its reference, with the writes that have set it.
@@ -90,11 +45,25 @@ pub(super) struct Amount<'a> {
 /// A number that a repeated write has changed, or may have.
 #[derive(Clone, Copy)]
 pub(super) struct Doubling {
-    /// The index of that write among the reference's acts.
-    pub(super) write: usize,
+    /// The index of that write among the reference's acts, if it is seen.
+    pub(super) write: Option<usize>,
     pub(super) is_certain: bool,
     /// Whether it shows against the reference without the failed requests.
     pub(super) is_against_experiment: bool,
+}
+
+/// Weighs a number that ends as usual, and whose writes have no known requests or are not seen at all. It still has the
+/// failed request's amount, or else twice the equal one of another request.
+pub(super) fn possible_offset(
+    number: f64,
+    write: Option<usize>,
+    reference: &History,
+    without: impl FnOnce() -> Option<f64>,
+) -> Option<Doubling> {
+    let amounts = shared_amounts(reference);
+    let is_shared = |step: f64| amounts.iter().any(|amount| are_equal(*amount, step));
+    let is_possible = !amounts.is_empty() && is_off_by([number, without()?], 1, is_shared);
+    is_possible.then_some(Doubling { write, is_certain: false, is_against_experiment: true })
 }
 
 impl Amount<'_> {
@@ -108,11 +77,14 @@ impl Amount<'_> {
         let [run, reference] = judge.sides();
         let further = self.effective_repetitions(run);
         let Some(&Pair { usual: write, .. }) = further.last() else {
-            return self.possible_offset(judge, without);
+            let [_, .., last] = tally.made[..] else { return None };
+            if !are_equal(own, usual) || tally.knows_requests(judge.sides()) {
+                return None;
+            }
+            return possible_offset(own, Some(last.usual), reference, without);
         };
         let differs = !are_equal(own, usual);
         let has_ended = |act: usize| judge.relation_to_ended(act) == Relation::Same;
-        // Nothing but the experiment shows a number that ends as usual to be wrong.
         let lacks_only_failed_work = !tally.lacking.is_empty()
             && tally.lacking.iter().all(|act| has_ended(*act))
             && tally.made.iter().all(|pair| judge.relation_to_ended(pair.usual) == Relation::Apart);
@@ -120,7 +92,16 @@ impl Amount<'_> {
             return None;
         }
         let expected = without();
-        if expected.map_or(!differs, |expected| are_equal(own, expected)) {
+        let may_offset = |pair: &Pair| {
+            let numbers = Numbers::of(pair.own, run);
+            let mut amounts = shared_amounts(reference).into_iter();
+            amounts.any(|amount| numbers.as_ref().is_none_or(|all| all.has_operand(amount)))
+        };
+        let is_right = match expected {
+            Some(expected) => are_equal(own, expected),
+            None => !differs && !further.iter().any(may_offset),
+        };
+        if is_right {
             return None;
         }
         // Failed work may take its amount back with the statement that has added it.
@@ -137,28 +118,7 @@ impl Amount<'_> {
         // The count of a failed job's own attempts is a part of its failure.
         let is_suspect = is_certain || !further.iter().all(|pair| has_ended(pair.usual));
         let is_against_experiment = expected.is_some();
-        is_suspect.then_some(Doubling { write, is_certain, is_against_experiment })
-    }
-
-    /// A number that ends as usual still has the failed request's amount, or else twice the equal one of another request.
-    /// Only the owners of its writes tell those apart.
-    fn possible_offset(
-        &self,
-        judge: &Judge<'_>,
-        without: impl FnOnce() -> Option<f64>,
-    ) -> Option<Doubling> {
-        let [_, .., last] = self.tally.made[..] else { return None };
-        if !are_equal(self.own, self.usual) || self.tally.knows_requests(judge.sides()) {
-            return None;
-        }
-        let [_, reference] = judge.sides();
-        let is_of_two_requests = |amount: f64| {
-            let amount = amount.to_string();
-            reference.requests.iter().filter(|request| request.tokens.contains(&amount)).count() > 1
-        };
-        let doubling =
-            Doubling { write: last.usual, is_certain: false, is_against_experiment: true };
-        is_off_by([self.own, without()?], 1, is_of_two_requests).then_some(doubling)
+        is_suspect.then_some(Doubling { write: Some(write), is_certain, is_against_experiment })
     }
 
     /// The further writes, apart from those that only assign the final number once more.

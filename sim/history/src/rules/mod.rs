@@ -15,6 +15,7 @@ pub mod keys;
 pub mod late;
 pub mod marked;
 pub mod missing;
+mod numbers;
 pub mod once;
 pub mod races;
 mod recorded;

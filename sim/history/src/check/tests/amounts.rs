@@ -198,8 +198,10 @@ fn a_doubled_amount_fails_although_failed_work_lacks_the_same_write() {
 #[test]
 fn without_an_experiment_a_repeated_write_to_a_shared_total_is_a_question() {
     for store in [Store::Row, Store::Key] {
-        let verdicts = beside_failure(store, ("anna", 50), false, false);
-        assert_eq!(verdicts, ["", "asks: same-data"], "{store:?}");
+        for cents in [30, 50] {
+            let verdicts = beside_failure(store, ("anna", cents), false, false);
+            assert_eq!(verdicts, ["", "asks: same-data"], "{cents} in {store:?}");
+        }
     }
 }
 
@@ -315,4 +317,57 @@ fn an_exact_offset_is_a_question_if_no_claim_shows_whose_the_writes_are() {
         judge(&usual, &side(&[(&vec![add; count], "paid"), (&[], "failed")]), Some(&without))
     };
     assert_eq!([1, 2].map(with), ["", "asks: same-data"]);
+}
+
+#[test]
+fn an_exact_offset_is_a_question_if_the_writes_are_not_seen() {
+    for name in ["/data/pot.json", "GET /pot", "pot"] {
+        let side = |cents: usize, states: &[&str]| {
+            let jobs: Vec<_> = states.iter().map(|state| (&[][..], *state)).collect();
+            let mut history = Arc::into_inner(orders_with("notes: id", &jobs, false)).unwrap();
+            let total = record(&format!(r#"{name}={{"cents":{cents}}}"#));
+            history.state = Some(State::new(vec![total], 1_767_225_600, &[]));
+            Arc::new(history)
+        };
+        let usual = side(160, &["paid", "paid"]);
+        let without = side(130, &["paid"]);
+        let with = |cents| judge(&usual, &side(cents, &["paid", "failed"]), Some(&without));
+        assert_eq!([130, 160].map(with), ["", "asks: same-data"], "{name}");
+    }
+}
+
+#[test]
+fn without_an_experiment_a_shared_total_may_lack_only_the_failed_amount() {
+    let add = "UPDATE totals SET cents | 30 name=all";
+    let side = |cents: usize, second: (&[&str], &str)| {
+        orders_with(&format!("totals: name cents, all {cents}"), &[(&[add], "paid"), second], true)
+    };
+    let usual = side(160, (&[add], "paid"));
+    let with = |cents| judge(&usual, &side(cents, (&[], "failed")), None);
+    assert_eq!([130, 100, 7].map(with), ["", "asks: work-finishes", "asks: work-finishes"]);
+}
+
+#[test]
+fn a_failed_row_hides_no_text_that_another_request_has_changed_twice() {
+    let side = |count: usize, state: &str| {
+        let table = format!("users: id name state tags, 7 anna {state} {}", "vip;".repeat(count));
+        let tags = vec!["UPDATE users SET tags | id=7"; count];
+        let check = format!("UPDATE users SET state | {state} id=7");
+        orders_with(&table, &[(&tags, "paid"), (&[&check], state)], true)
+    };
+    let with = |count| judge(&side(1, "paid"), &side(count, "failed"), None);
+    assert_eq!([1, 2].map(with), ["", "asks: same-data"]);
+}
+
+#[test]
+fn a_missing_serial_id_hides_no_digits_in_the_text_of_another_request() {
+    let side = |count: usize, second: (&[&str], &str)| {
+        let added = ", 8 boris none".repeat(second.0.len());
+        let table = format!("users: id name data, 7 anna credits:{}{added}", 100 + 30 * count);
+        let updates = vec!["UPDATE users SET data | 30 id=7"; count];
+        orders_with(&table, &[(&updates, "paid"), second], true)
+    };
+    let usual = side(1, (&["INSERT users | id=8"], "paid"));
+    let with = |count| judge(&usual, &side(count, (&[], "failed")), None);
+    assert_eq!([1, 2, 0].map(with), ["", "asks: same-data", "asks: work-finishes"]);
 }

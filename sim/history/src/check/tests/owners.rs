@@ -143,7 +143,7 @@ fn a_failure_excuses_only_its_own_share_of_a_total() {
         for (id, state) in [(2, "paid"), (1, state)] {
             steps.push(set(id, "busy"));
             if count > usize::from(id == 1) {
-                steps.push("UPDATE totals SET cents | id=1".into());
+                steps.push("UPDATE totals SET cents | 30 id=1".into());
             }
             steps.push(set(id, state));
         }

@@ -2,6 +2,7 @@
 //!
 //! Comparisons mask ids, so they cannot say which of two like items is missing. Such items form a *class*, and the
 //! failed works cover as many as they own there. An amount that several works share must be the experiment's.
+//! Without an experiment, it must be off by just the amounts of the failed works.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -10,8 +11,12 @@ use std::rc::Rc;
 use super::item::{Form, Item, Lack, Place};
 use super::{Cover, Judge, Reading};
 use crate::history::History;
+use crate::rules::numbers::{Numbers, are_equal};
 use crate::text::{Words, common, group, has_digit};
 use crate::work::{ID_CHARS_MIN, Origin, Owner, Relation, WorkId, marks};
+
+/// The sums of amounts multiply with each write, so a total that needs more leaves a question.
+const SUMS_MAX: usize = 4_096;
 
 /// The reference's items in one place, by their classes.
 pub(super) struct Classes {
@@ -124,8 +129,10 @@ impl Judge<'_> {
         reading: &Reading,
     ) -> Cover {
         let Form::OtherAmount(growths) = &lack.form else { return cover };
-        let is_right =
-            dependents.and_then(|all| is_explained(growths, all, self.has_failed_job(reading)));
+        let is_right = match dependents {
+            Some(all) => is_explained(growths, all, self.has_failed_job(reading)),
+            None => self.has_wrong_total(&lack.item, growths, reading).then_some(false),
+        };
         match (is_right, self.lacks_write_of_another(&lack.item, reading)) {
             (Some(true), _) => Cover::Own,
             (_, Some(true)) if dependents.is_some() || cover != Cover::Doubtful => Cover::None,
@@ -134,6 +141,31 @@ impl Judge<'_> {
             (None, Some(_)) => cover.min(Cover::Doubtful),
             (None, None) => cover,
         }
+    }
+
+    /// Whether other work also writes one of an item's numbers, and no amounts of the ended works add up to its growth.
+    fn has_wrong_total(
+        &self,
+        item: &Item,
+        growths: &BTreeMap<String, f64>,
+        reading: &Reading,
+    ) -> bool {
+        // The number may itself be the state of failure.
+        if self.notices.iter().any(|notice| notice.replaces.as_ref() == Some(item)) {
+            return false;
+        }
+        let works = self.reference.works();
+        growths.iter().any(|(name, growth)| {
+            let writers = match item.place {
+                Place::Table(_) => item.setters(name, self.reference),
+                Place::Route(_) | Place::Field(..) => item.writers(self.reference),
+            };
+            let (others, ended): (Vec<_>, Vec<_>) = writers.into_iter().partition(|act| {
+                works.relation(&works.owners[*act], &reading.ended) == Relation::Apart
+            });
+            !others.is_empty()
+                && !sums(&ended, self.reference).iter().any(|sum| are_equal(*sum, growth.abs()))
+        })
     }
 
     /// Whether an item's known owners are requests of another origin than the ended works, and in this order to them.
@@ -214,6 +246,32 @@ impl Judge<'_> {
             group(writers.iter().copied().filter(is_owed), |act| reference.acts()[*act].site);
         (!writers.is_empty()).then(|| sites.values().any(|acts| is_short(acts[0])))
     }
+}
+
+/// The amounts by which some of these writes may move a number. Each counts one, or has an amount of its own or of its request.
+fn sums(acts: &[usize], reference: &History) -> Vec<f64> {
+    let works = reference.works();
+    let mut sums = vec![0.0];
+    for act in acts {
+        let is_source = |call: usize| {
+            let mut owners = works.owners[*act].known().into_iter().flatten();
+            owners.any(|work| {
+                works.all[works.all[*work].parent.unwrap_or(*work)].calls.contains(&call)
+            })
+        };
+        let requests = reference.requests.iter().filter(|request| is_source(request.call));
+        let words = requests.flat_map(|request| &request.tokens);
+        let mut amounts = Numbers::of(*act, reference).unwrap_or_default().operands;
+        amounts.extend(words.filter_map(|word| word.parse::<f64>().ok()).chain([0.0, 1.0]));
+        sums = sums
+            .iter()
+            .flat_map(|sum| amounts.iter().map(move |amount| sum + amount.abs()))
+            .collect();
+        sums.sort_by(f64::total_cmp);
+        sums.dedup();
+        sums.truncate(SUMS_MAX);
+    }
+    sums
 }
 
 /// Whether some amounts have the `growths` that they have without the failed requests, or less if only a part of those

@@ -13,7 +13,8 @@ use crate::history::History;
 use crate::operation::HostKind;
 use crate::rows::mask::TableId;
 use crate::rows::{RowWrite, layout};
-use crate::rules::doubled::{are_equal, is_off_by};
+use crate::rules::doubled::is_off_by;
+use crate::rules::numbers::are_equal;
 use crate::text::{Words, body_of};
 
 /// Whether two values [are off by](is_off_by) a whole amount among `sent`, or by the second.

@@ -136,6 +136,53 @@ pub(crate) fn doubled(
     all.min_by_key(|doubled| doubled.violation.doubt)
 }
 
+/// Asks about the texts that only the failure hides, although other work has not made its usual writes to them. Each is in
+/// one of the `stopped` rows, or its digits are masked because the failed work lacks a row with a serial id.
+pub(crate) fn hidden_texts(
+    stopped: &[RowViolation],
+    judge: &Judge<'_>,
+    baseline: &Baseline,
+) -> Vec<RowViolation> {
+    let [run, reference] = judge.sides();
+    let masked = layout::masked_texts(run, reference, &baseline.layout);
+    let tables = stopped.iter().map(|violation| &violation.table).chain(&masked);
+    let questions = tables.filter_map(|table| {
+        table.rows.iter().find_map(|row| {
+            row.columns.iter().find_map(|column| weigh_text(table, row, column, judge))
+        })
+    });
+    questions.collect()
+}
+
+fn weigh_text(
+    table: &TableDifference,
+    row: &RowDifference,
+    column: &str,
+    judge: &Judge<'_>,
+) -> Option<RowViolation> {
+    let tally = judge.tally_of_column(table, row, column);
+    // A write that no reference makes, such as that of a failed state, explains any value.
+    if row.differs_in_number(column) || !tally.novel.is_empty() {
+        return None;
+    }
+    let is_of_other_work = |act: &usize| judge.relation_to_ended(*act) == Relation::Apart;
+    let (breach, act) = match tally.further.iter().map(|pair| pair.usual).find(is_of_other_work) {
+        Some(act) => (RowBreach::Repeated, act),
+        None if tally.made.is_empty() && tally.lacking.iter().all(is_of_other_work) => {
+            (RowBreach::Bystander, *tally.lacking.first()?)
+        }
+        None => return None,
+    };
+    let without = judge.value_without_ended(table, row, column);
+    without.is_none_or(|value| value.as_deref() != row.values_of(column)[0]).then(|| RowViolation {
+        breach,
+        table: TableDifference { rows: vec![row.clone()], ..table.clone() },
+        write: usual_write(act, judge),
+        is_against_least: false,
+        doubt: Some(Doubt::Rows),
+    })
+}
+
 fn weigh(
     table: &TableDifference,
     row: &RowDifference,
@@ -157,7 +204,7 @@ fn weigh(
     let violation = RowViolation {
         breach: RowBreach::Repeated,
         table: TableDifference { rows: vec![shown], ..table.clone() },
-        write: usual_write(write, judge),
+        write: write.and_then(|act| usual_write(act, judge)),
         is_against_least: false,
         doubt: (!is_certain).then_some(Doubt::Rows),
     };
@@ -165,16 +212,22 @@ fn weigh(
 }
 
 /// The rows of the run and of its reference, with the columns that both have unlike the reference without the failed
-/// requests. That one is made only if the counts of some write cancel, or those of an update may.
+/// requests. That one is made only if the counts of some write cancel, or those of an update may. If it cannot be made,
+/// any number is a candidate for counts that cancel.
 fn offset_rows(judge: &Judge<'_>, baseline: &Baseline) -> Vec<TableDifference> {
     let sides @ [run, reference] = judge.sides();
     let is_update = |write: &RowWrite| write.access.change == Change::Set;
-    if !Tally::of_row_writes(sides, baseline, |_| true).has_offset(reference)
-        && Tally::of_row_writes(sides, baseline, is_update).knows_requests(sides)
-    {
+    let has_offset = Tally::of_row_writes(sides, baseline, |_| true).has_offset(reference);
+    if !has_offset && Tally::of_row_writes(sides, baseline, is_update).knows_requests(sides) {
         return Vec::new();
     }
-    let Some(without) = judge.without_ended() else { return Vec::new() };
+    let Some(without) = judge.without_ended() else {
+        return if has_offset {
+            layout::equal_numbers(run, reference, &baseline.layout)
+        } else {
+            Vec::new()
+        };
+    };
     let [mut tables, usual] = [run, reference]
         .map(|history| layout::differences(history, without, &baseline.layout).unwrap_or_default());
     for table in &mut tables {

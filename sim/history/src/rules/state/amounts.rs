@@ -3,17 +3,19 @@
 //! The commands that have changed a key are seen. For a file or an answer, any write that has its difference stands in.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use super::weight::{Scale, Weight};
 use super::{StateBreach, StateViolation};
 use crate::baseline::Baseline;
 use crate::history::History;
-use crate::rules::doubled::{Amount, Doubling, Numbers, are_equal};
+use crate::rules::doubled::{Amount, Doubling, possible_offset, shared_amounts};
 use crate::rules::missing::{Item, Judge};
+use crate::rules::numbers::{Numbers, are_equal};
 use crate::rules::tally::{Pair, Tally};
 use crate::state::layout::Precision;
 use crate::state::writes::at_steady_sites;
-use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, State, Value};
+use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, SIZE, State, Value};
 use crate::work::Relation;
 
 pub(super) struct Amounts<'a> {
@@ -40,18 +42,28 @@ impl<'a> Amounts<'a> {
         all.max_by_key(|violation| violation.weight)
     }
 
-    /// The keys that end as in the reference only because a repeated write offsets one that failed work lacks.
-    pub(super) fn offset_keys(&self) -> Vec<StateViolation> {
-        let Scale { reference, baseline, states: [own, usual], .. } = *self.scale;
-        let keys =
-            own.collections.iter().filter(|(id, _)| id.source == Source::Key && !own.omits(id));
+    /// The numbers that may end as in the reference only because a repeated write offsets one that failed work lacks.
+    pub(super) fn offsets(&self) -> Vec<StateViolation> {
+        let Scale { run, reference, baseline, states: [own, usual], .. } = *self.scale;
         let mut all = Vec::new();
-        if keys.clone().next().is_none() || !self.whole().has_offset(reference) {
+        if !may_have_offset([run, reference], baseline) {
             return all;
         }
-        for (id, collection) in keys {
+        let calls = run.operations.iter().filter(|call| call.delivery.store.is_some());
+        let stores: BTreeSet<_> =
+            calls.filter_map(|call| Some(&call.peer.as_ref()?.role)).collect();
+        // An answer from a store is judged there, where its writes are seen.
+        let collections = own.collections.iter().filter(|(id, collection)| {
+            !own.omits(id)
+                && baseline.state.compares(id)
+                && collection.origins.iter().all(|(role, _)| !stores.contains(role))
+        });
+        for (id, collection) in collections {
             for (path, values) in &collection.fields {
-                if baseline.state.precision(id, path) != Some(&Precision::Values) {
+                if path == PRESENCE
+                    || path == SIZE
+                    || baseline.state.precision(id, path) != Some(&Precision::Values)
+                {
                     continue;
                 }
                 for value in values.iter().filter(|value| value.number().is_some()) {
@@ -95,19 +107,23 @@ impl<'a> Amounts<'a> {
         path: &str,
         values @ [own, usual]: [&Value; 2],
     ) -> Option<StateViolation> {
-        let Scale { baseline, sent, .. } = self.scale;
+        let Scale { reference, baseline, sent, .. } = self.scale;
         let numbers = [own.number()?, usual.number()?];
         let items = values.map(|value| Item::value(id, path, value));
-        let tally = self
-            .tally_of_key(&items, path)
-            .unwrap_or_else(|| self.tally_of_step(&items[1], numbers));
+        let tally = self.tally_of_key(&items, path);
         let without = || {
             let state = baseline.state.view(self.judge.without_ended()?)?;
             in_record(&state, id, path, usual).cloned()
         };
-        let amount = Amount { own: numbers[0], usual: numbers[1], tally, sent };
-        let Doubling { write, is_certain, is_against_experiment } =
-            amount.doubling(self.judge, || without()?.number())?;
+        let doubling = if tally.is_none() && own.text == usual.text {
+            let doubling = possible_offset(numbers[0], None, reference, || without()?.number())?;
+            self.is_beyond_rows(id, path).then_some(doubling)
+        } else {
+            let tally = tally.unwrap_or_else(|| self.tally_of_step(&items[1], numbers));
+            let amount = Amount { own: numbers[0], usual: numbers[1], tally, sent };
+            amount.doubling(self.judge, || without()?.number())
+        };
+        let Doubling { write, is_certain, is_against_experiment } = doubling?;
         let usual = if is_against_experiment { without()? } else { usual.clone() };
         let field = FieldDifference {
             path: path.into(),
@@ -122,10 +138,18 @@ impl<'a> Amounts<'a> {
         Some(StateViolation {
             breach: StateBreach::Repeated,
             weight: if is_certain { weighed.weight } else { weighed.weight.min(Weight::Question) },
-            write: Some(write),
+            write,
             is_against_experiment,
             ..weighed
         })
+    }
+
+    /// Whether the reference without the failed requests differs in a field, and no SQL row has that difference too.
+    fn is_beyond_rows(&self, id: &CollectionId, path: &str) -> bool {
+        let Some(without) = self.judge.without_ended() else { return false };
+        let all = super::differences(self.scale.run, without, self.scale.baseline);
+        let own = all.iter().filter(|difference| difference.id == *id);
+        own.flat_map(|difference| &difference.fields).any(|field| field.path == path)
     }
 
     /// The commands that have changed a field of a key, apart from the fills of a cache. `None` if there are none.
@@ -175,13 +199,18 @@ impl<'a> Amounts<'a> {
         tally
     }
 
-    fn whole(&self) -> &Tally {
+    pub(super) fn whole(&self) -> &Tally {
         self.whole.get_or_init(|| all_writes(self.judge.sides(), self.scale.baseline))
     }
 }
 
+/// Whether a repeated write could offset one that failed work lacks.
+pub(super) fn may_have_offset(sides @ [_, reference]: [&History; 2], baseline: &Baseline) -> bool {
+    !shared_amounts(reference).is_empty() || all_writes(sides, baseline).has_offset(reference)
+}
+
 /// The writes whose number follows from the workload.
-pub(super) fn all_writes(sides: [&History; 2], baseline: &Baseline) -> Tally {
+fn all_writes(sides: [&History; 2], baseline: &Baseline) -> Tally {
     Tally::of(
         sides,
         sides.map(|history| at_steady_sites(history, &baseline.steady_sites)),

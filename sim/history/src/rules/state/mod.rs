@@ -16,8 +16,8 @@ use self::weight::Scale;
 pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
 pub use self::witness::{may_show_work, witnesses};
-use super::doubled::are_equal;
 use super::missing::{Experiment, Notice};
+use super::numbers::are_equal;
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rows::{TableDifference, layout, names_table};
@@ -133,10 +133,8 @@ pub fn judge(
 ) -> Vec<StateViolation> {
     let states = [run, reference].map(|run| baseline.state.view(run));
     let [Some(own), Some(usual)] = &states else { return Vec::new() };
-    // A repeated write may offset one that failed work lacks.
     let may_hide_amount = || {
-        !circumstances.notices.is_empty()
-            && amounts::all_writes([run, reference], baseline).has_offset(reference)
+        !circumstances.notices.is_empty() && amounts::may_have_offset([run, reference], baseline)
     };
     if differences.is_empty() && !may_hide_amount() {
         return Vec::new();
@@ -158,6 +156,18 @@ pub fn judge(
     }
     all.sort_by_key(|violation| std::cmp::Reverse(violation.weight));
     all
+}
+
+/// The failures that a run has recorded in its keys, files and answers.
+pub(crate) fn failures(run: &History, reference: &History, baseline: &Baseline) -> Vec<Notice> {
+    let [Some(own), Some(usual)] = &[run, reference].map(|run| baseline.state.view(run)) else {
+        return Vec::new();
+    };
+    let all = differences(run, reference, baseline);
+    let failures = own.new_failures(usual).into_iter();
+    failures
+        .map(|(id, path, value)| notices::notice(id, path, value, all.iter(), run, baseline))
+        .collect()
 }
 
 /// Keeps what a request with an unknown outcome does not explain. It may stay half done, but nothing may exceed the whole.

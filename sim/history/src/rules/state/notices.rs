@@ -7,9 +7,10 @@ use holdover_standin::words;
 use super::amounts::Amounts;
 use super::weight::{Scale, Weight, is_bookkeeping};
 use super::{StateBreach, StateViolation};
+use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rules::missing::{Cover, Item, Judge, Notice, keep_worst};
-use crate::state::{CollectionId, FieldDifference, Source, Value};
+use crate::state::{CollectionId, Difference, FieldDifference, Source, Value};
 use crate::text::{Words, has_digit, words_of};
 
 /// Lowers the weight of what failed work lacks, but not that of a doubled number. A state that no reference has raises a
@@ -17,8 +18,10 @@ use crate::text::{Words, has_digit, words_of};
 pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
     let Scale { run, reference, baseline, circumstances, .. } = *scale;
     let failures = scale.states[0].new_failures(scale.states[1]);
-    let mut notices: Vec<_> =
-        failures.iter().map(|(id, path, value)| notice(id, path, value, all, scale)).collect();
+    let mut notices: Vec<_> = failures
+        .iter()
+        .map(|(id, path, value)| notice(id, path, value, differences_of(all), run, baseline))
+        .collect();
     let (unclear, clear): (Vec<_>, Vec<_>) =
         circumstances.notices.iter().cloned().partition(|notice| notice.is_unclear);
     notices.extend(clear);
@@ -87,8 +90,9 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
             _ => *violation = uncovered,
         }
     }
-    if lenient.has_notices() {
-        doubts.extend(amounts.offset_keys());
+    // Work with an unclear notice may have finished, unless its writes show otherwise.
+    if judge.has_notices() || lenient.has_notices() && amounts.whole().has_offset(reference) {
+        doubts.extend(amounts.offsets());
     }
     if circumstances.has_question || asked.is_some() {
         doubts.retain(|violation| violation.weight == Weight::Failure);
@@ -124,23 +128,27 @@ fn cover(judge: &Judge<'_>, violation: &StateViolation, field: &FieldDifference)
     covers.into_iter().max().unwrap_or(Cover::Own)
 }
 
-fn notice(
+fn differences_of(all: &[StateViolation]) -> impl Iterator<Item = &Difference> {
+    all.iter().map(|violation| &violation.difference)
+}
+
+pub(super) fn notice<'a>(
     id: &CollectionId,
     path: &str,
     value: &Value,
-    all: &[StateViolation],
-    scale: &Scale<'_>,
+    all: impl Iterator<Item = &'a Difference>,
+    run: &History,
+    baseline: &Baseline,
 ) -> Notice {
-    let own = all.iter().filter(|violation| violation.difference.id == *id);
-    let field =
-        own.flat_map(|violation| &violation.difference.fields).find(|field| field.path == path);
+    let own = all.filter(|difference| difference.id == *id);
+    let field = own.flat_map(|difference| &difference.fields).find(|field| field.path == path);
     let usual = field.and_then(|field| {
         // A generated name differs between the two runs.
         let place = field.own.iter().position(|own| own.record == value.record)?;
         field.usual.iter().find(|usual| usual.record == value.record).or(field.usual.get(place))
     });
     let replaces = usual.map(|usual| Item::value(id, path, usual));
-    Notice::of_item(&Item::value(id, path, value), replaces, scale.run, scale.baseline)
+    Notice::of_item(&Item::value(id, path, value), replaces, run, baseline)
 }
 
 /// The first field with states that no reference has, and that the judge does not explain. Returns the indices of its
@@ -171,7 +179,9 @@ fn first_unknown_state(
     let difference = &all[index].difference;
     let field = &difference.fields[place];
     let states = field.own.iter().filter(is_new);
-    let notices = states.map(|value| notice(&difference.id, &field.path, value, all, scale));
+    let notices = states.map(|value| {
+        notice(&difference.id, &field.path, value, differences_of(all), scale.run, scale.baseline)
+    });
     Some(((index, place), notices.collect()))
 }
 
