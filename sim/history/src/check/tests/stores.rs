@@ -1,4 +1,4 @@
-//! Two seeded properties of a shop whose worker stores a label for each order:
+//! Two seeded properties of a shop whose worker stores a label for each order, or adds to a total:
 //!
 //! * An unrelated failed job never turns a failure into a pass.
 //! * A bug has the same verdict in each kind of store.
@@ -10,12 +10,15 @@ use fastrand::Rng;
 use super::records::record;
 use super::{Literal, verdict};
 use crate::History;
-use crate::check::{DefaultRule, Driver, Setup, Stage};
+use crate::check::{DefaultRule, Driver, Reference, Setup, Stage};
 use crate::state::State;
 use crate::testing::Link::Works;
 use crate::testing::{Script, run};
 
 const SEEDS: u64 = 40;
+
+/// The name of the shared total. A key or a file without any word of a client would only raise questions.
+const TOTAL: &str = "cents";
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Store {
@@ -27,6 +30,18 @@ enum Store {
 }
 
 const DATA_STORES: [Store; 4] = [Store::Rows, Store::Keys, Store::Files, Store::Reads];
+
+/// What a job writes.
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Form {
+    Label,
+    /// It raises a number within its order's own text.
+    Text,
+    /// It adds to a number that all orders share.
+    Total,
+}
+
+const FORMS: [Form; 3] = [Form::Label, Form::Text, Form::Total];
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Fate {
@@ -47,6 +62,7 @@ struct Shop {
     /// Where the orders have their states, and where the labels are.
     states: Store,
     labels: Store,
+    form: Form,
     /// Whether each job runs before the next request.
     is_prompt: bool,
 }
@@ -65,6 +81,7 @@ impl Shop {
             ids,
             states: DATA_STORES[rng.usize(..4)],
             labels: Store::Rows,
+            form: Form::Label,
             is_prompt: rng.bool(),
         }
     }
@@ -73,6 +90,13 @@ impl Shop {
         script.wait(1);
         for _ in 0..label_count(fate) {
             match self.labels {
+                Store::Rows if self.form != Form::Label => {
+                    let key = if self.form == Form::Total { TOTAL } else { id };
+                    script.sql("worker", &format!("UPDATE labels SET cents | 30 ref={key}"), 1);
+                }
+                Store::Keys if self.form == Form::Total => {
+                    script.command("worker", &format!("INCRBY label:{TOTAL} 30"), 1)
+                }
                 Store::Rows => {
                     script.sql("worker", &format!("INSERT labels | ref={id} cents=30"), 1);
                 }
@@ -106,29 +130,39 @@ impl Shop {
         let jobs = || self.ids.iter().zip(fates.iter().copied());
         let mut tables = ["orders: ref state".to_owned(), "labels: ref cents".to_owned()];
         let mut records = vec![record("shop=1")];
+        let mut add =
+            |store, id: &str, table: usize, noun: &str, value: Option<&str>| match (store, value) {
+                (Store::Reads, None) => {
+                    records.push(record(&format!("GET /{noun}s/{id}={{}}")));
+                }
+                (Store::StandIn, _) | (_, None) => {}
+                (Store::Rows, Some(value)) => tables[table].extend([", ", id, " ", value]),
+                (Store::Keys, Some(value)) => {
+                    records.push(record(&format!("{noun}:{id}={value}")));
+                }
+                (Store::Files, Some(value)) => {
+                    records.push(record(&format!("/data/{noun}-{id}.txt={value}")));
+                }
+                (Store::Reads, Some(value)) => {
+                    records.push(record(&format!(r#"GET /{noun}s/{id}={{"{noun}":"{value}"}}"#)))
+                }
+            };
         for (id, fate) in jobs() {
-            let mut add =
-                |store, table: usize, noun: &str, value: Option<&str>| match (store, value) {
-                    (Store::Reads, None) => {
-                        records.push(record(&format!("GET /{noun}s/{id}={{}}")));
-                    }
-                    (Store::StandIn, _) | (_, None) => {}
-                    (Store::Rows, Some(value)) => tables[table].extend([", ", id, " ", value]),
-                    (Store::Keys, Some(value)) => {
-                        records.push(record(&format!("{noun}:{id}={value}")));
-                    }
-                    (Store::Files, Some(value)) => {
-                        records.push(record(&format!("/data/{noun}-{id}.txt={value}")));
-                    }
-                    (Store::Reads, Some(value)) => records
-                        .push(record(&format!(r#"GET /{noun}s/{id}={{"{noun}":"{value}"}}"#))),
-                };
-            add(self.states, 0, "order", Some(state(fate)));
-            if self.labels == Store::Rows {
-                (0..label_count(fate)).for_each(|_| add(Store::Rows, 1, "label", Some("30")));
-            } else {
-                add(self.labels, 1, "label", [None, Some("30"), Some("60")][label_count(fate)]);
+            add(self.states, id, 0, "order", Some(state(fate)));
+            let count = label_count(fate);
+            let mut label = |value: Option<&str>| add(self.labels, id, 1, "label", value);
+            match self.form {
+                Form::Label if self.labels == Store::Rows => {
+                    (0..count).for_each(|_| label(Some("30")))
+                }
+                Form::Label => label([None, Some("30"), Some("60")][count]),
+                Form::Text => label(Some(&format!("cents:{}", 30 * count))),
+                Form::Total => {}
             }
+        }
+        if self.form == Form::Total {
+            let cents: usize = jobs().map(|(_, fate)| 30 * label_count(fate)).sum();
+            add(self.labels, TOTAL, 1, "label", Some(&cents.to_string()));
         }
         let mut run = run(&[&tables[0], &tables[1]], |script| {
             for (id, fate) in jobs() {
@@ -161,7 +195,19 @@ impl Shop {
         for (place, fate) in changes {
             fates[*place] = *fate;
         }
-        let run = Literal::new(&usual, &[&self.history(&fates)]);
+        let mut run = Literal::new(&usual, &[&self.history(&fates)]);
+        // Only a reference without the failed request shows its share of a total.
+        if self.form == Form::Total
+            && let Some(place) = fates.iter().position(|fate| matches!(fate, Fate::Ends(..)))
+        {
+            let mut others = self.clone();
+            others.ids.remove(place);
+            let without = others.history(&vec![Fate::Done; others.ids.len()]);
+            let is_experiment = |reference: Reference<'_>| {
+                matches!(reference, Reference::Until { .. } | Reference::Retried { .. })
+            };
+            run = run.with_reference(is_experiment, Some(&without));
+        }
         let stand_in_rules = DefaultRule::ALL.into();
         let mut driver = Driver::new(Setup {
             stand_in_rules,
@@ -198,40 +244,55 @@ fn an_unrelated_failed_job_never_turns_a_failure_into_a_pass() {
     for seed in 0..4 * SEEDS {
         let rng = &mut Rng::with_seed(seed);
         let labels = DATA_STORES.get(rng.usize(..5)).copied().unwrap_or(Store::StandIn);
-        let shop = Shop { labels, ..Shop::draw(rng) };
+        let form = if labels == Store::StandIn { Form::Label } else { FORMS[rng.usize(..3)] };
+        let shop = Shop { labels, form, ..Shop::draw(rng) };
         let mut places: Vec<_> = (0..shop.ids.len()).collect();
         rng.shuffle(&mut places);
         let bugs = [Fate::Lost, Fate::Stuck, Fate::Doubled];
         let bug = (places[0], bugs[rng.usize(..if labels == Store::StandIn { 2 } else { 3 })]);
+        // A total that keeps the failed amount looks like one that has another twice.
+        let may_keep_label = labels != Store::StandIn && form != Form::Total;
         let failed = (
             places[1],
-            Fate::Ends(["failed", "dead"][rng.usize(..2)], labels != Store::StandIn && rng.bool()),
+            Fate::Ends(["failed", "dead"][rng.usize(..2)], may_keep_label && rng.bool()),
         );
         let case = format!("seed {seed}: {bug:?} beside {failed:?} in {shop:?}");
         assert_eq!(shop.verdict(&[failed]), "", "{case}");
-        assert!(shop.verdict(&[bug]).starts_with("fails"), "{case}");
+        let alone = shop.verdict(&[bug]);
+        let may_ask = form == Form::Total && shop.is_prompt;
+        assert!(alone.starts_with("fails") || may_ask && alone.starts_with("asks"), "{case}");
         assert_ne!(shop.verdict(&[bug, failed]), "", "{case}");
     }
 }
 
 #[test]
 fn a_bug_has_the_same_verdict_in_each_kind_of_store() {
-    for seed in 0..SEEDS / 4 {
+    for (seed, form) in (0..SEEDS / 4).zip(FORMS.into_iter().cycle()) {
         let rng = &mut Rng::with_seed(seed);
-        let shop = Shop::draw(rng);
+        let shop = Shop { form, ..Shop::draw(rng) };
         let place = rng.usize(..shop.ids.len());
         let failed = ((place + 1) % shop.ids.len(), Fate::Ends("failed", false));
-        for (changes, expected) in [
-            (&[(place, Fate::Lost)][..], "fails: work-finishes"),
+        let cases: [(&[_], _); 6] = [
+            (&[(place, Fate::Lost)], "fails: work-finishes"),
             (&[(place, Fate::Stuck)], "fails: work-finishes"),
             (&[(place, Fate::Doubled)], "fails: same-data"),
             (&[(place, Fate::Ends("retrying", false))], "asks: work-finishes"),
             (&[failed], ""),
-            (&[(place, Fate::Lost), failed], "fails: work-finishes"),
             (&[(place, Fate::Stuck), failed], "fails: work-finishes"),
-        ] {
+        ];
+        let lost = &[(place, Fate::Lost), failed][..];
+        let doubled = &[(place, Fate::Doubled), failed][..];
+        let beside_failure = match form {
+            Form::Label => vec![(lost, "fails: work-finishes"), (doubled, "fails: same-data")],
+            // A row only asks about a doubled text whose write the failed job lacks. The other stores fail.
+            Form::Text => vec![(lost, "fails: work-finishes")],
+            Form::Total => vec![(lost, "asks: work-finishes"), (doubled, "asks: same-data")],
+        };
+        for (changes, expected) in cases.into_iter().chain(beside_failure) {
+            // Beside a lacking write, a later one looks overtaken, so keys, files and reads may only ask.
+            let is_prompt = shop.is_prompt && form != Form::Total && changes != doubled;
             for store in DATA_STORES {
-                let shop = Shop { states: store, labels: store, ..shop.clone() };
+                let shop = Shop { states: store, labels: store, is_prompt, ..shop.clone() };
                 assert_eq!(shop.verdict(changes), expected, "seed {seed}: {changes:?} in {shop:?}");
             }
         }
