@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use holdover_history::History;
+use holdover_history::check::DefaultRule;
 
 use super::history::{self, Sights, is_own_call};
 use super::{Run, watchdog};
@@ -27,6 +28,8 @@ pub(crate) struct Witnessed {
     pub(crate) calls: Vec<Call>,
     pub(crate) secrets: Secrets,
     pub(crate) witnesses: Witnesses,
+    /// Whether it has passed, after its stored data was compared with that of a reference.
+    pub(crate) has_usual_data: bool,
 }
 
 impl Witnessed {
@@ -60,6 +63,8 @@ impl Witnessed {
                 }
             })?;
         let (activity, (history, calls, secrets)) = seen.unwrap_or_default();
-        Ok(Self { run, history, calls, secrets, witnesses: activity.witnesses })
+        let is_compared = activity.judged_runs.get(DefaultRule::SameData.name()) == Some(&1);
+        let has_usual_data = is_compared && run.finding.is_none();
+        Ok(Self { run, history, calls, secrets, witnesses: activity.witnesses, has_usual_data })
     }
 }

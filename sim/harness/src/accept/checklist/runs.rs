@@ -268,12 +268,17 @@ impl<'a> Runs<'a> {
             return Ok(None);
         }
         (self.progress)(row);
-        let Witnessed { run, history, calls, secrets, witnesses } =
+        let Witnessed { run, history, calls, secrets, witnesses, has_usual_data } =
             Witnessed::of(&self.system, &plan, self.sweep.hang_after)?;
         self.witnesses.add(witnesses);
         let submissions = attempt::submissions(&history);
-        let attempts =
-            attempt::all(&history, &run.records, &submissions, &self.system.destinations());
+        let attempts = attempt::all(
+            &history,
+            &run.records,
+            &submissions,
+            &self.system.destinations(),
+            has_usual_data,
+        );
         let origin = Origin::Planned(self.trials.len(), row.into());
         let trial =
             Rc::new(Trial { origin, plan, run, history, calls, secrets, submissions, attempts });

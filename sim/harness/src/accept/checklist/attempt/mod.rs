@@ -120,8 +120,9 @@ pub(super) fn all(
     records: &[Record],
     submissions: &[Submission],
     destinations: &[String],
+    has_usual_data: bool,
 ) -> Vec<Attempt> {
-    let reader = Reader { history, submissions };
+    let reader = Reader { history, submissions, has_usual_data };
     let mut all: Vec<_> =
         history.writes.iter().filter_map(|write| reader.of_stand_in(write)).collect();
     let to_stand_ins: BTreeSet<_> = all.iter().map(|attempt| attempt.call).collect();
@@ -215,6 +216,8 @@ impl Attempt {
 struct Reader<'a> {
     history: &'a History,
     submissions: &'a [Submission],
+    /// Whether the rules have found the stored data to be that of a fault-free run.
+    has_usual_data: bool,
 }
 
 impl Reader<'_> {

@@ -96,7 +96,8 @@ impl Reader<'_> {
     }
 
     /// A repeated write with the same key and response was replayed if only the first has made its destination store
-    /// something. If neither has, the state is in memory, and nothing tells.
+    /// something. If neither has, the state is in memory, and nothing tells. If the second has stored less, as when it only
+    /// raises a fence, the comparison of the data decides.
     fn recognise_replay(&self, attempt: &mut Attempt, earlier: &[Attempt]) {
         if attempt.outcome != Outcome::Landed || attempt.id.is_none() && !attempt.is_opaque {
             return;
@@ -110,24 +111,28 @@ impl Reader<'_> {
                 && response(original) == response(attempt)
         });
         let Some(original) = original else { return };
-        match [original, attempt].map(|attempt| self.has_stored(attempt)) {
-            [true, false] => attempt.outcome = Outcome::Replayed,
-            [false, false] => attempt.may_be_replay = true,
-            [_, true] => {}
+        match [original, attempt].map(|attempt| self.stored_count(attempt)) {
+            [0, 0] => attempt.may_be_replay = true,
+            [_, 0] => attempt.outcome = Outcome::Replayed,
+            [first, second] if second < first && self.has_usual_data => {
+                attempt.outcome = Outcome::Replayed
+            }
+            _ => {}
         }
     }
 
-    fn has_stored(&self, attempt: &Attempt) -> bool {
+    /// The writes that its destination has made while it handled the attempt. Those to its own files count as one.
+    fn stored_count(&self, attempt: &Attempt) -> usize {
         let operations = &self.history.operations;
         let call = &operations[attempt.call];
         let during_ns = call.delivery.arrived_ns.unwrap_or(call.at_ns)..=attempt.at_ns;
-        self.history.has_synced(&attempt.destination, &during_ns)
-            || operations[attempt.call..].iter().any(|write| {
-                write.host.name == attempt.destination
-                    && write.is_write()
-                    && !write.is_idle
-                    && during_ns.contains(&write.at_ns)
-            })
+        let writes = operations[attempt.call..].iter().filter(|write| {
+            write.host.name == attempt.destination
+                && write.is_write()
+                && !write.is_idle
+                && during_ns.contains(&write.at_ns)
+        });
+        writes.count() + usize::from(self.history.has_synced(&attempt.destination, &during_ns))
     }
 }
 
