@@ -116,7 +116,7 @@ fn the_readme_and_the_tutorial_quote_the_shop() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn the_model_checker_prints_what_the_rust_guide_quotes() {
-    let session = listings(&read("docs/start/rust-service.md"), "console").concat();
+    let session = listings(&read("docs/rust/receipts.md"), "console").concat();
     let steps: Vec<_> =
         session.split("$ ").filter_map(|step| step.strip_prefix("holdover ")).collect();
     assert_eq!(steps.len(), 2);

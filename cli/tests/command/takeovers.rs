@@ -161,6 +161,33 @@ fn a_job_that_nobody_takes_over_earns_no_pass() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_retry_that_only_stores_the_fence_has_no_second_effect() {
+    for (mode, row) in [("deduplicates", "6. pass"), ("repeats", "6. fail")] {
+        let [web, edge, test] = ["web", "edge", "test"].map(|role| {
+            format!("command = ['python3', '-S', 'credits.py', '{role}']\nenv.MODE = '{mode}'")
+        });
+        let file = format!(
+            "name = 'credits'
+             hosts.cache.service = 'redis'
+             [hosts.edge]\n{edge}\nready.port = 80\nafter = 'cache'\ndestination = true
+             [hosts.web]\n{web}\nready.port = 80\nafter = 'edge'
+             [clients.user]\n{test}\nafter = 'web'"
+        );
+        let folder = folder();
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        write_script(folder.path(), "credits.py", include_str!("takeovers/credits.py"));
+        // It has no leases, so the other rows are not exercised.
+        assert_output(
+            folder.path(),
+            &["accept", "holdover.toml", "--checklist", "takeover"],
+            1,
+            &[row],
+        );
+    }
+}
+
+#[test]
 fn a_client_is_no_destination() {
     let folder = folder();
     let file = "name = 'a'\n[clients.user]\ncommand = ['true']\ndestination = true";

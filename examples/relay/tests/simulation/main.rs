@@ -1,8 +1,9 @@
-//! The tests that the README and docs/start/rust-service.md quote. `BUG` selects a bug.
+//! The tests that docs/rust/receipts.md quotes. `BUG` selects a bug.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod pages;
+mod quotes;
 mod servers;
 
 use holdover::prelude::*;
