@@ -191,9 +191,9 @@ impl Comparison<'_> {
             });
         }
         let alignment = Alignment::of(run, once, baseline);
-        let retried = RetryReferences::new(&alignment, &failed.calls, once, references);
-        let sources = &retried.sources;
-        let twice = &retried.twice()?;
+        let resent = RetryReferences::new(&alignment, &failed.calls, once, references);
+        let sources = &resent.sources;
+        let twice = &resent.twice()?;
         let counts_once = count_once(run, &failed.calls, [once, twice], references);
         let settled = Ok(Outcome { is_settled: true, ..Outcome::default() });
         if !counts_once && is_right(twice) {
@@ -201,11 +201,11 @@ impl Comparison<'_> {
             return Ok(Outcome { is_settled, ..Outcome::default() });
         }
         let least = &matched(Bound::Least)?;
-        let late = &retried.late(least)?;
+        let late = &resent.late(least)?;
         if is_right(late) {
             return settled;
         }
-        let answer = retried.answer(&retries, twice, late);
+        let answer = resent.answer(&retries, twice, late);
         let has_done_nothing = retries::has_done_nothing(run, [least, once], baseline);
         // Rows that an attempt has only added are harmless, unless they are why the retry is refused.
         match answer {
@@ -232,7 +232,7 @@ impl Comparison<'_> {
                     let may_count_twice = sources.iter().zip(&retries).all(|(source, retry)| {
                         !some.contains(source) || !copies::counts_once(run, retry)
                     });
-                    if may_count_twice && is_right(&*retried.again(once, &some)?) {
+                    if may_count_twice && is_right(&*resent.again(once, &some)?) {
                         return settled;
                     }
                 }
@@ -248,7 +248,7 @@ impl Comparison<'_> {
         let comparison =
             Comparison { failed, look, references, baseline, run, least, tables, counts_once };
         let mut anomalies =
-            comparison.against_nearest(&retried.allowed(twice, late, counts_once))?;
+            comparison.against_nearest(&resent.allowed(twice, late, counts_once))?;
         if answer == Answer::Conflict && has_done_nothing {
             anomalies.retain_mut(|anomaly| comparison.ask_about_conflict(anomaly));
         }

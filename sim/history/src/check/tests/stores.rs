@@ -95,7 +95,7 @@ impl Shop {
                     script.sql("worker", &format!("UPDATE labels SET cents | 30 ref={key}"), 1);
                 }
                 Store::Keys if self.form == Form::Total => {
-                    script.command("worker", &format!("INCRBY label:{TOTAL} 30"), 1)
+                    script.command("worker", &format!("INCRBY label:{TOTAL} 30"), 1);
                 }
                 Store::Rows => {
                     script.sql("worker", &format!("INSERT labels | ref={id} cents=30"), 1);
@@ -144,7 +144,7 @@ impl Shop {
                     records.push(record(&format!("/data/{noun}-{id}.txt={value}")));
                 }
                 (Store::Reads, Some(value)) => {
-                    records.push(record(&format!(r#"GET /{noun}s/{id}={{"{noun}":"{value}"}}"#)))
+                    records.push(record(&format!(r#"GET /{noun}s/{id}={{"{noun}":"{value}"}}"#)));
                 }
             };
         for (id, fate) in jobs() {
@@ -153,7 +153,7 @@ impl Shop {
             let mut label = |value: Option<&str>| add(self.labels, id, 1, "label", value);
             match self.form {
                 Form::Label if self.labels == Store::Rows => {
-                    (0..count).for_each(|_| label(Some("30")))
+                    (0..count).for_each(|_| label(Some("30")));
                 }
                 Form::Label => label([None, Some("30"), Some("60")][count]),
                 Form::Text => label(Some(&format!("cents:{}", 30 * count))),

@@ -260,9 +260,9 @@ fn sums(acts: &[usize], reference: &History) -> Vec<f64> {
             })
         };
         let requests = reference.requests.iter().filter(|request| is_source(request.call));
-        let words = requests.flat_map(|request| &request.tokens);
+        let tokens = requests.flat_map(|request| &request.tokens);
         let mut amounts = Numbers::of(*act, reference).unwrap_or_default().operands;
-        amounts.extend(words.filter_map(|word| word.parse::<f64>().ok()).chain([0.0, 1.0]));
+        amounts.extend(tokens.filter_map(|word| word.parse::<f64>().ok()).chain([0.0, 1.0]));
         sums = sums
             .iter()
             .flat_map(|sum| amounts.iter().map(move |amount| sum + amount.abs()))

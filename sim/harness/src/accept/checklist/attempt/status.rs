@@ -115,7 +115,7 @@ impl Reader<'_> {
             [0, 0] => attempt.may_be_replay = true,
             [_, 0] => attempt.outcome = Outcome::Replayed,
             [first, second] if second < first && self.has_usual_data => {
-                attempt.outcome = Outcome::Replayed
+                attempt.outcome = Outcome::Replayed;
             }
             _ => {}
         }
