@@ -58,6 +58,8 @@ pub(crate) struct Rehearsal {
     pub(crate) lease_ns: u64,
     /// The time that the work takes after the second.
     pub(crate) settle_ns: u64,
+    /// Whether the worker, if it resumes at the end, is rejected and does no more for its job.
+    pub(crate) gives_up: bool,
     /// The run with its final state.
     pub(crate) end: Arc<History>,
 }

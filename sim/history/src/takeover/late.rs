@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 
 use holdover_wire::{Change, ResponseClass};
 
-use super::jobs::Attempts;
+use super::jobs::{Attempts, Jobs};
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
 use super::succession::{Rivals, Succession};
 use crate::comparison::hide_replicas;
+use crate::history::History;
 use crate::operation::{Operation, Store};
 use crate::rows::names_table;
 use crate::state::{Omission, Source};
@@ -218,6 +219,18 @@ pub(super) fn may_write(call: &Operation) -> bool {
                 && !(call.is_idle && change.is_direct())
         }
         Some(Store::Other) | None => has_arrived && call.writes,
+    }
+}
+
+impl Jobs<'_> {
+    /// Whether a resumed worker has not reacted to the rejection of its stalled call. It may have timed out before that.
+    pub fn has_given_up(&self, succession: &Succession, run: &History, resumed_ns: u64) -> bool {
+        let run = &self.attempts_in(run);
+        let rivals = Rivals { jobs: self, stall: succession.stall, run };
+        match own_calls(&rivals, succession, resumed_ns)[..] {
+            [stalled] => matches!(run.call(stalled).delivery.served, Some(ResponseClass::Error(_))),
+            _ => false,
+        }
     }
 }
 

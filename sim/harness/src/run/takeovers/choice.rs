@@ -5,6 +5,7 @@ use std::sync::Arc;
 use holdover_history::check::NotJudged;
 use holdover_history::takeover::{Jobs, Stall, Succession};
 
+use super::rehearsal::Timers;
 use super::{are_judged, is_destination, rehearsal, scene};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Successor};
 use crate::plan::Plan;
@@ -50,7 +51,7 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
         let mut result = Err(NotJudged::Unclaimed);
         for _ in 0..UNCLAIMED_STEPS_MAX {
             let Some(first) = stalls.first() else { break };
-            result = rehearsal::of(&references, &scene, &jobs, *first);
+            result = rehearsal::of(&references, &scene, &jobs, *first, Timers::Run);
             if !matches!(result, Err(NotJudged::Unclaimed)) {
                 break;
             }

@@ -31,6 +31,7 @@ use crate::wire::{is_named, site_role};
 use crate::world::World;
 pub(crate) use choice::candidates;
 use course::{Course, Resumption};
+use rehearsal::Timers;
 
 /// A takeover that a plan names.
 pub(super) struct Takeover {
@@ -84,7 +85,12 @@ impl Takeover {
             let jobs = Jobs::of(&scene.history);
             let step = scene.call_at(&planned.trigger);
             let stall = step.and_then(|step| jobs.stall_at(step)).ok_or(NotJudged::NoJobStep)?;
-            let rehearsal = rehearsal::of(&references, &scene, &jobs, stall)?;
+            let rehearse = |timers| rehearsal::of(&references, &scene, &jobs, stall, timers);
+            let mut rehearsal = rehearse(Timers::Run)?;
+            // The other moment still tests the timeout.
+            if rehearsal.gives_up && successor == Successor::Finished {
+                rehearsal = rehearse(Timers::Stop).unwrap_or(rehearsal);
+            }
             Ok(Staging { scene: scene.clone(), rehearsal, successor })
         };
         Some(Self { worker: site_role(&fault.from).into(), staging: stage() })

@@ -4,6 +4,7 @@
 //! makes a lease of an hour cost little more than a short one.
 //!
 //! The worker stalls as its request leaves. If its open connection then blocks the server, it stalls before it connects.
+//! If it shows no reaction to its rejection, it may have timed out first. A second rehearsal then stops its [`Timers`] too.
 
 use std::sync::Arc;
 
@@ -75,16 +76,25 @@ impl Unit {
     }
 }
 
+/// What the timers of a stalled host do.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Timers {
+    Run,
+    /// As if it had stalled just before it started the request's timeout.
+    Stop,
+}
+
 /// The rehearsal of a stall, which all runs of a sweep share.
 pub(super) fn of(
     references: &References<'_>,
     scene: &Made,
     jobs: &Jobs<'_>,
     stall: Stall,
+    timers: Timers,
 ) -> Result<Arc<Rehearsal>, NotJudged> {
     let References { system, pulse, .. } = references;
     let workload = system.calibration_key(scene.recipe.plan.work.clone());
-    let key = format!("{workload} {:?} {stall:?}", scene.recipe);
+    let key = format!("{workload} {:?} {stall:?} {timers:?}", scene.recipe);
     let step = &scene.history.operations[stall.step];
     let unit = Unit::of(jobs, stall, step);
     let rehearser = Rehearser {
@@ -92,7 +102,7 @@ pub(super) fn of(
         usual: &scene.history,
         stall,
         unit,
-        faults: stalling_faults(system, step, unit).ok_or(NotJudged::ExcludedStall)?,
+        faults: stalling_faults(system, step, unit, timers).ok_or(NotJudged::ExcludedStall)?,
         destinations: system.destinations(),
         patience_ns: system
             .environment()
@@ -129,18 +139,27 @@ pub(super) fn of(
 }
 
 /// `None` if the fault model excludes them.
-fn stalling_faults(system: &AnySystem, step: &Operation, unit: Unit) -> Option<Vec<PlannedFault>> {
+fn stalling_faults(
+    system: &AnySystem,
+    step: &Operation,
+    unit: Unit,
+    timers: Timers,
+) -> Option<Vec<PlannedFault>> {
     let environment = system.environment();
-    let planned = |unit: Unit| {
-        let planned = PlannedFault { trigger: trigger_at(step)?, fault: unit.fault(step, HELD_US) };
+    let planned = |fault: Fault| {
+        let planned = PlannedFault { trigger: trigger_at(step)?, fault };
         environment.fit(planned.clone()).map(|_| planned)
     };
-    let mut faults = vec![planned(unit)?];
+    if timers == Timers::Stop {
+        let host = step.host.name.to_string();
+        return Some(vec![planned(Fault::Suspend { host, for_us: HELD_US })?]);
+    }
+    let mut faults = vec![planned(unit.fault(step, HELD_US))?];
     // The request's timeout has started, and would cancel it as soon as its sender resumes.
     let is_cancellable =
         step.delivery.store.is_none() && step.peer.as_ref()?.kind == HostKind::Server;
     if is_cancellable && !matches!(unit, Unit::Request) {
-        faults.extend(planned(Unit::Request));
+        faults.extend(planned(Unit::Request.fault(step, HELD_US)));
     }
     Some(faults)
 }
@@ -241,10 +260,26 @@ impl Rehearser<'_> {
                 lease_ns: claimed_ns
                     .saturating_sub(self.usual.operations[succession.first_claim].at_ns),
                 settle_ns: finished_ns.saturating_sub(claimed_ns).max(gap_ns),
+                gives_up: self.gives_up(progress.execution, &succession, gap_ns),
                 succession: *succession,
                 end,
             })
         }))
+    }
+
+    /// Resumes a frozen host whose request a proxy has kept, and watches it for `gap_ns`.
+    fn gives_up(
+        &self,
+        execution: &mut Execution<'_>,
+        succession: &Succession,
+        gap_ns: u64,
+    ) -> bool {
+        let (Unit::Host, [freeze, hold]) = (self.unit, &self.faults[..]) else { return false };
+        let resumed_ns = execution.now_ns();
+        execution.world.end_fault(&freeze.fault);
+        execution.world.end_fault(&hold.fault);
+        execution.wait_until(resumed_ns + gap_ns).is_ok()
+            && self.jobs.has_given_up(succession, &self.history(execution), resumed_ns)
     }
 
     fn wait_for_successor(
