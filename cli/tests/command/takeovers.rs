@@ -25,7 +25,7 @@ fn renders(mode: &str, lease_s: &str) -> TempDir {
     let workers = if mode.contains("threads") { threads } else { work + "\nreplicas = 2" };
     let mut file = format!(
         "name = 'renders'
-         faults.only = ['takeover', 'freeze', 'freeze-one', 'hold-request']
+         faults.only = ['takeover', 'freeze', 'freeze-one', 'suspend', 'hold-request']
          [clients.user]\n{test}\nafter = 'web'
          [hosts.web]\n{queue}\nready = {{ port = 80 }}
          [hosts.worker]\n{workers}\nafter = 'web'\n"
@@ -71,6 +71,15 @@ fn a_fenced_worker_is_a_witness_at_both_moments() {
         let fault = stall("worker-1 -> web", progress, "/progress");
         assert_run(folder.path(), &fault, 0, &[HOLDS, "HOLDS renders"]);
     }
+}
+
+#[test]
+fn a_short_timeout_does_not_hide_the_reaction_to_a_rejection() {
+    require_python!();
+    let fault = stall("worker-1 -> web", "finished", "/progress");
+    let unfenced = renders("impatient gives-up unfenced-finish", "20");
+    assert_run(unfenced.path(), &fault, 1, &["ends as `incomplete`"]);
+    assert_run(renders("impatient gives-up", "20").path(), &fault, 0, &[HOLDS]);
 }
 
 #[test]

@@ -15,7 +15,10 @@ CLAIM = """UPDATE jobs SET state = 'running', attempt = attempt + 1, until = ? W
 
 
 def post(host, path, **fields):
+    deadline = time.monotonic() + 5
     response = light_http.request(host, "POST", path, json.dumps(fields))
+    if "impatient" in MODE and time.monotonic() > deadline:
+        raise TimeoutError
     return response.status, json.loads(response.body)
 
 
@@ -25,7 +28,7 @@ def serve(handle):
         request.respond(status, json.dumps(body).encode())
 
     # A stalled thread keeps its connection open.
-    light_http.Server(answer, is_threaded="threads" in MODE).serve_forever()
+    light_http.Server(answer, is_threaded="threads" in MODE or "impatient" in MODE).serve_forever()
 
 
 def queue():
