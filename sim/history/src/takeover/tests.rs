@@ -133,6 +133,7 @@ fn a_successor_may_claim_with_a_request_that_only_recovers_jobs() {
     let usual = run(&[], |script| {
         answered(script, "a", "XREADGROUP scans", "4711 annual report");
         script.command("a", "HSET report", 1);
+        answered(script, "a", "XREADGROUP scans", "");
         idle(script);
     });
     let claim_after = |recovered: &'static str| {
