@@ -180,7 +180,8 @@ fn a_sweep_says_how_far_it_looked() {
     let jobs = Jobs::new("backoff=60 lease=30 ttl=7200 dedupe=inf", &[UNIQUE, EXACTLY_ONE]);
     let parts =
         ["runs with faults looked 24 h ahead", "warning: rule-2 breaks even without faults"];
-    jobs.expect(&["sweep", "--seeds", "4", "--verbose"], 0, &parts);
+    // The first four runs are takeovers, which do not look ahead.
+    jobs.expect(&["sweep", "--seeds", "8", "--verbose"], 0, &parts);
 }
 
 /// The retry is due after 20 minutes, and a run that skips meets it after 33.

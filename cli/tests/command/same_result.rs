@@ -187,5 +187,6 @@ fn a_workload_is_calibrated_once_without_tripping_the_watchdog() {
         [scope.spawn(watched), scope.spawn(watched)].map(|run| run.join().unwrap())
     });
     assert_eq!((one.finding, other.finding, one.digest), (None, None, other.digest));
-    assert_eq!(runs.load(Ordering::Relaxed), 2 + 10);
+    // One more world is built to list its presets, and never runs.
+    assert_eq!(runs.load(Ordering::Relaxed), 2 + 10 + 1);
 }
