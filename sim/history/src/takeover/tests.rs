@@ -123,23 +123,22 @@ fn a_successor_may_claim_with_a_request_that_only_recovers_jobs() {
         script.command(worker, command, usize::from(!answer.is_empty()));
         script.returns(answer);
     };
-    let idle = |script: &mut Script| {
-        for _ in 0..6 {
+    let idle = |script: &mut Script, workers: &[&str]| {
+        for worker in workers.repeat(6) {
             script.wait(5);
-            answered(script, "b", "XAUTOCLAIM scans", "0");
-            answered(script, "b", "XREADGROUP scans", "");
+            answered(script, worker, "XAUTOCLAIM scans", "0");
+            answered(script, worker, "XREADGROUP scans", "");
         }
     };
     let usual = run(&[], |script| {
         answered(script, "a", "XREADGROUP scans", "4711 annual report");
         script.command("a", "HSET report", 1);
-        answered(script, "a", "XREADGROUP scans", "");
-        idle(script);
+        idle(script, &["a", "b"]);
     });
     let claim_after = |recovered: &'static str| {
         let stalled = run(&[], |script| {
             answered(script, "a", "XREADGROUP scans", "4711 annual report");
-            idle(script);
+            idle(script, &["b"]);
             answered(script, "b", "XAUTOCLAIM scans", recovered);
             script.command("b", "HSET report", 1);
         });

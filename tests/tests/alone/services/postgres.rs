@@ -1,5 +1,6 @@
 //! PostgreSQL's durability, checked with its own clients.
 
+use holdover::database::Database;
 use holdover::prelude::*;
 use holdover::process::Postgres;
 
@@ -39,7 +40,9 @@ fn pgbench_balances_agree_after_power_losses() {
     if is_skipped() {
         return;
     }
-    let system = with_client(bank().prepare().unwrap(), TRANSFERS);
+    // The client starts pgbench again after a fault, and so makes more transfers than in a reference.
+    let system = with_client(bank().prepare().unwrap(), TRANSFERS)
+        .database(Database::postgres("db").ignore("*"));
     for case in 0..runs(3) {
         // The second loss interrupts the recovery from the first, or the transfers after it.
         let first = 12 + case * 5 % 11;
