@@ -54,7 +54,7 @@ impl Stream {
     fn observe(&mut self, sight: &Sight<'_>) {
         if let Sight::Struck { at_ns, fault } = *sight
             && !(self.is_race && matches!(fault, Fault::Late { .. } | Fault::Disk(_)))
-            && (!self.is_takeover || self.faults[0].fault == *fault)
+            && (!self.is_takeover || self.faults.iter().any(|planned| planned.fault == *fault))
         {
             self.line(at_ns, FAULT, 'x', &self.with_position(fault), Some(Ink::Fault));
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use holdover_history::check::Remark;
 use serde::{Deserialize, Serialize};
 
 use super::diagnosis::Diagnosis;
@@ -82,6 +83,9 @@ pub(crate) struct Activity {
     /// Whether a single run was a race or a takeover, which ends its workload early.
     #[serde(skip)]
     pub(crate) is_staged: bool,
+    /// What the checks of a single run have noted.
+    #[serde(skip)]
+    pub(crate) remarks: Vec<Remark>,
     /// The steps of a single run's failure.
     #[serde(skip)]
     pub(crate) diagnosis: Option<Box<Diagnosis>>,

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use holdover_history::History;
-use holdover_history::check::DefaultRule;
 
 use super::history::{self, Sights, is_own_call};
-use super::{Run, watchdog};
+use super::{Activity, Run, watchdog};
 use crate::evidence::Secrets;
 use crate::plan::{Plan, PlanError};
+use crate::policy::Policy;
 use crate::random::Seed;
-use crate::rule::witness::Witnesses;
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
 use crate::wire::{Call, Capture};
@@ -27,9 +26,9 @@ pub(crate) struct Witnessed {
     /// The call of each operation.
     pub(crate) calls: Vec<Call>,
     pub(crate) secrets: Secrets,
-    pub(crate) witnesses: Witnesses,
-    /// Whether it has passed, after its stored data was compared with that of a reference.
-    pub(crate) has_usual_data: bool,
+    pub(crate) activity: Activity,
+    /// `None` if the run hung.
+    pub(crate) policy: Option<Policy>,
 }
 
 impl Witnessed {
@@ -59,12 +58,10 @@ impl Witnessed {
                         Vec::new(),
                     );
                     calls.retain(is_own_call);
-                    (history, calls, capture.secrets())
+                    (history, calls, capture.secrets(), Some(Policy::of(world)))
                 }
             })?;
-        let (activity, (history, calls, secrets)) = seen.unwrap_or_default();
-        let is_compared = activity.judged_runs.get(DefaultRule::SameData.name()) == Some(&1);
-        let has_usual_data = is_compared && run.finding.is_none();
-        Ok(Self { run, history, calls, secrets, witnesses: activity.witnesses, has_usual_data })
+        let (activity, (history, calls, secrets, policy)) = seen.unwrap_or_default();
+        Ok(Self { run, history, calls, secrets, activity, policy })
     }
 }

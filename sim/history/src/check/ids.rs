@@ -84,11 +84,13 @@ impl Ids {
         }
         if !self.has_destination {
             outcome.remarks.extend(violations.drain(..).map(
-                |IdViolation { pair: [_, second], .. }| Remark::AcceptedChange {
+                |IdViolation { pair: [_, second], doubt, .. }| Remark::AcceptedChange {
                     server: second.receiver.role,
                     request: second.label,
+                    is_certain: doubt.is_none(),
                 },
             ));
+            outcome.remarks.extend(has_refusal.then_some(Remark::RefusedChange));
         } else if has_refusal || !violations.is_empty() {
             outcome.rules.push((DefaultRule::OneIntentPerKey.into(), Ok(())));
         }

@@ -107,7 +107,10 @@ pub enum Remark {
     AcceptedChange {
         server: Arc<str>,
         request: String,
+        is_certain: bool,
     },
+    /// Some server of such a system has refused one.
+    RefusedChange,
     /// No experiment has shown whether a server refuses that.
     UnjudgedChange {
         server: Arc<str>,

@@ -20,11 +20,11 @@ impl Check for Takeover {
         let mut remarks = Vec::new();
         let anomalies = match &self.verdict {
             Ok(Verdict::Unchanged) => Ok(Vec::new()),
-            Ok(Verdict::Harmless(collection, write)) => {
-                let request = write.label().into();
-                let server =
-                    write.peer.as_ref().map_or(&collection.role, |peer| &peer.role).clone();
-                remarks.push(Remark::LateWrite { server, request });
+            Ok(Verdict::Harmless(writes)) => {
+                remarks.extend(writes.iter().filter_map(|write| {
+                    let server = write.peer.as_ref()?.role.clone();
+                    Some(Remark::LateWrite { server, request: write.label().into() })
+                }));
                 Ok(Vec::new())
             }
             Ok(Verdict::Broken(effect)) => {

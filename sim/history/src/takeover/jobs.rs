@@ -153,11 +153,12 @@ impl<'a> Jobs<'a> {
 
     /// Whether the attempt has written anything for its job before it stalls, as it must to hold a lease of its own.
     pub fn follows_write(&self, stall: Stall) -> bool {
-        if self.election(stall).is_none() && self.usual.asks_for_next_job(stall.step) {
+        let election = self.election(stall);
+        if election.is_none() && self.usual.asks_for_next_job(stall.step) {
             return false;
         }
         let earlier = self.attempt(stall).calls().take_while(|call| *call != stall.step);
-        let mut earlier = earlier.chain(self.election(stall));
+        let mut earlier = earlier.chain(election);
         earlier.any(|call| self.usual.call(call).writes || self.usual.call(call).kind == Kind::Push)
     }
 

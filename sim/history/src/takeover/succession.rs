@@ -50,6 +50,16 @@ pub struct Succession {
     pub stop_ns: u64,
     /// For how long it is held. Its claim certainly lasts that long.
     pub hold_ns: u64,
+    /// What the stalled attempt has yet to send, and its successor never does, such as `attempt = 1`.
+    old_words: NamedWords,
+}
+
+impl Succession {
+    /// Whether all that tells the two attempts apart in `usual` does so here too. It does not if the successor has got the
+    /// stalled attempt's epoch again. Both must be of one stall.
+    pub fn is_as_distinct_as(&self, usual: &Self) -> bool {
+        usual.old_words.is_subset(&self.old_words)
+    }
 }
 
 /// A stall, and the attempts of a run that has it.
@@ -240,7 +250,10 @@ impl Rivals<'_> {
         let further_ns = held.at_ns.saturating_sub(arrival_ns.unwrap_or(held.at_ns));
         let left_ns = lasted_ns.max(waited_ns).saturating_sub(further_ns);
         let reaction_ns = self.jobs.poll_interval_ns(self.stall) + REACTION_NS;
+        let remaining =
+            self.jobs.attempt(self.stall).calls().filter(|call| *call >= self.stall.step);
         Succession {
+            old_words: &sent_by(&self.jobs.usual, remaining) - &sent_by(self.run, claim.calls()),
             stall: self.stall,
             first_claim,
             second_claim: second_claim.clone(),
@@ -263,6 +276,10 @@ pub fn stop_before_ns(history: &History, call: usize) -> u64 {
 /// A small number counts half, because a counter such as an epoch reaches another attempt's value by chance.
 fn likeness(own: &NamedWords, other: &NamedWords) -> usize {
     own.intersection(other).map(|word| if word.text.parse::<u8>().is_ok() { 1 } else { 2 }).sum()
+}
+
+fn sent_by(run: &Attempts<'_>, calls: impl Iterator<Item = usize>) -> NamedWords {
+    calls.flat_map(|call| run.messages.named_words(call, false)).collect()
 }
 
 /// What an attempt has sent and received, up to the request of the call `last`.

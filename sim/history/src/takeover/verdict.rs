@@ -65,8 +65,8 @@ pub trait Experiment {
 
 pub enum Verdict {
     Unchanged,
-    /// It has changed this collection with this call, but the result is the same.
-    Harmless(Collection, Box<Operation>),
+    /// These calls, one for each peer, have changed something, but the result is the same.
+    Harmless(Vec<Operation>),
     Broken(Box<StaleEffect>),
 }
 
@@ -159,13 +159,17 @@ impl Judge<'_> {
         if changes.iter().any(|change| change.is_shared && change.call.at_destination.is_some()) {
             return Err(NotJudged::SharedChange);
         }
-        match changes.iter().find(|change| !self.records_rejection(change)) {
-            Some(change) => {
-                let write = self.call(change.call.root).clone();
-                Ok(Verdict::Harmless(change.collection.clone(), write.into()))
-            }
-            None if unseen.is_empty() => self.unchanged(),
-            None => Err(NotJudged::UnseenWrite),
+        let mut peers = BTreeSet::new();
+        let landed = changes.iter().filter(|change| !self.records_rejection(change));
+        let writes = landed.map(|change| self.call(change.call.root));
+        let writes: Vec<_> =
+            writes.filter(|write| peers.insert(write.peer_name())).cloned().collect();
+        if !writes.is_empty() {
+            Ok(Verdict::Harmless(writes))
+        } else if unseen.is_empty() {
+            self.unchanged()
+        } else {
+            Err(NotJudged::UnseenWrite)
         }
     }
 

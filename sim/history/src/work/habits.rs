@@ -146,6 +146,9 @@ impl Habits {
         let Some(routine) = self.routine_words.get(&Target::of(&history.operations[chore])) else {
             return false;
         };
+        if messages.returned_words(chore).is_subset(routine) {
+            return false;
+        }
         let news = |call| &(&messages.returned_words(call) - routine) - &messages.sent_words(call);
         let recovered = news(chore);
         // One word may be a count of the jobs that it has only put back.

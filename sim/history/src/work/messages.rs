@@ -35,7 +35,7 @@ pub(crate) struct Answer {
 }
 
 /// One word of a message.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Value {
     /// Its column, or else the word before it.
     name: String,

@@ -18,17 +18,25 @@ use holdover_history::{HostKind, Operation};
 
 use super::attempt::Attempt;
 use super::payload::Payload;
-use super::runs::Trial;
+use super::runs::{Runs, Trial, Unexercised};
+use super::verdict::RowResult;
+use crate::accept::Status;
 use crate::plan::role_of;
 use crate::wire::ResponseClass;
+
+/// The time from the start of a hold to the restart of the ownership service, within which few stores save a snapshot.
+pub(super) const RESTART_AFTER_US: u64 = 100_000;
+
+const NO_AUTHORITY: &str = "No host was seen to grant the job, apart from the workers and stand-ins. Keep leases on a \
+    host of the system, and let it log the receipt `lease-granted`.";
 
 type Hosts = BTreeSet<Arc<str>>;
 
 pub(super) struct Authority {
     /// The hosts that grant ownership.
-    pub(super) services: Hosts,
+    services: Hosts,
     /// The other hosts that may keep leases or epochs, such as the database of a service.
-    pub(super) stores: Hosts,
+    stores: Hosts,
 }
 
 impl Authority {
@@ -63,6 +71,33 @@ impl Authority {
             !services.contains(host) && ![&write.destination, &write.sender].contains(&host)
         });
         Self { services, stores }
+    }
+
+    /// The host that has granted a successor's `claim` in a staged takeover.
+    pub(super) fn of_claim(base: &Trial, claim: &Operation) -> Self {
+        let steps = cause::steps(&base.history.operations, base.history.end_ns());
+        let services = servers([claim]);
+        let stores = &backends(&steps, &claim.host.name, &services) - &services;
+        Self { services, stores }
+    }
+
+    /// The fifth row, from the result of each host's `restart`.
+    pub(super) fn restarts(
+        &self,
+        runs: &mut Runs<'_>,
+        restart: impl Fn(&mut Runs<'_>, &str) -> Result<RowResult, Unexercised>,
+    ) -> RowResult {
+        let mut results = Vec::new();
+        for host in self.services.iter().chain(&self.stores) {
+            let result = restart(runs, host).unwrap_or_else(Into::into);
+            if result.status == Status::NotExercised && self.stores.contains(host) {
+                let reason = result.observation().summary;
+                runs.notes.insert(format!("{host} may also keep leases or epochs, and its restart was not judged. {reason}"));
+            } else {
+                results.push(result);
+            }
+        }
+        RowResult::all(results).unwrap_or_else(|| RowResult::unexercised(NO_AUTHORITY))
     }
 }
 

@@ -147,7 +147,7 @@ fn copies<'a>(trial: &'a Trial, request: &'a Submission) -> impl Iterator<Item =
     trial.submissions.iter().filter(|other| other.payload.has_intent_of(&request.payload))
 }
 
-pub(super) const NOT_TOGETHER: &str = "The requests could not be released in the same clock tick, because one is sent \
+const NOT_TOGETHER: &str = "The requests could not be released in the same clock tick, because one is sent \
     only after the other. Let two independent clients send one each.";
 
 pub(super) struct Barrier<'a> {
@@ -187,8 +187,21 @@ impl Barrier<'_> {
 }
 
 impl Release {
+    /// Two different requests in this run, if both have gone through its barrier.
+    pub(super) fn rivals(&self, aligned: &Pair) -> Result<Pair, Unexercised> {
+        let released = aligned.in_run(&self.trial).ok_or(NOT_TOGETHER)?;
+        let [first, later] = released.requests();
+        if !self.has_released(first)
+            || !self.has_released(later)
+            || first.payload.has_intent_of(&later.payload)
+        {
+            return Err(NOT_TOGETHER.into());
+        }
+        Ok(released)
+    }
+
     /// Whether the first request with this intent has waited at the barrier, and was then handled.
-    pub(super) fn has_released(&self, request: &Submission) -> bool {
+    fn has_released(&self, request: &Submission) -> bool {
         let call =
             self.trial.operation(copies(&self.trial, request).next().unwrap_or(request).call);
         call.delivery.arrived_ns.is_some_and(|at_ns| self.closed_ns.contains(&at_ns))

@@ -1,5 +1,8 @@
 //! The ways to hold a worker at its write, so that the write still reaches the destination after a takeover.
 //!
+//! The step of a job is staged as in a sweep. The other ways hold it for a fixed time. They serve a system that logs
+//! receipts, whose rules do not expect skipped time, and the write of a request's handler.
+//!
 //! A frozen worker wakes up with its timeout overdue and hangs up, and many servers then discard its request. That
 //! says nothing about their fence, so the checklist goes on to a way in which the connection stays open.
 
@@ -9,13 +12,15 @@ use holdover_history::HostKind;
 
 use super::attempt::Attempt;
 use super::runs::Trial;
-use crate::fault::{Fault, PlannedFault};
+use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind, Successor};
 use crate::plan::role_of;
 use crate::search::takeover::{Hold, outlast_timeout};
 use crate::system::Environment;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Way {
+    /// The staged takeover of a sweep, which waits for the successor and so has no duration.
+    Staged(Successor),
     Plain(Hold),
     /// The worker's timeouts stand still with it, as if it had stalled before it started them.
     Suspended,
@@ -24,7 +29,7 @@ pub(super) enum Way {
 }
 
 impl Way {
-    /// The ways to try for a write, in order.
+    /// The timed ways to try for a write, in order.
     pub(super) fn all(base: &Trial, write: &Attempt) -> Vec<Self> {
         let of_host = [Self::Plain(Hold::Host), Self::Suspended, Self::Proxied(Hold::Host)];
         let of_request = [Hold::Request, Hold::Proxy].map(Self::Plain);
@@ -41,7 +46,7 @@ impl Way {
         match self {
             Self::Plain(Hold::Proxy) => Hold::Request,
             Self::Plain(hold) | Self::Proxied(hold) => hold,
-            Self::Suspended => Hold::Host,
+            Self::Suspended | Self::Staged(_) => Hold::Host,
         }
     }
 
@@ -50,6 +55,10 @@ impl Way {
         match self {
             Self::Plain(hold) | Self::Proxied(hold) => {
                 hold.fault(&write.sender, &write.destination, for_us)
+            }
+            Self::Staged(successor) => {
+                let kind = ProxyFaultKind::Takeover(successor);
+                ProxyFault::new(&*write.sender, &*write.destination, kind).into()
             }
             Self::Suspended => Fault::Suspend { host: write.sender.to_string(), for_us },
         }

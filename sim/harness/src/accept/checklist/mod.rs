@@ -1,11 +1,13 @@
 //! The checklists for worker takeover and operation identity, for any system.
 //!
 //! Each row has runs that are planned from what the system does without faults. Its evidence is the writes that
-//! destinations have received, as stand-ins, receipts or HTTP statuses show them.
+//! destinations have received, as stand-ins, receipts or HTTP statuses show them. In the system's own database, it is
+//! the verdict of the automatic rules.
 
 mod attempt;
 mod authority;
 mod barrier;
+mod checks;
 mod dispatch;
 mod grpc;
 mod hold;

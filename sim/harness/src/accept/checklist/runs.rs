@@ -5,22 +5,28 @@ use std::rc::Rc;
 
 use holdover_events::event::Event;
 use holdover_events::text::one_line;
-use holdover_history::{History, Operation};
+use holdover_history::cause::{self, Rhythm};
+use holdover_history::takeover::Succession;
+use holdover_history::{History, HostKind, Operation};
 use serde_json::Value;
 
 use super::attempt::{self, Attempt, Submission};
+use super::checks::Checks;
 use crate::accept::Origin;
 use crate::evidence::Secrets;
-use crate::fault::{Fault, Microseconds, PlannedFault, Trigger};
+use crate::fault::{Fault, Microseconds, PlannedFault, ProxyFaultKind, Successor, Trigger};
 use crate::interface::{Interface, Setting};
 use crate::plan::{Plan, PlanError};
+use crate::policy::Policy;
 use crate::rule::witness::Witnesses;
+use crate::run::staged::is_staging;
+use crate::run::takeovers::{self, Candidate};
 use crate::run::witnessed::{JOBS_SEED, Witnessed};
 use crate::run::{Finding, Run};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet, with_faults};
 use crate::sweep::Sweep;
 use crate::system::{AnySystem, Environment};
-use crate::wire::Call;
+use crate::wire::{Call, ResponseClass};
 
 const RESTART_US: u64 = 1_000_000;
 
@@ -53,6 +59,8 @@ pub(super) struct Trial {
     pub(super) secrets: Secrets,
     pub(super) submissions: Vec<Submission>,
     pub(super) attempts: Vec<Attempt>,
+    pub(super) checks: Checks,
+    policy: Option<Policy>,
 }
 
 /// A packet at which a fault can be injected, with its time in its run.
@@ -118,9 +126,31 @@ impl Trial {
         unused.map(|(_, planned)| &planned.fault)
     }
 
+    /// The servers' writes apart from idle polls, each after the time of its outcome.
+    fn server_writes(&self) -> Vec<(u64, String)> {
+        let mut steps = cause::steps(&self.history.operations, self.history.end_ns());
+        steps.retain(|step| {
+            step.host.kind == HostKind::Server
+                && step.is_write()
+                && matches!(step.rhythm, Rhythm::Occasional | Rhythm::Claim)
+        });
+        let lines = steps.iter().filter_map(|step| {
+            let outcome = match step.delivery.served.as_ref()? {
+                ResponseClass::Success => "succeeded",
+                ResponseClass::Empty => "matched nothing",
+                ResponseClass::Error(_) => "refused",
+            };
+            let text =
+                format!("{} -> {}: {}: {outcome}", step.host.name, step.peer_name()?, step.label());
+            Some((step.end_ns(), text))
+        });
+        lines.collect()
+    }
+
     /// The faults, and the attempts from the first fault on.
     pub(super) fn timeline(&self) -> Vec<String> {
-        let faults = self.run.faults_fired.iter().map(|fired| (fired.at_ns, fired.fault.past()));
+        let faults = self.run.faults_fired.iter().filter(|fired| !is_staging(&self.plan, fired));
+        let faults = faults.map(|fired| (fired.at_ns, fired.fault.past()));
         let attempts = self.attempts.iter().map(|attempt| {
             let Attempt { sender, destination, text, .. } = attempt;
             let id = attempt.id.as_ref().map(|id| format!(", id {id}")).unwrap_or_default();
@@ -130,6 +160,9 @@ impl Trial {
             )
         });
         let mut lines: Vec<_> = faults.chain(attempts).collect();
+        if self.attempts.is_empty() {
+            lines.extend(self.server_writes());
+        }
         lines.sort_by_key(|(at_ns, _)| *at_ns);
         let first_fault_ns = self.run.faults_fired.first().map_or(0, |fired| fired.at_ns);
         let earlier = lines.partition_point(|(at_ns, _)| *at_ns < first_fault_ns);
@@ -181,6 +214,45 @@ impl<'a> Runs<'a> {
         self.system.interface()
     }
 
+    pub(super) fn destinations(&self) -> Vec<String> {
+        self.system.destinations()
+    }
+
+    /// The takeovers that a sweep would stage in a fault-free run.
+    pub(super) fn takeovers(&self, base: &Trial) -> Vec<Candidate> {
+        let kind = ProxyFaultKind::Takeover(Successor::Working);
+        match base.policy {
+            Some(policy) if self.environment(base).has_proxy_fault(kind) => {
+                takeovers::candidates(&self.system, &base.plan, policy)
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Who has taken over in a run with such a fault, if anyone has.
+    pub(super) fn succession(&self, trial: &Trial) -> Option<Succession> {
+        takeovers::succession(&self.system, &trial.plan, trial.policy?).ok()
+    }
+
+    /// Repeats a run without the response to a call, and leaves it `recovery_us` before it heals.
+    pub(super) fn losing_response(
+        &mut self,
+        row: &str,
+        base: &Trial,
+        call: usize,
+        recovery_us: u64,
+    ) -> Result<Rc<Trial>, Unexercised> {
+        let Moment { trigger, at_us } = base.response(call)?;
+        let Call { client, server, .. } = &base.calls[call];
+        let fault = Fault::LoseResponse { from: client.to_string(), to: server.to_string() };
+        self.with_faults(
+            row,
+            base,
+            &[PlannedFault { trigger, fault }],
+            [at_us, at_us + recovery_us],
+        )
+    }
+
     /// A power loss of a host or, if the fault model excludes that, a kill.
     pub(super) fn restart(&self, trial: &Trial, host: &str, trigger: Trigger) -> PlannedFault {
         let crash = Fault::Crash { host: host.into(), restart_after_us: RESTART_US };
@@ -206,18 +278,13 @@ impl<'a> Runs<'a> {
     /// Explains why the runs without faults show no write to a destination.
     pub(super) fn no_write(&self) -> Unexercised {
         let Some(base) = self.trials.first() else { return STOPPED.into() };
-        let own = if self.interface().is_file() {
-            ""
-        } else {
-            " If it is an HTTP or gRPC service, you can instead name it with `destination`."
-        };
         let stand_in =
             if self.interface().is_file() { "`service = \"http\"`" } else { "a `StandIn`" };
         let reason = if base.submissions.is_empty() {
             "No client sends a write to a server. Add one that submits a job.".into()
         } else {
             format!(
-                "No accepted write to a destination was recognised in the run without faults. For your own destination, log the receipts `effect-committed` and `effect-rejected`.{own} For an outside API, use {stand_in}."
+                "No accepted write to a destination was recognised in the run without faults. Name your own service or database with `destination`, or let it log the receipts `effect-committed` and `effect-rejected`. For an outside API, use {stand_in}."
             )
         };
         base.lacks("a write to a destination", &reason)
@@ -268,9 +335,11 @@ impl<'a> Runs<'a> {
             return Ok(None);
         }
         (self.progress)(row);
-        let Witnessed { run, history, calls, secrets, witnesses, has_usual_data } =
+        let Witnessed { run, history, calls, secrets, activity, policy } =
             Witnessed::of(&self.system, &plan, self.sweep.hang_after)?;
-        self.witnesses.add(witnesses);
+        let checks = Checks::of(&activity);
+        let has_usual_data = run.finding.is_none() && checks.data_gap().is_none();
+        self.witnesses.add(activity.witnesses);
         let submissions = attempt::submissions(&history);
         let attempts = attempt::all(
             &history,
@@ -280,8 +349,18 @@ impl<'a> Runs<'a> {
             has_usual_data,
         );
         let origin = Origin::Planned(self.trials.len(), row.into());
-        let trial =
-            Rc::new(Trial { origin, plan, run, history, calls, secrets, submissions, attempts });
+        let trial = Rc::new(Trial {
+            origin,
+            plan,
+            run,
+            history,
+            calls,
+            secrets,
+            submissions,
+            attempts,
+            checks,
+            policy,
+        });
         self.trials.push(Rc::clone(&trial));
         Ok(Some(trial))
     }

@@ -47,6 +47,14 @@ impl RowResult {
         Some(Self::fail(trial, format!("The run breaks {}.", trial.broken_rule()?)))
     }
 
+    /// Passes with this summary if the run has ended with the data of a fault-free one.
+    pub(super) fn of_data(trial: &Rc<Trial>, summary: String) -> Self {
+        Self::of_finding(trial).unwrap_or_else(|| match trial.checks.data_gap() {
+            Some(gap) => Self::unexercised(gap),
+            None => Self::pass(trial, summary),
+        })
+    }
+
     /// A row that must be shown at each of several places.
     pub(super) fn all(results: impl IntoIterator<Item = Self>) -> Option<Self> {
         Self::first_in(results, [Status::Fail, Status::NotExercised, Status::Pass])

@@ -15,7 +15,7 @@ use crate::stand_in::facts::{Fact, Facts};
 /// The facts of [`Remark::Tables`] and [`Remark::State`] need references, so [`of_tables`] and [`of_state`] have those.
 pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
     let (host, subject, fact) = match remark {
-        Remark::Tables | Remark::State => return Facts::new(),
+        Remark::Tables | Remark::State | Remark::RefusedChange => return Facts::new(),
         Remark::OmittedInRun(coverage) => {
             return Facts::from([of_coverage(&coverage, false, secrets)]);
         }
@@ -35,7 +35,7 @@ pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
         Remark::RetryFails { server, request, status } => {
             (server, request, Fact::RetryFails { status })
         }
-        Remark::AcceptedChange { server, request } => (server, request, Fact::AcceptedChange),
+        Remark::AcceptedChange { server, request, .. } => (server, request, Fact::AcceptedChange),
         Remark::UnjudgedChange { server, request } => (server, request, Fact::UnjudgedChange),
         Remark::UnjudgedCleanup { client, request } => (client, request, Fact::UnjudgedCleanup),
         Remark::LateWrite { server, request } => (server, request, Fact::LateWrite),
@@ -49,7 +49,8 @@ pub(crate) fn facts(remark: Remark, secrets: &Secrets) -> Facts {
     Facts::from([(host.to_string(), subject, fact)])
 }
 
-fn clause(reason: NotJudged) -> String {
+/// Completes "…, because".
+pub(crate) fn clause(reason: NotJudged) -> String {
     let clause = match reason {
         NotJudged::NoReference => "no fault-free run has its requests",
         NotJudged::UnreadRows => "the rows could not be read",
@@ -61,7 +62,7 @@ fn clause(reason: NotJudged) -> String {
         NotJudged::NoJobStep => {
             "its fault is at no step that a worker makes after it has claimed a job"
         }
-        NotJudged::OtherFault => "its plan has another fault",
+        NotJudged::OtherFault => "its plan has another fault than a restart during the stall",
         NotJudged::NoComparedData => {
             "the system has no store, stand-in or destination to compare, or has its own rule of that name"
         }

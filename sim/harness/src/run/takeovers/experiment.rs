@@ -1,5 +1,6 @@
 //! A run whose course its caller conducts.
 
+use crate::fault::PlannedFault;
 use crate::plan::Plan;
 use crate::run::execution::Execution;
 use crate::run::references::References;
@@ -8,13 +9,18 @@ use crate::run::{Purpose, execute};
 use crate::system::chores::Chore;
 
 impl References<'_> {
-    /// Lets `conduct` advance a run of the plan without its faults and its rules. `None` if it cannot start.
+    /// The faults that follow the plan's takeover.
+    pub(super) fn restarts(&self) -> &[PlannedFault] {
+        self.plan.faults.get(1..).unwrap_or_default()
+    }
+
+    /// Lets `conduct` advance a run of the plan without its takeover and its rules. `None` if it cannot start.
     pub(super) fn experiment<T: Send>(
         &self,
         conduct: impl Fn(&mut Execution<'_>) -> T + Sync,
     ) -> Option<T> {
         let system = &self.system.without_verdict();
-        let plan = &Plan { faults: Vec::new(), ..self.plan.clone() };
+        let plan = &Plan { faults: self.restarts().to_vec(), ..self.plan.clone() };
         let _chore = system.chores().begin(Chore::Reference);
         side_run(&self.pulse, |prepare| {
             let mut result = None;

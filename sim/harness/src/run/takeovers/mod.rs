@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 use holdover_history::History;
 use holdover_history::check::{self, DefaultRule, NotJudged, Place, Settings as _};
-use holdover_history::takeover::{self, Jobs, Scenes, Verdict};
+use holdover_history::takeover::{self, Jobs, Scenes, Succession, Verdict};
 
 use super::Finding;
 use super::execution::Execution;
 use super::reference_plan::ReferencePlan;
 use super::references::{Made, References};
-use super::staged::is_takeover;
+use super::staged::{is_takeover, restart_us};
 use crate::check::settings::Settings;
 use crate::database::Database;
 use crate::fault::{ProxyFaultKind, Successor};
@@ -29,7 +29,7 @@ use crate::system::AnySystem;
 use crate::system::references::Rehearsal;
 use crate::wire::{is_named, site_role};
 use crate::world::World;
-pub(crate) use choice::candidates;
+pub(crate) use choice::{Candidate, candidates};
 use course::{Course, Resumption};
 use rehearsal::Timers;
 
@@ -67,33 +67,15 @@ fn is_destination(destinations: &[String], host: &str) -> bool {
 impl Takeover {
     /// `None` unless the plan has such a fault. This makes the rehearsal.
     pub(super) fn of(system: &AnySystem, plan: &Plan, world: &World) -> Option<Self> {
-        let (planned, fault) = plan.faults.iter().find_map(|planned| {
+        let fault = plan.faults.iter().find_map(|planned| {
             let fault = planned.fault.as_proxy()?;
-            matches!(fault.kind, ProxyFaultKind::Takeover(_)).then_some((planned, fault))
+            matches!(fault.kind, ProxyFaultKind::Takeover(_)).then_some(fault)
         })?;
         let ProxyFaultKind::Takeover(successor) = fault.kind else { return None };
-        let stage = || {
-            if !is_takeover(plan) {
-                return Err(NotJudged::OtherFault);
-            }
-            if !are_judged(system, plan) {
-                return Err(NotJudged::NoComparedData);
-            }
-            let system = &system.recording_calls();
-            let references = References::new(system, plan, Policy::of(world), world.pulse());
-            let scene = scene(&references).ok_or(NotJudged::NoFaultFreeRun)?;
-            let jobs = Jobs::of(&scene.history);
-            let step = scene.call_at(&planned.trigger);
-            let stall = step.and_then(|step| jobs.stall_at(step)).ok_or(NotJudged::NoJobStep)?;
-            let rehearse = |timers| rehearsal::of(&references, &scene, &jobs, stall, timers);
-            let mut rehearsal = rehearse(Timers::Run)?;
-            // The other moment still tests the timeout.
-            if rehearsal.gives_up && successor == Successor::Finished {
-                rehearsal = rehearse(Timers::Stop).unwrap_or(rehearsal);
-            }
-            Ok(Staging { scene: scene.clone(), rehearsal, successor })
-        };
-        Some(Self { worker: site_role(&fault.from).into(), staging: stage() })
+        let system = &system.recording_calls();
+        let references = References::new(system, plan, Policy::of(world), world.pulse());
+        let staging = Staging::of(&references, successor);
+        Some(Self { worker: site_role(&fault.from).into(), staging })
     }
 
     /// The reason why the run is an ordinary one, if so.
@@ -125,7 +107,44 @@ impl Takeover {
     }
 }
 
+/// The takeover in the rehearsal of a plan that has one.
+pub(crate) fn succession(
+    system: &AnySystem,
+    plan: &Plan,
+    policy: Policy,
+) -> Result<Succession, NotJudged> {
+    let system = &system.recording_calls();
+    let references = References::new(system, plan, policy, Arc::default());
+    Ok(Staging::of(&references, Successor::Working)?.rehearsal.succession.clone())
+}
+
 impl Staging {
+    fn of(references: &References<'_>, successor: Successor) -> Result<Self, NotJudged> {
+        let References { system, plan, .. } = references;
+        if !is_takeover(plan) {
+            return Err(NotJudged::OtherFault);
+        }
+        if !are_judged(system, plan) {
+            return Err(NotJudged::NoComparedData);
+        }
+        let scene = scene(references).ok_or(NotJudged::NoFaultFreeRun)?;
+        let jobs = Jobs::of(&scene.history);
+        let step = scene.call_at(&plan.faults[0].trigger);
+        let stall = step.and_then(|step| jobs.stall_at(step)).ok_or(NotJudged::NoJobStep)?;
+        // The run must repeat the fault-free one up to the stall.
+        let stalled_us = scene.history.operations[stall.step].at_ns / 1_000;
+        if references.restarts().iter().any(|restart| restart_us(restart) <= Some(stalled_us)) {
+            return Err(NotJudged::OtherFault);
+        }
+        let rehearse = |timers| rehearsal::of(references, &scene, &jobs, stall, timers);
+        let mut rehearsal = rehearse(Timers::Run)?;
+        // The other moment still tests the timeout.
+        if rehearsal.gives_up && successor == Successor::Finished {
+            rehearsal = rehearse(Timers::Stop).unwrap_or(rehearsal);
+        }
+        Ok(Self { scene: scene.clone(), rehearsal, successor })
+    }
+
     fn course(&self) -> Course<'_> {
         Course { rehearsal: &self.rehearsal, successor: self.successor }
     }

@@ -94,7 +94,8 @@ pub(super) fn of(
 ) -> Result<Arc<Rehearsal>, NotJudged> {
     let References { system, pulse, .. } = references;
     let workload = system.calibration_key(scene.recipe.plan.work.clone());
-    let key = format!("{workload} {:?} {stall:?} {timers:?}", scene.recipe);
+    let key =
+        format!("{workload} {:?} {stall:?} {timers:?} {:?}", scene.recipe, references.restarts());
     let step = &scene.history.operations[stall.step];
     let unit = Unit::of(jobs, stall, step);
     let rehearser = Rehearser {

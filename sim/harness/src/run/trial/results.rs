@@ -67,16 +67,20 @@ impl Trial<'_> {
                 activity.judged_runs.insert(rule.name().into(), is_judged.into());
             }
         }
+        activity.remarks = self.remarks().collect();
         activity.is_staged = self.race.is_some() || self.is_takeover();
         activity.known_sites = triage.matched.borrow().clone();
         activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
     }
 
+    fn remarks(&self) -> impl Iterator<Item = Remark> {
+        let obstacle = self.takeover.as_ref().and_then(Takeover::obstacle);
+        self.driver.remarks().chain(&self.race_remark).cloned().chain(obstacle)
+    }
+
     fn facts(&self, run: &Run) -> Facts {
         let Execution { system, settings, world, facts: watch, .. } = &self.execution;
-        let obstacle = self.takeover.as_ref().and_then(Takeover::obstacle);
-        let remarks = self.driver.remarks().chain(&self.race_remark).chain(&obstacle);
-        let mut facts: Facts = remarks.flat_map(|remark| self.facts_of(remark)).collect();
+        let mut facts: Facts = self.remarks().flat_map(|remark| self.facts_of(&remark)).collect();
         facts.extend(self.execution.unread_facts.iter().cloned());
         // Without any rows, there may be no reference that names the other stores.
         if settings.databases.is_some() && !settings.has_rows() {

@@ -27,6 +27,7 @@ fn judge_with(mut driver: Driver, run: &Literal) -> String {
     }
     let rules = driver.checked_rules().map(|rule| format!(" {}", rule.name()));
     let remarks = driver.remarks().map(|remark| match remark {
+        Remark::RefusedChange => "",
         Remark::AcceptedChange { .. } => " (note)",
         Remark::UnjudgedChange { .. } => " (unjudged)",
         other => panic!("unexpected {other:?}"),

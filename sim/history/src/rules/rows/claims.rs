@@ -81,8 +81,25 @@ impl Claims {
         };
         let in_files = self.in_files.iter().filter(|claim| claim.goes_to(&table.role, &table.path));
         let mut claims = self.of_table(table).chain(in_files);
-        names(own) == names(usual) && claims.any(|claim| claim.assigns(column) && can_count(claim))
+        // A fence keeps a copy of the attempt's number in another table.
+        let is_copied = |claim: &&RowWrite| {
+            steps.is_some()
+                && has_granted(claim, column, own, runs[0])
+                && has_granted(claim, column, usual, runs[1])
+        };
+        let counts = |claim: &RowWrite| claim.assigns(column) && can_count(claim);
+        names(own) == names(usual)
+            && (claims.any(counts) || self.after_polls.iter().filter(is_copied).any(counts))
     }
+}
+
+/// Whether the statement of a claim has returned this value of a column.
+fn has_granted(claim: &RowWrite, column: &str, value: Option<&str>, run: &History) -> bool {
+    let calls = run.operations.iter().zip(run.cells());
+    let grants = calls.filter(|(call, _)| call.label() == claim.label);
+    let mut cells =
+        grants.flat_map(|(_, cells)| cells).flat_map(|cells| cells.returned.iter().flatten());
+    cells.any(|cell| cell.column.as_deref() == Some(column) && Some(&*cell.value) == value)
 }
 
 /// Whether a background task updates more than a number in a row, makes an effect, and then updates or removes a row of

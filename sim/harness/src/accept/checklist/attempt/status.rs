@@ -117,6 +117,7 @@ impl Reader<'_> {
             [first, second] if second < first && self.has_usual_data => {
                 attempt.outcome = Outcome::Replayed;
             }
+            [first, second] if second < first => attempt.may_be_replay = true,
             _ => {}
         }
     }

@@ -1,6 +1,9 @@
 //! The identity checklist.
 
+mod stored;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use holdover_events::event::{Event, OperationStatus};
 use holdover_history::HostKind;
@@ -8,9 +11,9 @@ use holdover_standin::words::{contains_whole, has_any};
 use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Submission};
-use super::barrier::{Barrier, NOT_TOGETHER, Pair};
+use super::barrier::{Barrier, Pair};
 use super::dispatch::{Dispatch, ID_BYTES_MIN, View, is_stored_write, mentions};
-use super::runs::{Moment, RECOVERY_US, Runs, Unexercised};
+use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
 use super::verdict::{RowResult, RowText};
 use crate::accept::Status;
 use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind};
@@ -75,8 +78,11 @@ pub(super) fn results(
     let views: Vec<_> = bases.iter().map(View::of).collect();
     if views.iter().all(|view| view.dispatches.is_empty()) {
         let has_write = bases.iter().any(|base| !base.attempts.is_empty());
-        let reason = if has_write { NO_CAUSE.into() } else { runs.no_write() };
-        let mut rows = vec![RowResult::from(reason); ROWS.len()];
+        let mut rows = if has_write {
+            vec![RowResult::unexercised(NO_CAUSE); ROWS.len()]
+        } else {
+            stored::results(runs, &views)
+        };
         if let Some(collision) = views.iter().find_map(View::collision) {
             rows[0] = collision;
         }
@@ -98,7 +104,12 @@ pub(super) fn results(
                 continue;
             }
             if !views.iter().any(|other| other.has_overlapping_copies(&dispatch.attempt.route)) {
-                identical.extend(view.double_clicks(runs, dispatch));
+                identical.extend(view.double_clicks(
+                    runs,
+                    dispatch.cause,
+                    dispatch.attempt.call,
+                    |trial| View::of(trial).identical_retries(),
+                ));
             }
             crashes.push(view.crash(runs, dispatch).unwrap_or_else(Into::into));
         }
@@ -125,19 +136,36 @@ fn name(request: &Submission) -> String {
     format!("`{}`", request.payload.action())
 }
 
+/// Repeats a run, and restarts these hosts as a call is about to be sent.
+fn crash_before(
+    runs: &mut Runs<'_>,
+    base: &Trial,
+    call: usize,
+    hosts: &[&str],
+) -> Result<Rc<Trial>, Unexercised> {
+    let Moment { trigger, at_us } = base.request(call)?;
+    let faults: Vec<_> =
+        hosts.iter().map(|host| runs.restart(base, host, trigger.clone())).collect();
+    runs.with_faults(ROWS[3].name, base, &faults, [at_us, at_us + RECOVERY_US])
+}
+
+/// The failure of clients that take their ids from the clock.
+fn clashing_ids(pair: &Pair, aligned: &Pair) -> Option<RowResult> {
+    let [usual, together] =
+        [pair, aligned].map(|pair| pair.requests().map(|request| &request.payload.id));
+    let id = together[0].as_ref()?;
+    let summary = format!(
+        "Two different requests that start in the same clock tick are both sent with the id `{id}`."
+    );
+    (together[0] == together[1] && usual[0] != usual[1])
+        .then(|| RowResult::fail(&aligned.trial, summary))
+}
+
 /// Releases two different requests in the same clock tick.
 fn race(runs: &mut Runs<'_>, pair: &Pair) -> Result<RowResult, Unexercised> {
     let aligned = pair.aligned(runs, ROWS[0].name)?;
-    let [usual, together] =
-        [pair, &aligned].map(|pair| pair.requests().map(|request| &request.payload.id));
-    if let [Some(id), Some(other)] = together
-        && id == other
-        && usual[0] != usual[1]
-    {
-        let summary = format!(
-            "Two different requests that start in the same clock tick are both sent with the id `{id}`."
-        );
-        return Ok(RowResult::fail(&aligned.trial, summary));
+    if let Some(failure) = clashing_ids(pair, &aligned) {
+        return Ok(failure);
     }
     let unhindered = View::of(&aligned.trial);
     if let Some(failure) = unhindered.refutation() {
@@ -150,14 +178,8 @@ fn race(runs: &mut Runs<'_>, pair: &Pair) -> Result<RowResult, Unexercised> {
     {
         return Ok(failure);
     }
-    let released = aligned.in_run(&release.trial).ok_or(NOT_TOGETHER)?;
+    let released = release.rivals(&aligned)?;
     let [first, later] = released.requests();
-    if !release.has_released(first)
-        || !release.has_released(later)
-        || first.payload.has_intent_of(&later.payload)
-    {
-        return Err(NOT_TOGETHER.into());
-    }
     let requests =
         format!("{} and {} were released in the same clock tick", name(first), name(later));
     if !view.is_dispatched(first) || !view.is_dispatched(later) {
@@ -252,13 +274,22 @@ impl<'a> View<'a> {
         self.collision().or_else(|| RowResult::of_finding(self.trial))
     }
 
-    /// The first row. Any run can refute it, but only a barrier shows it, with the closest pair for each two routes.
+    /// The first row. Any run can refute it, but only a barrier shows it.
     fn different_intents(&self, runs: &mut Runs<'_>) -> Vec<RowResult> {
         if let Some(collision) = self.collision() {
             return vec![collision];
         }
-        let mut pairs: Vec<_> =
-            self.rivals().map(|requests| Pair::of(self.trial, requests)).collect();
+        self.races(runs, self.rivals(), race)
+    }
+
+    /// Lets the closest of the `rivals` for each two routes `race`.
+    fn races(
+        &self,
+        runs: &mut Runs<'_>,
+        rivals: impl Iterator<Item = [&'a Submission; 2]>,
+        race: fn(&mut Runs<'_>, &Pair) -> Result<RowResult, Unexercised>,
+    ) -> Vec<RowResult> {
+        let mut pairs: Vec<_> = rivals.map(|requests| Pair::of(self.trial, requests)).collect();
         pairs.retain(|pair| !pair.has_retry());
         if !pairs.iter().all(Pair::is_sequence) {
             pairs.retain(|pair| !pair.is_sequence());
@@ -409,12 +440,18 @@ impl<'a> View<'a> {
         Some(self.unless_broken(RowResult::any(results)?.in_one_run()))
     }
 
-    /// Sends the request of a dispatch twice: through a barrier, and a little apart. The copy then overtakes the first
-    /// write of its handler, which may claim the id, and in another run the dispatch.
-    fn double_clicks(&self, runs: &mut Runs<'_>, dispatch: &Dispatch<'_>) -> Vec<RowResult> {
+    /// Sends a request twice: through a barrier, and a little apart. The copy then overtakes the first
+    /// write of its handler, which may claim the id, and in another run the call `dispatch`.
+    fn double_clicks(
+        &self,
+        runs: &mut Runs<'_>,
+        cause: &Submission,
+        dispatch: usize,
+        judge: impl Fn(&Rc<Trial>) -> Option<RowResult>,
+    ) -> Vec<RowResult> {
         let trial = self.trial;
-        let request = trial.operation(dispatch.cause.call);
-        let payload = &dispatch.cause.payload;
+        let request = trial.operation(cause.call);
+        let payload = &cause.payload;
         if payload.line.is_none() || payload.is_opaque {
             return Vec::new();
         }
@@ -428,9 +465,8 @@ impl<'a> View<'a> {
             let call = trial.operation(*call);
             *call.host.name == *server && call.is_write() && call.at_ns <= request.end_ns()
         };
-        let first_write = (dispatch.cause.call..dispatch.attempt.call).find(is_of_handler);
-        let writes =
-            first_write.into_iter().chain(Some(dispatch.attempt.call).filter(is_of_handler));
+        let first_write = (cause.call..dispatch).find(is_of_handler);
+        let writes = first_write.into_iter().chain(Some(dispatch).filter(is_of_handler));
         let mut plans = Vec::new();
         for write in writes {
             let to = trial.operation(write).peer_name().unwrap_or_default().into();
@@ -438,9 +474,9 @@ impl<'a> View<'a> {
             plans.push((trial.request(write), vec![copy.clone(), late]));
         }
         if plans.is_empty() {
-            plans.push((trial.request(dispatch.cause.call), vec![copy.clone()]));
+            plans.push((trial.request(cause.call), vec![copy.clone()]));
         }
-        let released = trial.request(dispatch.cause.call).and_then(|start| {
+        let released = trial.request(cause.call).and_then(|start| {
             let barrier = Barrier { hosts: vec![server], last_us: start.at_us, start };
             Ok(barrier.run(runs, ROWS[1].name, trial, Some(copy))?.trial)
         });
@@ -453,7 +489,7 @@ impl<'a> View<'a> {
             runs.with_faults(ROWS[1].name, trial, &faults, [at_us, at_us + RECOVERY_US])
         });
         let results = [released].into_iter().chain(apart).map(|trial| match trial {
-            Ok(trial) => View::of(&trial).identical_retries().or_else(|| RowResult::of_finding(&trial)).unwrap_or_else(|| {
+            Ok(trial) => judge(&trial).or_else(|| RowResult::of_finding(&trial)).unwrap_or_else(|| {
                 RowResult::unexercised("A request was sent twice, but the copy did not arrive, or neither was dispatched.")
             }),
             Err(reason) => reason.into(),
@@ -584,12 +620,9 @@ impl<'a> View<'a> {
         ledger: Option<&str>,
     ) -> Result<RowResult, Unexercised> {
         let Dispatch { attempt, cause, .. } = dispatch;
-        let Moment { trigger, at_us } = self.trial.request(attempt.call)?;
+        let Moment { at_us, .. } = self.trial.request(attempt.call)?;
         let hosts: Vec<_> = ledger.into_iter().chain([&*attempt.sender]).collect();
-        let crashes: Vec<_> =
-            hosts.iter().map(|host| runs.restart(self.trial, host, trigger.clone())).collect();
-        let trial =
-            runs.with_faults(ROWS[3].name, self.trial, &crashes, [at_us, at_us + RECOVERY_US])?;
+        let trial = crash_before(runs, self.trial, attempt.call, &hosts)?;
         let view = View::of(&trial);
         let crash = format!("{} crashed just before `{}`", hosts.join(" and "), attempt.route);
         // A client that has been told of its success has no reason to try again.

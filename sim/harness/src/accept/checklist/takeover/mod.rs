@@ -2,6 +2,8 @@
 //!
 //! Each kind of write that jobs make is tested, and a row passes only if it does for all of them.
 
+mod jobs;
+
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -11,15 +13,16 @@ use holdover_history::{HostKind, Kind, Operation};
 use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Source};
-use super::authority::Authority;
+use super::authority::{Authority, RESTART_AFTER_US};
 use super::hold::{Way, has_replica};
 use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
 use super::verdict::{RowResult, RowText};
 use crate::accept::Status;
-use crate::fault::{Fault, Microseconds, PlannedFault, Trigger};
+use crate::fault::{Microseconds, PlannedFault, Successor, Trigger};
 use crate::interface::Setting;
 use crate::plan::{PlanError, role_of};
 use crate::search::takeover::{Hold, Takeover};
+use jobs::Jobs;
 
 pub(super) const ROWS: [RowText; 6] = [
     RowText {
@@ -57,12 +60,6 @@ pub(super) const ROWS: [RowText; 6] = [
 /// The holds that are tried in turn, unless the fault model sets the longest fault.
 const HOLDS_US: [u64; 2] = [45_000_000, 400_000_000];
 
-/// The time from the start of a hold to the restart of the ownership service, within which few stores save a snapshot.
-const RESTART_AFTER_US: u64 = 100_000;
-
-const NO_AUTHORITY: &str = "No host was seen to grant the job, apart from the workers and stand-ins. Keep leases on a \
-    host of the system, and let it log the receipt `lease-granted`.";
-
 const NO_WINDOW: &str =
     "The old worker could not be released between the takeover and its successor's first write.";
 
@@ -76,19 +73,31 @@ pub(super) fn results(
     let mut tested = BTreeSet::new();
     let mut sites = Vec::new();
     let mut proven = None;
+    let mut failures = Vec::new();
     for work in workloads {
         let Some(base) = runs.quiet(ROWS[0].name, work)? else { continue };
+        let jobs = Jobs::of(runs, &base);
         for write in mutations(&base, &mut runs.notes) {
             if tested.insert(kind_of(write)) {
-                sites.push(Site { base: &base, write }.results(runs, &mut proven));
+                let is_staged = jobs.has_successor_at(write.call);
+                sites.push(Site { base: &base, write, is_staged }.results(runs, &mut proven));
             }
         }
+        sites.extend(jobs.stored_writes(runs));
+        failures.extend(jobs.stale_effects(runs));
     }
     let row = |index: usize| {
         let results = sites.iter().map(|rows: &Vec<RowResult>| rows[index].clone());
-        RowResult::all(results).unwrap_or_else(|| runs.no_write().into())
+        let failures = failures.iter().filter(|(row, _)| *row == index);
+        RowResult::all(results.chain(failures.map(|(_, failure)| failure.clone())))
+            .unwrap_or_else(|| runs.no_write().into())
     };
     Ok((0..ROWS.len()).map(row).collect())
+}
+
+/// The time that a run leaves for a takeover after a lost response.
+fn recovery_us(lease_ns: u64) -> u64 {
+    (lease_ns / 1_000 * 3 / 2).clamp(HOLDS_US[0], HOLDS_US[1])
 }
 
 fn kind_of(write: &Attempt) -> (String, String, String) {
@@ -160,6 +169,8 @@ fn unknown_effect(trial: &Trial, repeated: &Attempt) -> Unexercised {
 struct Site<'a> {
     base: &'a Rc<Trial>,
     write: &'a Attempt,
+    /// Whether a staged takeover finds a successor there.
+    is_staged: bool,
 }
 
 /// The run with a long hold that has led to a takeover.
@@ -204,6 +215,13 @@ impl Site<'_> {
         let mut later_rows: [Vec<RowResult>; 4] = Default::default();
         let mut obstacle = None;
         let mut lease_us = None;
+        if let Some((rows, for_us)) = self.staged(runs, start) {
+            if rows.iter().all(|row| row.status != Status::NotExercised) {
+                return (rows, for_us);
+            }
+            pauses.push(rows[0].clone());
+            later_rows = std::array::from_fn(|row| vec![rows[row + 1].clone()]);
+        }
         for for_us in
             runs.environment(self.base).longest_us().map_or(HOLDS_US.into(), |us| vec![us])
         {
@@ -232,9 +250,8 @@ impl Site<'_> {
                     continue;
                 }
                 let rehearsal = Rehearsal { trial, way, for_us };
-                let [advance, early, late] = self.windows(runs, start, &rehearsal);
-                let restart = self.restart(runs, start, &rehearsal, self.checks_authority(&late));
-                for (row, result) in later_rows.iter_mut().zip([advance, early, late, restart]) {
+                let results = self.later_rows(runs, start, &rehearsal);
+                for (row, result) in later_rows.iter_mut().zip(results) {
                     row.push(result);
                 }
                 if later_rows
@@ -256,6 +273,32 @@ impl Site<'_> {
         let later_rows =
             later_rows.map(|row| RowResult::any(row).unwrap_or_else(|| unexercised.clone()));
         ([pause].into_iter().chain(later_rows).collect(), lease_us.unwrap_or(HOLDS_US[0]))
+    }
+
+    /// Like [`takeovers`](Self::takeovers), in the way of a sweep alone. `None` if that shows no stale write.
+    fn staged(&self, runs: &mut Runs<'_>, start: &Moment) -> Option<(Vec<RowResult>, u64)> {
+        if !self.is_staged {
+            return None;
+        }
+        let way = Way::Staged(Successor::Finished);
+        let pause = self.pause(runs, start, way, 0).ok()?;
+        let trial = pause.trial.clone()?;
+        self.held(&trial)?;
+        let for_us = recovery_us(self.successor(&trial)?.at_ns.saturating_sub(self.write.at_ns));
+        let later = self.later_rows(runs, start, &Rehearsal { trial, way, for_us });
+        Some(([pause].into_iter().chain(later).collect(), for_us))
+    }
+
+    /// The rows from the second to the fifth.
+    fn later_rows(
+        &self,
+        runs: &mut Runs<'_>,
+        start: &Moment,
+        rehearsal: &Rehearsal,
+    ) -> [RowResult; 4] {
+        let [advance, early, late] = self.windows(runs, start, rehearsal);
+        let restart = self.restart(runs, start, rehearsal, self.checks_authority(&late));
+        [advance, early, late, restart]
     }
 
     /// Whether the destination checks the write's authority. A stand-in declares that, and for any other the fourth
@@ -429,6 +472,11 @@ impl Site<'_> {
             stop: way.fault(successor, 0),
         };
         let mut release = |row: usize, Moment { trigger, at_us }| {
+            if let Way::Staged(_) = way {
+                let progress = if row == 3 { Successor::Finished } else { Successor::Working };
+                let faults = self.hold(runs, start, Way::Staged(progress), 0);
+                return runs.with_faults(ROWS[row].name, self.base, &faults, [start.at_us, 0]);
+            }
             let environment = runs.environment(self.base);
             let faults = takeover.released_at(trigger, at_us, &environment).ok_or_else(|| {
                 Unexercised(format!(
@@ -458,7 +506,7 @@ impl Site<'_> {
         let late = format!("after the write of {new}");
         let late = [long]
             .into_iter()
-            .chain(&after_write)
+            .chain(after_write.iter().filter(|trial| !Rc::ptr_eq(trial, long)))
             .map(|trial| self.stale_write(trial, &late, is_fenced));
         let late = RowResult::any(late).expect("the long hold is among them");
         [self.fence_advance(long, successor, &handover, &early), early, late]
@@ -559,31 +607,15 @@ impl Site<'_> {
     ) -> RowResult {
         let Rehearsal { trial: long, way, for_us } = rehearsal;
         let successor = self.successor(long).expect("a rehearsal has a takeover");
-        let Authority { services, stores } =
-            Authority::find(self.base, self.write, long, successor);
         let held_us = (for_us + RECOVERY_US)
             .min(runs.environment(self.base).longest_us().unwrap_or(u64::MAX));
-        let mut results = Vec::new();
-        for host in services.iter().chain(&stores) {
+        Authority::find(self.base, self.write, long, successor).restarts(runs, |runs, host| {
             let mut faults = self.hold(runs, start, *way, held_us);
-            faults.push(runs.restart(
-                self.base,
-                host,
-                Trigger::At { at_us: start.at_us + RESTART_AFTER_US },
-            ));
-            let result = match runs.with_faults(ROWS[4].name, self.base, &faults, [start.at_us, 0])
-            {
-                Ok(trial) => self.after_restart(&trial, host, is_fenced),
-                Err(reason) => reason.into(),
-            };
-            if result.status == Status::NotExercised && stores.contains(host) {
-                let reason = result.observation().summary;
-                runs.notes.insert(format!("{host} may also keep leases or epochs, and its restart was not judged. {reason}"));
-            } else {
-                results.push(result);
-            }
-        }
-        RowResult::all(results).unwrap_or_else(|| RowResult::unexercised(NO_AUTHORITY))
+            let trigger = Trigger::At { at_us: start.at_us + RESTART_AFTER_US };
+            faults.push(runs.restart(self.base, host, trigger));
+            let trial = runs.with_faults(ROWS[4].name, self.base, &faults, [start.at_us, 0])?;
+            Ok(self.after_restart(&trial, host, is_fenced))
+        })
     }
 
     fn after_restart(&self, trial: &Rc<Trial>, service: &str, is_fenced: bool) -> RowResult {
@@ -628,12 +660,9 @@ impl Site<'_> {
         recovery_us: u64,
         is_guarded: bool,
     ) -> Result<RowResult, Unexercised> {
-        let Attempt { sender, destination, .. } = self.write;
-        let Moment { trigger, at_us } = self.base.response(self.write.last_call)?;
-        let fault = Fault::LoseResponse { from: sender.to_string(), to: destination.to_string() };
-        let loss = PlannedFault { trigger, fault };
-        let trial =
-            runs.with_faults(ROWS[5].name, self.base, &[loss], [at_us, at_us + recovery_us])?;
+        let call = self.write.last_call;
+        let Moment { at_us, .. } = self.base.response(call)?;
+        let trial = runs.losing_response(ROWS[5].name, self.base, call, recovery_us)?;
         Ok(self
             .repeated_effect(&trial)
             .unwrap_or_else(|| self.reconciliation(&trial, at_us * 1_000, is_guarded)))

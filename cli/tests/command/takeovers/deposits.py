@@ -1,0 +1,73 @@
+"""Deposits whose queue, leases and balances are all in Redis. MODE has the words that choose its bugs."""
+
+import _socket
+import json
+import os
+import sys
+import time
+
+import light_http
+
+MODE = os.environ["MODE"].split()
+SUBMIT = """-- submit
+if redis.call('HSETNX', 'intents', ARGV[1], ARGV[2]) == 1 or ARGV[3] == 'True' then
+    redis.call('RPUSH', 'deposits', ARGV[2])
+end
+return redis.call('HGET', 'intents', ARGV[1])"""
+CLAIM = """-- claim
+local deposit = redis.call('LINDEX', 'deposits', 0)
+if deposit and redis.call('SET', 'lease', 'held', 'NX', 'EX', ARGV[1]) then
+    return deposit .. ' ' .. redis.call('INCR', 'attempts')
+end"""
+BOOK = """-- book
+if redis.call('GET', 'attempts') == ARGV[3] or ARGV[4] == 'True' then
+    redis.call('HINCRBY', 'balances', ARGV[1], ARGV[2])
+    redis.call('LPOP', 'deposits')
+    redis.call('DEL', 'lease')
+    return 'booked'
+end"""
+
+
+def evaluate(script, *arguments):
+    words = [f"${len(word)}\r\n{word}\r\n" for word in map(str, ["EVAL", script, 0, *arguments])]
+    connection = _socket.socket()
+    try:
+        connection.settimeout(5)
+        connection.connect(("db", 6379))
+        connection.sendall(f"*{len(words)}\r\n{''.join(words)}".encode())
+        reply = connection.recv(200).decode()
+    finally:
+        connection.close()
+    if not reply.startswith("$"):
+        raise ConnectionError(reply)
+    return reply.split("\r\n")[1]
+
+
+def submit(request):
+    intent = "{account} {cents}".format(**json.loads(request.body))
+    stored = evaluate(SUBMIT, request.headers["Idempotency-Key"], intent, "requeues" in MODE)
+    is_accepted = stored == intent or "ignores-payload" in MODE
+    request.respond(202 if is_accepted else 422, json.dumps({"deposit": stored}).encode())
+
+
+def web():
+    light_http.Server(submit, is_threaded=True).serve_forever()
+
+
+def work():
+    while True:
+        time.sleep(4)
+        try:
+            if claim := evaluate(CLAIM, 3600 if "patient" in MODE else 15):
+                evaluate(BOOK, *claim.split(), "unfenced" in MODE)
+        except OSError as error:
+            print(error, flush=True)
+
+
+def deposit(account, cents):
+    body = json.dumps({"account": account, "cents": int(cents)})
+    headers = {"Content-Type": "application/json", "Idempotency-Key": f"deposit-of-{account}"}
+    assert light_http.request("web", "POST", "/deposits", body, headers).status == 202
+
+
+globals()[sys.argv[1]](*sys.argv[2:])

@@ -1,0 +1,66 @@
+//! What the automatic rules have made of a checklist's run. They judge it as they do in a sweep.
+
+use holdover_history::check::{DefaultRule, NotJudged, Remark};
+
+use crate::run::Activity;
+use crate::stand_in::facts::{Fact, Facts};
+
+pub(super) struct Checks {
+    pub(super) remarks: Vec<Remark>,
+    facts: Facts,
+    /// Whether the run has faults, and its stored data was compared with that of a reference.
+    is_compared: bool,
+}
+
+impl Checks {
+    pub(super) fn of(activity: &Activity) -> Self {
+        Self {
+            remarks: activity.remarks.clone(),
+            facts: activity.stand_ins.clone(),
+            is_compared: activity.judged_runs.get(DefaultRule::SameData.name()) == Some(&1),
+        }
+    }
+
+    pub(super) fn unjudged_takeover(&self) -> Option<NotJudged> {
+        self.remarks.iter().find_map(|remark| match remark {
+            Remark::UnjudgedTakeover { reason, .. } => Some(*reason),
+            _ => None,
+        })
+    }
+
+    /// The request with which a replaced worker has changed the data of a role, without harm to the result.
+    pub(super) fn late_write(&self, role: &str) -> Option<&str> {
+        self.remarks.iter().find_map(|remark| match remark {
+            Remark::LateWrite { server, request } if **server == *role => Some(&**request),
+            _ => None,
+        })
+    }
+
+    /// A sentence about a difference that only a guess would excuse.
+    pub(super) fn question(&self) -> Option<String> {
+        self.facts.iter().find_map(|(host, subject, fact)| {
+            let Fact::Question(question) = fact else { return None };
+            Some(format!(
+                "The run may break {} in `{subject}` on {host}. A sweep asks about that, and shows how to settle it.",
+                question.rule
+            ))
+        })
+    }
+
+    /// Why a run that has passed may still have other data than a fault-free one, if it may.
+    pub(super) fn data_gap(&self) -> Option<String> {
+        if !self.is_compared {
+            return Some(
+                "The stored data could not be compared with that of a fault-free run.".into(),
+            );
+        }
+        let omission = self.facts.iter().find_map(|(host, subject, fact)| match fact {
+            Fact::UnreadStore => Some(format!("The data of {host} is not read.")),
+            Fact::VaryingTable | Fact::LargeTable | Fact::ForbiddenTable => Some(format!(
+                "The table `{subject}` on {host} could not be compared. Ignore it if it has no results."
+            )),
+            _ => None,
+        });
+        self.question().or(omission)
+    }
+}
