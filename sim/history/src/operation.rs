@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::WebhookStyle;
+use holdover_wire::redis::{self, KeyAccess};
 use holdover_wire::{Access, Change, DecodeCells, Request, ResponseClass, expects_redelivery};
 
 use crate::text::request_line;
@@ -179,10 +180,21 @@ impl Operation {
 
     /// Whether it gives a key of Redis an expiry, as the fill of a cache does.
     pub(crate) fn fills_cache(&self) -> bool {
-        const EXPIRIES: [&str; 6] = ["EX", "PX", "SETEX", "PSETEX", "EXPIRE", "PEXPIRE"];
-        let is_expiry =
-            |line: &[u8]| EXPIRIES.iter().any(|word| line.eq_ignore_ascii_case(word.as_bytes()));
-        self.delivery.store == Some(Store::Other) && self.sent_lines().any(is_expiry)
+        self.expiring_keys().next().is_some()
+    }
+
+    /// The keys of Redis to which it gives an expiry.
+    pub(crate) fn expiring_keys(&self) -> impl Iterator<Item = Bytes> {
+        let accesses = match self.delivery.store {
+            Some(Store::Other) => self.key_accesses(),
+            Some(Store::Sql) | None => Vec::new(),
+        };
+        accesses.into_iter().filter(|access| access.sets_expiry).map(|access| access.key)
+    }
+
+    /// What it does to each key, if it is a call to Redis.
+    pub(crate) fn key_accesses(&self) -> Vec<KeyAccess> {
+        redis::accesses(&self.sent.concat())
     }
 
     /// In a command of Redis, each argument has a line of its own.
@@ -217,4 +229,27 @@ pub(crate) struct SiteName {
     pub(crate) role: Arc<str>,
     pub(crate) peer: Option<Arc<str>>,
     pub(crate) request: Option<Arc<Request>>,
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::history;
+
+    #[test]
+    fn only_a_command_or_its_option_sets_an_expiry() {
+        let large = format!("SET page {} EX 60", "x".repeat(200_000));
+        for (command, expected) in [
+            ("SET page text NX px 60", true),
+            ("SETEX page 60 text", true),
+            ("EXPIREAT page 1767225600", true),
+            ("GETEX page EX 60", true),
+            (&large, true),
+            ("SET unit px", false),
+            ("HSET coupon expire never", false),
+            ("HSETEX style FIELDS 1 unit px", false),
+        ] {
+            let run = history(&[], |script| script.command_at("web", "SET page", command, 1));
+            assert_eq!(run.operations[0].fills_cache(), expected, "{command:.40}");
+        }
+    }
 }

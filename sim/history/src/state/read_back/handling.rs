@@ -1,10 +1,11 @@
 //! Whether the handler of a read changes the state, so that the read cannot be sent again.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover_standin::words;
-use holdover_wire::{Access, Change, redis};
+use holdover_wire::{Access, Change};
 
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
@@ -58,18 +59,15 @@ fn changes_rows(access: &Access) -> bool {
 
 /// The steps that have an effect or change a store. A key does not count if it ever gets an expiry, or is set after a read has found nothing.
 fn changes<'a>(run: &History, steps: &[&'a Operation]) -> Vec<&'a Operation> {
-    let accesses = |call: &Operation| redis::accesses(&call.sent.concat());
     let empty_reads = steps.iter().filter(|step| step.is_idle && !step.writes);
     let missed: BTreeSet<_> =
-        empty_reads.flat_map(|step| accesses(step)).map(|access| access.key).collect();
-    let expires = |key: &[u8]| {
-        let mut expiries = run.operations.iter().filter(|call| call.fills_cache());
-        expiries.any(|call| call.sent_lines().any(|line| line == key))
-    };
+        empty_reads.flat_map(|step| step.key_accesses()).map(|access| access.key).collect();
+    let expiring: LazyCell<BTreeSet<_>, _> =
+        LazyCell::new(|| run.operations.iter().flat_map(Operation::expiring_keys).collect());
     let changes_keys = |step: &Operation| {
-        accesses(step).into_iter().any(|access| {
+        step.key_accesses().into_iter().any(|access| {
             let is_fill = access.change == Change::Set && missed.contains(&access.key);
-            access.change != Change::Read && !is_fill && !expires(&access.key)
+            access.change != Change::Read && !is_fill && !expiring.contains(&access.key)
         })
     };
     let is_change = |step: &Operation| {

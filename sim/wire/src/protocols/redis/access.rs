@@ -35,6 +35,8 @@ pub struct KeyAccess {
     pub change: Change,
     /// Whether it may keep other writers out, as `SET NX` and `WATCH` do.
     pub is_guard: bool,
+    /// Whether it gives the key or its fields an expiry. What a script does is not seen.
+    pub sets_expiry: bool,
 }
 
 /// The accesses of a client's commands, in order. The bytes of another protocol have none.
@@ -44,15 +46,18 @@ pub fn accesses(mut commands: &[u8]) -> Vec<KeyAccess> {
         return all;
     }
     let mut scanner = Scanner::default();
-    while let Some((_, kept)) = scanner.next(&mut commands, Side::Client) {
-        let Some(words) = command::words(&kept) else { break };
+    // The scanner keeps only the start of a command, and options follow a value of any size.
+    let whole = Bytes::copy_from_slice(commands);
+    while let Some((range, _)) = scanner.next(&mut commands, Side::Client) {
+        let Some(words) = command::words(&whole.slice(range)) else { break };
         let Some((name, arguments)) = words.split_first() else { break };
         let name = String::from_utf8_lossy(name).to_ascii_uppercase();
         let is_guard = matches!(&*name, "SETNX" | "WATCH")
             || name == "SET" && arguments.iter().skip(2).any(|option| is_among("NX", option));
         let change = change(&name);
+        let sets_expiry = sets_expiry(&name, arguments);
         let keys = keys(&name, arguments).into_iter();
-        all.extend(keys.map(|key| KeyAccess { key: key.clone(), change, is_guard }));
+        all.extend(keys.map(|key| KeyAccess { key: key.clone(), change, is_guard, sets_expiry }));
     }
     all
 }
@@ -69,6 +74,19 @@ fn change(name: &str) -> Change {
         Change::Unknown
     } else {
         Change::Set
+    }
+}
+
+fn sets_expiry(name: &str, arguments: &[Bytes]) -> bool {
+    let has_option_from = |first: usize| {
+        let mut options = arguments.iter().skip(first).take_while(|word| !is_among("FIELDS", word));
+        options.any(|option| is_among("EX EXAT PX PXAT", option))
+    };
+    match name {
+        "EXPIRE" | "EXPIREAT" | "PEXPIRE" | "PEXPIREAT" | "PSETEX" | "SETEX" => true,
+        "GETEX" | "HGETEX" | "HSETEX" => has_option_from(1),
+        "SET" => has_option_from(2),
+        _ => false,
     }
 }
 
@@ -107,9 +125,10 @@ mod tests {
     fn described(pipeline: &str) -> String {
         let encode = |text: &str| command::encode(&text.split(' ').collect::<Vec<_>>());
         let bytes: Vec<_> = pipeline.split("; ").flat_map(encode).collect();
-        let texts = accesses(&bytes).into_iter().map(|KeyAccess { key, change, is_guard }| {
-            format!("{change:?} {}{}", key.escape_ascii(), if is_guard { "!" } else { "" })
-        });
+        let texts =
+            accesses(&bytes).into_iter().map(|KeyAccess { key, change, is_guard, .. }| {
+                format!("{change:?} {}{}", key.escape_ascii(), if is_guard { "!" } else { "" })
+            });
         texts.collect::<Vec<_>>().join(", ")
     }
 
