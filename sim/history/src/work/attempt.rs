@@ -1,7 +1,6 @@
 //! What one role does for one work: the handler of a request, or its job.
 
 use super::handlers::Act;
-use super::model::Relation;
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::rows::write::RowWrite;
@@ -26,28 +25,20 @@ impl<'a> Attempt<'a> {
         let acts = history.acts();
         let own = act_of(history, write);
         let request = works.handled[own];
-        let is_member = |act: &usize| {
-            acts[*act].host.role == write.writer.role
-                && works.handled[*act] == request
-                && (request.is_some()
-                    || works.relation_between(&works.owners[*act], &works.owners[own])
-                        != Relation::Apart)
-        };
-        let places = (0..acts.len()).filter(|act| acts[*act].row_write.is_some() && *act != own);
-        let mut places: Vec<_> =
-            places.filter(is_member).filter_map(|act| acts[act].row_write).collect();
+        let members = works.attempt(own, acts);
+        let others = members.iter().filter(|act| **act != own);
+        let mut places: Vec<_> = others.filter_map(|act| acts[*act].row_write).collect();
         places.sort_unstable();
         let mut earlier: Vec<_> = places.iter().map(|place| &history.row_writes[*place]).collect();
         let later =
             earlier.split_off(places.partition_point(|place| Some(*place) < acts[own].row_write));
         let writes_to = |kind: HostKind| {
-            history.operations.iter().enumerate().any(|(act, call)| {
+            members.iter().filter_map(|act| history.operations.get(*act)).any(|call| {
                 call.kind == Kind::Call
                     && call.is_write()
                     && !call.is_idle
                     && call.access.is_none()
                     && call.goes_to(kind)
-                    && is_member(&act)
             })
         };
         Self {

@@ -35,6 +35,7 @@ pub(super) fn works(history: &History) -> Works {
         ..Works::default()
     };
     let facts = Facts::of(history);
+    works.claims = (0..acts.len()).filter(|act| facts.acts[*act].rhythm == Rhythm::Claim).collect();
     for act in (0..acts.len()).filter(|act| acts[*act].row_write.is_some()) {
         for row in &facts.acts[act].rows {
             works.writers.entry(row.clone()).or_default().push(act);

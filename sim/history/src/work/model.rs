@@ -1,7 +1,9 @@
 //! The works of one run, and the owner of each act.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use super::handlers::Act;
 use super::ids;
 use super::touch::RowId;
 use crate::operation::SiteName;
@@ -93,11 +95,20 @@ pub(crate) enum Relation {
     Apart,
 }
 
+/// Who makes an attempt: a role that handles a request, or else works in the background.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Actor {
+    pub(super) role: Arc<str>,
+    pub(super) request: Option<usize>,
+    /// The works for which it acts, if they are known.
+    pub(super) works: Option<BTreeSet<WorkId>>,
+}
+
 /// The model of one run.
 #[derive(Default, Debug)]
 pub(crate) struct Works {
     pub(crate) all: Vec<Work>,
-    /// The owner of each [act](super::handlers::Act).
+    /// The owner of each [act](Act).
     pub(crate) owners: Vec<Owner>,
     /// The request that each act has handled.
     pub(crate) handled: Vec<Option<usize>>,
@@ -105,9 +116,36 @@ pub(crate) struct Works {
     pub(super) holders: BTreeMap<String, BTreeSet<WorkId>>,
     /// The acts that have written each row.
     pub(super) writers: BTreeMap<RowId, Vec<usize>>,
+    /// The polls and deliveries that have brought a job, in order.
+    pub(super) claims: Vec<usize>,
+    /// The acts of each attempt that a rule has asked for.
+    pub(super) attempts: Mutex<BTreeMap<Actor, Arc<[usize]>>>,
 }
 
 impl Works {
+    /// The claims that are known to have started an attempt at a work, in order.
+    pub(crate) fn claims_of(&self, owner: &Owner) -> impl Iterator<Item = usize> {
+        let claims = self.claims.iter().copied();
+        claims.filter(|claim| self.relation_between(&self.owners[*claim], owner) == Relation::Same)
+    }
+
+    /// The attempt to which the act `own` belongs, as indices of the run's `acts`. Each is found once.
+    pub(super) fn attempt(&self, own: usize, acts: &[Act]) -> Arc<[usize]> {
+        let role = &acts[own].host.role;
+        let request = self.handled[own];
+        let owner = &self.owners[own];
+        let is_member = |act: &usize| {
+            acts[*act].host.role == *role
+                && self.handled[*act] == request
+                && (request.is_some()
+                    || self.relation_between(&self.owners[*act], owner) != Relation::Apart)
+        };
+        let actor = Actor { role: Arc::clone(role), request, works: owner.known().cloned() };
+        let mut attempts = self.attempts.lock().unwrap_or_else(PoisonError::into_inner);
+        let members = || (0..acts.len()).filter(is_member).collect();
+        Arc::clone(attempts.entry(actor).or_insert_with(members))
+    }
+
     pub(crate) fn writers(&self, row: &RowId) -> &[usize] {
         self.writers.get(row).map_or(&[], Vec::as_slice)
     }
