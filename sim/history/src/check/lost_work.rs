@@ -183,8 +183,8 @@ fn excuse_of(ending: &Ending, run: &History) -> Option<Excuse> {
             let host = Arc::clone(&record.writer.name);
             Excuse::RecordedFailure { label: record.label.clone(), host, is_in_file: true }
         }
-        Ending::Recorded(ref calls) => {
-            let record = &run.operations[calls[0]];
+        Ending::Recorded(ref records) => {
+            let record = &run.operations[records[0].call];
             let host = record.peer.as_ref().map(|peer| Arc::clone(&peer.role)).unwrap_or_default();
             Excuse::RecordedFailure { label: record.label().into(), host, is_in_file: false }
         }

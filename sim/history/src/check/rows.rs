@@ -435,7 +435,7 @@ impl Comparison<'_> {
                 // The state may be a number, which looks like any other.
                 let table = &violation.table;
                 let is_record = |write: &RowWrite| {
-                    write.call == Some(records[0]) && write.goes_to(&table.role, &table.path)
+                    write.call == Some(records[0].call) && write.goes_to(&table.role, &table.path)
                 };
                 let has_state =
                     table.rows.iter().any(|row| row.differing_fields().next().is_some());

@@ -5,7 +5,8 @@
 //! word, or has a result at a site that otherwise finds nothing to do.
 //!
 //! Housekeeping after a restart or a reconnection is novel too, so the write must also belong to a job. It does if it
-//! follows the job's failed call to another service, names its [work](crate::work), or is of a kind that may end any job.
+//! follows the job's failed call to another service, or if the model of [work](crate::work) knows its owner. A write that
+//! is only in a place where jobs end is a guess, which raises a question and excuses nothing.
 //! And it is not the last act if that work is attempted or resumed afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,13 +33,38 @@ const REACTION_NS: u64 = 125_000_000_000;
 /// Each record takes a pass over the run, and a retry loop may write thousands.
 const RECORDS_MAX: usize = 100;
 
+/// A novel write that has recorded a failure, or may have.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Record {
+    /// The index of its operation.
+    pub(crate) call: usize,
+    /// Whether its process made it soon after a failed call of the job.
+    is_reaction: bool,
+}
+
+impl Record {
+    /// The owner is sought only now, because the rows of the `run` may have been read in the meantime.
+    fn notice(self, run: &History) -> Notice {
+        let notice = Notice::of_call(self.call, run);
+        if self.is_reaction || notice.owner().known().is_some() || names_work(self.call, run) {
+            notice
+        } else {
+            notice.into_guess()
+        }
+    }
+}
+
+fn names_work(call: usize, run: &History) -> bool {
+    run.works().named_in(&text_of(&run.operations[call].sent)).known().is_some()
+}
+
 /// The end of work that has not finished.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ending {
     /// Nothing has taken note.
     Silent,
-    /// The operations with these indices have recorded failures. There is at least one, and the latest comes first.
-    Recorded(Vec<usize>),
+    /// These writes have recorded failures. There is at least one, and the latest comes first.
+    Recorded(Vec<Record>),
     /// The write to a SQLite file with this index has recorded it.
     RecordedInFile(usize),
     /// After its failed attempt, this host has written to its disk or sent undecoded traffic.
@@ -49,7 +75,7 @@ impl Ending {
     /// Whether a table has the latest record, so that the rows must show whether that has lasted.
     pub(crate) fn is_in_table(&self, run: &History) -> bool {
         match self {
-            Self::Recorded(calls) => run.acts()[calls[0]].row_write.is_some(),
+            Self::Recorded(records) => run.acts()[records[0].call].row_write.is_some(),
             Self::RecordedInFile(_) => true,
             Self::Silent | Self::Unread(_) => false,
         }
@@ -59,7 +85,9 @@ impl Ending {
     pub(crate) fn trace(&self, sides: [&History; 2], baseline: &Baseline) -> Option<Trace> {
         let [run, reference] = sides;
         match self {
-            Self::Recorded(calls) => calls.iter().map(|call| trace(*call, sides, baseline)).min(),
+            Self::Recorded(records) => {
+                records.iter().map(|record| trace(record.call, sides, baseline)).min()
+            }
             Self::RecordedInFile(index) => {
                 Some(Trace::of(run.row_writes.get(*index)?, run, reference, baseline))
             }
@@ -69,9 +97,10 @@ impl Ending {
 
     /// Those of the records that have lasted. The rows of a file are their own notices.
     pub(crate) fn notices(&self, sides: [&History; 2], baseline: &Baseline) -> Vec<Notice> {
-        let Self::Recorded(calls) = self else { return Vec::new() };
-        let kept = calls.iter().filter(|call| trace(**call, sides, baseline) == Trace::Kept);
-        kept.map(|call| Notice::of_call(*call, sides[0])).collect()
+        let Self::Recorded(records) = self else { return Vec::new() };
+        let kept =
+            records.iter().filter(|record| trace(record.call, sides, baseline) == Trace::Kept);
+        kept.map(|record| record.notice(sides[0])).collect()
     }
 }
 
@@ -131,8 +160,8 @@ pub(super) fn ending(
             continue;
         }
         let works = history.works().owners[index].known();
-        let has_later_record = records.iter().any(|later: &usize| {
-            works.is_some() && history.works().owners[*later].known() == works
+        let has_later_record = records.iter().any(|later: &Record| {
+            works.is_some() && history.works().owners[later.call].known() == works
         });
         let attempt =
             *attempts.entry(works).or_insert_with(|| stopped.last_open_attempt(Some(index)));
@@ -147,10 +176,10 @@ pub(super) fn ending(
         let belongs = if novelty == Novelty::Number {
             is_reaction && write.delivery.store == Some(Store::Sql)
         } else {
-            is_reaction || stopped.may_end_job(index, &vocabulary)
+            is_reaction || stopped.is_where_jobs_end(index, &vocabulary)
         };
         if belongs && (!stopped.is_resumed_after(index) || stopped.is_told(index, &vocabulary)) {
-            records.push(index);
+            records.push(Record { call: index, is_reaction });
         }
         if records.len() == RECORDS_MAX {
             break;
@@ -253,9 +282,12 @@ impl Stopped<'_> {
                 .contains(&count(self.reference, Relation::Uncertain))
     }
 
-    /// Whether a novel write may end a job, although it follows no failed call. A refused connection
+    /// Whether a novel write is a candidate for a record, although it follows no failed call. A refused connection
     /// leaves no call, and neither does a crash.
-    fn may_end_job(&self, index: usize, vocabulary: &Vocabulary) -> bool {
+    ///
+    /// This only rules out housekeeping, which may share a job's thread. A candidate also needs an [owner](Record::notice)
+    /// to excuse anything.
+    fn is_where_jobs_end(&self, index: usize, vocabulary: &Vocabulary) -> bool {
         let write = &self.steps[index];
         let is_worker = self.goals.iter().any(|goal| goal.role == write.host.role);
         if write.goes_to(HostKind::StandIn) {
@@ -274,14 +306,11 @@ impl Stopped<'_> {
         // All jobs share the keys of a queue, so those say nothing.
         let is_ending = self.later.iter().any(|step| step.site_name() == write.site_name());
         let works = self.history.works();
-        let names_work = works.named_in(&text_of(&write.sent)).known().is_some();
-        let is_chosen = names_work || vocabulary.is_always_idle(write) && is_worker;
-        let is_claimed_again = (index + 1..self.steps.len()).any(|later| {
-            let step = &self.steps[later];
-            step.rhythm == Rhythm::Claim
-                && self.is_earlier_step(step)
-                && self.relation(later, index) == Relation::Same
-        });
+        let is_chosen =
+            names_work(index, self.history) || vocabulary.is_always_idle(write) && is_worker;
+        let mut claims = works.claims_of(&works.owners[index]);
+        let is_claimed_again =
+            claims.any(|claim| claim > index && self.is_earlier_step(&self.steps[claim]));
         (is_ending || is_chosen && !self.is_earlier_step(write)) && !is_claimed_again
     }
 

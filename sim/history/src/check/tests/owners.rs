@@ -284,3 +284,36 @@ fn the_next_order_may_get_the_invoice_number_of_a_failed_one() {
     );
     assert_eq!(with("INV-1", None), "asks: work-finishes");
 }
+
+#[test]
+fn a_new_write_without_an_owner_only_raises_a_question() {
+    let request = "POST /orders ord-701; INSERT orders | ref=ord-701";
+    let orders = "orders: ref, ord-701";
+    for (step, receipts) in [
+        (r#"/charges {"order":"ord-701"}"#, "receipts: ref cents"),
+        ("INSERT receipts | ref=ord-701 500", "receipts: ref cents, ord-701 500"),
+    ] {
+        let usual = history(&[orders, receipts], &[request, step]);
+        for (last, expected) in [
+            (r#"/alerts {"order":"ord-701"}"#, ""),
+            (r#"/alerts {"text":"reconnected"}"#, "asks: work-finishes"),
+            ("DELETE workers WHERE stale", "asks: work-finishes"),
+        ] {
+            let own = history(&[orders, "receipts: ref cents"], &[request, last]);
+            assert_eq!(judge(&Literal::new(&usual, &[&own])), expected, "{last} for {step}");
+        }
+    }
+}
+
+#[test]
+fn a_failed_row_shows_whose_job_a_reaper_has_ended() {
+    let usual = history(
+        &["orders: id state, 1 paid"],
+        &[ORDERS[0], r#"/charges {"order":1}"#, &set(1, "paid")],
+    );
+    let own = history(
+        &["orders: id state, 1 failed"],
+        &[ORDERS[0], "UPDATE orders SET state WHERE stale | failed"],
+    );
+    assert_eq!(judge(&Literal::new(&usual, &[&own])), "");
+}

@@ -81,6 +81,8 @@ pub(crate) struct Judge<'a> {
     certain: Reading,
     /// Those and the possible works of the other notices. `None` if there are no others.
     possible: Option<Vec<Reading>>,
+    /// Whether those have a work for which only a guessed notice speaks.
+    needs_guess: bool,
 }
 
 impl<'a> Judge<'a> {
@@ -99,6 +101,7 @@ impl<'a> Judge<'a> {
             shared: Rc::default(),
             certain: Reading::of(BTreeSet::new()),
             possible: None,
+            needs_guess: false,
         };
         without_notices.with_further(notices)
     }
@@ -107,11 +110,13 @@ impl<'a> Judge<'a> {
     pub(crate) fn with_further(&self, further: &[Notice]) -> Self {
         let notices = [&self.notices, further].concat();
         let (ended, others) = ended_works(&notices, self.reference, self.baseline);
+        let founded: Vec<_> = others.iter().copied().filter(|notice| !notice.is_guess).collect();
         let mut judge = Self {
             notices: notices.clone(),
             shared: Rc::clone(&self.shared),
             certain: Reading::of(ended),
             possible: None,
+            needs_guess: work_count(&founded) < work_count(&others),
             ..*self
         };
         if !others.is_empty() {
@@ -163,8 +168,7 @@ impl<'a> Judge<'a> {
     /// The ways to assign works to the notices whose owners are not known.
     fn readings(&self, notices: &[&Notice]) -> Vec<Reading> {
         let works = self.reference.works();
-        let count =
-            group(notices, |notice| notice.place()).values().map(Vec::len).max().unwrap_or(0);
+        let count = work_count(notices);
         // A dead letter or an alert is about work that lacks something. A state may be all that its work lacks.
         let are_added = notices.iter().all(|notice| notice.replaces.is_none());
         let mut candidates = BTreeSet::new();
@@ -213,7 +217,7 @@ impl<'a> Judge<'a> {
             return cover;
         };
         let is_covered = |reading: &Reading| self.cover_in(reading, item) == Cover::Own;
-        if !readings.is_empty() && readings.iter().all(is_covered) {
+        if !self.needs_guess && !readings.is_empty() && readings.iter().all(is_covered) {
             Cover::Own
         } else {
             Cover::Doubtful
@@ -305,6 +309,11 @@ fn ended_works<'a>(
         count > ended.len() || notice.replaces.is_some() && states.is_empty()
     });
     (ended, others)
+}
+
+/// The least number of works that some notices are about.
+fn work_count(notices: &[&Notice]) -> usize {
+    group(notices, |notice| notice.place()).values().map(Vec::len).max().unwrap_or(0)
 }
 
 fn cover_of(relation: Relation) -> Cover {

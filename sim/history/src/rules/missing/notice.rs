@@ -20,6 +20,8 @@ pub struct Notice {
     pub(super) replaces: Option<Item>,
     /// Whether it only describes an attempt, as the text of an error does. It then raises a question.
     pub(crate) is_unclear: bool,
+    /// Whether no fact ties it to any work, so that it may be housekeeping. What only it covers stays in doubt.
+    pub(super) is_guess: bool,
 }
 
 /// Several checks may see the same sign.
@@ -47,6 +49,7 @@ impl Notice {
             sign,
             replaces,
             is_unclear: false,
+            is_guess: false,
         }
     }
 
@@ -95,6 +98,10 @@ impl Notice {
 
     pub(crate) fn into_unclear(self) -> Self {
         Self { is_unclear: true, ..self }
+    }
+
+    pub(crate) fn into_guess(self) -> Self {
+        Self { is_guess: true, ..self }
     }
 
     pub(crate) fn owner(&self) -> &Owner {
