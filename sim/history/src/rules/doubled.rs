@@ -6,6 +6,8 @@
 //! If failed work lacks its own write to that number, the two may offset each other. The number is then compared with the
 //! reference that lacks the failed request. If nothing shows whose the writes are, an exact offset raises a question.
 
+use std::cell::LazyCell;
+
 use super::missing::Judge;
 use super::numbers::{Numbers, are_equal};
 use super::tally::{Pair, Tally};
@@ -92,10 +94,10 @@ impl Amount<'_> {
             return None;
         }
         let expected = without();
+        let amounts = LazyCell::new(|| shared_amounts(reference));
         let may_offset = |pair: &Pair| {
             let numbers = Numbers::of(pair.own, run);
-            let mut amounts = shared_amounts(reference).into_iter();
-            amounts.any(|amount| numbers.as_ref().is_none_or(|all| all.has_operand(amount)))
+            amounts.iter().any(|amount| numbers.as_ref().is_none_or(|all| all.has_operand(*amount)))
         };
         let is_right = match expected {
             Some(expected) => are_equal(own, expected),

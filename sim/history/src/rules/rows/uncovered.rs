@@ -74,33 +74,25 @@ impl Suspects {
         column: &str,
         judge: &Judge<'_>,
     ) -> Option<RowViolation> {
-        if self.is_against_least || row.differs_in_number(column) {
+        if self.is_against_least {
             return None;
         }
-        let tally = judge.tally_of_column(&self.table, row, column);
-        let further = || tally.further.iter().map(|pair| pair.usual);
-        let is_of_other_work = |act: usize| judge.relation_to_ended(act) == Relation::Apart;
-        let act = further().find(|act| is_of_other_work(*act))?;
-        let without = judge.value_without_ended(&self.table, row, column);
-        let without = without.as_ref().map(Option::as_deref);
-        let [own, usual] = row.values_of(column);
-        if without == Some(own) {
-            return None;
-        }
-        let is_certain = without == Some(usual)
+        let text = Text::of(&self.table, row, column, judge)?;
+        let (mut violation, is_usual_without) =
+            text.question(RowBreach::Repeated, text.repeated_by_other_work()?)?;
+        let [run, _] = judge.sides();
+        let Tally { lacking, novel, further, .. } = &text.tally;
+        let is_certain = is_usual_without
             && row.columns.len() == 1
-            && tally.lacking.is_empty()
-            && tally.novel.is_empty()
-            && tally.further.iter().all(|pair| {
-                let [run, _] = judge.sides();
-                run.works().owners[pair.own].known().is_some() && is_of_other_work(pair.usual)
+            && lacking.is_empty()
+            && novel.is_empty()
+            && further.iter().all(|pair| {
+                run.works().owners[pair.own].known().is_some() && text.is_of_other_work(pair.usual)
             });
-        Some(RowViolation {
-            breach: RowBreach::Repeated,
-            write: usual_write(act, judge),
-            doubt: (!is_certain).then_some(Doubt::Rows),
-            ..self.question(vec![row.clone()])
-        })
+        if is_certain {
+            violation.doubt = None;
+        }
+        Some(violation)
     }
 
     fn question(&self, rows: Vec<RowDifference>) -> RowViolation {
@@ -148,39 +140,79 @@ pub(crate) fn hidden_texts(
     let tables = stopped.iter().map(|violation| &violation.table).chain(&masked);
     let questions = tables.filter_map(|table| {
         table.rows.iter().find_map(|row| {
-            row.columns.iter().find_map(|column| weigh_text(table, row, column, judge))
+            row.columns.iter().find_map(|column| Text::of(table, row, column, judge)?.weigh())
         })
     });
     questions.collect()
 }
 
-fn weigh_text(
-    table: &TableDifference,
-    row: &RowDifference,
-    column: &str,
-    judge: &Judge<'_>,
-) -> Option<RowViolation> {
-    let tally = judge.tally_of_column(table, row, column);
-    // A write that no reference makes, such as that of a failed state, explains any value.
-    if row.differs_in_number(column) || !tally.novel.is_empty() {
-        return None;
-    }
-    let is_of_other_work = |act: &usize| judge.relation_to_ended(*act) == Relation::Apart;
-    let (breach, act) = match tally.further.iter().map(|pair| pair.usual).find(is_of_other_work) {
-        Some(act) => (RowBreach::Repeated, act),
-        None if tally.made.is_empty() && tally.lacking.iter().all(is_of_other_work) => {
-            (RowBreach::Bystander, *tally.lacking.first()?)
+/// A cell that differs and is no number, with the writes that have set it.
+struct Text<'a> {
+    table: &'a TableDifference,
+    row: &'a RowDifference,
+    column: &'a str,
+    judge: &'a Judge<'a>,
+    tally: Tally,
+}
+
+impl<'a> Text<'a> {
+    fn of(
+        table: &'a TableDifference,
+        row: &'a RowDifference,
+        column: &'a str,
+        judge: &'a Judge<'a>,
+    ) -> Option<Self> {
+        if row.differs_in_number(column) {
+            return None;
         }
-        None => return None,
-    };
-    let without = judge.value_without_ended(table, row, column);
-    without.is_none_or(|value| value.as_deref() != row.values_of(column)[0]).then(|| RowViolation {
-        breach,
-        table: TableDifference { rows: vec![row.clone()], ..table.clone() },
-        write: usual_write(act, judge),
-        is_against_least: false,
-        doubt: Some(Doubt::Rows),
-    })
+        Some(Self { table, row, column, judge, tally: judge.tally_of_column(table, row, column) })
+    }
+
+    fn is_of_other_work(&self, act: usize) -> bool {
+        self.judge.relation_to_ended(act) == Relation::Apart
+    }
+
+    /// The first act of the reference that is repeated by work which has not given up.
+    fn repeated_by_other_work(&self) -> Option<usize> {
+        self.tally.further.iter().map(|pair| pair.usual).find(|act| self.is_of_other_work(*act))
+    }
+
+    /// Asks about it if other work repeats or lacks its write.
+    fn weigh(&self) -> Option<RowViolation> {
+        let Tally { made, lacking, novel, .. } = &self.tally;
+        // A write that no reference makes, such as that of a failed state, explains any value.
+        if !novel.is_empty() {
+            return None;
+        }
+        let question = match self.repeated_by_other_work() {
+            Some(act) => self.question(RowBreach::Repeated, act),
+            None if made.is_empty() && lacking.iter().all(|act| self.is_of_other_work(*act)) => {
+                self.question(RowBreach::Bystander, *lacking.first()?)
+            }
+            None => None,
+        };
+        question.map(|(violation, _)| violation)
+    }
+
+    /// The question that blames an act, and whether the reference without the failed requests has the usual value.
+    /// `None` if that has the run's value.
+    fn question(&self, breach: RowBreach, act: usize) -> Option<(RowViolation, bool)> {
+        let Self { table, row, column, judge, .. } = *self;
+        let without = judge.value_without_ended(table, row, column);
+        let without = without.as_ref().map(Option::as_deref);
+        let [own, usual] = row.values_of(column);
+        if without == Some(own) {
+            return None;
+        }
+        let violation = RowViolation {
+            breach,
+            table: TableDifference { rows: vec![row.clone()], ..table.clone() },
+            write: usual_write(act, judge),
+            is_against_least: false,
+            doubt: Some(Doubt::Rows),
+        };
+        Some((violation, without == Some(usual)))
+    }
 }
 
 fn weigh(
