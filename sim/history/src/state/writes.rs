@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation, SiteName};
 use crate::text::group;
-use crate::work::Relation;
+use crate::work::{Owner, Relation};
 
 /// The indices are those of the reference's operations.
 pub(crate) struct Writes {
@@ -74,7 +74,10 @@ impl Writes {
             if own_calls.len() > usual_calls.len() {
                 writes.repeated = writes.repeated.max(usual_calls.last().copied());
             }
-            let counterparts = counterparts([run, reference], [own_calls, usual_calls]);
+            let counterparts = counterparts(
+                &Side { history: run, requests: &own_requests, calls: own_calls },
+                &Side { history: reference, requests: &usual_requests, calls: usual_calls },
+            );
             for (call, own_call) in usual_calls.iter().zip(counterparts) {
                 let at_ns = reference.operations[*call].at_ns;
                 let next = usual_requests.partition_point(|request| request.at_ns < at_ns);
@@ -94,25 +97,80 @@ impl Writes {
     }
 }
 
-/// For each of the reference's calls at one site, that of the run. If some are lacking, their works say which.
-fn counterparts(
-    [run, reference]: [&History; 2],
-    [own, usual]: [&[usize]; 2],
-) -> Vec<Option<usize>> {
-    if own.len() >= usual.len() {
-        return own[..usual.len()].iter().copied().map(Some).collect();
-    }
-    let works = run.works();
-    let mut left = own.to_vec();
-    let counterpart = |call: &usize| {
-        let owner = works.counterpart(&reference.works().owners[*call], reference.works());
-        let may_be_same = |other: &usize| {
-            works.relation_between(&works.owners[*other], &owner) != Relation::Apart
+/// The writes of one run at one site.
+struct Side<'a> {
+    history: &'a History,
+    requests: &'a [&'a Operation],
+    calls: &'a [usize],
+}
+
+/// What identifies a write in another run.
+struct Context {
+    call: usize,
+    owner: Owner,
+    /// The number of requests before it.
+    request_count: usize,
+    /// The first known owner among it and the later steps of its thread.
+    next_owner: Owner,
+}
+
+impl Side<'_> {
+    /// `translate` gives each owner in the terms of the run that is judged.
+    fn contexts(&self, translate: impl Fn(&Owner) -> Owner) -> Vec<Context> {
+        let operations = &self.history.operations;
+        let owners = &self.history.works().owners;
+        let context = |&call: &usize| {
+            let write = &operations[call];
+            let next = operations.iter().zip(owners).skip(call).find(|(step, owner)| {
+                owner.known().is_some()
+                    && step.host.name == write.host.name
+                    && step.thread == write.thread
+            });
+            Context {
+                call,
+                owner: translate(&owners[call]),
+                request_count: self.requests.partition_point(|request| request.at_ns < write.at_ns),
+                next_owner: next.map_or(Owner::Unknown, |(_, owner)| translate(owner)),
+            }
         };
-        let place = left.iter().position(may_be_same)?;
-        Some(left.remove(place))
+        self.calls.iter().map(context).collect()
+    }
+}
+
+/// For each of the reference's writes at one site, that of the run. They pair in order, unless some work lacks its write.
+///
+/// A write then stands for one of its own work. One without a known owner, such as an addition to a total, first stands for
+/// the write that follows the same request and precedes a step of the same work.
+fn counterparts(run: &Side<'_>, reference: &Side<'_>) -> Vec<Option<usize>> {
+    let works = run.history.works();
+    let mut left = run.contexts(Owner::clone);
+    let models = reference.contexts(|owner| works.counterpart(owner, reference.history.works()));
+    let relation =
+        |own: &Context, usual: &Context| works.relation_between(&own.owner, &usual.owner);
+    let likeness = |own: &Context, usual: &Context| match relation(own, usual) {
+        Relation::Uncertain if own.request_count == usual.request_count => {
+            works.relation_between(&own.next_owner, &usual.next_owner).min(Relation::Uncertain)
+        }
+        other => other,
     };
-    usual.iter().map(counterpart).collect()
+    let mut found = vec![None; models.len()];
+    for wanted in [Relation::Same, Relation::Uncertain] {
+        for (usual, counterpart) in models.iter().zip(&mut found) {
+            if counterpart.is_none()
+                && let Some(place) = left.iter().position(|own| likeness(own, usual) == wanted)
+            {
+                *counterpart = Some(left.remove(place).call);
+            }
+        }
+    }
+    let is_repetition =
+        |own: &Context| models.iter().any(|usual| relation(own, usual) == Relation::Same);
+    let has_offset = found.contains(&None) && left.iter().all(is_repetition);
+    if run.calls.len() < models.len() || has_offset {
+        found
+    } else {
+        run.calls[..models.len()].iter().copied().map(Some).collect()
+    }
 }
 
 /// The writes of clients and the webhooks that a server has carried out, without their copies.

@@ -269,7 +269,7 @@ fn a_failure_hides_no_document_that_another_request_has_changed_twice() {
     .map(|(counts, state, without)| judge(&usual, &documents(counts, Some(state)), without));
     assert_eq!(
         verdicts,
-        ["fails: same-data", "fails: same-data", "asks: same-data", "asks: same-data"]
+        ["fails: same-data", "fails: same-data", "asks: same-data", "fails: same-data"]
     );
     for counts in [[1, 0], [1, 1], [1, 2]] {
         for without in [None, Some(&without)] {

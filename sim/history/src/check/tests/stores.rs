@@ -196,8 +196,8 @@ impl Shop {
             fates[*place] = *fate;
         }
         let mut run = Literal::new(&usual, &[&self.history(&fates)]);
-        // Only a reference without the failed request shows its share of a total.
-        if self.form == Form::Total
+        // Only a reference without the failed request shows its share of a total or a text.
+        if self.form != Form::Label
             && let Some(place) = fates.iter().position(|fate| matches!(fate, Fate::Ends(..)))
         {
             let mut others = self.clone();
@@ -259,8 +259,7 @@ fn an_unrelated_failed_job_never_turns_a_failure_into_a_pass() {
         let case = format!("seed {seed}: {bug:?} beside {failed:?} in {shop:?}");
         assert_eq!(shop.verdict(&[failed]), "", "{case}");
         let alone = shop.verdict(&[bug]);
-        let may_ask = form == Form::Total && shop.is_prompt;
-        assert!(alone.starts_with("fails") || may_ask && alone.starts_with("asks"), "{case}");
+        assert!(alone.starts_with("fails"), "{case}");
         assert_ne!(shop.verdict(&[bug, failed]), "", "{case}");
     }
 }
@@ -269,7 +268,7 @@ fn an_unrelated_failed_job_never_turns_a_failure_into_a_pass() {
 fn a_bug_has_the_same_verdict_in_each_kind_of_store() {
     for (seed, form) in (0..SEEDS / 4).zip(FORMS.into_iter().cycle()) {
         let rng = &mut Rng::with_seed(seed);
-        let shop = Shop { form, ..Shop::draw(rng) };
+        let shop = Shop { form, is_prompt: seed % 2 == 0, ..Shop::draw(rng) };
         let place = rng.usize(..shop.ids.len());
         let failed = ((place + 1) % shop.ids.len(), Fate::Ends("failed", false));
         let cases: [(&[_], _); 6] = [
@@ -283,16 +282,14 @@ fn a_bug_has_the_same_verdict_in_each_kind_of_store() {
         let lost = &[(place, Fate::Lost), failed][..];
         let doubled = &[(place, Fate::Doubled), failed][..];
         let beside_failure = match form {
-            Form::Label => vec![(lost, "fails: work-finishes"), (doubled, "fails: same-data")],
-            // A row only asks about a doubled text whose write the failed job lacks. The other stores fail.
-            Form::Text => vec![(lost, "fails: work-finishes")],
-            Form::Total => vec![(lost, "asks: work-finishes"), (doubled, "asks: same-data")],
+            Form::Label | Form::Text => {
+                [(lost, "fails: work-finishes"), (doubled, "fails: same-data")]
+            }
+            Form::Total => [(lost, "asks: work-finishes"), (doubled, "asks: same-data")],
         };
         for (changes, expected) in cases.into_iter().chain(beside_failure) {
-            // Beside a lacking write, a later one looks overtaken, so keys, files and reads may only ask.
-            let is_prompt = shop.is_prompt && form != Form::Total && changes != doubled;
             for store in DATA_STORES {
-                let shop = Shop { states: store, labels: store, is_prompt, ..shop.clone() };
+                let shop = Shop { states: store, labels: store, ..shop.clone() };
                 assert_eq!(shop.verdict(changes), expected, "seed {seed}: {changes:?} in {shop:?}");
             }
         }

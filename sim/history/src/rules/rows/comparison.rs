@@ -16,6 +16,7 @@ use crate::rows::mask::{MASK, id_of};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
 use crate::rules::missing::Experiment;
+use crate::rules::tally::Tally;
 use crate::rules::violation::Doubt;
 use crate::text::Words;
 use crate::webhook::order::{self, Order};
@@ -434,11 +435,45 @@ impl<'a> Comparison<'a, '_> {
                 });
             });
         }
+        repeated.extend(self.repeated_despite_counts(&rows, &repeated, table, all));
         Suspects {
             table: TableDifference { rows, ..table.clone() },
             repeated,
             is_against_least: self.bounds.least.is_some(),
         }
+    }
+
+    /// The changed `rows`, apart from the `known` ones, that show a write which one work repeats and another lacks.
+    fn repeated_despite_counts(
+        &self,
+        rows: &[RowDifference],
+        known: &[RowDifference],
+        table: &TableDifference,
+        all: &[TableDifference],
+    ) -> Vec<RowDifference> {
+        let mut rows = rows.to_vec();
+        rows.retain(|row| !row.columns.is_empty() && !known.contains(row));
+        if rows.is_empty() {
+            return rows;
+        }
+        let kinds = &self.baseline.write_kinds;
+        let most = self.bounds.most;
+        let tally = Tally::of_row_writes([self.run, most], self.baseline, |write| {
+            write.goes_to(&table.role, &table.path) && kinds.is_steady(write)
+        });
+        if !tally.has_offset(most) {
+            return Vec::new();
+        }
+        let places = tally.further.iter().filter_map(|pair| most.acts()[pair.usual].row_write);
+        let writes = kinds.last_of_each(places.map(|place| &most.row_writes[place]));
+        self.with_evidence(table, all, &writes, |mut evidence| {
+            evidence.further_writes = tally.further.len();
+            evidence.steps_max = evidence.steps_max.max(tally.further.len());
+            rows.retain(|row| {
+                matches!(values::read(std::slice::from_ref(row), &evidence), Reading::Repeated)
+            });
+        });
+        rows
     }
 
     fn with_evidence<T>(

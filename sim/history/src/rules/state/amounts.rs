@@ -21,12 +21,18 @@ use crate::work::Relation;
 pub(super) struct Amounts<'a> {
     scale: &'a Scale<'a>,
     judge: &'a Judge<'a>,
-    whole: OnceCell<Tally>,
+    writes: &'a SteadyWrites<'a>,
+    /// How the run differs from the reference without the failed requests.
+    against_experiment: OnceCell<Vec<Difference>>,
 }
 
 impl<'a> Amounts<'a> {
-    pub(super) fn new(scale: &'a Scale<'a>, judge: &'a Judge<'a>) -> Self {
-        Self { scale, judge, whole: OnceCell::new() }
+    pub(super) fn new(
+        scale: &'a Scale<'a>,
+        judge: &'a Judge<'a>,
+        writes: &'a SteadyWrites<'a>,
+    ) -> Self {
+        Self { scale, judge, writes, against_experiment: OnceCell::new() }
     }
 
     /// The most certain of a collection's doubled numbers, as a violation of its own.
@@ -44,9 +50,9 @@ impl<'a> Amounts<'a> {
 
     /// The numbers that may end as in the reference only because a repeated write offsets one that failed work lacks.
     pub(super) fn offsets(&self) -> Vec<StateViolation> {
-        let Scale { run, reference, baseline, states: [own, usual], .. } = *self.scale;
+        let Scale { run, baseline, states: [own, usual], .. } = *self.scale;
         let mut all = Vec::new();
-        if !may_have_offset([run, reference], baseline) {
+        if !self.writes.may_have_offset() {
             return all;
         }
         let calls = run.operations.iter().filter(|call| call.delivery.store.is_some());
@@ -121,7 +127,12 @@ impl<'a> Amounts<'a> {
         } else {
             let tally = tally.unwrap_or_else(|| self.tally_of_step(&items[1], numbers));
             let amount = Amount { own: numbers[0], usual: numbers[1], tally, sent };
-            amount.doubling(self.judge, || without()?.number())
+            let mut doubling = amount.doubling(self.judge, || without()?.number())?;
+            // A report would call the write repeated, which a possible offset does not show.
+            if amount.tally.further.is_empty() {
+                doubling.write = None;
+            }
+            Some(doubling)
         };
         let Doubling { write, is_certain, is_against_experiment } = doubling?;
         let usual = if is_against_experiment { without()? } else { usual.clone() };
@@ -147,7 +158,9 @@ impl<'a> Amounts<'a> {
     /// Whether the reference without the failed requests differs in a field, and no SQL row has that difference too.
     fn is_beyond_rows(&self, id: &CollectionId, path: &str) -> bool {
         let Some(without) = self.judge.without_ended() else { return false };
-        let all = super::differences(self.scale.run, without, self.scale.baseline);
+        let all = self
+            .against_experiment
+            .get_or_init(|| super::differences(self.scale.run, without, self.scale.baseline));
         let own = all.iter().filter(|difference| difference.id == *id);
         own.flat_map(|difference| &difference.fields).any(|field| field.path == path)
     }
@@ -179,7 +192,7 @@ impl<'a> Amounts<'a> {
             Numbers::of(act, history)
                 .is_some_and(|numbers| numbers.has_operand((own - usual).abs()))
         };
-        let mut tally = self.whole().clone();
+        let mut tally = self.writes.tally().clone();
         if are_equal(own, 2.0 * usual) && !tally.further.iter().any(|pair| has_step(pair.own, run))
         {
             tally.further.truncate(1);
@@ -198,24 +211,45 @@ impl<'a> Amounts<'a> {
         }
         tally
     }
+}
 
-    pub(super) fn whole(&self) -> &Tally {
-        self.whole.get_or_init(|| all_writes(self.judge.sides(), self.scale.baseline))
+/// The writes whose number follows from the workload. They are counted once, on first use.
+pub(super) struct SteadyWrites<'a> {
+    run: &'a History,
+    reference: &'a History,
+    baseline: &'a Baseline,
+    tally: OnceCell<Tally>,
+}
+
+impl<'a> SteadyWrites<'a> {
+    pub(super) fn new(run: &'a History, reference: &'a History, baseline: &'a Baseline) -> Self {
+        Self { run, reference, baseline, tally: OnceCell::new() }
     }
-}
 
-/// Whether a repeated write could offset one that failed work lacks.
-pub(super) fn may_have_offset(sides @ [_, reference]: [&History; 2], baseline: &Baseline) -> bool {
-    !shared_amounts(reference).is_empty() || all_writes(sides, baseline).has_offset(reference)
-}
+    /// Whether one work is seen to repeat a write that another lacks.
+    pub(super) fn has_offset(&self) -> bool {
+        self.tally().has_offset(self.reference)
+    }
 
-/// The writes whose number follows from the workload.
-fn all_writes(sides: [&History; 2], baseline: &Baseline) -> Tally {
-    Tally::of(
-        sides,
-        sides.map(|history| at_steady_sites(history, &baseline.steady_sites)),
-        baseline,
-    )
+    /// Whether a repeated write could offset one that failed work lacks.
+    pub(super) fn may_have_offset(&self) -> bool {
+        !shared_amounts(self.reference).is_empty() || self.has_offset()
+    }
+
+    /// Whether only work that has given up lacks writes, and other work repeats one.
+    pub(super) fn others_only_repeat(&self, judge: &Judge<'_>) -> bool {
+        let Tally { lacking, further, .. } = self.tally();
+        lacking.iter().all(|act| judge.relation_to_ended(*act) == Relation::Same)
+            && further.iter().any(|pair| judge.relation_to_ended(pair.usual) == Relation::Apart)
+    }
+
+    fn tally(&self) -> &Tally {
+        self.tally.get_or_init(|| {
+            let sides = [self.run, self.reference];
+            let acts = sides.map(|history| at_steady_sites(history, &self.baseline.steady_sites));
+            Tally::of(sides, acts, self.baseline)
+        })
+    }
 }
 
 /// The only value of a field in the record of `value`.

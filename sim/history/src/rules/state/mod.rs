@@ -12,6 +12,7 @@ mod repetition;
 mod weight;
 mod witness;
 
+use self::amounts::SteadyWrites;
 use self::weight::Scale;
 pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
@@ -133,9 +134,8 @@ pub fn judge(
 ) -> Vec<StateViolation> {
     let states = [run, reference].map(|run| baseline.state.view(run));
     let [Some(own), Some(usual)] = &states else { return Vec::new() };
-    let may_hide_amount = || {
-        !circumstances.notices.is_empty() && amounts::may_have_offset([run, reference], baseline)
-    };
+    let steady = SteadyWrites::new(run, reference, baseline);
+    let may_hide_amount = || !circumstances.notices.is_empty() && steady.may_have_offset();
     if differences.is_empty() && !may_hide_amount() {
         return Vec::new();
     }
@@ -152,7 +152,7 @@ pub fn judge(
     };
     let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
     if !circumstances.is_race {
-        notices::apply(&mut all, &scale);
+        notices::apply(&mut all, &scale, &steady);
     }
     all.sort_by_key(|violation| std::cmp::Reverse(violation.weight));
     all

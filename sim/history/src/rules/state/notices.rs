@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 
 use holdover_standin::words;
 
-use super::amounts::Amounts;
+use super::amounts::{Amounts, SteadyWrites};
 use super::weight::{Scale, Weight, is_bookkeeping};
 use super::{StateBreach, StateViolation};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::rules::missing::{Cover, Item, Judge, Notice, keep_worst};
-use crate::state::{CollectionId, Difference, FieldDifference, Source, Value};
+use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, Value};
 use crate::text::{Words, has_digit, words_of};
 
 /// Lowers the weight of what failed work lacks, but not that of a doubled number. A state that no reference has raises a
 /// question in its place.
-pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
+pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>, writes: &SteadyWrites<'_>) {
     let Scale { run, reference, baseline, circumstances, .. } = *scale;
     let failures = scale.states[0].new_failures(scale.states[1]);
     let mut notices: Vec<_> = failures
@@ -32,7 +32,7 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
     });
     let with_unclear = (!unclear.is_empty()).then(|| judge.with_further(&unclear));
     let lenient = with_unclear.as_ref().unwrap_or(&judge);
-    let amounts = Amounts::new(scale, lenient);
+    let amounts = Amounts::new(scale, lenient, writes);
     let mut doubts = Vec::new();
     for (index, violation) in all.iter_mut().enumerate() {
         let is_failure = violation.weight == Weight::Failure;
@@ -73,6 +73,17 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
             }
         });
         let mut uncovered = scale.weigh(rest);
+        // The writes that failed work lacks do not explain the changed value of another work.
+        let first = &uncovered.difference.fields[0];
+        let is_changed = first.path != PRESENCE && first.own.len() == first.usual.len();
+        if worst == Cover::None
+            && uncovered.breach == StateBreach::Unfinished
+            && is_changed
+            && writes.others_only_repeat(&judge)
+        {
+            uncovered.breach = StateBreach::Wrong;
+            uncovered.write = None;
+        }
         uncovered.weight = uncovered.weight.min(match worst {
             Cover::Own if !is_repeated => Weight::Note,
             Cover::Own | Cover::Doubtful => Weight::Question,
@@ -91,7 +102,7 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>) {
         }
     }
     // Work with an unclear notice may have finished, unless its writes show otherwise.
-    if judge.has_notices() || lenient.has_notices() && amounts.whole().has_offset(reference) {
+    if judge.has_notices() || lenient.has_notices() && writes.has_offset() {
         doubts.extend(amounts.offsets());
     }
     if circumstances.has_question || asked.is_some() {
