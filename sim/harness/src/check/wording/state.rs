@@ -3,7 +3,7 @@
 use holdover_events::text::one_line;
 use holdover_history::History;
 use holdover_history::check::Compared;
-use holdover_history::rules::state::{StateBreach, StateViolation};
+use holdover_history::rules::state::{StateBreach, StateViolation, Weight};
 use holdover_history::state::{CollectionId, FieldDifference, PRESENCE, Source, Value};
 
 use super::row_table::{self, MASKED, may_be_token};
@@ -126,7 +126,14 @@ impl StateWording<'_> {
                 contenders.wrong_ending()
             );
         }
-        let problem = match self.violation.breach {
+        let StateViolation { breach, weight, write, is_against_experiment, .. } = *self.violation;
+        let problem = match breach {
+            StateBreach::Repeated if is_against_experiment && write.is_none() => format!(
+                "{place} may still have the amount of a failed request, or may have an equal amount twice"
+            ),
+            StateBreach::Repeated if weight < Weight::Failure => {
+                format!("{place} may show that a change was made twice")
+            }
             StateBreach::Repeated => format!("{place} shows that a change was made twice"),
             StateBreach::Unfinished => {
                 format!("{place} shows that work has stopped, and nothing reported a failure")
@@ -136,10 +143,10 @@ impl StateWording<'_> {
             StateBreach::Unreadable => format!("{place} is still an error"),
             StateBreach::Wrong => format!("{place} ends as in no fault-free run"),
         };
-        let step = self.violation.write.map(|index| {
+        let step = write.map(|index| {
             let write = &self.reference.operations[index];
             let peer = write.peer.as_ref().map_or("", |peer| &peer.role);
-            let fate = if self.violation.breach == StateBreach::Repeated { "more" } else { "less" };
+            let fate = if breach == StateBreach::Repeated { "more" } else { "less" };
             let label = one_line(write.label());
             numbered([format!(
                 "{}'s `{label}` to {peer} was carried out {fate} often than without faults",
