@@ -50,12 +50,10 @@ pub mod watchdog;
 pub(crate) mod witnessed;
 
 use std::cell::Cell;
-use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use activity::Activity;
 pub use finding::Finding;
-use holdover_history::History;
 use serde_json::Value;
 
 use crate::plan::{Plan, PlanError};
@@ -246,7 +244,7 @@ fn execute(
     purpose: Purpose<'_>,
     epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
-    let mut trial = Trial::new(system, plan, prepare)?;
+    let mut trial = Trial::new(system, plan, prepare, horizon::lasting_history)?;
     let advice = ConnectionAdvice::new(&mut trial.execution.world);
     let relies_on_rules = trial.execution.world.ignores_client_results();
     let needs_verdict = !matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_));
@@ -289,13 +287,4 @@ fn settle_time(system: &AnySystem, plan: &Plan, policy: Policy) -> Duration {
         Some(default) => default.max(Duration::from_micros(plan.heal_at_us)),
         None => system.settles_within(),
     }
-}
-
-/// The calls of a workload without faults, through all the time that its runs may skip.
-fn history_beyond_horizon(
-    system: &AnySystem,
-    plan: &Plan,
-    pulse: &world::Pulse,
-) -> Option<Arc<History>> {
-    horizon::control(system, plan, pulse, false).history.clone()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use holdover_history::History;
 use holdover_history::rules::late::Recurrences;
 
 use super::pacer::{Pacer, Search};
@@ -49,20 +50,24 @@ fn continue_run<T: Send>(
     then: impl Fn(Skipper<'_, '_>) -> T + Sync,
 ) -> Option<T> {
     side_run(pulse, |prepare| {
-        let mut trial = Trial::new(system, plan, prepare).ok()?;
+        let mut trial = Trial::new(system, plan, prepare, lasting_history).ok()?;
         // The caller checks the state again, and an event's violation stops the world again.
         let _ = trial.execute(Purpose::Compare);
         Some(then(Skipper::new(&mut trial)))
     })
 }
 
-/// A plan's workload without faults, taken past any run's horizon.
-pub(in crate::run) fn control(
+/// The calls of a workload without faults, through all the time that its runs may skip.
+pub(in crate::run) fn lasting_history(
     system: &AnySystem,
     plan: &Plan,
     pulse: &Pulse,
-    checks_state: bool,
-) -> Arc<Control> {
+) -> Option<Arc<History>> {
+    control(system, plan, pulse, false).history.clone()
+}
+
+/// A plan's workload without faults, taken past any run's horizon.
+fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -> Arc<Control> {
     let plan = &fault_free(system, plan);
     let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
     system.horizon().controls.get(key, pulse, |pulse| {

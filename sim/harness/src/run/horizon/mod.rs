@@ -13,7 +13,7 @@ mod violation;
 
 use std::time::Duration;
 
-pub(super) use cross_check::control;
+pub(super) use cross_check::lasting_history;
 
 use super::execution::Execution;
 use super::reach::{self, HORIZON, Reach};

@@ -25,7 +25,7 @@ use crate::system::AnySystem;
 use crate::wire;
 use crate::world::World;
 pub(super) use view::Failure;
-use view::{Staged, View};
+use view::{LastingHistory, Staged, View};
 
 /// A run in progress, with its checks. Each phase returns a finding as its error.
 pub(super) struct Trial<'a> {
@@ -39,6 +39,7 @@ pub(super) struct Trial<'a> {
     takeover: Option<Takeover>,
     /// See [`Purpose::Isolate`].
     is_isolated: bool,
+    lasting_history: LastingHistory,
     /// The activity until the final checks began.
     activity: Option<Activity>,
     pub(super) diagnosis: Option<Box<Diagnosis>>,
@@ -49,6 +50,7 @@ impl<'a> Trial<'a> {
         system: &'a AnySystem,
         plan: &'a Plan,
         prepare: impl FnOnce(&mut World),
+        lasting_history: LastingHistory,
     ) -> Result<Self, PlanError> {
         let mut race = Ok(None);
         let mut takeover = None;
@@ -93,6 +95,7 @@ impl<'a> Trial<'a> {
             race_remark,
             takeover,
             is_isolated: false,
+            lasting_history,
             activity: None,
             diagnosis: None,
         })
@@ -317,7 +320,13 @@ impl<'a> Trial<'a> {
             race: self.race.as_ref(),
             scene: self.takeover.as_ref().and_then(Takeover::scene),
         };
-        let view = View::new(&mut self.execution, &self.commands, staged, self.is_isolated);
+        let view = View::new(
+            &mut self.execution,
+            &self.commands,
+            staged,
+            self.is_isolated,
+            self.lasting_history,
+        );
         ask(&mut self.driver, &view).map_err(|_| view.into_halt())
     }
 }

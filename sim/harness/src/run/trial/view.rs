@@ -20,6 +20,7 @@ use crate::check::settings::Settings;
 use crate::check::wording::state::site_label;
 use crate::check::wording::{StopWording, Wording, takeover};
 use crate::fault::{ClockRange, Fault, PlannedFault, ProxyFault, ProxyFaultKind};
+use crate::plan::Plan;
 use crate::rule::account::StepPlace;
 use crate::rule::{Broken, ResultCommand};
 use crate::run::diagnosis::Diagnosis;
@@ -32,10 +33,14 @@ use crate::run::references::denial::{self, request_triggers};
 use crate::run::references::{Made, References, deny};
 use crate::run::side_run::side_run;
 use crate::run::timetable::{Timetable, recorded};
-use crate::run::{FailureSite, Finding, Purpose, execute, history_beyond_horizon};
+use crate::run::{FailureSite, Finding, Purpose, execute};
+use crate::system::AnySystem;
 use crate::system::calibrations::Calibration;
 use crate::system::horizon::LookAhead;
-use crate::world::{RecordedRequest, World};
+use crate::world::{Pulse, RecordedRequest, World};
+
+/// Makes the fault-free run of a plan's workload that lasts through all the time which its runs may skip.
+pub(super) type LastingHistory = fn(&AnySystem, &Plan, &Pulse) -> Option<Arc<History>>;
 
 /// An anomaly that fails its run.
 pub(in crate::run) struct Failure {
@@ -58,6 +63,7 @@ pub(super) struct View<'a, 'b> {
     race: Option<&'a Race>,
     scene: Option<&'a Made>,
     is_isolated: bool,
+    lasting_history: LastingHistory,
     references: OnceCell<References<'b>>,
     /// The references that checks have received.
     made: RefCell<Vec<Made>>,
@@ -75,6 +81,7 @@ impl<'a, 'b> View<'a, 'b> {
         commands: &'a [(String, ResultCommand)],
         Staged { race, scene }: Staged<'a>,
         is_isolated: bool,
+        lasting_history: LastingHistory,
     ) -> Self {
         Self {
             settings: Rc::clone(&execution.settings),
@@ -83,6 +90,7 @@ impl<'a, 'b> View<'a, 'b> {
             race,
             scene,
             is_isolated,
+            lasting_history,
             references: OnceCell::new(),
             made: RefCell::default(),
             earlier: RefCell::default(),
@@ -287,7 +295,7 @@ impl<'a, 'b> View<'a, 'b> {
                 references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })
             }
             Reference::Lasting if policy.looks_ahead => {
-                return history_beyond_horizon(system, plan, &references.pulse);
+                return (self.lasting_history)(system, plan, &references.pulse);
             }
             Reference::Lasting => references.make(references.twin(self.length(world.now()))),
             Reference::Serial { first, shift_ns } => {
