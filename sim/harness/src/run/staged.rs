@@ -1,14 +1,27 @@
 //! The plans with a fault that holdover stages with others: a race or a takeover.
 
-use crate::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger};
+use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::world::FiredFault;
 
-/// Whether a plan's first fault is a takeover, and any other a [restart](restart_us).
+/// Whether a plan's first fault is a takeover, and any other a [restart](restart_us) or the loss of the stalled request.
 pub(crate) fn is_takeover(plan: &Plan) -> bool {
     let [planned, others @ ..] = &plan.faults[..] else { return false };
     planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Takeover(_)))
-        && others.iter().all(|other| restart_us(other).is_some())
+        && others
+            .iter()
+            .all(|other| restart_us(other).is_some() || Some(other) == loss(planned).as_ref())
+}
+
+/// The fault that loses the request at which a takeover stalls its worker.
+pub(super) fn loss(takeover: &PlannedFault) -> Option<PlannedFault> {
+    let ProxyFault { from, to, .. } = takeover.fault.as_proxy()?;
+    Some(PlannedFault { trigger: takeover.trigger.clone(), fault: Fault::LoseRequest { from, to } })
+}
+
+/// Whether the worker of a plan's takeover resumes with an error.
+pub(super) fn has_loss(plan: &Plan) -> bool {
+    plan.faults.first().and_then(loss).is_some_and(|loss| plan.faults.contains(&loss))
 }
 
 /// The time of a fault that restarts a host at a fixed one.

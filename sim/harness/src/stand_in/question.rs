@@ -131,6 +131,9 @@ impl Question {
             Doubt::ChangedPayload => format!(
                 "May {request} succeed with a used id and this other payload? The change may be no part of the intent."
             ),
+            Doubt::RefusedRetry => format!(
+                "May the retry of {request} be refused? The first attempt has taken effect, but its sender has no result."
+            ),
             Doubt::EachHost => format!("Is each of these hosts meant to send {request}?"),
             Doubt::Unrecorded | Doubt::Lagging => format!(
                 "May `{operation}` on {host} lag behind an effect that has landed? Only a retry would mend it."
@@ -180,6 +183,7 @@ impl Question {
             | Doubt::SharedId
             | Doubt::NewId
             | Doubt::NewResult
+            | Doubt::RefusedRetry
             | Doubt::ChangedPayload
             | Doubt::EachHost => {
                 return self.known(interface);
@@ -221,7 +225,11 @@ impl Question {
                     ".exact_data(true)".into()
                 }
             }
-            Doubt::SharedId | Doubt::NewId | Doubt::NewResult | Doubt::ChangedPayload => {
+            Doubt::SharedId
+            | Doubt::NewId
+            | Doubt::NewResult
+            | Doubt::RefusedRetry
+            | Doubt::ChangedPayload => {
                 if interface.is_file() {
                     format!("# Add this line to [hosts.{}]\nsame-data = true", toml_key(host))
                 } else {

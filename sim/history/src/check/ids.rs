@@ -40,6 +40,7 @@ impl Check for Ids {
         };
         let mut outcome = Outcome::default();
         let mut violations = shared::violations(links, usual);
+        violations.extend(renewed::redrawn(links));
         if shared::applies(links) || !violations.is_empty() {
             outcome.rules.push((DefaultRule::OneIntentPerKey.into(), Ok(())));
         }
@@ -158,7 +159,9 @@ fn renewals(
 fn anomaly(violation: IdViolation, look: &Look<'_>) -> Anomaly {
     let rule = match violation.breach {
         IdBreach::Renewed { .. } | IdBreach::Unrecognised => DefaultRule::EffectOnce,
-        IdBreach::Shared(_) | IdBreach::Changed { .. } => DefaultRule::OneIntentPerKey,
+        IdBreach::Shared(_) | IdBreach::Redrawn | IdBreach::Changed { .. } => {
+            DefaultRule::OneIntentPerKey
+        }
     };
     let is_exact = look.settings.is_exact(Place::Records(&violation.pair[1].receiver.role));
     let excuse = violation.doubt.filter(|_| !is_exact).map(Excuse::Guess);

@@ -20,7 +20,7 @@ pub enum NotJudged {
     Unanswered,
     /// The fault of a takeover is at no step of a job.
     NoJobStep,
-    /// Its plan has another fault too, which is no restart during the stall.
+    /// Its plan has another fault too, which cannot be staged with it.
     OtherFault,
     /// The system has no store, stand-in or destination, or a rule of its own judges its late writes.
     NoComparedData,

@@ -112,6 +112,8 @@ pub enum Doubt {
     NewResult,
     /// The changed field may be no part of the intent, or the response may be a refusal.
     ChangedPayload,
+    /// The sender of a refused retry may not need the first attempt's result.
+    RefusedRetry,
 }
 
 impl<'a> Violation<'a> {

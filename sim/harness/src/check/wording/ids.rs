@@ -52,6 +52,12 @@ pub(super) fn words(violation: &IdViolation, secrets: &Secrets) -> Words {
             ),
             RECOGNITION,
         ),
+        IdBreach::Redrawn => (
+            format!(
+                "a second attempt at `{label}` had the same `{name}` but a new generated value, and {host} did not return the first one's result"
+            ),
+            STABLE_ID,
+        ),
         IdBreach::Changed { answer, .. } => (
             format!(
                 "{host} did not refuse `{label}` with a used `{name}` and another payload, and {}",

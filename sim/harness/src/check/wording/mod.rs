@@ -113,13 +113,13 @@ impl Wording<'_> {
         }
     }
 
-    /// The question or note, after its host and subject.
+    /// The question or note, after its host and subject. `faults` are those of its run, in the past tense.
     pub(crate) fn fact(
         &self,
         Excused { anomaly, excuse, site }: &Excused,
+        faults: Vec<String>,
     ) -> Option<(String, String, Fact)> {
         let Words { host, mut subject, route, problem, state, .. } = self.words(anomaly);
-        let faults = self.world.faults_fired().iter().map(|fired| fired.fault.past()).collect();
         let table = anomaly.evidence.table();
         if let Some(table) = table
             && !matches!(excuse, Excuse::Guess(_))

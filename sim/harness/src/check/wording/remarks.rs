@@ -62,7 +62,9 @@ pub(crate) fn clause(reason: NotJudged) -> String {
         NotJudged::NoJobStep => {
             "its fault is at no step that a worker makes after it has claimed a job"
         }
-        NotJudged::OtherFault => "its plan has another fault than a restart during the stall",
+        NotJudged::OtherFault => {
+            "its plan has another fault than a later restart or the loss of the stalled request"
+        }
         NotJudged::NoComparedData => {
             "the system has no store, stand-in or destination to compare, or has its own rule of that name"
         }

@@ -1,16 +1,18 @@
-//! Chooses the takeovers of a workload: both moments at each step of a job, if a successor comes at all.
+//! Chooses the takeovers of a workload: both moments at each step of a job, if a successor comes at all. In one more, the
+//! job's first request to a service fails, or else its first step.
 
 use std::sync::Arc;
 
 use holdover_history::check::NotJudged;
 use holdover_history::takeover::{Jobs, Stall, Succession};
 
-use super::rehearsal::Timers;
+use super::rehearsal::{Timers, Unit};
 use super::{are_judged, is_destination, rehearsal, scene};
 use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Successor};
 use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::run::references::{Made, References};
+use crate::run::staged::loss;
 use crate::system::AnySystem;
 
 /// The kinds of job that are tried. Each costs a rehearsal before the sweep starts.
@@ -26,6 +28,8 @@ const UNCLAIMED_STEPS_MAX: usize = 3;
 pub(crate) struct Candidate {
     /// Its trigger is a packet of the fault-free run.
     pub(crate) fault: PlannedFault,
+    /// The fault that loses the stalled request, if the worker is to resume with an error.
+    pub(crate) loss: Option<PlannedFault>,
     pub(crate) successor: Successor,
     /// Whether it is among the likeliest to show a stale write.
     pub(crate) leads: bool,
@@ -75,6 +79,8 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
         let call = |stall: &Stall| &scene.history.operations[stall.step];
         let first = stalls[0];
         let last_write = stalls.iter().rfind(|stall| call(stall).writes).copied();
+        let failing = stalls.iter().find(|stall| call(stall).delivery.store.is_none());
+        let failing = failing.copied().unwrap_or(first);
         stalls.sort_by_key(|stall| {
             let is_to_destination =
                 call(stall).peer_name().is_some_and(|peer| is_destination(&destinations, peer));
@@ -86,6 +92,11 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
                 Successor::ALL.into_iter().filter_map(|one| candidate(&scene, stall, one, leads)),
             );
         }
+        // The handler of an error often records it without a fence. A worker that is not frozen would get there at once.
+        if !matches!(Unit::of(&jobs, failing, call(&failing)), Unit::Request) {
+            let plain = candidate(&scene, failing, Successor::Finished, true);
+            all.extend(plain.map(|plain| Candidate { loss: loss(&plain.fault), ..plain }));
+        }
     }
     all
 }
@@ -95,5 +106,5 @@ fn candidate(scene: &Made, stall: Stall, successor: Successor, leads: bool) -> O
     let kind = ProxyFaultKind::Takeover(successor);
     let fault = ProxyFault::new(&*step.host.name, step.peer_name()?, kind).into();
     let fault = PlannedFault { trigger: scene.packet(stall.step)?, fault };
-    Some(Candidate { fault, successor, leads })
+    Some(Candidate { fault, loss: None, successor, leads })
 }

@@ -10,7 +10,7 @@ use crate::system::chores::Chore;
 
 impl References<'_> {
     /// The faults that follow the plan's takeover.
-    pub(super) fn restarts(&self) -> &[PlannedFault] {
+    pub(super) fn further_faults(&self) -> &[PlannedFault] {
         self.plan.faults.get(1..).unwrap_or_default()
     }
 
@@ -20,7 +20,7 @@ impl References<'_> {
         conduct: impl Fn(&mut Execution<'_>) -> T + Sync,
     ) -> Option<T> {
         let system = &self.system.without_verdict();
-        let plan = &Plan { faults: self.restarts().to_vec(), ..self.plan.clone() };
+        let plan = &Plan { faults: self.further_faults().to_vec(), ..self.plan.clone() };
         let _chore = system.chores().begin(Chore::Reference);
         side_run(&self.pulse, |prepare| {
             let mut result = None;

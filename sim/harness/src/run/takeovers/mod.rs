@@ -19,7 +19,7 @@ use super::Finding;
 use super::execution::Execution;
 use super::reference_plan::ReferencePlan;
 use super::references::{Made, References};
-use super::staged::{is_takeover, restart_us};
+use super::staged::{has_loss, is_takeover, restart_us};
 use crate::check::settings::Settings;
 use crate::database::Database;
 use crate::fault::{ProxyFaultKind, Successor};
@@ -103,6 +103,10 @@ impl Takeover {
             return Ok(None);
         }
         let verdict = scenes.and_then(|scenes| staging.judge(execution, &scenes));
+        // A worker may rightly do nothing about an error.
+        if matches!(verdict, Err(NotJudged::NoLateCall)) && has_loss(execution.plan) {
+            return Ok(None);
+        }
         Ok(Some(check::Takeover { worker: Arc::clone(&self.worker), verdict }))
     }
 }
@@ -133,7 +137,7 @@ impl Staging {
         let stall = step.and_then(|step| jobs.stall_at(step)).ok_or(NotJudged::NoJobStep)?;
         // The run must repeat the fault-free one up to the stall.
         let stalled_us = scene.history.operations[stall.step].at_ns / 1_000;
-        if references.restarts().iter().any(|restart| restart_us(restart) <= Some(stalled_us)) {
+        if plan.faults.iter().filter_map(restart_us).any(|at_us| at_us <= stalled_us) {
             return Err(NotJudged::OtherFault);
         }
         let rehearse = |timers| rehearsal::of(references, &scene, &jobs, stall, timers);

@@ -18,7 +18,7 @@ use crate::fault::{ExecutionUnit, Fault, PlannedFault, ProxyFault, ProxyFaultKin
 use crate::run::Finding;
 use crate::run::execution::Execution;
 use crate::run::references::{Made, References, trigger_at};
-use crate::system::AnySystem;
+use crate::run::staged::has_loss;
 use crate::system::references::{Interlude, Rehearsal};
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -42,7 +42,7 @@ const STEPS_MAX: u64 = 150_000;
 
 /// The part of a worker that stands still. It is the largest that leaves a rival.
 #[derive(Clone, Copy)]
-enum Unit {
+pub(super) enum Unit {
     Host,
     Thread,
     /// The tasks of an async runtime share their thread.
@@ -50,7 +50,7 @@ enum Unit {
 }
 
 impl Unit {
-    fn of(jobs: &Jobs<'_>, stall: Stall, step: &Operation) -> Self {
+    pub(super) fn of(jobs: &Jobs<'_>, stall: Stall, step: &Operation) -> Self {
         let pollers = jobs.pollers(stall);
         if pollers.iter().any(|(host, _)| **host != *step.host.name) {
             Self::Host
@@ -94,8 +94,11 @@ pub(super) fn of(
 ) -> Result<Arc<Rehearsal>, NotJudged> {
     let References { system, pulse, .. } = references;
     let workload = system.calibration_key(scene.recipe.plan.work.clone());
-    let key =
-        format!("{workload} {:?} {stall:?} {timers:?} {:?}", scene.recipe, references.restarts());
+    let key = format!(
+        "{workload} {:?} {stall:?} {timers:?} {:?}",
+        scene.recipe,
+        references.further_faults()
+    );
     let step = &scene.history.operations[stall.step];
     let unit = Unit::of(jobs, stall, step);
     let rehearser = Rehearser {
@@ -103,7 +106,7 @@ pub(super) fn of(
         usual: &scene.history,
         stall,
         unit,
-        faults: stalling_faults(system, step, unit, timers).ok_or(NotJudged::ExcludedStall)?,
+        faults: stalling_faults(references, step, unit, timers).ok_or(NotJudged::ExcludedStall)?,
         destinations: system.destinations(),
         patience_ns: system
             .environment()
@@ -141,12 +144,12 @@ pub(super) fn of(
 
 /// `None` if the fault model excludes them.
 fn stalling_faults(
-    system: &AnySystem,
+    references: &References<'_>,
     step: &Operation,
     unit: Unit,
     timers: Timers,
 ) -> Option<Vec<PlannedFault>> {
-    let environment = system.environment();
+    let environment = references.system.environment();
     let planned = |fault: Fault| {
         let planned = PlannedFault { trigger: trigger_at(step)?, fault };
         environment.fit(planned.clone()).map(|_| planned)
@@ -159,7 +162,7 @@ fn stalling_faults(
     // The request's timeout has started, and would cancel it as soon as its sender resumes.
     let is_cancellable =
         step.delivery.store.is_none() && step.peer.as_ref()?.kind == HostKind::Server;
-    if is_cancellable && !matches!(unit, Unit::Request) {
+    if is_cancellable && !matches!(unit, Unit::Request) && !has_loss(references.plan) {
         faults.extend(planned(Unit::Request.fault(step, HELD_US)));
     }
     Some(faults)

@@ -7,6 +7,7 @@ use crate::check::wording::{Wording, remarks};
 use crate::rule::comparable_output;
 use crate::rule::witness::Witnesses;
 use crate::run::execution::Execution;
+use crate::run::staged::is_staging;
 use crate::run::takeovers::Takeover;
 use crate::run::{Activity, EVERYTHING_SETTLES, Finding, Run};
 use crate::stand_in::facts::{Fact, Facts};
@@ -113,7 +114,10 @@ impl Trial<'_> {
             let excused = self.driver.excused().filter(|excused| {
                 has_faults || matches!(excused.anomaly.evidence, Evidence::Ids(_))
             });
-            for mut entry in excused.filter_map(|excused| wording.fact(excused)) {
+            let fired =
+                run.faults_fired.iter().filter(|fired| !is_staging(self.execution.plan, fired));
+            let faults = || fired.clone().map(|fired| fired.fault.past()).collect();
+            for mut entry in excused.filter_map(|excused| wording.fact(excused, faults())) {
                 if let (.., Fact::Question(question)) = &mut entry {
                     question.test = system.test_name(&self.execution.plan.work);
                 }

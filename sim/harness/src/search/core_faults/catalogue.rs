@@ -26,6 +26,8 @@ use crate::wire::{RequestFault, StoreError};
 pub(in crate::search) enum CoreFault {
     /// The host stalls until another attempt has its job, and then resumes.
     StagedTakeover(Successor),
+    /// Likewise, but its request has been lost.
+    TakeoverWithError,
     /// The events of a write are handled before its response, or before its record.
     EarlyWebhook(usize),
     RepeatedWebhook(usize),
@@ -114,6 +116,10 @@ pub(in crate::search) enum Trouble {
 }
 
 impl CoreFault {
+    pub(super) fn is_staged_takeover(self) -> bool {
+        matches!(self, Self::StagedTakeover(_) | Self::TakeoverWithError)
+    }
+
     /// Whether it is among the few faults that break most systems at this occurrence.
     fn leads_at(self, occurrence: &Occurrence<'_>) -> bool {
         let Relation { part, is_superseded, distance, .. } = occurrence.relation;
@@ -154,6 +160,7 @@ impl CoreFault {
         match self {
             Self::StagedTakeover(Successor::Working) => "resumed beside a successor",
             Self::StagedTakeover(_) => "resumed after a successor",
+            Self::TakeoverWithError => "resumed with an error",
             Self::EarlyWebhook(_) => "early webhook",
             Self::LateWebhook(_) => "late webhook",
             Self::StaleFetch(_) => "stale fetch",

@@ -61,12 +61,24 @@ fn cell(effect: &Occurrence<'_>, catalogue: &Catalogue) -> Option<Cell> {
     })
 }
 
-/// A stand-in's key may have any name, so all of its effects count if it has keys.
+/// A stand-in's key may have any name, so all of its effects count if it has keys. So do the writes to one of the system's
+/// own services, which may tell a retry by any field.
 fn is_keyed_effect(step: &Occurrence<'_>, stand_ins: &[StandIn]) -> bool {
     let Some(exchange) = step.exchange else { return false };
-    if step.relation.part != Part::Effect || !exchange.is_service_call || step.webhook.is_some() {
+    if !exchange.is_service_call || step.webhook.is_some() {
         return false;
     }
-    stand_ins.iter().any(|api| api.name() == link(step).1 && api.has_idempotency_keys())
-        || expects_redelivery(exchange.data.iter().map(|packet| &**packet))
+    let (sender, receiver) = link(step);
+    let is_effect = step.relation.part == Part::Effect;
+    if is_effect && expects_redelivery(exchange.data.iter().map(|packet| &**packet)) {
+        return true;
+    }
+    match stand_ins.iter().find(|api| api.name() == receiver) {
+        Some(api) => is_effect && api.has_idempotency_keys(),
+        None => {
+            (is_effect || step.is_in_handler)
+                && step.key.request().is_some_and(|request| request.writes)
+                && !step.census.clients.contains(sender)
+        }
+    }
 }

@@ -349,15 +349,14 @@ fn order(cells: &mut [Choices], places: &Places) {
         cells.partition_point(|(_, options)| group(&options[0].cell) == (Depth::Effects, false));
     promote_untried(&mut cells[..count], |(_, options)| options[0].cell.kind.heading());
     // A stale write is what holdover exists for, and the final state of other runs often hides it.
-    let opens = |cell: &Cell| cell.leads && matches!(cell.kind, CoreFault::StagedTakeover(_));
+    let opens = |cell: &Cell| cell.leads && cell.kind.is_staged_takeover();
     cells[..count].sort_by_key(|(_, options)| !opens(&options[0].cell));
 }
 
 /// A takeover is in the first depth, wherever the other faults of its site are.
 fn place_of(key: &SiteKey, cell: &Cell, places: &Places) -> (Depth, usize, usize) {
     let (depth, scenario, scene) = places[key];
-    let is_takeover = matches!(cell.kind, CoreFault::StagedTakeover(_));
-    (if is_takeover { Depth::Effects } else { depth }, scenario, scene)
+    (if cell.kind.is_staged_takeover() { Depth::Effects } else { depth }, scenario, scene)
 }
 
 /// Bounds the wait of each kind, because ranks are guesses, and a bug often needs one kind at any of several sites.

@@ -42,10 +42,15 @@ pub(super) fn cells(
     let candidates = takeovers::candidates(system, plan, census.policy()).into_iter();
     let cells = candidates.enumerate().filter_map(|(place, candidate)| {
         let site = all.iter().find(|one| one.site.moment.trigger() == candidate.fault.trigger)?;
+        let kind = match candidate.loss {
+            Some(_) => CoreFault::TakeoverWithError,
+            None => CoreFault::StagedTakeover(candidate.successor),
+        };
+        let faults = [candidate.fault].into_iter().chain(candidate.loss);
         let cell = Cell {
-            kind: CoreFault::StagedTakeover(candidate.successor),
+            kind,
             rank: if candidate.leads { place } else { LATER_RANK },
-            faults: vec![environment.fit(candidate.fault)?],
+            faults: faults.map(|planned| environment.fit(planned)).collect::<Option<_>>()?,
             at_us: site.site.at_us,
             depth: Depth::Effects,
             leads: candidate.leads,

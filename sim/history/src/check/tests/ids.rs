@@ -480,3 +480,31 @@ fn a_key_may_be_in_the_json_of_any_message() {
     assert_eq!(judge_without_faults(&run("op-1")), SHARED);
     assert_eq!(judge_without_faults(&run("op-2")), HOLDS);
 }
+
+#[test]
+fn a_retry_with_a_new_object_id_must_still_get_the_first_result() {
+    let holds = ["3f2b8c1e-7a4d-4e9b-b1c6-52d0e8a9f473", "c81d4e2e-bcf2-41e6-869b-7df92533d2db"];
+    let first = format!(r#"200 {{"hold":"{}"}}"#, holds[0]);
+    let run = |responses: &[(&str, Link)]| {
+        Arc::new(history(&[], |script| {
+            script.request("POST /debits mug", Works, |script| {
+                for (hold, (response, link)) in holds.iter().zip(responses) {
+                    let text = format!(r#"POST /holds {{"hold":"{hold}","item":"mug"}}"#);
+                    let request = [&*text, "Idempotency-Key: debit-1"];
+                    script.request_with(["web", "ledger"], request, *link, |_| {
+                        (*response).to_owned()
+                    });
+                }
+                ""
+            });
+        }))
+    };
+    for (second, expected) in [
+        ("422 {}", "asks: one-intent-per-key"),
+        (r#"200 {"error":"mismatch"}"#, "asks: one-intent-per-key"),
+        (&first, "holds: effect-once"),
+    ] {
+        let retried = run(&[(&first, LosesResponse), (second, Works)]);
+        assert_eq!(judge(&run(&[(&first, Works)]), &retried), expected, "{second}");
+    }
+}

@@ -3,7 +3,7 @@
 //! | Module | Finds |
 //! | --- | --- |
 //! | [`shared`] | A server sends two intents with one id. |
-//! | [`renewed`] | A server attempts one intent twice, and both attempts take effect. |
+//! | [`renewed`] | A server attempts one intent twice, and both attempts take effect, or the second is refused. |
 //! | [`changed`], [`probe`] | A server accepts a client's id with another payload. |
 //!
 //! A stand-in knows which requests it has carried out. Here that follows from a server's responses and writes.
@@ -40,6 +40,8 @@ pub enum IdBreach {
     Renewed { count: usize, usual: usize },
     /// A second attempt with the same id has got a new result.
     Unrecognised,
+    /// A second attempt with the same id had a new generated value, and has not got the first one's result.
+    Redrawn,
     /// A client's id was accepted with another payload. If that `is_probe`, holdover has sent it.
     Changed { answer: Answer, is_probe: bool },
 }

@@ -6,7 +6,7 @@
 
 use holdover_standin::words;
 
-use super::links::{Links, has_new_result, has_number};
+use super::links::{Answer, Links, has_new_result, has_number};
 use super::request::{Basis, Change, KeyedRequest, outline};
 use super::{IdBreach, IdViolation, one_per_route};
 use crate::operation::HostKind;
@@ -48,6 +48,30 @@ pub(crate) fn unrecognised(links: &Links<'_>) -> Vec<IdViolation> {
         .into_iter()
         .map(|pair| IdViolation::new(IdBreach::Unrecognised, pair, false, Doubt::NewResult));
     one_per_route(violations.collect())
+}
+
+/// The retries that have kept their key but have drawn another value anew, such as the id of the object that they create,
+/// and were refused. The first attempt has then taken effect, and no attempt has told the sender.
+pub(crate) fn redrawn(links: &Links<'_>) -> Vec<IdViolation> {
+    let pairs = links.reuses(HostKind::Server);
+    let is_refused =
+        |pair: [&KeyedRequest; 2]| matches!(links.answer(pair), Answer::Refused | Answer::Unclear);
+    let judge = |pair: [&KeyedRequest; 2]| {
+        let [first, second] = pair;
+        let changes = first.changes(second);
+        let is_result = |change: &Change<'_>| {
+            first.response.iter().flatten().any(|(_, value)| value == change.values[0])
+        };
+        let mut retries = pairs.iter().filter(|[original, _]| original.call == first.call);
+        let is_orphaned = first.id.basis == Basis::Key
+            && !links.run.outcomes[first.call].is_confirmed
+            && !changes.iter().any(Change::is_steady)
+            && changes.iter().any(is_result)
+            && is_refused(pair)
+            && retries.all(|retry| is_refused(*retry) || !retry[1].is_accepted());
+        is_orphaned.then(|| IdViolation::new(IdBreach::Redrawn, pair, false, Doubt::RefusedRetry))
+    };
+    one_per_route(pairs.iter().copied().filter_map(judge).collect())
 }
 
 /// The groups of alike requests with several ids, each with the first request of each id.

@@ -51,9 +51,12 @@ impl<'a> Jobs<'a> {
     /// The failures of `no-stale-effect` at any step of a job, each after the index of its row.
     pub(super) fn stale_effects(&self, runs: &mut Runs<'_>) -> Vec<(usize, RowResult)> {
         let mut failures = Vec::new();
-        for (step, Candidate { successor, .. }) in &self.takeovers {
+        for (step, Candidate { fault, loss, successor, .. }) in &self.takeovers {
+            let faults: Vec<_> = [fault].into_iter().chain(loss).cloned().collect();
+            let times_us = [self.base.operation(*step).at_ns / 1_000, 0];
             if self.has_successor_at(*step)
-                && let Ok(trial) = stage(runs, self.base, *step, *successor, None)
+                && let Ok(trial) =
+                    runs.with_faults(ROWS[row_of(*successor)].name, self.base, &faults, times_us)
             {
                 runs.notes.extend(trial.checks.question());
                 let finding = trial.run.finding.as_ref();
