@@ -99,6 +99,23 @@ pub(crate) fn with_statement<'a>(
     run.row_writes.iter().filter(|write| write.shape == model.shape && write.label == model.label)
 }
 
+/// The update of a file shows only the columns that have changed. Returns whether the run has made one as often as the
+/// reference, if those count that have changed further columns too.
+pub(crate) fn is_within_wider_writes(model: &RowWrite, sides: [&History; 2]) -> bool {
+    if model.call.is_some() || model.access.fields.is_empty() {
+        return false;
+    }
+    let includes_model = |write: &&RowWrite| {
+        write.label == model.label
+            && write.shares_table(model)
+            && model.names == write.names
+            && model.access.fields.iter().all(|column| write.assigns(column))
+    };
+    let [own, usual] =
+        sides.map(|history| history.row_writes.iter().filter(includes_model).count());
+    own >= usual
+}
+
 /// The writes of a run that name a table or, if there are none, those that may change it through a function.
 pub(crate) fn writes_to<'a, 'b>(
     run: &'a History,

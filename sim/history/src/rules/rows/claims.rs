@@ -3,8 +3,10 @@
 use holdover_standin::words;
 use holdover_wire::Change;
 
+use super::token::names_of;
 use crate::cause::Rhythm;
 use crate::history::History;
+use crate::operation::HostKind;
 use crate::outside::OutsideWrite;
 use crate::rows::varying::day_of;
 use crate::rows::{RowWrite, TableDifference};
@@ -81,25 +83,40 @@ impl Claims {
         };
         let in_files = self.in_files.iter().filter(|claim| claim.goes_to(&table.role, &table.path));
         let mut claims = self.of_table(table).chain(in_files);
-        // A fence keeps a copy of the attempt's number in another table.
-        let is_copied = |claim: &&RowWrite| {
-            steps.is_some()
-                && has_granted(claim, column, own, runs[0])
-                && has_granted(claim, column, usual, runs[1])
-        };
-        let counts = |claim: &RowWrite| claim.assigns(column) && can_count(claim);
-        names(own) == names(usual)
-            && (claims.any(counts) || self.after_polls.iter().filter(is_copied).any(counts))
+        names(own) == names(usual) && claims.any(|claim| claim.assigns(column) && can_count(claim))
+            || steps.is_some_and(|steps| is_granted(column, [own, usual], steps, runs))
     }
 }
 
-/// Whether the statement of a claim has returned this value of a column.
-fn has_granted(claim: &RowWrite, column: &str, value: Option<&str>, run: &History) -> bool {
-    let calls = run.operations.iter().zip(run.cells());
-    let grants = calls.filter(|(call, _)| call.label() == claim.label);
-    let mut cells =
-        grants.flat_map(|(_, cells)| cells).flat_map(|cells| cells.returned.iter().flatten());
-    cells.any(|cell| cell.column.as_deref() == Some(column) && Some(&*cell.value) == value)
+/// Whether a column has a number that polls set and return under its name, as a fence keeps the number of an attempt.
+/// The poll may be a statement, or a request whose handler makes one. The two numbers are `steps` apart.
+fn is_granted(column: &str, numbers: [Option<&str>; 2], steps: u64, runs: [&History; 2]) -> bool {
+    let grants = runs.map(|run| {
+        let rhythms = run.steps();
+        let acts = run.acts().iter().enumerate();
+        let sets = acts.filter(|(_, act)| {
+            act.row_write.is_some_and(|write| run.row_writes[write].assigns(column))
+        });
+        let calls = sets.map(|(act, _)| run.works().handled[act].unwrap_or(act));
+        let is_poll = |call: &usize| {
+            rhythms.get(*call).is_some_and(|step| {
+                step.rhythm != Rhythm::Occasional && step.host.kind == HostKind::Server
+            })
+        };
+        calls.filter(is_poll).collect::<Vec<_>>()
+    });
+    let has_number = |side: usize| {
+        let run = runs[side];
+        let number = numbers[side].unwrap_or_default();
+        grants[side].iter().any(|call| match &run.cells()[*call] {
+            Some(cells) => {
+                let mut returned = cells.returned.iter().flatten();
+                returned.any(|cell| cell.column.as_deref() == Some(column) && cell.value == number)
+            }
+            None => names_of(number, &run.operations[*call].returned).contains(column),
+        })
+    };
+    steps <= grants[0].len() as u64 && has_number(0) && has_number(1)
 }
 
 /// Whether a background task updates more than a number in a row, makes an effect, and then updates or removes a row of

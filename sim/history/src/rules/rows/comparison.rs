@@ -111,6 +111,7 @@ impl<'a> Comparison<'a, '_> {
                     && kinds.is_steady(write)
                     && kinds.count(self.run, write) < kinds.count(reference, write)
                     && is_needed(write)
+                    && !kinds::is_within_wider_writes(write, [self.run, reference])
                     && !self.is_made_by_another(write, table, reference)
             });
             lacking.extend(kinds.last_of_each(writes));

@@ -60,7 +60,7 @@ fn passed_names(number: &str, write: &RowWrite, reference: &History) -> Option<W
 }
 
 /// The word before each occurrence of a number in the body of a message. The end of `worker-2` is no number.
-fn names_of(number: &str, message: &[Bytes]) -> Words {
+pub(super) fn names_of(number: &str, message: &[Bytes]) -> Words {
     let body = body_of(message);
     let body = String::from_utf8_lossy(&body);
     let is_separator = |letter: char| !letter.is_alphanumeric() && !"-_./".contains(letter);

@@ -9,6 +9,7 @@ use super::weight::{Scale, Weight, is_bookkeeping};
 use super::{StateBreach, StateViolation};
 use crate::baseline::Baseline;
 use crate::history::History;
+use crate::operation::Operation;
 use crate::rules::missing::{Cover, Item, Judge, Notice, keep_worst};
 use crate::state::{CollectionId, Difference, FieldDifference, PRESENCE, Source, Value};
 use crate::text::{Words, has_digit, words_of};
@@ -57,6 +58,9 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>, writes: &S
         let mut rest = violation.difference.clone();
         let worst = keep_worst(&mut rest.fields, |field| {
             let id = &violation.difference.id;
+            if replaces_result(id, field, scale) {
+                return Cover::None;
+            }
             // A record that has such a state of its own would have to say that it has failed too.
             let has_own_state = failures
                 .iter()
@@ -110,6 +114,40 @@ pub(super) fn apply(all: &mut Vec<StateViolation>, scale: &Scale<'_>, writes: &S
     }
     // They come first, because they say more than another question about the same number.
     all.splice(..0, doubts);
+}
+
+/// Whether the run has stored the reference's result in a key, before the same step has recorded a failure there. Work
+/// that is complete cannot have failed.
+fn replaces_result(id: &CollectionId, field: &FieldDifference, scale: &Scale<'_>) -> bool {
+    if id.source != Source::Key || scale.writes.lacking.is_some() {
+        return false;
+    }
+    field.own.iter().filter(|own| own.is_failure).any(|own| {
+        let Some(usual) = field.usual.iter().find(|usual| usual.record == own.record) else {
+            return false;
+        };
+        let model = writes_of(usual, field, scale.reference).last();
+        let Some((model, failure)) = model.zip(writes_of(own, field, scale.run).last()) else {
+            return false;
+        };
+        // Another response may be a script's refusal.
+        writes_of(usual, field, scale.run)
+            .any(|result| result.site == failure.site && result.returned == model.returned)
+    })
+}
+
+/// The applied commands that name a value with its key and its field.
+fn writes_of<'a>(
+    value: &'a Value,
+    field: &'a FieldDifference,
+    history: &'a History,
+) -> impl Iterator<Item = &'a Operation> {
+    let calls = history.operations.iter().zip(&history.outcomes);
+    let applied = calls.filter(|(call, outcome)| call.writes && outcome.is_applied);
+    applied.map(|(call, _)| call).filter(|call| {
+        let has = |text: &str| call.sent_lines().any(|line| line == text.as_bytes());
+        has(&value.record) && has(&value.text) && (field.path == "value" || has(&field.path))
+    })
 }
 
 /// Whether a key or a file has one of the reference's values twice. No failure excuses that.
