@@ -25,7 +25,7 @@ fn renders(mode: &str, lease_s: &str) -> TempDir {
     let workers = if mode.contains("threads") { threads } else { work + "\nreplicas = 2" };
     let mut file = format!(
         "name = 'renders'
-         faults.only = ['takeover', 'freeze', 'freeze-one', 'suspend', 'hold-request']
+         faults.only = ['takeover', 'freeze', 'freeze-one', 'suspend', 'hold-request', 'lose-request']
          [clients.user]\n{test}\nafter = 'web'
          [hosts.web]\n{queue}\nready = {{ port = 80 }}
          [hosts.worker]\n{workers}\nafter = 'web'\n"
@@ -80,6 +80,17 @@ fn a_short_timeout_does_not_hide_the_reaction_to_a_rejection() {
     let unfenced = renders("impatient gives-up unfenced-finish", "20");
     assert_run(unfenced.path(), &fault, 1, &["ends as `incomplete`"]);
     assert_run(renders("impatient gives-up", "20").path(), &fault, 0, &[HOLDS]);
+}
+
+#[test]
+fn a_replaced_worker_must_not_record_its_error() {
+    require_python!();
+    let sweep = ["sweep", "--seeds", "5", "-j1", "--no-shrink", "--fail-fast"];
+    let unfenced = renders("records-errors unfenced-finish", "20");
+    let parts = ["FAILED no-stale-effect", "ends as `failed`", "fault: lose a request worker-1"];
+    assert_output(unfenced.path(), &sweep, 1, &parts);
+    let parts = ["without a failure: no-stale-effect"];
+    assert_output(renders("records-errors", "20").path(), &sweep, 0, &parts);
 }
 
 #[test]
@@ -172,7 +183,9 @@ fn a_job_that_nobody_takes_over_earns_no_pass() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_retry_that_only_stores_the_fence_has_no_second_effect() {
-    for (mode, row) in [("deduplicates", "6. pass"), ("repeats", "6. fail")] {
+    for (mode, row) in
+        [("deduplicates", "6. pass"), ("repeats", "6. fail"), ("repeats-hits", "6. not-exercised")]
+    {
         let [web, edge, test] = ["web", "edge", "test"].map(|role| {
             format!("command = ['python3', '-S', 'credits.py', '{role}']\nenv.MODE = '{mode}'")
         });
@@ -194,6 +207,52 @@ fn a_retry_that_only_stores_the_fence_has_no_second_effect() {
             &[row],
         );
     }
+}
+
+/// `expected` has a letter for each row: `p` passes, `F` fails and `-` is not exercised.
+#[track_caller]
+fn assert_deposits(checklist: &str, mode: &str, expected: &str) {
+    let roles = ["'web'", "'work'", "'deposit', 'ann', '1200'", "'deposit', 'bob', '700'"];
+    let [web, work, ann, bob] = roles.map(|role| {
+        format!("command = ['python3', '-S', 'deposits.py', {role}]\nenv.MODE = '{mode}'")
+    });
+    let has_log = if mode == "snapshots" { "no" } else { "yes" };
+    let file = format!(
+        "name = 'deposits'
+         [hosts.db]\nservice = 'redis'\nsettings.appendonly = '{has_log}'\nignore = ['attempts']
+         [hosts.web]\n{web}\nready.port = 80\nafter = 'db'
+         [hosts.worker]\n{work}\nreplicas = 2\nafter = 'db'
+         [clients.ann]\n{ann}\nafter = 'web'
+         [clients.bob]\n{bob}\nafter = 'web'"
+    );
+    let folder = folder();
+    fs::write(folder.path().join("holdover.toml"), file).unwrap();
+    write_script(folder.path(), "deposits.py", include_str!("takeovers/deposits.py"));
+    let rows = (1..).zip(expected.chars()).map(|(row, letter)| match letter {
+        'p' => format!("{row}. pass"),
+        'F' => format!("{row}. fail"),
+        _ => format!("{row}. not-exercised"),
+    });
+    let rows: Vec<_> = rows.collect();
+    let parts: Vec<_> = rows.iter().map(String::as_str).collect();
+    let arguments = ["accept", "holdover.toml", "--checklist", checklist];
+    assert_output(folder.path(), &arguments, expected.contains(['F', '-']).into(), &parts);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_takeover_checklist_judges_a_database_without_receipts() {
+    assert_deposits("takeover", "patient", "pppppp");
+    assert_deposits("takeover", "unfenced", "pFFF-p");
+    assert_deposits("takeover", "snapshots", "ppppFp");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_identity_checklist_judges_a_database_without_receipts() {
+    assert_deposits("identity", "", "pppp");
+    assert_deposits("identity", "requeues", "pFpp");
+    assert_deposits("identity", "ignores-payload", "ppFp");
 }
 
 #[test]

@@ -19,8 +19,10 @@ def edge(request):
     credit = json.loads(request.body)
     redis("SET fence 1")
     is_new = redis(f"SADD keys {credit['idempotency_key']}") == b":1\r\n"
-    if is_new or os.environ["MODE"] == "repeats":
-        redis(f"INCRBY balance {credit['cents']}")
+    # A doubled number with such a name only raises a question.
+    total = "hits" if "hits" in os.environ["MODE"] else "balance"
+    if is_new or "repeats" in os.environ["MODE"]:
+        redis(f"INCRBY {total} {credit['cents']}")
     request.respond(200, b"{}")
 
 

@@ -28,16 +28,20 @@ if redis.call('GET', 'attempts') == ARGV[3] or ARGV[4] == 'True' then
 end"""
 
 
-def evaluate(script, *arguments):
-    words = [f"${len(word)}\r\n{word}\r\n" for word in map(str, ["EVAL", script, 0, *arguments])]
+def command(*arguments):
+    words = [f"${len(word)}\r\n{word}\r\n" for word in map(str, arguments)]
     connection = _socket.socket()
     try:
         connection.settimeout(5)
         connection.connect(("db", 6379))
         connection.sendall(f"*{len(words)}\r\n{''.join(words)}".encode())
-        reply = connection.recv(200).decode()
+        return connection.recv(200).decode()
     finally:
         connection.close()
+
+
+def evaluate(script, *arguments):
+    reply = command("EVAL", script, 0, *arguments)
     if not reply.startswith("$"):
         raise ConnectionError(reply)
     return reply.split("\r\n")[1]
@@ -46,6 +50,8 @@ def evaluate(script, *arguments):
 def submit(request):
     intent = "{account} {cents}".format(**json.loads(request.body))
     stored = evaluate(SUBMIT, request.headers["Idempotency-Key"], intent, "requeues" in MODE)
+    if "snapshots" in MODE:
+        command("SAVE")
     is_accepted = stored == intent or "ignores-payload" in MODE
     request.respond(202 if is_accepted else 422, json.dumps({"deposit": stored}).encode())
 

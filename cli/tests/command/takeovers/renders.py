@@ -83,11 +83,20 @@ def render(claim):
         post("web", "/release", **claim)
 
 
+def attempt(claim):
+    try:
+        render(claim)
+    except OSError:
+        if "records-errors" in MODE:
+            post("web", "/finish", result="failed", **claim)
+        raise
+
+
 def work():
     while True:
         try:
             if claim := post("web", "/claim")[1]:
-                render(claim)
+                attempt(claim)
         except OSError as error:
             print(error, flush=True)
         time.sleep(2)
