@@ -37,6 +37,43 @@ pub(crate) async fn call(url: &str, body: Option<&Value>, seconds: u64) -> Resul
     Ok(request.send().await?.error_for_status()?.json().await?)
 }
 
+/// Repeats a request until it succeeds.
+pub(crate) async fn insist(url: &str, body: Option<&Value>) -> Value {
+    loop {
+        if let Ok(answer) = call(url, body, 10).await {
+            return answer;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// Asserts that these faults break the rule `proof` of the bug, and no rule of the fix.
+pub(crate) fn prove_in_words(system: fn(bool, bool) -> Closure, name: &str, faults: &[&str]) {
+    let finding = |fixed, faults: &[&str]| {
+        let text = format!("system = '{name}'\nplan.faults = {faults:?}");
+        let plan = holdover::plan::SavedPlan::from_toml("proof", &text).unwrap();
+        let run = holdover::sweep::replay(&system(fixed, true).into(), plan).unwrap().run;
+        assert_eq!(run.faults_fired.len(), faults.len());
+        run.finding
+    };
+    assert_eq!(finding(false, &[]), None);
+    let bug = finding(false, faults).expect("the faults cause the bug");
+    assert_eq!(bug.class(), "proof", "{bug:?}");
+    assert_eq!(finding(true, faults), None);
+}
+
+/// The rule that is broken first in the 100 runs of a round.
+pub(crate) fn first_broken_rule(system: Closure) -> Option<String> {
+    let failure = system.sweep().runs(100).jobs(1).first_failure()?;
+    println!("run {}: {:?}\n{:?}", failure.run + 1, failure.finding, failure.plan);
+    Some(failure.finding.class().to_owned())
+}
+
+/// Sweeps the fix. With `BUG` set, it sweeps the bug instead, to show its report.
+pub(crate) fn sweep(system: fn(bool, bool) -> Closure) {
+    system(std::env::var_os("BUG").is_none(), false).sweep().runs(40).jobs(1).assert_holds();
+}
+
 /// `system` takes whether it is fixed, and whether it has the rule `proof`. `fault` is a table of a plan file.
 pub(crate) fn prove(system: fn(bool, bool) -> Closure, fault: &str) {
     let broken_rule = |system: Closure, fault: &str| {

@@ -1,0 +1,1 @@
+CREATE TABLE readings (period TEXT PRIMARY KEY, degrees INTEGER);
