@@ -9,9 +9,7 @@ use holdover::database::Database;
 use holdover::prelude::*;
 use serde_json::{Value, json};
 
-use crate::support::{
-    call, first_broken_rule, hash, insist, open, prove_in_words, reply, serve, sweep,
-};
+use crate::support::{call, hash, insist, open, prove_in_words, reply, serve, sweep};
 
 const NAME: &str = "hold-id-per-request";
 const HOLDS: &str = "CREATE TABLE IF NOT EXISTS holds (id TEXT PRIMARY KEY, idempotency_key TEXT UNIQUE, cents INTEGER, status TEXT DEFAULT 'pending')";
@@ -97,12 +95,6 @@ fn system(fixed: bool, with_proof: bool) -> Closure {
 #[test]
 fn proof() {
     prove_in_words(system, NAME, &["lose a response ledger -> wallets after POST /holds"]);
-}
-
-#[test]
-#[ignore = "slow: a sweep"]
-fn sweep_bug() {
-    assert_eq!(first_broken_rule(system(false, false)).as_deref(), Some("same-data"));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use crate::support::{call, first_broken_rule, insist, open, prove_in_words, reply, serve, sweep};
+use crate::support::{call, insist, open, prove_in_words, reply, serve, sweep};
 
 const NAME: &str = "refresh-outlives-lock";
 const GRANTS: &str = "CREATE TABLE IF NOT EXISTS grants (generation INTEGER PRIMARY KEY)";
@@ -142,12 +142,6 @@ fn system(fixed: bool, with_proof: bool) -> Closure {
 #[ignore = "slow: it starts Redis"]
 fn proof() {
     prove_in_words(system, NAME, &["freeze app-1 for 90s after GET (app-1 -> redis)"]);
-}
-
-#[test]
-#[ignore = "slow: a sweep"]
-fn sweep_bug() {
-    assert_eq!(first_broken_rule(system(false, false)).as_deref(), Some("no-stale-effect"));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use rusqlite::OptionalExtension;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::support::{call, first_broken_rule, insist, open, prove_in_words, reply, serve, sweep};
+use crate::support::{call, insist, open, prove_in_words, reply, serve, sweep};
 
 const NAME: &str = "refused-renewal-is-ignored";
 const JOBS: &str = "CREATE TABLE IF NOT EXISTS jobs (id INTEGER PRIMARY KEY, text TEXT UNIQUE, status TEXT DEFAULT 'pending', attempt INTEGER DEFAULT 0, visible_at REAL DEFAULT 0)";
@@ -141,7 +141,8 @@ fn proof() {
 #[test]
 #[ignore = "slow: a sweep"]
 fn sweep_bug() {
-    assert_eq!(first_broken_rule(system(false, false)).as_deref(), Some("no-stale-effect"));
+    let failure = system(false, false).sweep().runs(100).first_failure().unwrap();
+    assert_eq!(failure.finding.class(), "no-stale-effect");
 }
 
 #[test]

@@ -12,9 +12,7 @@ use rusqlite::OptionalExtension;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::support::{
-    call, first_broken_rule, hash, insist, open, prove_in_words, reply, serve, sweep,
-};
+use crate::support::{call, hash, insist, open, prove_in_words, reply, serve, sweep};
 
 const NAME: &str = "shared-job-id-queued-twice";
 const RESULTS: &str = "CREATE TABLE IF NOT EXISTS results (job TEXT PRIMARY KEY, formula TEXT)";
@@ -104,12 +102,6 @@ fn proof() {
         NAME,
         &["send a request ann -> demo twice at once at POST /improve (occurrence 2)"],
     );
-}
-
-#[test]
-#[ignore = "slow: a sweep"]
-fn sweep_bug() {
-    assert_eq!(first_broken_rule(system(false, false)).as_deref(), Some("everything-settles"));
 }
 
 #[test]

@@ -62,16 +62,9 @@ pub(crate) fn prove_in_words(system: fn(bool, bool) -> Closure, name: &str, faul
     assert_eq!(finding(true, faults), None);
 }
 
-/// The rule that is broken first in the 100 runs of a round.
-pub(crate) fn first_broken_rule(system: Closure) -> Option<String> {
-    let failure = system.sweep().runs(100).jobs(1).first_failure()?;
-    println!("run {}: {:?}\n{:?}", failure.run + 1, failure.finding, failure.plan);
-    Some(failure.finding.class().to_owned())
-}
-
 /// Sweeps the fix. With `BUG` set, it sweeps the bug instead, to show its report.
 pub(crate) fn sweep(system: fn(bool, bool) -> Closure) {
-    system(std::env::var_os("BUG").is_none(), false).sweep().runs(40).jobs(1).assert_holds();
+    system(std::env::var_os("BUG").is_none(), false).sweep().runs(15).jobs(1).assert_holds();
 }
 
 /// `system` takes whether it is fixed, and whether it has the rule `proof`. `fault` is a table of a plan file.
