@@ -64,7 +64,7 @@ pub(crate) fn prove_in_words(system: fn(bool, bool) -> Closure, name: &str, faul
 
 /// Sweeps the fix. With `BUG` set, it sweeps the bug instead, to show its report.
 pub(crate) fn sweep(system: fn(bool, bool) -> Closure) {
-    system(std::env::var_os("BUG").is_none(), false).sweep().runs(15).jobs(1).assert_holds();
+    system(std::env::var_os("BUG").is_none(), false).sweep().runs(40).jobs(1).assert_holds();
 }
 
 /// `system` takes whether it is fixed, and whether it has the rule `proof`. `fault` is a table of a plan file.

@@ -215,6 +215,7 @@ fn rule_of(breach: &RowBreach) -> DefaultRule {
         | RowBreach::LostUpdate
         | RowBreach::Reordered
         | RowBreach::Stale
+        | RowBreach::Revoked
         | RowBreach::Renumbered
         | RowBreach::HalfMade
         | RowBreach::Unexplained => DefaultRule::SameData,

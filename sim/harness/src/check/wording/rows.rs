@@ -76,6 +76,11 @@ impl RowWording<'_> {
             RowBreach::Stale => {
                 format!("{place} ends wrong, because an older write replaced a newer one")
             }
+            RowBreach::Revoked => {
+                format!(
+                    "{place} ends wrong, because a failure replaced the result of finished work"
+                )
+            }
             RowBreach::Renumbered => format!("{place} ends with a lower id after a restart"),
             RowBreach::Unexplained => format!("{place} ends as in no fault-free run"),
             RowBreach::Unfinished(_) => {
@@ -131,6 +136,10 @@ impl RowWording<'_> {
             RowBreach::Stale => {
                 "Send a version with each change, and write the row only if that is newer than the stored one. A \
                  request can still arrive after its sender has given up."
+            }
+            RowBreach::Revoked => {
+                "Record a failure only while the work is open and the attempt still has its claim, as with `WHERE id = $1 \
+                 AND state = 'running' AND attempt = $2`. A write without a response may have taken effect."
             }
             RowBreach::Renumbered => "Take ids from a stored sequence, or make them random.",
             RowBreach::Unexplained => "Make the result independent of the order in which the writes land.",

@@ -88,3 +88,18 @@ fn an_id_that_starts_again_after_a_restart_is_no_lost_work() {
         assert_eq!(judged(&usual, &refreshes(rows, true)), expected, "{column} {body} {rows:?}");
     }
 }
+
+#[test]
+fn an_update_that_also_raises_a_fence_is_no_lost_work() {
+    let pages = |rows: &[&str]| {
+        let versions: Vec<_> =
+            rows.iter().map(|row| format!("pages: id job fence, 1 {row}")).collect();
+        with_versions(&versions, |script| {
+            script.request("POST /pages ann", Works, |_| "");
+            script.wait(60);
+        })
+    };
+    let usual = pages(&["1 1", "2 1"]);
+    assert_eq!(judged(&usual, &pages(&["1 1", "2 2"])), "asks: same-data");
+    assert_eq!(judged(&usual, &pages(&["1 1", "1 2"])), "fails: work-finishes");
+}

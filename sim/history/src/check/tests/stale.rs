@@ -115,3 +115,40 @@ fn both_requests_must_be_about_the_row_and_its_column() {
         assert_eq!(judged(&Literal::new(&usual, &[&own])), expected, "{request}");
     }
 }
+
+#[test]
+fn a_failure_that_replaces_a_finished_result_is_no_excuse() {
+    for is_row in [true, false] {
+        let job = |states: &[&str]| -> Arc<History> {
+            let write = |script: &mut Script| {
+                script.request("POST /orders 701", Works, |_| "");
+                for state in states {
+                    if is_row {
+                        script.sql(
+                            "worker",
+                            &format!("UPDATE orders SET state | state={state} id=701"),
+                            1,
+                        );
+                    } else {
+                        script.command_at(
+                            "worker",
+                            "SET order",
+                            &format!("SET order:701 {state}"),
+                            1,
+                        );
+                    }
+                }
+            };
+            let last = states.last().unwrap();
+            if is_row {
+                run(&[&format!("orders: id state, 701 {last}")], write).into()
+            } else {
+                ending(&format!("order:701={last}"), write)
+            }
+        };
+        let verdict = |states| judged(&Literal::new(&job(&["done"]), &[&job(states)]));
+        assert_eq!(verdict(&["done", "failed"][..]), FAILS, "{is_row}");
+        assert!(verdict(&["failed"]).starts_with("note"), "{is_row}: {}", verdict(&["failed"]));
+        assert_eq!(verdict(&["failed", "done"]), "", "{is_row}");
+    }
+}

@@ -19,6 +19,7 @@ mod comparison;
 pub mod given_up;
 mod overlap;
 mod renumbered;
+mod revoked;
 mod stale;
 pub mod times;
 mod token;
@@ -66,6 +67,8 @@ pub enum RowBreach {
     Reordered,
     /// An older write has replaced a newer one.
     Stale,
+    /// A failed state has replaced the result of work that is complete.
+    Revoked,
     /// Only an id differs, which a restarted server may have counted from the start again.
     Renumbered,
     /// The writes do not show why the rows differ.
@@ -127,13 +130,13 @@ pub struct Judgement {
 }
 
 impl Judgement {
-    /// Stale rows answer the question whether their table may differ, but add nothing to another failure in it.
-    fn add_stale(&mut self, table: TableDifference, reference: &History) {
+    /// Overwritten rows answer the question whether their table may differ, but add nothing to another failure in it.
+    fn add_overwritten(&mut self, breach: RowBreach, table: TableDifference, reference: &History) {
         let id = table.id();
         self.violations.retain(|other| other.table.id() != id || other.doubt != Some(Doubt::Rows));
         if self.violations.iter().all(|other| other.table.id() != id || other.doubt.is_some()) {
             self.violations.push(RowViolation {
-                breach: RowBreach::Stale,
+                breach,
                 write: crate::rows::kinds::writes_to(reference, &table).last().cloned(),
                 table,
                 is_against_least: false,
@@ -280,8 +283,21 @@ pub fn judge(
         if let Some(stale) = stale::rows(table, run, bounds.most, new_names)
             && !annotation::is_annotation(table, &against_most, bounds.most)
         {
-            judgement.add_stale(stale, bounds.most);
+            judgement.add_overwritten(RowBreach::Stale, stale, bounds.most);
         }
+    }
+    // Another table, or a request that no reference makes, may have taken the work back.
+    if let [table] = &against_most[..]
+        && marks.has_ended_row()
+        && let Some(revoked) = revoked::rows(table, run)
+        && comparison.lacking_writes(bounds.most, &against_most).is_empty()
+        && finishes::missing(run, bounds.most, baseline).is_empty()
+        && run
+            .writes
+            .iter()
+            .all(|own| bounds.most.writes.iter().any(|usual| usual.route() == own.route()))
+    {
+        judgement.add_overwritten(RowBreach::Revoked, revoked, bounds.most);
     }
     // Either answer about a row that may wait for a person also settles its missing writes.
     let leaves_work_open =

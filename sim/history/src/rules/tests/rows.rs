@@ -39,6 +39,7 @@ fn judge_with(
             RowBreach::Repeated => "repeated",
             RowBreach::Reordered => "reordered",
             RowBreach::Stale => "stale",
+            RowBreach::Revoked => "revoked",
             RowBreach::Renumbered => "renumbered",
             RowBreach::Interleaved => "interleaved",
             RowBreach::LostUpdate => "lost update",
