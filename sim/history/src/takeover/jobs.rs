@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use holdover_wire::Change;
+
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
@@ -123,20 +125,30 @@ impl<'a> Jobs<'a> {
         let jobs = self.usual.claims.iter().map(|claim| {
             let steps = claim.steps.iter().copied().filter(|step| {
                 let call = self.usual.call(*step);
-                call.kind == Kind::Call && !self.holds_locks(*step) && seen.insert(Target::of(call))
+                call.kind == Kind::Call
+                    && !self.holds_locks(claim, *step)
+                    && seen.insert(Target::of(call))
             });
             steps.map(|step| Stall { claim: claim.call, step }).collect::<Vec<_>>()
         });
         jobs.filter(|stalls| !stalls.is_empty()).collect()
     }
 
-    /// Whether an earlier write of its transaction locks every successor out.
-    fn holds_locks(&self, step: usize) -> bool {
+    /// Whether an earlier write of its transaction locks every successor out. A row that it has added to another table
+    /// than that of its claim need not.
+    fn holds_locks(&self, claim: &Claim, step: usize) -> bool {
         let connection = self.usual.call(step).delivery.connection;
         let earlier = self.usual.history.operations[..step].iter().rev();
         let own = earlier.filter(|call| call.delivery.connection == connection);
+        let queue = self.usual.call(claim.call).access.as_ref().map(|access| &access.collection);
+        let adds_elsewhere = |call: &Operation| {
+            let access = call.access.as_ref();
+            access.is_some_and(|access| {
+                access.change == Change::Add && Some(&access.collection) != queue
+            })
+        };
         own.take_while(|call| call.delivery.is_uncommitted)
-            .any(|call| call.is_write() && !call.is_idle)
+            .any(|call| call.is_write() && !call.is_idle && !adds_elsewhere(call))
     }
 
     pub(super) fn attempt(&self, stall: Stall) -> &Claim {
@@ -160,6 +172,18 @@ impl<'a> Jobs<'a> {
         let earlier = self.attempt(stall).calls().take_while(|call| *call != stall.step);
         let mut earlier = earlier.chain(election);
         earlier.any(|call| self.usual.call(call).writes || self.usual.call(call).kind == Kind::Push)
+    }
+
+    /// Whether the attempt's first write may ask for a job. If the next one only repeats it for another item, or none
+    /// follows, it is that item's result.
+    pub(super) fn has_write_after_request(&self, stall: Stall) -> bool {
+        let steps = self.attempt(stall).steps.iter();
+        let mut writes = steps
+            .filter(|step| self.usual.call(**step).is_write() && !self.usual.call(**step).is_idle);
+        writes
+            .next()
+            .zip(writes.next())
+            .is_some_and(|(first, next)| !self.usual.is_same_request(*first, &self.usual, *next))
     }
 
     /// The hosts and threads that poll as the stalled worker does, itself included.

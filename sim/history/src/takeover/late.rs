@@ -253,7 +253,9 @@ fn own_calls(rivals: &Rivals<'_>, succession: &Succession, resumed_ns: u64) -> V
     let steps: BTreeSet<_> = steps.chain(find(usual.call(stall.step))).collect();
     let lease = succession.first_claim;
     // A query of a store grants nothing, so the write after it has.
-    let is_listed = lease == stall.claim && usual.call(lease).delivery.store.is_some();
+    let is_listed = lease == stall.claim
+        && usual.call(lease).delivery.store.is_some()
+        && jobs.has_write_after_request(*stall);
     let late =
         steps.into_iter().filter(|step| run.call(*step).delivery.arrived_ns >= Some(resumed_ns));
     let is_new_lease = |step: usize| {

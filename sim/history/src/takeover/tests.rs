@@ -230,9 +230,15 @@ fn verdict(references: [&str; 2], twin: &str, own: &str, is_destination: bool) -
     let ends = Ends {
         own: ending(own, Some(usize::from(own != twin))),
         twin: ending(twin, None),
-        references: references.clone().into(),
+        references: references.into(),
         is_destination,
     };
+    judged(&ends)
+}
+
+/// The worker resumes where the twin ends.
+fn judged(ends: &Ends) -> &'static str {
+    let references = &ends.references;
     let scenes = Scenes {
         before: Arc::clone(&ends.twin),
         after: Arc::clone(&ends.own),
@@ -242,7 +248,7 @@ fn verdict(references: [&str; 2], twin: &str, own: &str, is_destination: bool) -
         now_s: 1_767_225_600,
     };
     let succession = successor(&references[0], &ends.twin).unwrap();
-    match judge(&Jobs::of(&references[0]), &succession, &scenes, &ends).unwrap() {
+    match judge(&Jobs::of(&references[0]), &succession, &scenes, ends).unwrap() {
         Verdict::Unchanged => "holds",
         Verdict::Harmless(..) => "note",
         Verdict::Broken(effect) if effect.is_doubtful => "question",
@@ -301,4 +307,66 @@ fn a_destination_admits_not_even_bookkeeping() {
     let [usual, twin] = ["jobs: id attempt, 1 1", "jobs: id attempt, 1 2"];
     assert_eq!(verdict([usual; 2], twin, usual, true), "failure");
     assert_eq!(verdict([usual; 2], twin, twin, true), "holds");
+}
+
+#[test]
+fn a_refused_worker_may_add_a_record_of_that_but_not_its_result() {
+    let ending = |rows: &str, attempts: &[(&str, &str)]| {
+        Arc::new(run(&[&format!("entries: id state{rows}")], |script| {
+            claim(script, "a", 1, 1);
+            for (place, (worker, state)) in attempts.iter().enumerate() {
+                if *worker == "b" {
+                    idle(script, &["b"]);
+                    claim(script, "b", 1, 2);
+                }
+                finish(script, worker, 1, usize::from(place == 0));
+                script.sql(worker, &format!("INSERT entries | state={state}"), 1);
+                idle(script, if attempts[0].0 == "a" { &["a", "b"] } else { &["b"] });
+            }
+        }))
+    };
+    for (state, expected) in [("rejected", "holds"), ("paid", "failure")] {
+        let ends = Ends {
+            own: ending(&format!(", 1 paid, 2 {state}"), &[("b", "paid"), ("a", state)]),
+            twin: ending(", 1 paid", &[("b", "paid")]),
+            // Without rows in a reference, only the rule of destinations can object.
+            references: vec![ending("", &[("a", "paid")])],
+            is_destination: true,
+        };
+        assert_eq!(judged(&ends), expected, "{state}");
+    }
+}
+
+#[test]
+fn a_worker_stalls_within_a_transaction_that_has_only_added_rows_elsewhere() {
+    for (first, count) in [("INSERT entries", 2), ("INSERT jobs", 1), ("UPDATE totals", 1)] {
+        let mut usual = run(&[], |script| {
+            claim(script, "a", 1, 1);
+            script.sql("a", first, 1);
+            finish(script, "a", 1, 1);
+            idle(script, &["a", "b"]);
+        });
+        // Its cells are decoded while each statement still has a connection of its own.
+        usual.cells();
+        usual.operations[1].delivery.is_uncommitted = true;
+        usual.operations[2].delivery.connection = usual.operations[1].delivery.connection;
+        assert_eq!(Jobs::of(&usual).stalls()[0].len(), count, "{first}");
+    }
+}
+
+#[test]
+fn the_only_write_for_a_listed_item_asks_for_no_lease() {
+    for (writes, expected) in
+        [(&["UPDATE lines"][..], false), (&["UPDATE lines", "INSERT entries"], true)]
+    {
+        let usual = run(&[], |script| {
+            claim(script, "a", 1, 1);
+            for write in writes.repeat(2) {
+                script.sql("a", write, 1);
+            }
+            idle(script, &["a", "b"]);
+        });
+        let jobs = Jobs::of(&usual);
+        assert_eq!(jobs.has_write_after_request(jobs.stalls()[0][0]), expected, "{writes:?}");
+    }
 }

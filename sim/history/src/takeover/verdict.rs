@@ -23,6 +23,7 @@ use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::names_table;
 use crate::state::{PRESENCE, Source};
+use crate::text::has_digit;
 use crate::work::messages::Target;
 
 /// A run at the moments at which its state was read.
@@ -257,7 +258,20 @@ impl Judge<'_> {
     /// Whether a change only adds an item for a request that was refused.
     fn records_rejection(&self, change: &LateChange) -> bool {
         let mut earlier = self.old.calls.iter().take_while(|late| late.root <= change.call.root);
-        change.before.is_none() && earlier.any(|late| self.is_refused(late.root))
+        self.may_be_record(change) && earlier.any(|late| self.is_refused(late.root))
+    }
+
+    /// Whether a change adds an item, and not with a request that the job also makes with the same words if all goes well.
+    fn may_be_record(&self, change: &LateChange) -> bool {
+        let Rivals { jobs, stall, run } = &self.rivals;
+        let root = change.call.root;
+        let mut words = run.messages.sent_words(root);
+        words.retain(|word| word == "0" || !has_digit(word));
+        let is_usual = jobs.attempt(*stall).steps.iter().any(|step| {
+            Target::of(jobs.usual.call(*step)) == Target::of(self.call(root))
+                && words.is_subset(&jobs.usual.messages.sent_words(*step))
+        });
+        change.before.is_none() && (!is_usual || self.is_refused(root))
     }
 
     /// Whether the peer of a late call has refused it, or an earlier write of the old attempt.
@@ -277,7 +291,7 @@ impl Judge<'_> {
             Some(StaleBreach::Destination(Arc::clone(&self.call(call).peer.as_ref()?.role)))
         };
         let landed = changes.iter().filter(|change| {
-            let is_rejection = |call| change.before.is_none() && self.follows_refusal(call);
+            let is_rejection = |call| self.may_be_record(change) && self.follows_refusal(call);
             !change.is_shared
                 && !change.fields().is_empty()
                 && change.call.at_destination.is_some_and(|call| !is_rejection(call))

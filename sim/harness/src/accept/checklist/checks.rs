@@ -55,8 +55,11 @@ impl Checks {
             );
         }
         let omission = self.facts.iter().find_map(|(host, subject, fact)| match fact {
-            Fact::UnreadStore => Some(format!("The data of {host} is not read.")),
-            Fact::VaryingTable | Fact::LargeTable | Fact::ForbiddenTable => Some(format!(
+            Fact::UnreadStore | Fact::UnreadRows { .. } | Fact::UnreadRecords { .. } | Fact::UnreadAfterFaults { .. } | Fact::UnjudgedState { .. } => Some(format!("The data of {host} could not be compared.")),
+            Fact::VaryingTable | Fact::VaryingRows => Some(format!(
+                "Even fault-free runs end with different rows in `{subject}` on {host}, as when ids collide. Ignore that table if it has no results."
+            )),
+            Fact::LargeTable | Fact::ForbiddenTable => Some(format!(
                 "The table `{subject}` on {host} could not be compared. Ignore it if it has no results."
             )),
             _ => None,

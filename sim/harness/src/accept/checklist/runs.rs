@@ -218,12 +218,12 @@ impl<'a> Runs<'a> {
         self.system.destinations()
     }
 
-    /// The takeovers that a sweep would stage in a fault-free run.
+    /// The takeovers that a sweep would stage in a fault-free run, for every kind of job.
     pub(super) fn takeovers(&self, base: &Trial) -> Vec<Candidate> {
         let kind = ProxyFaultKind::Takeover(Successor::Working);
         match base.policy {
             Some(policy) if self.environment(base).has_proxy_fault(kind) => {
-                takeovers::candidates(&self.system, &base.plan, policy)
+                takeovers::candidates(&self.system, &base.plan, policy, usize::MAX)
             }
             _ => Vec::new(),
         }

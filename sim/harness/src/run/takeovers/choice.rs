@@ -15,9 +15,6 @@ use crate::run::references::{Made, References};
 use crate::run::staged::loss;
 use crate::system::AnySystem;
 
-/// The kinds of job that are tried. Each costs a rehearsal before the sweep starts.
-const JOBS_MAX: usize = 3;
-
 /// The steps of a job at which a worker stalls early in a sweep.
 const LEADING_STEPS: usize = 3;
 
@@ -35,8 +32,13 @@ pub(crate) struct Candidate {
     pub(crate) leads: bool,
 }
 
-/// The takeovers of a fault-free plan, most promising first.
-pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec<Candidate> {
+/// The takeovers of a fault-free plan, most promising first. Each of its first `jobs_max` kinds of job costs a rehearsal.
+pub(crate) fn candidates(
+    system: &AnySystem,
+    plan: &Plan,
+    policy: Policy,
+    jobs_max: usize,
+) -> Vec<Candidate> {
     let system = &system.recording_calls();
     let references = References::new(system, plan, policy, Arc::default());
     let scene = if are_judged(system, plan) { scene(&references) } else { None };
@@ -48,7 +50,7 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
     let jobs = Jobs::of(&scene.history);
     let destinations = system.destinations();
     let mut all = Vec::new();
-    for mut stalls in jobs.stalls().into_iter().take(JOBS_MAX) {
+    for mut stalls in jobs.stalls().into_iter().take(jobs_max) {
         if let Some(first) = stalls.iter().position(|stall| jobs.follows_write(*stall)) {
             stalls.drain(..first);
         }
@@ -59,6 +61,13 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
             if !matches!(result, Err(NotJudged::Unclaimed)) {
                 break;
             }
+            stalls.remove(0);
+        }
+        // A worker that pops its job may first have to register it, as Celery does, before it is ever offered again.
+        if let (Err(NotJudged::NoSuccessor(_)), &[first, second, ..]) = (&result, &stalls[..])
+            && may_register(&scene, first)
+        {
+            result = rehearsal::of(&references, &scene, &jobs, second, Timers::Run);
             stalls.remove(0);
         }
         match result {
@@ -99,6 +108,14 @@ pub(crate) fn candidates(system: &AnySystem, plan: &Plan, policy: Policy) -> Vec
         }
     }
     all
+}
+
+/// Whether a step writes to the server from which a blocking read has taken its job.
+fn may_register(scene: &Made, stall: Stall) -> bool {
+    let [claim, step] = [stall.claim, stall.step].map(|call| &scene.history.operations[call]);
+    claim.request.as_ref().is_some_and(|request| request.blocks)
+        && step.writes
+        && step.peer_name() == claim.peer_name()
 }
 
 fn candidate(scene: &Made, stall: Stall, successor: Successor, leads: bool) -> Option<Candidate> {

@@ -11,6 +11,9 @@ use crate::run::takeovers;
 use crate::search::sites::OUTSIDE_WORKLOAD;
 use crate::system::{AnySystem, Depth, Environment};
 
+/// The kinds of job that are tried. Each costs a rehearsal before the sweep starts.
+const JOBS_MAX: usize = 3;
+
 /// The further steps of a job rarely show more than its first and its last.
 const LATER_RANK: usize = 3;
 
@@ -39,7 +42,7 @@ pub(super) fn cells(
     {
         return Vec::new();
     }
-    let candidates = takeovers::candidates(system, plan, census.policy()).into_iter();
+    let candidates = takeovers::candidates(system, plan, census.policy(), JOBS_MAX).into_iter();
     let cells = candidates.enumerate().filter_map(|(place, candidate)| {
         let site = all.iter().find(|one| one.site.moment.trigger() == candidate.fault.trigger)?;
         let kind = match candidate.loss {

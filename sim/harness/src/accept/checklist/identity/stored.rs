@@ -167,12 +167,14 @@ fn changed_payload(trial: &Rc<Trial>) -> Option<RowResult> {
     .map(RowResult::in_one_run)
 }
 
-/// The fourth row. The first kind of write prepares an operation, so a server crashes before each other one.
+/// The fourth row. A server crashes before each kind of write, but for the first if that prepares an operation before its response.
 fn crashes(runs: &mut Runs<'_>, base: &Trial) -> Vec<RowResult> {
     let mut sites = BTreeSet::new();
     let mut kinds = writes(base);
     kinds.retain(|call| sites.insert(base.operation(*call).site));
-    if kinds.len() > 1 {
+    let answered_ns =
+        base.submissions.first().map_or(0, |first| base.operation(first.call).end_ns());
+    if kinds.len() > 1 && base.operation(kinds[0]).end_ns() <= answered_ns {
         kinds.remove(0);
     }
     if kinds.len() > CRASHES_MAX {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use holdover_history::check::{DefaultRule, NotJudged};
-use holdover_history::takeover::Succession;
+use holdover_history::takeover::{self, Succession};
 use holdover_history::{HostKind, Operation};
 
 use super::super::authority::{Authority, RESTART_AFTER_US};
@@ -106,7 +106,28 @@ impl<'a> Jobs<'a> {
                 write.store
             ));
         }
-        writes.values().map(|write| write.rows(runs)).collect()
+        let mut rows: Vec<_> = writes.values().map(|write| write.rows(runs)).collect();
+        for stall in takeover::Jobs::of(&base.history).stalls().into_iter().flatten() {
+            let write = base.operation(stall.step);
+            let is_staged =
+                until_commit(base, stall.step).iter().any(|call| writes.contains_key(call));
+            if write.is_write()
+                && write.delivery.store.is_some()
+                && write.peer_name().is_some_and(is_tested)
+                && !is_staged
+            {
+                let reason = base.secrets.mask_displayed(&format!(
+                    "No takeover was staged before `{}`. Its worker may hold no claim yet, no successor may come, or the fault model may exclude the stall.",
+                    write.label()
+                ));
+                if rows.is_empty() && !named.is_empty() {
+                    rows.push(vec![RowResult::unexercised(reason); ROWS.len()]);
+                } else {
+                    runs.notes.insert(reason);
+                }
+            }
+        }
+        rows
     }
 }
 
@@ -161,17 +182,22 @@ impl Write<'_> {
     fn rows(&self, runs: &mut Runs<'_>) -> Vec<RowResult> {
         let mut lease_ns = 0;
         let mut stalls = Vec::new();
+        let mut obstacles = Vec::new();
         for step in &self.steps {
-            let rows = self.takeover(runs, *step, &mut lease_ns);
-            stalls
-                .push(rows.unwrap_or_else(|reason| std::array::from_fn(|_| reason.clone().into())));
+            match self.takeover(runs, *step, &mut lease_ns) {
+                Ok(rows) => stalls.push(rows),
+                Err(reason) => obstacles.push(RowResult::from(reason)),
+            }
         }
-        let row = |index: usize| RowResult::any(stalls.iter().map(|rows| rows[index].clone()));
+        let row = |index: usize| {
+            RowResult::all(stalls.iter().map(|rows| rows[index].clone()))
+                .or_else(|| obstacles.first().cloned())
+        };
         let loss = self.lost_response(runs, lease_ns).unwrap_or_else(Into::into);
         (0..5).filter_map(row).chain([loss]).collect()
     }
 
-    /// The first five rows. `lease_ns` receives the time until B's claim.
+    /// The first five rows, unless no successor comes. `lease_ns` receives the time until B's claim.
     fn takeover(
         &self,
         runs: &mut Runs<'_>,
@@ -270,7 +296,9 @@ impl Write<'_> {
             let summary = format!(
                 "{host} restarted, which discarded the old write, and then granted {new} a claim of its own."
             );
-            return Ok(RowResult::pass(&trial, summary));
+            return Ok(
+                RowResult::of_finding(&trial).unwrap_or_else(|| RowResult::pass(&trial, summary))
+            );
         }
         Ok(self.stale_write(
             &trial,
