@@ -30,6 +30,9 @@ const PATIENCE_NS: u64 = 80 * 60 * SECOND_NS;
 const LOOK_NS: u64 = 40 * SECOND_NS;
 const WAKE_NS: u64 = 12 * SECOND_NS;
 
+/// The hosts run for longer after the last skip. A reaper may count its ticks, as Celery's acts only on each tenth.
+const LAST_WAKE_NS: u64 = 120 * SECOND_NS;
+
 /// Work is over if nothing has happened for as long as it takes without faults, up to this, and a margin.
 const GAP_NS_MAX: u64 = 90 * SECOND_NS;
 const MARGIN_NS: u64 = 15 * SECOND_NS;
@@ -293,6 +296,7 @@ impl Rehearser<'_> {
         gap_ns: u64,
     ) -> Result<Result<(), NotJudged>, Finding> {
         let deadline_ns = stalled_ns + self.patience_ns;
+        let last_skip_ns = deadline_ns.saturating_sub(LAST_WAKE_NS);
         let mut look_ns = stalled_ns + LOOK_NS;
         loop {
             progress.wait_until(look_ns.min(deadline_ns + gap_ns))?;
@@ -313,9 +317,11 @@ impl Rehearser<'_> {
                 _ if now_ns >= deadline_ns && (!is_busy || now_ns >= deadline_ns + gap_ns) => {
                     return Ok(Err(NotJudged::NoSuccessor(self.patience_ns / SECOND_NS)));
                 }
-                _ if is_busy || waited_ns < UNSKIPPED_NS_MAX => look_ns = now_ns + LOOK_NS,
+                _ if is_busy || waited_ns < UNSKIPPED_NS_MAX || now_ns >= last_skip_ns => {
+                    look_ns = now_ns + LOOK_NS
+                }
                 _ => {
-                    let by_ns = (waited_ns / 2).min(deadline_ns - now_ns);
+                    let by_ns = (waited_ns / 2).min(last_skip_ns - now_ns);
                     progress.follow(Interlude::Skip { at_ns: now_ns, by_ns })?;
                     look_ns = progress.execution.now_ns() + WAKE_NS;
                 }
