@@ -103,8 +103,8 @@ pub(crate) fn candidates(
         }
         // The handler of an error often records it without a fence. A worker that is not frozen would get there at once.
         if !matches!(Unit::of(&jobs, failing, call(&failing)), Unit::Request) {
-            let plain = candidate(&scene, failing, Successor::Finished, true);
-            all.extend(plain.map(|plain| Candidate { loss: loss(&plain.fault), ..plain }));
+            let finished = candidate(&scene, failing, Successor::Finished, true);
+            all.extend(finished.map(|base| Candidate { loss: loss(&base.fault), ..base }));
         }
     }
     all

@@ -318,7 +318,7 @@ impl Rehearser<'_> {
                     return Ok(Err(NotJudged::NoSuccessor(self.patience_ns / SECOND_NS)));
                 }
                 _ if is_busy || waited_ns < UNSKIPPED_NS_MAX || now_ns >= last_skip_ns => {
-                    look_ns = now_ns + LOOK_NS
+                    look_ns = now_ns + LOOK_NS;
                 }
                 _ => {
                     let by_ns = (waited_ns / 2).min(last_skip_ns - now_ns);
