@@ -1,6 +1,6 @@
 //! The plans with a fault that holdover stages with others: a race or a takeover.
 
-use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger};
 use crate::plan::Plan;
 use crate::world::FiredFault;
 
@@ -11,6 +11,11 @@ pub(crate) fn is_takeover(plan: &Plan) -> bool {
         && others
             .iter()
             .all(|other| restart_us(other).is_some() || Some(other) == loss(planned).as_ref())
+}
+
+/// The fault that stalls a worker at its request to a peer, until its successor has got this far.
+pub(crate) fn stall_fault(worker: &str, peer: &str, successor: Successor) -> Fault {
+    ProxyFault::new(worker, peer, ProxyFaultKind::Takeover(successor)).into()
 }
 
 /// The fault that loses the request at which a takeover stalls its worker.

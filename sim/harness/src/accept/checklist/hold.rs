@@ -12,8 +12,9 @@ use holdover_history::HostKind;
 
 use super::attempt::Attempt;
 use super::runs::Trial;
-use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind, Successor};
+use crate::fault::{Fault, PlannedFault, Successor};
 use crate::plan::role_of;
+use crate::run::staged::stall_fault;
 use crate::search::takeover::{Hold, outlast_timeout};
 use crate::system::Environment;
 
@@ -56,10 +57,7 @@ impl Way {
             Self::Plain(hold) | Self::Proxied(hold) => {
                 hold.fault(&write.sender, &write.destination, for_us)
             }
-            Self::Staged(successor) => {
-                let kind = ProxyFaultKind::Takeover(successor);
-                ProxyFault::new(&*write.sender, &*write.destination, kind).into()
-            }
+            Self::Staged(successor) => stall_fault(&write.sender, &write.destination, successor),
             Self::Suspended => Fault::Suspend { host: write.sender.to_string(), for_us },
         }
     }

@@ -8,11 +8,11 @@ use holdover_history::takeover::{Jobs, Stall, Succession};
 
 use super::rehearsal::{Timers, Unit};
 use super::{are_judged, is_destination, rehearsal, scene};
-use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Successor};
+use crate::fault::{PlannedFault, Successor};
 use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::run::references::{Made, References};
-use crate::run::staged::loss;
+use crate::run::staged::{loss, stall_fault};
 use crate::system::AnySystem;
 
 /// The steps of a job at which a worker stalls early in a sweep.
@@ -120,8 +120,7 @@ fn may_register(scene: &Made, stall: Stall) -> bool {
 
 fn candidate(scene: &Made, stall: Stall, successor: Successor, leads: bool) -> Option<Candidate> {
     let step = &scene.history.operations[stall.step];
-    let kind = ProxyFaultKind::Takeover(successor);
-    let fault = ProxyFault::new(&*step.host.name, step.peer_name()?, kind).into();
+    let fault = stall_fault(&step.host.name, step.peer_name()?, successor);
     let fault = PlannedFault { trigger: scene.packet(stall.step)?, fault };
     Some(Candidate { fault, loss: None, successor, leads })
 }

@@ -21,14 +21,15 @@ use super::{NO_CHANGE, NO_COPY, NO_ID, NO_RIVALS, ROWS, clashing_ids, crash_befo
 const CRASHES_MAX: usize = 4;
 
 pub(super) fn results(runs: &mut Runs<'_>, views: &[View<'_>]) -> Vec<RowResult> {
-    if views.iter().all(|view| writes(view.trial).is_empty()) {
+    let all_writes: Vec<_> = views.iter().map(|view| writes(view.trial)).collect();
+    if all_writes.iter().all(Vec::is_empty) {
         return vec![runs.no_write().into(); ROWS.len()];
     }
     let mut different = Vec::new();
     let mut identical = Vec::new();
     let mut crashed = Vec::new();
     let mut routes = BTreeSet::new();
-    for view in views {
+    for (view, writes) in views.iter().zip(&all_writes) {
         let trial = view.trial;
         let is_keyed =
             |request: &&Submission| request.payload.id.is_some() && view.has_succeeded(request);
@@ -42,15 +43,16 @@ pub(super) fn results(runs: &mut Runs<'_>, views: &[View<'_>]) -> Vec<RowResult>
         for request in trial.submissions.iter().filter(is_keyed) {
             let call = trial.operation(request.call);
             if routes.insert((call.label(), &request.payload.tool)) {
-                let last = writes(trial)
-                    .into_iter()
+                let last = writes
+                    .iter()
+                    .copied()
                     .rfind(|write| trial.operation(*write).at_ns <= call.end_ns());
                 let last = last.unwrap_or(0).max(request.call);
                 identical.extend(view.double_clicks(runs, request, last, |run| copy(run, request)));
             }
         }
         if routes.len() > route_count {
-            crashed.extend(crashes(runs, trial));
+            crashed.extend(crashes(runs, trial, writes));
         }
     }
     let changed = views.iter().filter_map(|view| changed_payload(view.trial));
@@ -168,9 +170,9 @@ fn changed_payload(trial: &Rc<Trial>) -> Option<RowResult> {
 }
 
 /// The fourth row. A server crashes before each kind of write, but for the first if that prepares an operation before its response.
-fn crashes(runs: &mut Runs<'_>, base: &Trial) -> Vec<RowResult> {
+fn crashes(runs: &mut Runs<'_>, base: &Trial, writes: &[usize]) -> Vec<RowResult> {
     let mut sites = BTreeSet::new();
-    let mut kinds = writes(base);
+    let mut kinds = writes.to_vec();
     kinds.retain(|call| sites.insert(base.operation(*call).site));
     let answered_ns =
         base.submissions.first().map_or(0, |first| base.operation(first.call).end_ns());

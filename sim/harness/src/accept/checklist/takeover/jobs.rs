@@ -16,7 +16,8 @@ use super::super::verdict::RowResult;
 use super::{ROWS, recovery_us};
 use crate::accept::Status;
 use crate::check::wording::remarks::clause;
-use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger};
+use crate::fault::{PlannedFault, Successor, Trigger};
+use crate::run::staged::stall_fault;
 use crate::run::takeovers::Candidate;
 use crate::wire::{is_named, site_role};
 
@@ -159,9 +160,7 @@ fn stage(
 ) -> Result<Rc<Trial>, Unexercised> {
     let call = base.operation(step);
     let start = base.request(step)?;
-    let kind = ProxyFaultKind::Takeover(progress);
-    let fault =
-        ProxyFault::new(&*call.host.name, call.peer_name().unwrap_or_default(), kind).into();
+    let fault = stall_fault(&call.host.name, call.peer_name().unwrap_or_default(), progress);
     let mut faults = vec![PlannedFault { trigger: start.trigger, fault }];
     let trigger = Trigger::At { at_us: start.at_us + RESTART_AFTER_US };
     faults.extend(restarted.map(|host| runs.restart(base, host, trigger)));
