@@ -4,9 +4,10 @@
 
 use std::fs;
 
+use holdover::trace::{Fate, Trace};
 use tempfile::TempDir;
 
-use super::lost_work::assert_run;
+use super::lost_work::{assert_output, assert_run};
 use super::{folder, holdover, json};
 
 const NO_LIMITS: &str = "reject a request bank -> outside with HTTP 503 at GET /limits";
@@ -49,6 +50,26 @@ fn a_retry_shows_a_debit_without_its_credit() {
     assert_run(bank("transfer", "", ["", ""]).path(), NO_LIMITS, 1, &parts);
     assert_run(bank("transfer", "atomic", ["", ""]).path(), NO_LIMITS, 0, &["HOLDS"]);
     assert_run(bank("transfer", "", ["", "retry-failed = false"]).path(), NO_LIMITS, 0, &[]);
+}
+
+#[test]
+fn a_blocked_retry_heads_its_report_and_its_responses_arrive() {
+    require_python!();
+    let folder = bank("issue", "", ["", "may-fail = true"]);
+    let parts = [
+        "FAILED work-finishes: the retry of `POST /issues` fails with `409`, after its first attempt left a row in `cards`.",
+        "POST /issues => 409 (the user tries again",
+    ];
+    assert_output(folder.path(), &["run", "--fault", NO_LIMITS, "--save", "a.toml"], 1, &parts);
+    assert_output(folder.path(), &["replay", "a.toml", "--trace", "a.json"], 1, &[]);
+    let text = fs::read_to_string(folder.path().join("a.json")).unwrap();
+    let trace = Trace::from_json("a.json", &text).unwrap();
+    // The client exits with 1, which is no fault.
+    let faults: Vec<_> = trace.faults.iter().map(|fault| fault.text.as_str()).collect();
+    assert_eq!(faults, ["reject a request bank -> outside with HTTP 503"]);
+    let responses = trace.messages.iter().filter(|message| message.to == "tests");
+    let fates: Vec<_> = responses.map(|message| message.fate).collect();
+    assert_eq!(fates, [Fate::Arrived; 4]);
 }
 
 #[test]

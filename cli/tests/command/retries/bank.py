@@ -41,6 +41,13 @@ def add_card(db):
     return True
 
 
+def issue_card(db):
+    if db.execute("SELECT 1 FROM cards").fetchone():
+        raise FileExistsError
+    db.execute("INSERT INTO cards VALUES (NULL, 'ann', 'ordered')")
+    return send("outside", "GET /limits") and db.execute("UPDATE cards SET state = 'issued'")
+
+
 def delete_cards(db):
     return db.execute("DELETE FROM cards")
 
@@ -48,14 +55,18 @@ def delete_cards(db):
 def serve():
     db = sqlite3.connect("bank.db", isolation_level=None)
     db.executescript(SCHEMA)
-    handlers = {b"POST /cards": add_card, b"DELETE /cards": delete_cards}
+    handlers = {b"POST /cards": add_card, b"DELETE /cards": delete_cards, b"POST /issues": issue_card}
     listener = socket.create_server(("", 80))
     while True:
         with contextlib.suppress(OSError), listener.accept()[0] as peer:
             line, _, headers = peer.recv(999).partition(b" HTTP")
             if LOGIN.encode() in headers:
-                status = "200 OK" if handlers.get(line, transfer)(db) else "500 Internal Server Error"
-                peer.sendall(f"HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n".encode())
+                body = ""
+                try:
+                    status = "200 OK" if handlers.get(line, transfer)(db) else "500 Internal Server Error"
+                except FileExistsError:
+                    status, body = "409 Conflict", "the card already exists"
+                peer.sendall(f"HTTP/1.1 {status}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
         if "prints" in MODE and db.execute("SELECT 1 FROM cards WHERE state = 'ordered'").fetchone():
             state = "printed" if send("outside", "POST /prints") else "declined"
             db.execute("UPDATE cards SET state = ?", [state])
@@ -65,6 +76,8 @@ if sys.argv[1] == "serve":
     serve()
 elif sys.argv[1] == "transfer":
     send("bank", "POST /transfers")
+elif sys.argv[1] == "issue":
+    sys.exit(not send("bank", "POST /issues"))
 elif sys.argv[1] == "both":
     send("bank", "POST /transfers")
     send("bank", "POST /gifts")

@@ -63,8 +63,11 @@ impl Completer<'_> {
             When::Trigger(trigger) => is_open && time_of(trigger).is_none(),
             When::Site(_) => true,
         };
-        let fault_free =
-            written.iter().any(needs_survey).then(|| self.survey(&plan)).transpose()?;
+        let fault_free = written
+            .iter()
+            .any(needs_survey)
+            .then(|| self.survey_without_faults(&plan, &written))
+            .transpose()?;
         let mut heal_at_us = fault_free.as_ref().map_or(0, Survey::end_us).max(workload_us);
         let (mut notes, mut resolved) = (Vec::new(), Vec::new());
         let mut pending: Vec<_> = written.iter().enumerate().collect();
@@ -128,6 +131,25 @@ impl Completer<'_> {
         })?;
         let outlasts_clients = Policy::of(&world).outlasts_clients;
         Ok(if outlasts_clients { PROGRAM_WORKLOAD_US } else { quiet(Value::Null).heal_at_us })
+    }
+
+    /// Refuses ambiguous sites after one run. Its state is not compared, because references can take minutes.
+    fn survey_without_faults(
+        self,
+        plan: &Plan,
+        written: &[WrittenFault],
+    ) -> Result<Survey, PlanError> {
+        let system = &self.system.without_comparisons();
+        let completer = Completer { system, hosts: self.hosts, hang_after: self.hang_after };
+        let survey = completer.survey(plan)?;
+        for WrittenFault { fault, when } in written {
+            if let When::Site(site) = when
+                && let Some(problem) = survey.sites.ambiguity(site, fault)
+            {
+                return Err(invalid(fault, problem));
+            }
+        }
+        Ok(survey)
     }
 
     fn survey(self, plan: &Plan) -> Result<Survey, PlanError> {
@@ -211,5 +233,48 @@ fn lasts_us(fault: &Fault) -> u64 {
         Fault::ClockStep { .. } => 0,
         Fault::CrashLoop { times, .. } => total_us.get().saturating_mul((*times).into()),
         _ => total_us.get(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use holdover_engine::net::{TcpListener, TcpStream};
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    use crate::sweep::Once;
+
+    const REQUEST: &[u8] = b"GET /prices HTTP/1.1\r\nHost: store\r\n\r\n";
+    static RUNS: AtomicUsize = AtomicUsize::new(0);
+
+    async fn serve() -> io::Result<()> {
+        RUNS.fetch_add(1, Ordering::Relaxed);
+        let listener = TcpListener::bind("0.0.0.0:80").await?;
+        loop {
+            let (mut stream, _) = listener.accept().await?;
+            stream.read_exact(&mut [0; REQUEST.len()]).await?;
+            stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").await?;
+        }
+    }
+
+    async fn ask() -> io::Result<()> {
+        let mut stream = TcpStream::connect("store:80").await?;
+        stream.write_all(REQUEST).await?;
+        stream.read_u8().await.map(drop)
+    }
+
+    #[test]
+    fn an_ambiguous_site_is_refused_after_one_run() {
+        let shop = crate::system("shop", |world| {
+            world.try_host("store", serve);
+            world.client("anna", ask);
+            world.client("bert", ask);
+        });
+        let faults = ["freeze store for 1s at 1ms", "freeze store for 1s before GET /prices"];
+        let problem = Once::plan(&shop.into(), None, &faults.map(String::from)).unwrap_err();
+        assert!(problem.to_string().contains("`GET /prices` is ambiguous"), "{problem}");
+        assert_eq!(RUNS.load(Ordering::Relaxed), 1);
     }
 }

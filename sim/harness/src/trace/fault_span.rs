@@ -123,7 +123,7 @@ pub(super) fn injections(notes: &[(Place, Note)]) -> Vec<Injection> {
                     injection.span.ends.is_none() && injection.fault.as_ref() == Some(fault)
                 });
             }
-            Note::Down { host, has_succeeded } => {
+            Note::Down { host, has_finished } => {
                 for injection in &mut injections {
                     if injection.is_open(Effect::Frozen, host)
                         || injection.is_open(Effect::Stalled, host)
@@ -131,9 +131,9 @@ pub(super) fn injections(notes: &[(Place, Note)]) -> Vec<Injection> {
                         injection.span.ends = Some(place);
                     }
                 }
-                // A client that a fault has terminated may exit with 0 too, but it starts again.
+                // A client that a fault has terminated may exit by itself too, but it starts again.
                 let restarts = |(_, later): &(Place, Note)| matches!(later, Note::Up { host: up } if up == host);
-                if *has_succeeded && !notes[index..].iter().any(restarts) {
+                if *has_finished && !notes[index..].iter().any(restarts) {
                     continue;
                 }
                 let (effect, hosts, text) =

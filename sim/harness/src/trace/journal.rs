@@ -19,8 +19,8 @@ pub(super) enum Note {
     Ended(Fault),
     Down {
         host: String,
-        /// Whether it is a client that has exited with 0, or whose workload a race has ended.
-        has_succeeded: bool,
+        /// Whether it is a client that has exited by itself, or whose workload a race has ended.
+        has_finished: bool,
     },
     Up {
         host: String,
@@ -61,16 +61,15 @@ impl Journal {
     pub(super) fn keep(&self, world: &mut World) {
         let journal = self.clone();
         self.recorder.attach(world);
-        let (clients, mut succeeded) = (world.busy_clients(), None);
+        let (clients, mut finished) = (world.busy_clients(), None);
         world.watch(move |sight| {
             if let Sight::Shown { host, what, .. } = *sight
-                && (matches!(what.downcast_ref(), Some(ProcessExit(0)))
-                    || what.is::<WorkloadEnded>())
+                && (what.is::<ProcessExit>() || what.is::<WorkloadEnded>())
             {
-                succeeded = clients.iter().find(|client| *client == host).cloned();
+                finished = clients.iter().find(|client| *client == host).cloned();
             }
 
-            if let Some((at_ns, what)) = note(sight, &mut succeeded) {
+            if let Some((at_ns, what)) = note(sight, &mut finished) {
                 journal.note(at_ns, what);
             }
         });
@@ -111,16 +110,16 @@ fn log(PrintedLine { at_ns, host, text, is_error, .. }: PrintedLine) -> (u64, No
     (at_ns, Note::Log { host, level, text, spans: Vec::new() })
 }
 
-/// `succeeded` is the client that is about to go down without a fault.
-fn note(sight: &Sight<'_>, succeeded: &mut Option<String>) -> Option<(u64, Note)> {
+/// `finished` is the client that is about to go down without a fault.
+fn note(sight: &Sight<'_>, finished: &mut Option<String>) -> Option<(u64, Note)> {
     let owned = str::to_owned;
     Some(match *sight {
         Sight::Event(record) => (record.at_ns, Note::Event(record.clone())),
         Sight::Struck { at_ns, fault } => (at_ns, Note::Injected(fault.clone())),
         Sight::Ended { at_ns, fault } => (at_ns, Note::Ended(fault.clone())),
         Sight::Down { at_ns, host } => {
-            let has_succeeded = succeeded.take().as_deref() == Some(host);
-            (at_ns, Note::Down { host: owned(host), has_succeeded })
+            let has_finished = finished.take().as_deref() == Some(host);
+            (at_ns, Note::Down { host: owned(host), has_finished })
         }
         Sight::Up { at_ns, host } => (at_ns, Note::Up { host: owned(host) }),
         Sight::Held { at_ns, host, point, is_alone: true } => {

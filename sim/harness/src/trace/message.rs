@@ -17,7 +17,7 @@ use super::journal::Note;
 use crate::evidence::Secrets;
 use crate::fault::{Fault, ProxyFaultKind};
 use crate::run::Run;
-use crate::wire::{Labels, PacketId};
+use crate::wire::{Call, Labels, PacketId};
 use crate::world::{What, nanoseconds};
 
 /// A message between two hosts.
@@ -105,6 +105,8 @@ pub(super) struct Draft {
     is_datagram: bool,
     /// The fault that dropped or redelivered it.
     cause: Option<Fault>,
+    /// Whether it is the response to a retry that holdover has sent.
+    answers_retry: bool,
 }
 
 impl Draft {
@@ -162,6 +164,7 @@ pub(super) fn drafts(
             bytes: data.len(),
             is_datagram: *is_datagram,
             cause: None,
+            answers_retry: false,
         });
     }
     name(&mut drafts, notes);
@@ -170,6 +173,21 @@ pub(super) fn drafts(
         drafts.iter_mut().map(|draft| ((&draft.from, &draft.to), &mut draft.data)),
     );
     drafts
+}
+
+/// Marks the responses to holdover's retries. It receives them as they leave, so no packet reaches the client.
+pub(super) fn receive_retries(drafts: &mut [Draft], calls: &[Call]) {
+    for call in calls.iter().filter(|call| call.is_retry()) {
+        let Some(response) = &call.response else { continue };
+        for draft in &mut *drafts {
+            if (&*draft.from, &*draft.to) == (&*call.server, &*call.client)
+                && draft.nth.is_some_and(|nth| response.packets.contains(&nth))
+            {
+                draft.answers_retry = true;
+                draft.arrives_ns = vec![draft.sent_ns];
+            }
+        }
+    }
 }
 
 /// Labels messages with the kinds given by their senders. A message that was announced but never
@@ -223,6 +241,7 @@ fn name(drafts: &mut Vec<Draft>, notes: &[(u64, Note)]) {
                 bytes: 0,
                 is_datagram: true,
                 cause: Some((*cause).clone()),
+                answers_retry: false,
             });
             continue;
         }
@@ -302,6 +321,9 @@ impl Circumstances<'_> {
     fn fate(&self, draft: &Draft) -> (Fate, Option<String>) {
         let Draft { sent_ns, from, to, .. } = draft;
         let text = |injection: &Injection| injection.span.text.clone();
+        if draft.answers_retry {
+            return (Fate::Arrived, None);
+        }
         if let Some(cause) = &draft.cause {
             let is_lost = matches!(cause, Fault::LoseMessage { .. });
             return (if is_lost { Fate::Lost } else { Fate::Doubled }, Some(cause.to_string()));

@@ -11,7 +11,7 @@ use super::identity::{Finder, Intents};
 
 use super::journal::{Journal, Note};
 use super::log::{self, Log};
-use super::message::{Circumstances, Draft, drafts};
+use super::message::{Circumstances, Draft, drafts, receive_retries};
 use super::tenure::tenures;
 use super::{Clock, Found, Place, Trace, VERSION, withheld};
 use crate::fault::Fault;
@@ -59,7 +59,8 @@ impl Trace {
         let notes = journal.notes(&recording.output);
         let last_ns = notes.last().map_or(0, |(at_ns, _)| *at_ns);
         let ends_ns = nanoseconds(run.simulated).max(last_ns);
-        let drafts = drafts(&notes, run, &labels, &recorder.capture.secrets());
+        let mut drafts = drafts(&notes, run, &labels, &recorder.capture.secrets());
+        receive_retries(&mut drafts, &recording.calls);
         let packets = drafts.iter().map(Draft::packet).collect();
         let order = Order::new(&notes, &drafts);
         let end = Place { at: ends_ns, order: order.0.len() as u64 };

@@ -172,6 +172,9 @@ impl Wording<'_> {
     fn words(&self, anomaly: &Anomaly) -> Words {
         let mut words = self.words_of_evidence(&anomaly.evidence);
         if let Some(retried) = &anomaly.retry {
+            if let Some(headline) = retry::headline(retried, &anomaly.evidence) {
+                words.problem = format!("{headline}.\n  In the end, {}", words.problem);
+            }
             words.problem += &retry::evidence(retried, &self.world.secrets());
             words.remedies.insert(0, retry::REMEDY.into());
             words.remedies.push(retry::exemption(retried, self.interface));

@@ -1,7 +1,8 @@
 //! The part of an explanation on a retry: what the first attempt had left, and what the retry got.
 
 use holdover_events::text::one_line;
-use holdover_history::check::Retried;
+use holdover_history::check::{Evidence, Retried};
+use holdover_history::rules::rows::RowBreach;
 
 use super::row_table;
 use crate::evidence::Secrets;
@@ -15,6 +16,32 @@ const TABLES_MAX: usize = 2;
 pub(super) const REMEDY: &str = "Make the request all or nothing: put its writes in one transaction, and store that an \
     effect is due before you make it. A retry must finish what the first attempt has left, under the same idempotency key. \
     A repeated PUT or DELETE must skip the work that is done.";
+
+/// The first line of a problem, if the work is unfinished and its retry has got an error.
+pub(super) fn headline(retried: &Retried, evidence: &Evidence) -> Option<String> {
+    let is_unfinished = if let Evidence::Rows { violation, .. } = evidence {
+        matches!(
+            violation.breach,
+            RowBreach::Unfinished(_)
+                | RowBreach::HalfMade
+                | RowBreach::GivenUp
+                | RowBreach::Bystander
+                | RowBreach::Unexplained
+        )
+    } else {
+        matches!(evidence, Evidence::Missing { .. })
+    };
+    let status = retried.statuses[1]?;
+    if !is_unfinished || status < 400 {
+        return None;
+    }
+    let mut tables = retried.rows.iter();
+    let leftover = tables.find(|table| table.rows.iter().any(|row| row.usual.is_none()));
+    let leftover = leftover.map_or_else(String::new, |table| {
+        format!(", after its first attempt left a row in `{}`", table.name)
+    });
+    Some(one_line(&format!("the retry of `{}` fails with `{status}`{leftover}", retried.request)))
+}
 
 /// Lines of evidence, each after a line break.
 pub(super) fn evidence(retried: &Retried, secrets: &Secrets) -> String {

@@ -40,6 +40,10 @@ impl Conversation {
             (None, None) => return format!("not delivered{end}"),
             (Some(sent), _) => &sent.kind,
         };
+        if call.is_retry() {
+            // Holdover receives this response in the client's place.
+            return kind.clone();
+        }
         if self.has_outlived_client(call) {
             format!("{kind}, but {client} had stopped")
         } else if received.is_none()

@@ -121,6 +121,17 @@ impl KnownSites {
             && (self.reported.select(written, fault).is_ok() || self.is_listed(written, fault))
     }
 
+    /// The problem with words that fit several sites, unless a run with other faults could settle it.
+    pub(crate) fn ambiguity(&self, written: &WrittenSite, fault: &Fault) -> Option<String> {
+        if written.packet.is_some() || self.depends_on_run(written, fault) {
+            return None;
+        }
+        match self.find(written, fault) {
+            Err(Miss::Ambiguous(problem)) => Some(problem),
+            Ok(_) | Err(Miss::Unknown(_)) => None,
+        }
+    }
+
     fn is_listed(&self, written: &WrittenSite, fault: &Fault) -> bool {
         !self.listed_packets(written, fault).is_empty()
             || !self.local_steps(written, fault).is_empty()
