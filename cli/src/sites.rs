@@ -36,9 +36,8 @@ impl Arguments {
 /// The flags that limit a command to some sites.
 #[derive(clap::Args)]
 pub(crate) struct SiteChoice {
-    /// Only the sites up to this depth: next to the effects that rules watch, in the rest of the
-    /// workload, or anywhere. A sweep tries their core faults and follow-ups, and exits with 1 if a core
-    /// fault is left.
+    /// Only the core faults up to this depth: the likeliest ones, all next to the effects that rules
+    /// watch, those in the rest of the workload, or all. A sweep exits with 1 if one is left.
     #[arg(long, value_parser = depth_parser())]
     depth: Option<Depth>,
     /// Only the sites whose label or host contains this text.

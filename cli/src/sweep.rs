@@ -52,9 +52,8 @@ pub struct Arguments {
     /// Preparation and saved plans take additional time, and shrinking programs' failures up to a quarter more.
     #[arg(long, value_name = "TIME", value_parser = duration::parse, help_heading = "What to run")]
     duration: Option<Duration>,
-    /// With --depth or --focus, give every pause a run of its own. By default, several share a run, which
-    /// is split if a server reacts.
-    #[arg(long, help_heading = "What to run")]
+    /// Has no effect, because every pause has a run of its own.
+    #[arg(long, hide = true)]
     no_packing: bool,
     /// Stop at the first failure, including that of a saved plan.
     #[arg(long, help_heading = "What to run")]
@@ -267,7 +266,6 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     if is_range && arguments.choice.is_given() {
         return Err("--depth and --focus run no random seeds; use --seeds N, not a range".into());
     }
-    let sweep = if arguments.no_packing { sweep.without_packing() } else { sweep };
     let sweep = arguments.choice.apply(sweep)?;
     let mut sweep = match (&arguments.seeds, arguments.duration) {
         (_, Some(Duration::ZERO)) => return Err("--duration: must be more than zero".into()),

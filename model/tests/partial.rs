@@ -40,6 +40,7 @@ fn assert_results(invariant: &str, cases: &[(&str, &str)]) {
         }
         for doubt in monitor.doubts() {
             let result = match (doubt.may_be_lost, doubt.is_kind_logged) {
+                _ if doubt.is_settled => "settled".into(),
                 (true, _) => format!("lost {}", doubt.missing),
                 (false, false) => format!("unlogged {}", doubt.missing),
                 (false, true) => "broken".into(),
@@ -62,6 +63,39 @@ fn a_dispatch_without_a_claim() {
             ("operation-claimed; dispatched operation_id=op-2", "broken"),
         ],
     );
+}
+
+#[test]
+fn a_ledger_that_finishes_an_operation_has_claimed_it() {
+    let finished = "status-changed; dispatched; status-changed from=dispatched to=committed";
+    assert_results(
+        "claim-before-dispatch",
+        &[
+            (finished, "settled"),
+            // Each of these would break a rule if the claim were logged.
+            ("status-changed; dispatched", "lost operation-claimed"),
+            ("dispatched; status-changed from=dispatched to=committed", "lost operation-claimed"),
+            (&format!("{finished}; operation-claimed operation_id=op-2"), "lost operation-claimed"),
+        ],
+    );
+}
+
+#[test]
+fn a_replay_proves_an_effect_unless_that_may_have_been_wrong() {
+    let takeover = "takeover-complete worker=B epoch=2";
+    let failure = "status-changed from=dispatched to=failed_before_effect";
+    let lost = "lost effect-committed";
+    for (middle, expected) in [
+        ("effect-replayed".to_owned(), "settled"),
+        (format!("effect-replayed; {takeover}"), "settled"),
+        (format!("{takeover}; effect-replayed"), lost),
+        (format!("effect-replayed; {failure}"), lost),
+        ("effect-replayed version_after=2".into(), lost),
+        ("effect-replayed epoch=7".into(), lost),
+    ] {
+        let log = format!("lease-granted; {middle}; operation-completed");
+        assert_results("receipt-binds-intent", &[(&log, expected)]);
+    }
 }
 
 #[test]

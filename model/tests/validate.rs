@@ -153,6 +153,19 @@ fn late_and_repeated_receipts_conform() {
 }
 
 #[test]
+fn a_restarted_role_may_repeat_its_latest_receipt() {
+    let commit = "status-changed from=dispatched to=committed";
+    for log in [
+        "operation-claimed; operation-claimed",
+        &format!("operation-claimed; status-changed; {commit}; {commit}"),
+        "lease-granted; lease-ended; lease-ended; lease-granted epoch=2",
+    ] {
+        assert_eq!(missing("", log), Some(vec![]), "{log}");
+    }
+    assert_eq!(missing("", "lease-granted; lease-ended; lease-granted epoch=2; lease-ended"), None);
+}
+
+#[test]
 fn no_missing_receipt_takes_a_role_back() {
     for log in [
         "fence-advanced epoch=2; effect-committed",

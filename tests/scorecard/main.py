@@ -53,7 +53,7 @@ def argument_parser() -> argparse.ArgumentParser:
     )
     add(
         "--depth",
-        choices=["effects", "workload", "all"],
+        choices=["quick", "effects", "workload", "all"],
         help="sweep every core fault to this depth",
     )
     return parser

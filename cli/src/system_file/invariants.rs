@@ -99,17 +99,16 @@ impl Judge for AuditedInvariants {
     }
 
     fn heard(&self) -> Vec<(String, bool)> {
+        let open = self.excused.iter().filter(|(doubt, _)| !doubt.is_settled);
         let of_rule = |result: &RuleResult| {
             let (name, is_checked) = (result.invariant, result.status() != RuleStatus::NotChecked);
-            let is_in_doubt =
-                self.excused.iter().any(|(doubt, _)| doubt.violation.invariant == name);
+            let is_in_doubt = open.clone().any(|(doubt, _)| doubt.violation.invariant == name);
             let could_fail = (is_checked || result.could_fail) && !is_in_doubt;
             let in_part = could_fail.then(|| (part_of(name.as_str(), "in part"), is_checked));
             in_part.into_iter().chain([(name.to_string(), could_fail)])
         };
-        let missing = self
-            .excused
-            .iter()
+        let missing = open
+            .clone()
             .map(|(doubt, broken)| (missing_receipt(&broken.rule, doubt.missing), false));
         self.results.iter().flat_map(of_rule).chain(missing).collect()
     }

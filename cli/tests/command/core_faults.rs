@@ -64,7 +64,7 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
         report.contains("PARTIAL shop: no failure in 1 of 4 core faults at effects"),
         "{report}"
     );
-    assert!(report.contains("NOT TRIED: 5 core faults. --seeds 7 would try them all"), "{report}");
+    assert!(report.contains("Next: --seeds 7 would try the 5 remaining core faults"), "{report}");
     let tried = |report: Value| report["core_faults"]["tried"].clone();
     assert_eq!(tried(sweep(path, "--seeds 6 --first-seed 7")), 5);
 
@@ -73,14 +73,17 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
     }
     let report = output(path, "merge shards", 0);
     assert!(report.contains("HOLDS shop: all 6 core faults at 3 sites"), "{report}");
-    assert!(!report.contains("NOT TRIED"), "{report}");
+    assert!(!report.contains("remaining"), "{report}");
     let merged = json(&holdover(path, &["merge", "shards", "--json"]));
     assert_eq!(
         ["sites", "total", "tried"].map(|key| merged["core_faults"][key].clone()),
         [3, 6, 6]
     );
 
-    assert!(output(path, "sweep --seeds 0..4", 0).contains("NOT TRIED: 6 core faults. With the"));
+    assert!(
+        output(path, "sweep --seeds 0..4", 0)
+            .contains("in 4 random runs. Next: with the default mix")
+    );
     assert!(output(path, "sweep --seeds 0..4 --first-seed 1", 2).contains("use --seeds N"));
 }
 
@@ -90,7 +93,7 @@ fn the_budget_names_a_mix_that_is_not_the_default() {
     let folder = shop(&BOOKINGS, "only = ['lose-request', 'lose-response']", true);
     let report = output(folder.path(), "sweep --seeds 2 --mix matrix=1", 0);
     let budget = "--seeds 6 --mix matrix=1,swarm=0,mutation=0";
-    assert!(report.contains(&format!("{budget} would try them all")), "{report}");
+    assert!(report.contains(&format!("{budget} would try the 4 remaining")), "{report}");
     let report = output(folder.path(), &format!("sweep {budget}"), 0);
     assert!(report.contains("HOLDS shop: all 6 core faults"), "{report}");
 }

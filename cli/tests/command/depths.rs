@@ -76,9 +76,41 @@ fn the_first_plan_loses_the_write_after_the_effect() {
     let pass =
         output(shop("after", "'lose-request'", true).path(), "sweep --depth effects --verbose", 0);
     let verdict = "PARTIAL shop: no failure in 3 of 3 core faults at effects, 0 of 3 in the workload \
-                   and 0 of 3 others also tried";
+                   and 0 of 3 others. Next: --depth workload would try 3 more";
     assert!(pass.contains("at most 20s") && pass.contains("`faults.longest`"), "{pass}");
     assert!(pass.contains(verdict) && pass.contains(" and 0 random seeds"), "{pass}");
+}
+
+#[test]
+fn a_quick_sweep_tries_one_fault_for_each_outcome_and_starts_the_deeper_ones() {
+    require_python!();
+    let faults = "'lose-request', 'lose-response', 'http-error-after', 'http-error-before', 'kill'";
+    let folder = shop("after", faults, true);
+    let path = folder.path();
+    let listing = report(path, "sites --depth effects");
+    let sites = listing["sites"].as_array().unwrap().iter();
+    let counts: Vec<_> = sites.map(|site| [&site["quick_faults"], &site["core_faults"]]).collect();
+    // The read is only lost, and each write gets two of its five statuses.
+    assert_eq!(counts, [[1, 9], [6, 9], [6, 9]]);
+
+    let ending =
+        "PARTIAL shop: no failure in 13 of 13 quick faults, which are only the likeliest of";
+    let summary = output(path, "sweep --depth quick --strict", 0);
+    assert!(
+        summary.contains(ending) && summary.contains("--depth effects would try 14 more"),
+        "{summary}"
+    );
+    let deeper = report(path, "sweep --depth all --seeds 13");
+    assert_eq!(
+        deeper["core_faults"]["quick"],
+        serde_json::json!({ "sites": 3, "total": 13, "tried": 13 })
+    );
+    assert!(output(path, "sweep --depth quick --seeds 2", 1).contains("2 of 13 quick faults"));
+    let broken = shop("after", faults, false);
+    assert!(
+        output(broken.path(), "sweep --depth quick --fail-fast --no-shrink", 1)
+            .contains("FAILED once")
+    );
 }
 
 #[test]
@@ -142,7 +174,7 @@ fn a_strict_sweep_or_merge_passes_only_with_its_chosen_sites_finished() {
     let folder = shop("after", "'lose-request'", true);
     let path = folder.path();
     let finished = output(path, "sweep --depth effects --strict", 0);
-    assert!(finished.contains("FINISHED: no failure at the chosen sites"), "{finished}");
+    assert!(finished.contains("others. Next: --depth workload"), "{finished}");
     output(path, "sweep --seeds 2 --store results", 0);
     for command in ["sweep --seeds 2 --strict", "merge results --strict"] {
         let unfinished = output(path, command, 1);

@@ -1,4 +1,4 @@
-//! Sweeps with shorter and fewer runs: one test in each run, and packs of pauses.
+//! Sweeps with one test in each run.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -121,25 +121,7 @@ fn mistakes_in_each_are_named() {
 }
 
 #[test]
-fn pauses_share_a_run_until_a_server_reacts() {
-    require_python!();
-    let sweep = |variables: &str, flags: &str| {
-        let report = report(
-            &shop("freeze", variables, "['order']"),
-            &format!("sweep --focus GET{flags}"),
-            0,
-        );
-        ["tried", "packed"].map(|key| report["core_faults"][key].as_u64().unwrap())
-    };
-    let [all, packed] = sweep("", " --no-packing");
-    assert_eq!(packed, 0);
-    let [tried, packed] = sweep("", "");
-    assert!(tried == all && packed >= 4, "{tried} of {all}, {packed} packed");
-    assert_eq!(sweep("IF_SLOW = 'read'", ""), [all, 0]);
-}
-
-#[test]
-fn shards_split_their_packs_and_find_the_pause_that_matters() {
+fn shards_find_the_pause_that_matters() {
     require_python!();
     let project = shop("freeze", "IF_SLOW = 'charge', KEYLESS = 'order'", "['order']");
     for shard in ["1/2", "2/2"] {
@@ -149,6 +131,7 @@ fn shards_split_their_packs_and_find_the_pause_that_matters() {
                 "sweep",
                 "--focus=GET",
                 "--no-shrink",
+                "--no-packing",
                 "--store=parts",
                 "--save=plans",
                 "--shard",
@@ -163,6 +146,7 @@ fn shards_split_their_packs_and_find_the_pause_that_matters() {
     let counts =
         sites["sites"].as_array().unwrap().iter().map(|site| site["core_faults"].as_u64().unwrap());
     assert_eq!(merged["core_faults"]["tried"], counts.sum::<u64>());
+    assert_eq!(merged["core_faults"]["packed"], 0);
 }
 
 #[test]

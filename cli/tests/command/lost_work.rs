@@ -142,7 +142,7 @@ while not call('api', 'POST', '/v1/messages', {'model': 'Corolla'}):
         holdover(folder.path(), &[&["sweep", "--seeds", "0..6", "--no-shrink"], flags].concat())
     };
     let asked = sweep("", &[]);
-    assert!(asked.status.success() && text(&asked.stdout).contains("NOT SETTLED: 1 open question"));
+    assert!(asked.status.success() && text(&asked.stdout).contains("but with 1 open question"));
     let question = &json(&sweep("", &["--json"]))["questions"][0];
     assert_eq!(question["request"], "POST /v1/messages");
     let yes = sweep(question["if_yes"].as_str().unwrap(), &["--json"]);

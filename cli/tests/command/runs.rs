@@ -17,15 +17,16 @@ fn a_safe_design_holds() {
     for part in [env!("CARGO_PKG_VERSION"), "push-before-ready", "50 runs from seed 0"] {
         assert!(first.contains(part), "no {part} in {first}");
     }
-    let effort = out.lines().nth_back(1).unwrap();
+    let effort = out.lines().nth_back(2).unwrap();
     for part in ["50 runs", "events", "runs per second", "3/N"] {
         assert!(effort.contains(part), "no {part} in {effort}");
     }
+    assert!(out.contains("\nassuming at most one of worker-A, worker-B"), "{out}");
     assert!(
         out.lines()
             .last()
             .unwrap()
-            .starts_with("HOLDS push-before-ready, assuming at most one of worker-A, worker-B")
+            .starts_with("HOLDS push-before-ready: no failure in 50 runs. Next: ")
     );
     let verbose = text(&holdover(folder.path(), &["sweep", "--seeds", "0..1", "--verbose"]).stdout);
     for detail in ["faults_max=6", "runs per fault", "runs per situation"] {

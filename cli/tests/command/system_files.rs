@@ -152,9 +152,7 @@ fn a_receipt_that_a_fault_may_have_lost_is_missing_evidence() {
              operation-completed operation_id=op1 {about} receipt_intent_hash=a receipt_version_after=2"
         ),
     );
-    assert!(
-        output(folder.path(), "run", 1).contains("a version that the operation had not produced")
-    );
+    assert!(output(folder.path(), "run", 1).contains("which the operation had not produced"));
     let run = holdover(folder.path(), &["run", "--fault", "freeze till for 1s at 0s"]);
     let report = text(&run.stdout) + &text(&run.stderr);
     assert!(run.status.success() && report.contains("receipt-binds-intent"), "{report}");

@@ -54,7 +54,7 @@ fn a_sweep_starts_with_a_takeover_whose_plan_replays() {
         "claimed a job with `POST /claim` to web",
         "took over with `POST /claim` to web",
         "its old attempt's `POST /finish` to web took effect",
-        "first in cell 1 of the matrix at `table jobs`",
+        "first in plan 1 of the systematic search at `table jobs`",
     ];
     assert_output(folder.path(), &["sweep", "--seeds", "2", "-j1", "--no-shrink"], 1, &parts);
     let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
@@ -183,9 +183,13 @@ fn a_job_that_nobody_takes_over_earns_no_pass() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_retry_that_only_stores_the_fence_has_no_second_effect() {
-    for (mode, row) in
-        [("deduplicates", "6. pass"), ("repeats", "6. fail"), ("repeats-hits", "6. not-exercised")]
-    {
+    for (mode, row) in [
+        ("deduplicates", "6. pass"),
+        ("repeats", "6. fail"),
+        ("repeats-hits", "6. not-exercised"),
+        ("patch-repeats-hits", "6. not-exercised"),
+        ("patch-deduplicates", "6. pass"),
+    ] {
         let [web, edge, test] = ["web", "edge", "test"].map(|role| {
             format!("command = ['python3', '-S', 'credits.py', '{role}']\nenv.MODE = '{mode}'")
         });

@@ -26,6 +26,7 @@ pub enum Bug {
 
 /// The settings of every host. The default is the fixed service, with receipts.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch")]
 pub struct Config {
     /// The safeguard to leave out.
     pub bug: Bug,
@@ -33,6 +34,8 @@ pub struct Config {
     pub receipts: bool,
     /// Whether the receipts include `status-changed`.
     pub statuses: bool,
+    /// Whether a server logs its latest receipts again after a restart. Only tests turn it off.
+    pub recovers_receipts: bool,
     /// The name of a further receipt to leave out. Only tests set it.
     pub omitted_receipt: Option<&'static str>,
     /// The timeout of a write to the destination.
@@ -49,6 +52,7 @@ impl Default for Config {
             bug: Bug::None,
             receipts: true,
             statuses: true,
+            recovers_receipts: true,
             omitted_receipt: None,
             write_timeout_s: 2,
             waits: true,
@@ -76,6 +80,7 @@ impl Config {
             bug: Bug::from_env(),
             receipts: var("RECEIPTS", "0") == "1",
             statuses: var("STATUSES", "1") == "1",
+            recovers_receipts: true,
             omitted_receipt: None,
             write_timeout_s: number("WRITE_TIMEOUT_S", "2"),
             waits: var("WAITS", "1") == "1",

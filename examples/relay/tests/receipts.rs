@@ -99,7 +99,7 @@ fn a_kind_that_is_never_logged_is_named() {
     let outcome = designed(config).without_core_faults().sweep().jobs(1).runs(3).run();
     let summary = terminal::summary(&outcome);
     assert!(
-        outcome.holds() && summary.contains("NOT CHECKED: every-operation-settles, in the runs that lack a receipt `status-changed`") && !summary.contains("HOLDS"),
+        outcome.holds() && summary.contains("NOT CHECKED: every-operation-settles, because a receipt `status-changed` is missing in 3 of 3 runs") && !summary.contains("HOLDS"),
         "{summary}"
     );
 }
@@ -122,8 +122,31 @@ fn only_a_fault_of_its_host_loses_a_receipt() {
         assert_eq!(broken_rule(&elsewhere), Some(rule));
         let disturbed = run(system, &["freeze server for 1s at 500ms"]);
         assert_eq!(disturbed.finding, None);
-        assert!(disturbed.heard.contains(&(holdover::rule::missing_receipt(rule, kind), false)));
+        // The ledger's later statuses prove a claim.
+        let missing = (holdover::rule::missing_receipt(rule, kind), false);
+        assert_eq!(disturbed.heard.contains(&missing), kind != EventKind::OperationClaimed);
     }
+}
+
+#[test]
+fn a_restarted_server_settles_the_receipts_that_it_has_lost() {
+    for recovers_receipts in [false, true] {
+        let sweep = system::relay(Config { recovers_receipts, ..Config::default() })
+            .environment(Environment::default().only([FaultKind::Kill]))
+            .sweep();
+        let summary = terminal::summary(&sweep.runs(150).all_core_faults().run());
+        let verdict = summary.lines().last().unwrap();
+        assert_eq!(verdict.starts_with("HOLDS"), recovers_receipts, "{summary}");
+        assert_eq!(verdict.contains("a missing receipt"), !recovers_receipts, "{summary}");
+    }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn the_fix_holds_in_a_default_sweep() {
+    let sweep = system::relay(Config::default()).destination("destination").sweep();
+    let summary = terminal::summary(&sweep.run());
+    assert!(summary.lines().last().unwrap().starts_with("HOLDS relay: all "), "{summary}");
 }
 
 #[test]

@@ -38,6 +38,15 @@ fn each_bug_fails_within_50_runs() {
     finds_each_bug(2);
 }
 
+#[test]
+fn a_quick_sweep_finds_each_bug() {
+    for (bug, rule) in BUGS {
+        let sweep = relay(Config { bug, ..Config::default() }).sweep().depth(Depth::Quick);
+        let failure = sweep.first_failure();
+        assert_eq!(failure.as_ref().map(|failure| failure.finding.class()), Some(rule), "{bug:?}");
+    }
+}
+
 const RECEIPTS: [&str; 11] = [
     "operation-claimed",
     "status-changed",
@@ -103,6 +112,21 @@ fn core_faults_change_no_random_seed() {
     assert!((0..100).map(Seed).all(|seed| with.plan(seed) == without.plan(seed)));
     assert!(with.depth(Depth::Effects).site_count() > 0);
     assert_eq!(without.site_count(), 0);
+}
+
+#[test]
+fn most_random_freezes_outlast_only_the_lease() {
+    let sweep = relay(Config::default()).without_core_faults().sweep();
+    let faults = (0..3_000).flat_map(|seed| sweep.plan(Seed(seed)).faults);
+    let freezes_s = faults.filter_map(|planned| match planned.fault {
+        holdover::fault::Fault::Freeze { for_us, .. } => Some(for_us / 1_000_000),
+        _ => None,
+    });
+    let (long, usual): (Vec<_>, Vec<_>) =
+        freezes_s.filter(|seconds| *seconds > 10).partition(|seconds| *seconds > 20);
+    assert!(usual.len() > 4 * long.len(), "{usual:?}, {long:?}");
+    // That is the idle timeout of reqwest's pool.
+    assert!(long.iter().any(|seconds| *seconds > 90), "{long:?}");
 }
 
 #[test]

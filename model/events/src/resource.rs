@@ -86,6 +86,13 @@ impl ResourceVersion {
     }
 }
 
+impl ResourceVersion {
+    /// The version as a system logs it, which is a plain number unless the resource was recreated.
+    pub(crate) fn as_logged(self) -> String {
+        if self.incarnation.0 == 0 { self.version.0.to_string() } else { self.to_string() }
+    }
+}
+
 impl fmt::Display for ResourceVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "v{}.{}", self.incarnation.0, self.version.0)

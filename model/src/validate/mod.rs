@@ -39,6 +39,7 @@ mod ledger;
 mod memory;
 mod normalize;
 mod play;
+mod repeats;
 mod search;
 mod speaker;
 mod worker_outputs;
@@ -49,6 +50,7 @@ use std::collections::BTreeSet;
 
 use exercised::Exercised;
 use memory::{Host, Memory};
+use repeats::Repeats;
 use search::{Model, Search, Unexplained};
 pub use speaker::Role;
 pub use wrong::WrongStep;
@@ -63,6 +65,8 @@ use crate::identity::AttemptId;
 pub struct Validation {
     model: Model,
     memory: Memory,
+    /// `None` for a complete run, which has each step once.
+    repeats: Option<Repeats>,
     exercised: Option<Exercised>,
     unjudged: u64,
     missing: BTreeSet<EventKind>,
@@ -70,11 +74,13 @@ pub struct Validation {
 
 impl Validation {
     /// Creates a validator for a production log. The log can start at any point and omit hosts or
-    /// events. Events must be ordered within each host, but not between hosts.
+    /// events. Events must be ordered within each host, but not between hosts. The latest claim,
+    /// final status or end of a lease may be repeated.
     pub fn of_log(design: &Design) -> Self {
         Self {
             model: Model::new(design),
             memory: Memory::new(false),
+            repeats: Some(Repeats::new()),
             exercised: None,
             unjudged: 0,
             missing: BTreeSet::new(),
@@ -84,7 +90,7 @@ impl Validation {
     /// Creates a validator for a complete, totally ordered run, as the simulator records it. This
     /// is stricter, because earlier events must account for every input.
     pub fn of_run(design: &Design) -> Self {
-        Self { memory: Memory::new(true), ..Self::of_log(design) }
+        Self { memory: Memory::new(true), repeats: None, ..Self::of_log(design) }
     }
 
     /// Also records which settings the log [exercises](Self::exercised). This is several times
@@ -112,6 +118,9 @@ impl Validation {
     /// Applies an event, or returns the diagnostics if it is invalid.
     fn search(&mut self, host: &str, event: &Event) -> Result<(), (Host, Box<Unexplained>)> {
         let host = self.memory.host(host);
+        if self.repeats.as_mut().is_some_and(|repeats| repeats.note(event)) {
+            return Ok(());
+        }
         if lacks_attempt_id(event) {
             self.unjudged += 1;
             return Ok(());

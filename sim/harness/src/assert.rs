@@ -9,7 +9,7 @@ use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use holdover_events::text::{file_stem, one_line, printable, shell_word};
 use sha2::{Digest, Sha256};
@@ -17,17 +17,21 @@ use sha2::{Digest, Sha256};
 use crate::plan::{PlanError, SavedPlan, atomic, directory};
 use crate::report::actions::JobReport;
 use crate::report::case::{self, Case};
+use crate::report::core_faults::time_of;
 use crate::report::{Page, annotation, explanation, html, junit, terminal};
 use crate::search::Shard;
 use crate::shrink::Effort;
 use crate::sweep::shard::{Identity, ShardFile, ShardState};
 use crate::sweep::{
-    ClassRecord, EndsAt, Example, Execution, Outcome, Results, Shown, Status, Sweep, UnshrunkPlans,
-    from_environment, replay_with,
+    ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Results, Shown, Status, Sweep,
+    UnshrunkPlans, from_environment, replay_with,
 };
+use crate::test_output::{TestProgress, print_report, test_name};
 
 /// The shrinking budget of a failing test.
 const SHRINKS_WITH: Effort = Effort { runs_max: 2_000, within: Duration::from_secs(10) };
+
+const SHRINKING: &str = "shrinking and explaining the failures";
 
 /// Programs are too slow for the time limit, and have a low run limit of their own.
 fn shrink_effort(sweep: &Sweep) -> Effort {
@@ -49,6 +53,15 @@ fn examples(outcome: &Outcome) -> Vec<Example> {
 
 fn summary(results: &Results) -> String {
     if is_verbose() { results.verbose_summary() } else { results.summary() }
+}
+
+/// The status of a sweep of `total` runs, which began at that time.
+fn progress_line(Progress { runs, failures }: Progress, total: u64, began: Instant) -> String {
+    let Some(each) = began.elapsed().checked_div(u32::try_from(runs).unwrap_or(u32::MAX)) else {
+        return "making the first run".into();
+    };
+    let left = time_of(total.saturating_sub(runs), each);
+    format!("{runs} of {total} runs, {failures} failed, about {left} to go")
 }
 
 fn is_verbose() -> bool {
@@ -83,6 +96,9 @@ impl Sweep {
     /// The report includes the command that replays it. Under GitHub Actions, failures are also
     /// printed as annotations. The plan of each question is saved in `holdover/questions/` under the
     /// target directory.
+    ///
+    /// A long sweep shows its progress on standard error, and every sweep its last line, even without
+    /// `--nocapture`. `cargo test --quiet` hides both.
     ///
     /// These environment variables apply:
     ///
@@ -123,6 +139,7 @@ impl Sweep {
                 .unwrap_or_else(|error| fail(format!("{SHARD}: {error}")))
         });
         let result_file = shard.map(|shard| sweep.clear_result_file(shard));
+        let progress = TestProgress::start(sweep.system.name(), "replaying saved plans");
         let replayed = sweep.replay_corpus_in(shard).unwrap_or_else(|error| fail(error));
         if let Some(failed) = replayed.iter().find(|replayed| replayed.has_failed()) {
             let file = Some(&*failed.file);
@@ -138,10 +155,13 @@ impl Sweep {
             println!("{}", terminal::corpus(&replayed));
         }
         let other_systems = sweep.other_systems_in(shard).unwrap_or_else(|error| fail(error));
+        progress.tell("preparing: listing the faults");
         let mut execution = Execution::new(&sweep, shard);
         let identity = shard.map(|_| Identity::of(&execution, ""));
         let mut unshrunk = UnshrunkPlans::new(&plan_directory);
+        let began = Instant::now();
         let mut save_new = |status: &Status<'_>| {
+            progress.tell(progress_line(status.progress, status.planned_runs(), began));
             let lines = unshrunk.save_new(&sweep.system, status);
             for line in lines {
                 println!("{line}");
@@ -161,6 +181,7 @@ impl Sweep {
         // A nondeterministic run cannot be shrunk.
         let mut failure = results.divergence_report().map(|report| report + "\n");
         if failure.is_none() {
+            progress.tell(SHRINKING);
             let examples = examples(&outcome);
             // A test prints and saves one failure of each finding and site. A merge reports every class.
             let mut findings = BTreeSet::new();
@@ -189,8 +210,9 @@ impl Sweep {
                 .unwrap_or_else(|error| fail(format!("{}: {error}", file.display())));
             println!("shard result: {}", one_line(&file.to_string_lossy()));
         }
+        drop(progress);
         assert!(holds, "{}{summary}", failure.unwrap_or_default());
-        println!("{summary}");
+        print_report(&summary);
     }
 
     /// Panics unless some run breaks `rule`.
@@ -217,6 +239,7 @@ impl Sweep {
         }
         let plan_directory = self.plan_directory();
         let mut sweep = self.with_overrides().cached();
+        let progress = TestProgress::start(sweep.system.name(), "replaying saved plans");
         let mut saved = sweep.replay_corpus().unwrap_or_else(|error| fail(error));
         saved.retain(|replayed| replayed.shown.saved.expected.finding == rule);
         for replayed in &saved {
@@ -229,12 +252,18 @@ impl Sweep {
             );
             println!("plan {file} breaks {rule}\n{again}");
         }
+        let found =
+            one_line(&format!("FOUND {}: {rule} is broken, as expected", sweep.system.name()));
         if !saved.is_empty() {
-            return;
+            return print_report(&found);
         }
         sweep.ends_at = EndsAt::Finding(rule.to_owned());
         sweep.print_headline();
-        let mut outcome = sweep.run();
+        progress.tell("preparing: listing the faults");
+        let began = Instant::now();
+        let mut outcome =
+            sweep.run_with(|done| progress.tell(progress_line(done, sweep.run_count(), began)));
+        progress.tell(SHRINKING);
         let summary = summary(&Results::of(&outcome));
         outcome.failures.retain(|failure| failure.finding.class() == rule);
         assert!(!outcome.failures.is_empty(), "no run breaks {}\n{summary}", one_line(rule));
@@ -243,7 +272,7 @@ impl Sweep {
             let (_, again) = instructions(saved, saved.save(&plan_directory));
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
         }
-        println!("{summary}");
+        print_report(&format!("{summary}\n{found}"));
     }
 
     /// Creates the empty result file of a shard. If the test dies, a merge must not find an old result.
@@ -415,12 +444,6 @@ fn test_command() -> String {
     }
     words.extend(arguments.iter().map(|argument| shell_word(argument)));
     one_line(&words.join(" "))
-}
-
-/// The path of the current test, which libtest uses as the name of its thread.
-fn test_name() -> Option<String> {
-    let is_path = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "_:#".contains(c));
-    thread::current().name().filter(|name| *name != "main" && is_path(name)).map(str::to_owned)
 }
 
 /// A name that had to be shortened or sanitised gets a hash, so that reports do not collide.

@@ -21,6 +21,7 @@ pub mod situation;
 pub mod stand_in;
 pub mod sweep;
 pub mod system;
+mod test_output;
 pub mod trace;
 mod wire;
 

@@ -46,6 +46,14 @@ mod fixture {
 
     #[test]
     #[ignore = "fixture"]
+    fn fails_slowly() {
+        let wait = |_: &mut _, _: &_| std::thread::sleep(std::time::Duration::from_secs(1));
+        let shop = system("shop", |world| world.client("buyer", || async {}));
+        shop.sweep().seeds(0..12).jobs(1).hosts(wait).assert_holds();
+    }
+
+    #[test]
+    #[ignore = "fixture"]
     fn awkward_names() {
         let name = awkward_name();
         let shop = system(&name, |world| {
@@ -94,6 +102,25 @@ fn run(directory: &Path, variables: &str, fixture: &str) -> String {
 fn after<'a>(output: &'a str, prefix: &str) -> &'a str {
     let rest = output.lines().find_map(|line| line.strip_prefix(prefix));
     rest.unwrap_or_else(|| panic!("no {prefix:?} in {output}"))
+}
+
+#[test]
+fn a_sweep_that_passes_shows_its_last_line_once() {
+    let directory = tempfile::tempdir().unwrap();
+    let line = "[fixture::fails_in_its_second_sweep] HOLDS bank: no failure in 3 runs. Next: ";
+    for (flag, count) in [("", 1), ("--nocapture", 0), ("--quiet", 0)] {
+        let output = run(directory.path(), "", &format!("fails_in_its_second_sweep {flag}"));
+        assert_eq!(output.matches(line).count(), count, "{output}");
+    }
+}
+
+#[test]
+fn a_long_sweep_shows_its_progress() {
+    let output = run(tempfile::tempdir().unwrap().path(), "", "fails_slowly");
+    let (uncaptured, _) = output.split_once("failures:").unwrap();
+    for part in ["[fixture::fails_slowly] shop, ", " of 12 runs, 0 failed, about "] {
+        assert!(uncaptured.contains(part), "{output}");
+    }
 }
 
 #[test]

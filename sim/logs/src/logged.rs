@@ -66,11 +66,11 @@ impl Logged {
             match logged {
                 Some(logged) if logged == *value => {}
                 Some(logged) if is_version(field) => {
-                    let words =
-                        explanation.split(' ').map(|word| match word.strip_prefix(&stored) {
-                            Some(rest @ ("" | ",")) => format!("{logged}{rest}"),
-                            _ => word.to_owned(),
-                        });
+                    let shown = stored.strip_prefix("v0.").unwrap_or(&stored);
+                    let words = explanation.split(' ').map(|word| match word.strip_prefix(shown) {
+                        Some(rest @ ("" | ",")) => format!("{logged}{rest}"),
+                        _ => word.to_owned(),
+                    });
                     *explanation = words.collect::<Vec<_>>().join(" ");
                 }
                 _ if is_hash(field) => {

@@ -196,7 +196,7 @@ fn create_all(files: &[(PathBuf, String)]) -> Result<String, Problem> {
 
 fn commands(file: &Path) -> String {
     let word = shell_word(&file.to_string_lossy());
-    format!("holdover run {word}\nthen: holdover sweep {word} --depth effects")
+    format!("holdover run {word}\nthen: holdover sweep {word} --depth quick")
 }
 
 fn template(now: Timestamp) -> String {

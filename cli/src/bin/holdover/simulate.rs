@@ -120,7 +120,7 @@ impl Sites {
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
-  holdover sweep holdover.toml --depth effects     try the likeliest faults on your programs
+  holdover sweep holdover.toml --depth quick       try the likeliest faults on your programs
   holdover sweep holdover.toml --duration 10m      search for ten minutes
   holdover sweep --design push-before-ready        test the built-in, safe design
   holdover sweep --design highest-seen             test a broken design

@@ -28,9 +28,7 @@ def work(route):
         send("api", "GET", "/rates")
         is_slow = time.monotonic() > began + 1
         send("api", "GET", "/taxes")
-        if is_slow and os.getenv("IF_SLOW") == "read":
-            send("api", "GET", "/limits")
-        elif is_slow and os.getenv("IF_SLOW") == "charge":
+        if is_slow and os.getenv("IF_SLOW") == "charge":
             charge(route)
     if os.getenv("WITH_POSTAGE"):
         charge(f"{route}-postage")

@@ -29,9 +29,10 @@ def edge(request):
 def web(request):
     credit = json.dumps({**json.loads(request.body), "idempotency_key": "credit-4711"})
     request.respond(202, b"{}")
+    method = "PATCH" if "patch" in os.environ["MODE"] else "POST"
     while True:
         try:
-            light_http.request("edge", "POST", "/credits", credit, timeout=2)
+            light_http.request("edge", method, "/credits", credit, timeout=2)
             return
         except OSError as error:
             print(error, flush=True)

@@ -3,6 +3,8 @@
 use std::fmt;
 
 use crate::event::{Event, LeaseEnd, Outcome, Rejection};
+use crate::identity::{AttemptId, OperationId};
+use crate::resource::ResourceVersion;
 
 impl LeaseEnd {
     /// Returns the cause as shown in timelines.
@@ -40,6 +42,24 @@ impl Rejection {
             Self::AttemptClosed => "attempt closed",
             Self::Misconfigured => "fence misconfigured",
         }
+    }
+}
+
+/// An operation, with the number of its attempt if the system logs one.
+fn attempt(operation_id: &OperationId, attempt_id: AttemptId) -> String {
+    if attempt_id == AttemptId::default() {
+        operation_id.to_string()
+    } else {
+        format!("{operation_id} (attempt {})", attempt_id.0)
+    }
+}
+
+/// The versions around an effect, if the system logs them.
+fn versions(before: ResourceVersion, after: ResourceVersion) -> String {
+    if after == ResourceVersion::default() {
+        String::new()
+    } else {
+        format!(" from version {} to {}", before.as_logged(), after.as_logged())
     }
 }
 
@@ -89,7 +109,7 @@ impl fmt::Display for Event {
                 write!(f, "restored: every lease on {resource} below {below} is void")
             }
             Self::ResourceRecreated { resource, version } => {
-                write!(f, "{resource} was deleted and recreated at {version}")
+                write!(f, "{resource} was deleted and recreated at version {}", version.as_logged())
             }
             Self::ApprovalGranted { approval_id, intent_hash } => {
                 write!(f, "{approval_id} granted for intent {intent_hash:?}")
@@ -99,38 +119,41 @@ impl fmt::Display for Event {
             }
             Self::Dispatched { envelope, resource, holder } => write!(
                 f,
-                "{} {} for intent {:?} dispatched to {resource} under {holder}",
-                envelope.operation_id, envelope.attempt_id, envelope.intent_hash,
+                "{} for intent {:?} dispatched to {resource} under {holder}",
+                attempt(&envelope.operation_id, envelope.attempt_id),
+                envelope.intent_hash,
             ),
             Self::EffectCommitted { receipt, .. } => write!(
                 f,
-                "EFFECT {} {} for intent {:?} changed {} {} -> {} under {}",
-                receipt.operation_id,
-                receipt.attempt_id,
+                "EFFECT {} for intent {:?} changed {}{} under {}",
+                attempt(&receipt.operation_id, receipt.attempt_id),
                 receipt.intent_hash,
                 receipt.resource,
-                receipt.version_before,
-                receipt.version_after,
+                versions(receipt.version_before, receipt.version_after),
                 receipt.holder,
             ),
             Self::EffectRejected { envelope, resource, holder, reason, .. } => write!(
                 f,
-                "{} {} on {resource} under {holder} rejected: {}",
-                envelope.operation_id,
-                envelope.attempt_id,
+                "{} on {resource} under {holder} rejected: {}",
+                attempt(&envelope.operation_id, envelope.attempt_id),
                 reason.as_str(),
             ),
-            Self::EffectReplayed { receipt, attempt_id } => write!(
-                f,
-                "{} {attempt_id} deduplicated with the receipt of {}",
-                receipt.operation_id, receipt.attempt_id,
-            ),
+            Self::EffectReplayed { receipt, attempt_id } => {
+                let repeated = attempt(&receipt.operation_id, *attempt_id);
+                match receipt.attempt_id.0 {
+                    0 => write!(f, "{repeated} has a stored receipt"),
+                    first => {
+                        write!(f, "{repeated} deduplicated with the receipt of attempt {first}")
+                    }
+                }
+            }
             Self::OutcomeUnknown { operation_id, attempt_id } => {
-                write!(f, "{operation_id} {attempt_id} timed out: outcome unknown")
+                write!(f, "{} timed out: outcome unknown", attempt(operation_id, *attempt_id))
             }
             Self::Reconciled { operation_id, attempt_id, committed } => write!(
                 f,
-                "{operation_id} reconciled up to {attempt_id}: {}",
+                "{} reconciled: {}",
+                attempt(operation_id, *attempt_id),
                 if *committed { "committed" } else { "not committed, and now closed" },
             ),
             Self::OperationCompleted { operation_id, intent_hash, worker, receipt, .. } => {

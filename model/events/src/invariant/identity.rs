@@ -157,8 +157,9 @@ impl Identity {
             format!("is for resource {}", receipt.resource)
         } else if self.versions.get(&state) != Some(operation_id) {
             format!(
-                "names {} at {}, a version that the operation had not produced",
-                receipt.resource, state.1
+                "names {} at version {}, which the operation had not produced",
+                receipt.resource,
+                state.1.as_logged()
             )
         } else {
             return;

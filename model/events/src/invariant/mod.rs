@@ -25,6 +25,7 @@ mod approval;
 mod effect;
 mod id;
 mod identity;
+mod implied;
 mod need;
 mod ownership;
 mod partial;

@@ -11,7 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{InvariantId, Monitor, Violation};
+use super::{InvariantId, Monitor, Violation, implied};
 use crate::design::guarantee::Guarantee;
 use crate::event::{Event, EventKind, LeaseEnd, OperationStatus, Outcome, Rejection};
 use crate::identity::OperationId;
@@ -33,6 +33,8 @@ pub struct Doubt {
     pub may_be_lost: bool,
     /// Whether the log has another receipt of that kind.
     pub is_kind_logged: bool,
+    /// Whether a later receipt proves the step, and the step breaks no invariant.
+    pub is_settled: bool,
 }
 
 /// The step whose receipt would undo a violation.
@@ -134,7 +136,7 @@ struct Suspended {
 #[derive(Clone, Debug)]
 pub struct PartialMonitor {
     monitor: Monitor,
-    has_stable_identity: bool,
+    guarantee: Guarantee,
     events: Vec<Event>,
     kinds: BTreeSet<EventKind>,
     /// Whether a lease has been revoked.
@@ -147,7 +149,7 @@ impl PartialMonitor {
     pub fn new(guarantee: Guarantee) -> Self {
         Self {
             monitor: Monitor::new(guarantee),
-            has_stable_identity: guarantee.stable_identity,
+            guarantee,
             events: Vec::new(),
             kinds: BTreeSet::new(),
             revokes: false,
@@ -200,6 +202,7 @@ impl PartialMonitor {
             position,
             may_be_lost,
             is_kind_logged: self.kinds.contains(&missing),
+            is_settled: false,
         };
         let unsettled = self.monitor.settling.unsettled().map(|violation| {
             if violation.subject.operations.is_empty() {
@@ -211,7 +214,29 @@ impl PartialMonitor {
         let suspended = self.suspended.iter().map(|Suspended { violation, position, step }| {
             doubt(violation.clone(), step.kind(), *position, step.may_be_lost())
         });
-        unsettled.chain(suspended).collect()
+        let mut doubts: Vec<_> = unsettled.chain(suspended).collect();
+        if !self.suspended.is_empty()
+            && let Some(completed) = implied::complete(&self.events)
+        {
+            let logged = self.violations_in(&self.events);
+            let remaining = self.violations_in(&completed);
+            // A new violation depends on the time of an implied step, which is unknown.
+            if remaining.iter().all(|violation| logged.contains(violation)) {
+                for doubt in &mut doubts {
+                    doubt.is_settled = !remaining.contains(&doubt.violation);
+                }
+            }
+        }
+        doubts
+    }
+
+    /// The violations of a log that has ended, and lacks no receipt.
+    fn violations_in(&self, log: &[Event]) -> Vec<Violation> {
+        let mut monitor = Monitor::new(self.guarantee);
+        let mut violations: Vec<_> =
+            log.iter().flat_map(|event| monitor.observe_each(event)).collect();
+        violations.extend(monitor.settling.unsettled());
+        violations
     }
 
     fn has(&self, is_wanted: impl Fn(&Event) -> bool) -> bool {
@@ -269,7 +294,7 @@ impl PartialMonitor {
                     earlier.kind() == EventKind::OperationClaimed
                         && earlier.intent_hash() == Some(envelope.intent_hash)
                 });
-                if has_other_id && self.has_stable_identity {
+                if has_other_id && self.guarantee.stable_identity {
                     return None;
                 }
                 let operation_id = envelope.operation_id.clone();

@@ -30,8 +30,11 @@ impl States {
                 self.versions.insert(receipt.resource.clone(), receipt.version_after);
                 if let Some(expected) = expected.filter(|state| *state != receipt.version_before) {
                     let explanation = format!(
-                        "{} expected {} at version {expected} but overwrote version {}",
-                        receipt.operation_id, receipt.resource, receipt.version_before
+                        "{} expected {} at version {} but overwrote version {}",
+                        receipt.operation_id,
+                        receipt.resource,
+                        expected.as_logged(),
+                        receipt.version_before.as_logged()
                     );
                     found.add(InvariantId::NoLostUpdate, subject, explanation);
                 }
@@ -52,8 +55,10 @@ impl States {
                 let before = self.versions.insert(resource.clone(), *version).unwrap_or(*version);
                 if before != *version {
                     let explanation = format!(
-                        "{} was rejected, but {resource} went from {before} to {version}",
-                        envelope.operation_id
+                        "{} was rejected, but {resource} went from version {} to {}",
+                        envelope.operation_id,
+                        before.as_logged(),
+                        version.as_logged()
                     );
                     found.add(InvariantId::RejectionLeavesNoTrace, subject(), explanation);
                 }

@@ -7,6 +7,7 @@ use super::{REPLAY, SWEEPS, cargo, fail, instructions, test_command};
 use crate::accept::{Reviewer, Status};
 use crate::report::accept::Saved;
 use crate::report::checklist::terminal;
+use crate::test_output::{TestProgress, print_report};
 
 impl Reviewer {
     /// Runs the checklist, and prints its table.
@@ -24,7 +25,9 @@ impl Reviewer {
         if let Some(file) = std::env::var_os(REPLAY) {
             return self.sweep.assert_replays(Path::new(&file));
         }
+        let progress = TestProgress::start(self.sweep.system.name(), "running the checklist");
         let review = self.run().unwrap_or_else(|error| fail(error));
+        drop(progress);
         let mut report = terminal(&review, &Saved::new());
         for (number, row) in (1..).zip(&review.table.rows) {
             if let (Status::Fail, Some(example)) = (row.status, &row.example) {
@@ -35,6 +38,6 @@ impl Reviewer {
             }
         }
         assert!(review.is_accepted(), "{report}");
-        println!("{report}");
+        print_report(report.trim_end());
     }
 }

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 use crate::count::counted;
-use crate::interface::Interface;
-use crate::search::Mix;
 use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
 
@@ -19,11 +17,16 @@ pub(super) fn core_faults(results: &Results) -> Option<String> {
     let core = results.definition.core.filter(|core| core.total > 0)?;
     let all = format!("{} at {}", counted(core.total, "core fault"), counted(core.sites, "site"));
     let share = |Coverage { tried, total, .. }| format!("{tried} of {total}");
-    let tried = match results.depths()[..] {
+    Some(match results.depths()[..] {
         _ if results.untried() == 0 && core.equivalent > 0 => {
             format!("all {all} ({} more skipped as equivalent)", core.equivalent)
         }
         _ if results.untried() == 0 => format!("all {all}"),
+        _ if results.definition.scope.is_quick() => format!(
+            "{} quick faults, which are only the likeliest of {}",
+            share(results.quick_coverage()),
+            counted(core.total, "core fault")
+        ),
         [(_, effects), (_, workload), (_, others)] => format!(
             "{} of {} at effects, {} in the workload and {} others",
             effects.tried,
@@ -32,10 +35,6 @@ pub(super) fn core_faults(results: &Results) -> Option<String> {
             share(others)
         ),
         _ => format!("{} of {all}", results.tried().0),
-    };
-    Some(match results.packed() {
-        0 => tried,
-        count => format!("{tried} ({} packed)", counted(count, "pause")),
     })
 }
 
@@ -48,50 +47,12 @@ pub(super) fn other_runs(results: &Results) -> String {
     format!("{share}{} and {seeds}", counted(found, "follow-up"))
 }
 
-/// A line on the core faults that were not tried, and on the budget that would finish them.
-pub(super) fn remaining(results: &Results) -> Option<String> {
-    let (definition, core) = (&results.definition, results.definition.core?);
-    let left = match (results.untried(), results.untried_in_scope()) {
-        (0, _) => return None,
-        (left, 0) => {
-            let left = counted(left, "core fault");
-            return Some(format!("NOT TRIED: {left} outside the chosen sites, which are finished"));
-        }
-        (_, left) if definition.scope.is_limited() => {
-            format!("{} at the chosen sites", counted(left, "core fault"))
-        }
-        (_, left) => counted(left, "core fault"),
-    };
-    let runs = core.runs;
-    let mix = definition.mix;
-    let setting = match definition.interface {
-        Interface::Rust => format!("`.runs({runs})` or --seeds {runs}"),
-        Interface::SystemFile if mix.matrix == 0 || mix == Mix::PROGRAMS => {
-            format!("--seeds {runs}")
-        }
-        // The number is for this mix, which a command may choose only in the absence of `--seeds`.
-        Interface::SystemFile => format!("--seeds {runs} --mix {mix}"),
-    };
-    Some(if mix.matrix == 0 {
-        format!("NOT TRIED: {left}. With the default mix, {setting} would try them all")
-    } else if results.counts.runs < runs {
-        let time = time_of(runs, results.wall / saturated(results.counts.runs.max(1)));
-        format!("NOT TRIED: {left}. {setting} would try them all, in about {time} at this rate")
-    } else {
-        format!("NOT TRIED: {left}, whose runs ended early or did not reach their sites")
-    })
-}
-
 /// The time of some runs, rounded up.
-pub(super) fn time_of(runs: u64, each: Duration) -> String {
-    let seconds = each.saturating_mul(saturated(runs)).as_secs_f64();
+pub(crate) fn time_of(runs: u64, each: Duration) -> String {
+    let seconds = each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)).as_secs_f64();
     if seconds < 120.0 {
         format!("{} s", seconds.ceil())
     } else {
         format!("{} min", (seconds / 60.0).ceil())
     }
-}
-
-fn saturated(count: u64) -> u32 {
-    u32::try_from(count).unwrap_or(u32::MAX)
 }

@@ -19,9 +19,10 @@ pub mod case;
 pub mod checklist;
 mod class;
 mod clients;
-mod core_faults;
+pub(crate) mod core_faults;
 mod databases;
 mod detail;
+mod next_step;
 #[doc(hidden)]
 pub mod count {
     pub use crate::count::counted;

@@ -3,7 +3,6 @@
 use holdover_events::text::one_line;
 use serde::Serialize;
 
-use crate::count::counted;
 use crate::interface::Interface;
 use crate::stand_in::open_question::OpenQuestion;
 use crate::sweep::questions::{QuestionPlan, ReplayedQuestions};
@@ -113,10 +112,4 @@ impl Asked {
         ]
         .concat()
     }
-}
-
-/// The words for a verdict, such as `2 open questions`, if there are any.
-pub(super) fn count(results: &Results) -> Option<String> {
-    let count = results.questions().len() as u64;
-    (count > 0).then(|| counted(count, "open question"))
 }

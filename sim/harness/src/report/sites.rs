@@ -10,14 +10,23 @@ use super::core_faults::time_of;
 use crate::count::counted;
 use crate::search::{ListedSite, Survey};
 use crate::sweep::Sweep;
-use crate::system::Depth;
+use crate::system::{Depth, Scope};
+
+/// The sites of a scope, with only its faults.
+fn sites_in(sweep: &Sweep, scope: &Scope) -> Vec<ListedSite> {
+    let all = sweep.guide.survey().map(Survey::sites).unwrap_or_default();
+    let chosen =
+        |site: &ListedSite| ListedSite { faults: site.faults_in(scope).into(), ..site.clone() };
+    all.iter().map(chosen).filter(|site| !site.faults.is_empty()).collect()
+}
 
 /// The chosen sites of each depth that has any.
 fn by_depth(sweep: &Sweep) -> Vec<(Depth, Vec<ListedSite>)> {
-    let mut sites = sweep.guide.survey().map(Survey::sites).unwrap_or_default().to_vec();
-    sites.retain(|site| site.is_in(&sweep.system.scope));
+    let scope = &sweep.system.scope;
+    let sites = sites_in(sweep, scope);
+    let depth = |site: &ListedSite| if scope.is_quick() { Depth::Quick } else { site.depth };
     let groups = sites.chunk_by(|one, next| one.depth == next.depth);
-    groups.map(|sites| (sites[0].depth, sites.to_vec())).collect()
+    groups.map(|sites| (depth(&sites[0]), sites.to_vec())).collect()
 }
 
 fn fault_count(sites: &[ListedSite]) -> u64 {
@@ -61,6 +70,15 @@ pub fn text(sweep: &Sweep) -> String {
         return "No site has a core fault that the fault model allows.".into();
     }
     let jobs = counted(sweep.jobs, "job");
+    let scope = Scope { depth: Some(Depth::Quick), ..sweep.system.scope.clone() };
+    let quick = sites_in(sweep, &scope);
+    if scope != sweep.system.scope && !quick.is_empty() {
+        let _ = writeln!(
+            text,
+            "The likeliest of these are in {}.",
+            heading(sweep, Depth::Quick, &quick)
+        );
+    }
     format!("{text}Times are estimated from a fault-free run, for {jobs} and without follow-ups.")
 }
 
@@ -74,6 +92,7 @@ pub fn json(sweep: &Sweep) -> String {
             "peer": site.peer,
             "label": site.label,
             "core_faults": count,
+            "quick_faults": site.quick_count,
             "estimated_seconds": run_time(sweep).saturating_mul(count).as_secs_f64(),
         })
     });

@@ -9,7 +9,7 @@ use holdover_events::text::{one_line, printable};
 use holdover_history::check::Harm;
 
 use super::detail::Detail;
-use super::{clients, core_faults, questions};
+use super::{clients, core_faults, next_step, questions};
 use crate::count::counted;
 use crate::rule::{MissingReceipt, is_subscription_of};
 use crate::run::{FailureSite, Reach};
@@ -320,7 +320,7 @@ fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) ->
         worst.finding,
         results.failures_like(&worst.finding, worst.run),
         results.counts.runs,
-        worst.origin,
+        worst.origin.in_words(),
         site(worst.run)
     );
     if others.is_empty() {
@@ -331,46 +331,44 @@ fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) ->
     format!("{line}; the same cause breaks {}", others.join(" and "))
 }
 
-/// The claim of a whole sweep that has found nothing, and then its limits.
+/// The limits of a whole sweep that has found nothing, and then one line with its verdict, coverage and next step.
 fn without_failure(results: &Results, heading: &str, detail: Detail) -> String {
-    let is_partial = results.verdict() == Verdict::Partial;
     let failure = if known(results).next().is_some() { "new failure" } else { "failure" };
-    let others = core_faults::other_runs(results);
-    let claim = match core_faults::core_faults(results) {
-        Some(tried) if is_partial && detail == Detail::Brief => {
-            format!(": no {failure} in {tried}")
-        }
-        Some(tried) if is_partial => format!(": no {failure} in {tried}\nalso tried {others}"),
-        Some(tried) => format!(": {tried}, {others}"),
-        None if is_partial => format!(": no {failure}"),
-        None => String::new(),
-    };
-    // A system file states its own, and a note names those that hide an important fault.
-    let assumptions = if has_statistics(results, detail) || !results.definition.interface.is_file()
-    {
-        format!(", assuming {}", one_line(&results.definition.assumptions))
+    let mut lines = vec![if has_statistics(results, detail) {
+        format!("no {failure}. {}", bound(results))
     } else {
-        String::new()
-    };
-    let mut lines = vec![
-        if has_statistics(results, detail) {
-            format!("no {failure}. {}", bound(results))
-        } else {
-            format!("no {failure}")
-        },
-        format!("{heading}{claim}{assumptions}"),
-    ];
-    lines.extend(core_faults::remaining(results));
+        format!("no {failure}")
+    }];
+    // A system file states its own, and a note names those that hide an important fault.
+    if has_statistics(results, detail) || !results.definition.interface.is_file() {
+        lines.push(one_line(&format!("assuming {}", results.definition.assumptions)));
+    }
     lines.extend(unchecked_work(results));
     lines.extend(super::databases::unread_stores(results).as_deref().map(one_line));
-    if let Some(count) = questions::count(results) {
-        lines.push(format!("NOT SETTLED: {count}, which the lines above would answer"));
-    }
-    if let Some(reason) = results.strict_shortfall() {
-        lines.push(one_line(&format!("NOT PASSED: {reason}")));
-    } else if is_partial && results.open_points().is_empty() {
-        lines.push(format!("FINISHED: no {failure} at the chosen sites, and nothing to settle"));
-    }
+    let others = core_faults::other_runs(results);
+    let claim = match core_faults::core_faults(results) {
+        Some(tried) if results.verdict() == Verdict::Holds => format!("{tried}, {others}"),
+        Some(_) if results.definition.mix.matrix == 0 && results.tried().0 == 0 => {
+            format!("no {failure} in {}", counted(results.counts.runs, "random run"))
+        }
+        Some(tried) => {
+            if detail == Detail::Full {
+                lines.push(format!("also tried {others}"));
+            }
+            format!("no {failure} in {tried}")
+        }
+        None => format!("no {failure} in {}", counted(results.counts.runs, "run")),
+    };
+    let limit = match (results.strict_shortfall(), &results.reservations()[..]) {
+        (Some(reason), _) => format!(", but {reason}"),
+        (None, []) => String::new(),
+        (None, [only]) => format!(", but with {only}"),
+        (None, [first, rest @ ..]) => {
+            format!(", but with {first}, and {}", counted(rest.len(), "further gap"))
+        }
+    };
+    let ending = one_line(&format!("{claim}{limit}. Next: {}", next_step::of(results)));
+    lines.push(format!("{heading}: {ending}"));
     lines.join("\n")
 }
 
@@ -388,15 +386,11 @@ pub(super) fn unchecked_work(results: &Results) -> Vec<String> {
     if let Some(reason) = results.unchecked_fence() {
         lines.push(one_line(&format!("NOT CHECKED: no-stale-effect, because {reason}")));
     }
-    let remedy = if results.definition.interface.is_file() {
-        "see \"Missing receipts\" in the manual"
-    } else {
-        "`Invariants::with_complete_receipts` makes those runs fail"
-    };
-    for MissingReceipt { rule, kind } in results.missing_receipts() {
+    for (MissingReceipt { rule, kind }, runs) in results.missing_receipts() {
         lines.push(one_line(&format!(
-            "NOT CHECKED: {rule}, in the runs that lack a receipt `{kind}`. It is broken there unless the step \
-             happened without its log line; {remedy}"
+            "NOT CHECKED: {rule}, because a receipt `{kind}` is missing in {runs}. Either the step never \
+             happened, which is a bug, or only its log line is missing. Log it, also after a restart, as \
+             \"Missing receipts\" in the manual shows"
         )));
     }
     if let Some(tests) = results.failing_tests() {

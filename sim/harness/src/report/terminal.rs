@@ -227,7 +227,7 @@ fn failure_report(
     page: Page,
 ) -> String {
     let head = consequence(&expected.finding, &expected.explanation, page);
-    let remark = page.lines(&format!("found in {origin}\n{remark}"));
+    let remark = page.lines(&format!("found in {}\n{remark}", origin.in_words()));
     format!("{head}{details}{remark}{}\n", printable(again))
 }
 

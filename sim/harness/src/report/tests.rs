@@ -8,7 +8,7 @@ use super::case::{self, Came};
 use super::html;
 use crate::interface::Interface;
 use crate::run::Activity;
-use crate::search::{BlindSpot, CoreSize, ListedSite, Shard};
+use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard};
 use crate::stand_in::facts::Fact;
 use crate::stand_in::question::Question;
 use crate::sweep::results::Ending;
@@ -25,6 +25,7 @@ fn sweep(depth: Option<Depth>, others: &[u64], fact: Option<Fact>) -> Results {
         hosts: BTreeSet::new(),
         label: "POST /charges".into(),
         faults: vec![(index, "lose a response".into())],
+        quick_count: usize::from(depth == Depth::Effects),
     };
     let mut activity = Activity::default();
     activity.has_acted = true;
@@ -34,6 +35,7 @@ fn sweep(depth: Option<Depth>, others: &[u64], fact: Option<Fact>) -> Results {
 
     let mut results = Results { ending: Ending::Complete, ..Results::unstarted("shop") };
     results.definition.interface = Interface::SystemFile;
+    results.definition.mix = Mix::PROGRAMS;
     results.definition.scope.depth = depth;
     results.definition.core = Some(CoreSize { sites: 2, total: 2, equivalent: 0, runs: 2 });
     results.definition.sites = [site(Depth::Effects, 0), site(Depth::Workload, 1)].into();
@@ -80,9 +82,31 @@ fn passes(results: &Results) -> [bool; 3] {
 }
 
 #[test]
-fn the_last_line_tells_an_open_question_from_a_finished_depth() {
-    assert!(last_line(&at_effects(None)).starts_with("FINISHED: "));
-    assert!(last_line(&at_effects(Some(question()))).starts_with("NOT SETTLED: 1 open question"));
+fn the_last_line_has_the_verdict_the_coverage_and_one_next_step() {
+    let effects = "PARTIAL shop: no failure in 1 of 1 core fault at effects, 0 of 1 in the workload and 0 of 0 others";
+    let quick = "PARTIAL shop: no failure in 1 of 1 quick faults, which are only the likeliest of 2 core faults";
+    let all = "HOLDS shop: all 2 core faults at 2 sites, 0 follow-ups and 0 random seeds";
+    for (results, claim, ending) in [
+        (at_effects(None), effects, ". Next: --depth workload would try 1 more"),
+        (sweep(Some(Depth::Quick), &[], None), quick, ". Next: --depth workload would try 1 more"),
+        (
+            at_effects(Some(question())),
+            effects,
+            ", but with 1 open question. Next: answer each QUESTION in the report above",
+        ),
+        (
+            sweep(None, &[], None),
+            effects,
+            ". Next: --seeds 2 would try the 1 remaining core fault, in about 0 s",
+        ),
+        (
+            sweep(None, &[1], None),
+            all,
+            ". Next: --seeds 20 would try further combinations of faults",
+        ),
+    ] {
+        assert_eq!(last_line(&results), [claim, ending].concat());
+    }
 }
 
 #[test]
@@ -124,14 +148,13 @@ fn an_open_point_fails_only_a_strict_sweep() {
         (sweep(None, &[], None), "1 untried core fault"),
     ] {
         assert_eq!(passes(&results), [true; 3], "{point}");
-        assert!(!results.summary().contains("FINISHED"), "{point}");
+        let open = point.replace("untried", "remaining");
+        assert!(last_line(&results).contains(&open), "{}", last_line(&results));
         let results = strict(results);
         assert_eq!(passes(&results), [false; 3], "{point}");
         assert_eq!(results.verdict(), Verdict::Partial);
-        assert_eq!(
-            last_line(&results),
-            format!("NOT PASSED: a strict sweep does not pass with {point}")
-        );
+        let reason = format!(", but a strict sweep does not pass with {point}. Next: ");
+        assert!(last_line(&results).contains(&reason), "{}", last_line(&results));
     }
 }
 

@@ -180,7 +180,7 @@ impl Judge for Conformance {
         }
         let mut missing: Vec<_> = self.validation.missing().collect();
         missing.extend(
-            self.guarantees.iter().flat_map(Invariants::excused).map(|doubt| doubt.missing),
+            self.guarantees.iter().flat_map(Invariants::open_doubts).map(|doubt| doubt.missing),
         );
         if self.unfenced.is_some() && has_fence {
             missing.push(EventKind::FenceAdvanced);

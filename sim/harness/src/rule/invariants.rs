@@ -20,7 +20,8 @@ use crate::world::Record;
 /// * A receipt has the wrong target or level, or spells a name differently than others do.
 ///
 /// A missing receipt is an unknown outcome. If a fault may have lost it, or the system never logs
-/// its kind, the run passes. The sweep then names the receipt, and does not say that its rules hold.
+/// its kind, the run passes. Unless a later receipt proves the step, the sweep then names the
+/// receipt, and does not say that its rules hold.
 ///
 /// ```
 /// use holdover::rule::{Invariants, Rules};
@@ -96,9 +97,9 @@ impl Invariants {
         Some(format!("{kind} lacks `{field}`, which {invariant} requires ({source})"))
     }
 
-    /// The doubts that remained when the run ended.
-    pub(super) fn excused(&self) -> impl Iterator<Item = &Doubt> {
-        self.excused.iter()
+    /// The doubts that remained when the run ended, and that no later receipt has settled.
+    pub(super) fn open_doubts(&self) -> impl Iterator<Item = &Doubt> {
+        self.excused.iter().filter(|doubt| !doubt.is_settled)
     }
 
     fn judge(&mut self, sequence: u64, event: &Event) -> Result<(), Broken> {
@@ -211,13 +212,14 @@ impl Judge for Invariants {
             {
                 entry = format!("{entry} (with {kind})");
             }
-            let is_in_doubt = self.excused().any(|doubt| doubt.violation.invariant == *invariant);
+            let is_in_doubt =
+                self.open_doubts().any(|doubt| doubt.violation.invariant == *invariant);
             (entry, was_received && !is_in_doubt)
         };
         let missing = |doubt: &Doubt| {
             (missing_receipt(doubt.violation.invariant.as_str(), doubt.missing), false)
         };
-        asked.map(of_one).chain(self.excused().map(missing)).collect()
+        asked.map(of_one).chain(self.open_doubts().map(missing)).collect()
     }
 
     fn claims(&self) -> Vec<(&'static str, Claim)> {

@@ -40,7 +40,7 @@ pub(crate) struct Activity {
     pub(crate) core_faults: u64,
     #[serde(default)]
     pub(crate) follow_ups: u64,
-    /// The number of those core faults that shared their run.
+    /// The number of those core faults that shared their run. Only the shards of one release have any.
     #[serde(default)]
     pub(crate) packed_faults: u64,
     /// Whether the run of each of those core faults failed, by its index.
@@ -80,6 +80,9 @@ pub(crate) struct Activity {
     /// For each rule that compares with references, the number of runs with faults that it could judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) judged_runs: BTreeMap<String, u64>,
+    /// The number of runs with each [missing receipt](crate::rule::missing_receipt).
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) unknown_runs: BTreeMap<String, u64>,
     /// Whether a single run was a race or a takeover, which ends its workload early.
     #[serde(skip)]
     pub(crate) is_staged: bool,
@@ -156,6 +159,9 @@ impl Activity {
         }
         for (rule, runs) in other.judged_runs {
             *self.judged_runs.entry(rule).or_default() += runs;
+        }
+        for (entry, runs) in other.unknown_runs {
+            *self.unknown_runs.entry(entry).or_default() += runs;
         }
         self.tolerated_runs += other.tolerated_runs;
         self.aborted_runs += other.aborted_runs;

@@ -19,9 +19,7 @@ use crate::run::{Run, is_inspector, watchdog};
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
 use crate::time::Instant;
-use crate::wire::{
-    Anchors, Capture, Exchange, Label, Labels, Request, ResponseClass, RunningThreads,
-};
+use crate::wire::{Capture, Exchange, Label, Labels, Request, ResponseClass, RunningThreads};
 use crate::world::guest::{
     LocalRequest, OutputLine, Ready, SeveralTasks, StopsAtOnce, Unmodelled, Upgradable,
 };
@@ -249,7 +247,6 @@ pub struct Census {
     /// The scripts that never return anything, and do not recur as polls do.
     silent_scripts: BTreeSet<Arc<Request>>,
     labels: Labels,
-    capture: Capture,
     /// The number of times that a server's process has ended.
     pub(super) exits: u64,
 }
@@ -381,7 +378,6 @@ impl Recorder {
     pub(crate) fn finish(self) -> Census {
         self.close();
         let mut census = std::mem::take(&mut *self.recording()).census;
-        census.capture = self.capture;
         // The inspector is not part of the system.
         let is_inspection = |moment: &Moment| moment.hosts().into_iter().any(is_inspector);
         let first = census.timeline().find(|(moment, _)| is_inspection(moment));
@@ -483,10 +479,6 @@ impl Census {
             .filter(is_work)
             .map(|moment| moment.hosts().into_iter().map(role_of).collect())
             .collect()
-    }
-
-    pub(super) fn anchors(&self) -> Anchors {
-        self.capture.anchors()
     }
 
     pub(super) fn is_booting(&self, moment: &Moment) -> bool {

@@ -19,7 +19,7 @@ mod unmodified;
 
 use std::sync::Arc;
 
-use super::core_faults::{CoreFaults, PER_OTHER_CELL};
+use super::core_faults::{CoreFaults, PER_OTHER_CELL, listing};
 use crate::fault::PlannedFault;
 use crate::plan::Plan;
 use crate::system::Scope;
@@ -33,8 +33,8 @@ pub struct Matrix {
     singles: Vec<Single>,
     singles_per_pair: u64,
     core: Arc<CoreFaults>,
-    /// The indices of the core faults that the sweep tries, in the groups that share a run.
-    selected: Vec<Vec<u64>>,
+    /// The indices of the core faults that the sweep tries.
+    selected: Vec<u64>,
     /// Selects the scenarios of the core faults.
     first_seed: u64,
     /// The number of runs with a fault that were made to build it.
@@ -42,9 +42,9 @@ pub struct Matrix {
 }
 
 /// The list that a cell is from, and its index there.
-enum Source<'a> {
+enum Source {
     First(usize),
-    Core(&'a [u64]),
+    Core(u64),
     Other(u64),
 }
 
@@ -116,7 +116,7 @@ impl Matrix {
 
     /// Puts the core faults first, and removes the cells that repeat them or a fault-free run.
     pub(super) fn add_core(&mut self, core: &Arc<CoreFaults>, scope: &Scope, first_seed: u64) {
-        self.selected = core.groups(scope);
+        self.selected = listing::faults_in(&core.listed, scope);
         if core.len() > 0 {
             let covered: Vec<_> =
                 self.blocks.iter().map(|block| core.faults_in(block.plan())).collect();
@@ -168,7 +168,7 @@ impl Matrix {
     pub fn plan(&self, cell: u64) -> Option<Plan> {
         match self.source(cell) {
             Source::First(index) => Some(self.core.first[index].clone()),
-            Source::Core(group) => Some(self.plan_of_group(group)),
+            Source::Core(index) => Some(self.core.plan(index, self.first_seed)),
             Source::Other(cell) => {
                 match interleave(
                     cell,
@@ -183,19 +183,15 @@ impl Matrix {
         }
     }
 
-    pub(super) fn plan_of_group(&self, core_faults: &[u64]) -> Plan {
-        self.core.plan_of_group(core_faults, self.first_seed)
-    }
-
-    /// The indices of a cell's core faults. Only a pack has several.
-    pub(super) fn core_faults(&self, cell: u64) -> &[u64] {
+    /// The index of a cell's core fault, if it is one.
+    pub(super) fn core_fault(&self, cell: u64) -> Option<u64> {
         match self.source(cell) {
-            Source::Core(group) => group,
-            Source::First(_) | Source::Other(_) => &[],
+            Source::Core(index) => Some(index),
+            Source::First(_) | Source::Other(_) => None,
         }
     }
 
-    fn source(&self, cell: u64) -> Source<'_> {
+    fn source(&self, cell: u64) -> Source {
         let Some(cell) = cell.checked_sub(self.core.first.len() as u64) else {
             return Source::First(usize::try_from(cell).expect("an index fits in usize"));
         };
@@ -212,7 +208,7 @@ impl Matrix {
             }
         };
         place.map_or_else(Source::Other, |place| {
-            Source::Core(&self.selected[usize::try_from(place).expect("an index fits in usize")])
+            Source::Core(self.selected[usize::try_from(place).expect("an index fits in usize")])
         })
     }
 

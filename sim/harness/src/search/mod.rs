@@ -215,6 +215,7 @@ pub(crate) fn random_plan(swarm: &Swarm, guide: &dyn Guide, seed: Seed, profile:
     let mut plan = swarm.plan_near(guide.survey().map(|survey| &survey.baseline), seed, profile);
     if let Some(survey) = guide.survey() {
         survey.aim(&mut plan);
+        survey.shorten(&mut plan, profile);
     }
     swarm.system.set_client_seed(&mut plan.work, seed);
     swarm.system.set_boot_seed(&mut plan.work, boots::of_random_seed(seed));
@@ -251,6 +252,17 @@ pub enum Origin {
     },
 }
 
+impl Origin {
+    /// Its name in reports for people. JSON has the released form of `Display`.
+    pub(crate) fn in_words(self) -> String {
+        match self {
+            Self::Matrix { cell } => format!("plan {cell} of the systematic search"),
+            Self::Seed(_) => self.to_string(),
+            Self::Mutant { seed } => format!("variation {seed} of an earlier run"),
+        }
+    }
+}
+
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -273,7 +285,7 @@ pub struct Search {
     /// The sources of the whole sweep's runs, and of this shard's.
     schedule: Schedule,
     own_schedule: Schedule,
-    /// In a sweep of chosen sites, the number of this shard's matrix cells. Only splits and follow-ups come later.
+    /// In a sweep of chosen sites, the number of this shard's matrix cells. Only follow-ups come later.
     scoped_runs: Option<u64>,
     pub(crate) learned: Learned,
 }
@@ -286,16 +298,6 @@ pub(crate) struct Learned {
     kept: VecDeque<Plan>,
     #[serde(rename = "releases")]
     follow_ups: Queue,
-    /// These run in order, after the last cell.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    splits: Vec<Split>,
-}
-
-/// A part of a pack that needs another run.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Split {
-    origin: Origin,
-    core_faults: Vec<u64>,
 }
 
 /// The traffic of a run in progress.
@@ -308,10 +310,8 @@ pub(crate) struct Feedback {
     pub(crate) features: Vec<Feature>,
     pub(crate) follow_ups: Vec<FollowUp>,
     pub(crate) new_sites: Vec<NewSite>,
-    /// The indices of the core faults that the run has tried.
-    pub(crate) core_faults: Vec<u64>,
-    pub(crate) is_pack: bool,
-    pub(crate) splits: Vec<Split>,
+    /// The index of the core fault that the run has tried.
+    pub(crate) core_fault: Option<u64>,
     pub(crate) is_follow_up: bool,
 }
 
@@ -361,9 +361,10 @@ impl Search {
             }
             let ranks = (0..).map(|place| place * follow_ups::SPACING_RUNS);
             // A probe may have paused a host at any site.
-            let releases = shard.part_of(&survey.releases).filter(|_| scope.focus.is_none());
-            let releases = ranks.zip(releases.cloned());
-            follow_ups.end_round(0, releases.collect(), Vec::new());
+            if scope.focus.is_none() && !(is_scoped && scope.is_quick()) {
+                let releases = ranks.zip(shard.part_of(&survey.releases).cloned());
+                follow_ups.end_round(0, releases.collect(), Vec::new());
+            }
         }
         let schedule = guide.survey().map_or(Schedule::plain(mix), |survey| survey.schedule(mix));
         let search = Self {
@@ -390,9 +391,6 @@ impl Search {
     /// The source and plan of a run. Mutated plans depend on earlier calls to
     /// [`learn`](Self::learn).
     pub fn plan(&self, run: u64) -> (Origin, Plan) {
-        if let Some(split) = self.split(run) {
-            return (split.origin, self.matrix.plan_of_group(&split.core_faults));
-        }
         let in_sweep = self.shard.run_in_sweep(self.mix, run);
         let (slot, number) = match self.scoped_runs {
             Some(cells) => (if run < cells { Slot::Matrix } else { Slot::Mutation }, in_sweep),
@@ -413,30 +411,11 @@ impl Search {
         }
     }
 
-    fn split(&self, run: u64) -> Option<&Split> {
-        self.learned.splits.get(usize::try_from(run.checked_sub(self.scoped_runs?)?).ok()?)
-    }
-
-    /// In a sweep of chosen sites, the number of runs that precede the follow-ups.
-    fn core_runs(&self) -> Option<u64> {
-        Some(self.scoped_runs? + self.learned.splits.len() as u64)
-    }
-
-    /// The length of a shard that was to have `runs`. If those include every cell, the splits so far come on top.
-    pub(crate) fn with_splits(&self, runs: u64) -> u64 {
-        if self.scoped_runs.is_some_and(|cells| cells <= runs) {
-            runs.saturating_add(self.learned.splits.len() as u64)
-        } else {
-            runs
-        }
-    }
-
-    /// The indices of the core faults that a run injects.
-    fn core_faults(&self, run: u64, origin: Origin) -> &[u64] {
-        match (self.split(run), origin) {
-            (Some(split), _) => &split.core_faults,
-            (None, Origin::Matrix { cell }) => self.matrix.core_faults(cell),
-            (None, Origin::Seed(_) | Origin::Mutant { .. }) => &[],
+    /// The index of the core fault that a run injects.
+    fn core_fault(&self, origin: Origin) -> Option<u64> {
+        match origin {
+            Origin::Matrix { cell } => self.matrix.core_fault(cell),
+            Origin::Seed(_) | Origin::Mutant { .. } => None,
         }
     }
 
@@ -446,7 +425,7 @@ impl Search {
 
     /// The number of a run among this shard's mutations, if it is one.
     fn mutation_slot(&self, run: u64) -> Option<u64> {
-        if let Some(cells) = self.core_runs() {
+        if let Some(cells) = self.scoped_runs {
             return run.checked_sub(cells).map(Queue::slot_of);
         }
         let (slot, number) = self.own_schedule.slot(run);
@@ -498,14 +477,16 @@ impl Search {
     fn learning_survey(&self) -> Option<&Survey> {
         let survey = self.guide.survey()?;
         let has_sites = survey.policy().centres_on_core_faults || survey.catalogue.is_some();
-        (has_sites && self.is_learning()).then_some(survey)
+        // A quick sweep has no follow-ups, so it need not decode its runs.
+        let is_quick = self.scoped_runs.is_some() && self.swarm.system.scope.is_quick();
+        (has_sites && self.is_learning() && !is_quick).then_some(survey)
     }
 
     /// The number of runs in the round that starts at this run. It is 0 once no plan is left.
     pub(crate) fn round_length(&self, first_run: u64) -> u64 {
         let usual =
             self.learning_survey().map_or(ROUND, |_| (first_run / 2).clamp(PROGRAM_ROUND, ROUND));
-        match self.core_runs() {
+        match self.scoped_runs {
             Some(cells) if first_run < cells => usual.min(cells - first_run),
             Some(_) => usual.min(self.learned.follow_ups.len()),
             None => usual,
@@ -519,7 +500,7 @@ impl Search {
         origin: Origin,
         world: &mut World,
     ) -> Option<Recording> {
-        let is_core_fault = !self.core_faults(number, origin).is_empty();
+        let is_core_fault = self.core_fault(origin).is_some();
         // Decoding would slow down the other runs of Rust hosts.
         let is_used = self.learning_survey()?.policy().centres_on_core_faults
             || is_core_fault
@@ -535,11 +516,9 @@ impl Search {
         run: &Run,
         recording: Option<Recording>,
     ) -> Feedback {
-        let group = self.core_faults(number, origin);
         let mut feedback = Feedback {
             features: if self.is_learning() { features(run) } else { Vec::new() },
-            core_faults: if run.faults_fired.is_empty() { Vec::new() } else { group.to_vec() },
-            is_pack: group.len() > 1,
+            core_fault: if run.faults_fired.is_empty() { None } else { self.core_fault(origin) },
             is_follow_up: self.follow_up(number).is_some(),
             ..Feedback::default()
         };
@@ -550,12 +529,6 @@ impl Search {
         census.has_background_jobs = survey.baseline.has_background_jobs;
         let census = &census.after(run);
         feedback.features.extend(novelty::of_traffic(census));
-        if feedback.is_pack {
-            feedback.core_faults = survey.core.tried_in_pack(group, run, census);
-            let groups = core_faults::packs::split(group, &feedback.core_faults).into_iter();
-            feedback.splits = groups.map(|core_faults| Split { origin, core_faults }).collect();
-            return feedback;
-        }
         let is_systematic = matches!(origin, Origin::Matrix { .. }) || feedback.is_follow_up;
         if let Some(catalogue) = survey.catalogue.as_ref().filter(|_| is_systematic) {
             let parent =
@@ -570,14 +543,7 @@ impl Search {
     }
 
     /// Queues the derived plans, for the round that starts at `next_run`.
-    pub(crate) fn end_round(
-        &mut self,
-        next_run: u64,
-        new: Vec<FollowUp>,
-        sites: Vec<NewSite>,
-        splits: Vec<Split>,
-    ) {
-        self.learned.splits.extend(splits);
+    pub(crate) fn end_round(&mut self, next_run: u64, new: Vec<FollowUp>, sites: Vec<NewSite>) {
         if !self.is_learning() {
             return;
         }

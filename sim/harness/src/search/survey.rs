@@ -41,6 +41,9 @@ const UNAIMED_ONE_IN: u64 = 16;
 /// One random freeze in this many affects a single thread, on hosts that have several.
 const PARTIAL_ONE_IN: u64 = 3;
 
+/// One random seed in this many keeps faults that last far longer than a takeover.
+const LONG_FAULTS_ONE_IN: u64 = 8;
+
 /// A sweep without programs runs at most this many core faults before its other plans get their share.
 const RUST_OPENING_CELLS: u64 = 32;
 
@@ -58,6 +61,8 @@ pub struct Survey {
     timeout_us: Option<u64>,
     /// See `Environment::longest_fault`.
     longest_us: Option<u64>,
+    /// The time that the system has taken to replace a host in a probe.
+    takeover_us: Option<u64>,
     /// Plans derived from the probes.
     pub(super) releases: Vec<Plan>,
     /// The number of probes.
@@ -121,6 +126,7 @@ impl Survey {
             quiet_us: None,
             timeout_us: None,
             longest_us: system.environment().longest_us(),
+            takeover_us: None,
             releases: Vec::new(),
             probes: 0,
             catalogue: None,
@@ -140,6 +146,8 @@ impl Survey {
         if needs_timeout && survey.has_unmodified_code() {
             recovery_us = survey.probe(hang_after);
             timeout_us = timeout_us.max(recovery_us);
+            // A shorter time may be just the other hosts working through the backlog.
+            survey.takeover_us = recovery_us.filter(|us| *us > 2 * survey.baseline.busy_until_us);
         }
         if has_core_faults && survey.hung.is_none() {
             match scenarios::run(&survey.observed.system, &survey.baseline, hang_after) {
@@ -152,7 +160,7 @@ impl Survey {
         if survey.policy().assumes_lease {
             timeout_us = timeout_us.max(Some(ASSUMED_LEASE_US));
             // Without a measured takeover, the length of a lease is only an assumption.
-            if survey.lease_us(recovery_us).is_some() {
+            if survey.takeover_us.is_some() {
                 let longest_us = timeout_us.max(last_change_us);
                 survey.quiet_us = longest_us.map(|us| (us + us / 8).next_multiple_of(1_000_000));
             }
@@ -174,11 +182,6 @@ impl Survey {
             survey.list_core_faults(&varied, recovery_us, &Rehearser::new(&cached, hang_after));
         }
         Ok(survey)
-    }
-
-    /// A recovery time, if it is too long to be just the other hosts working through the backlog.
-    fn lease_us(&self, recovery_us: Option<u64>) -> Option<u64> {
-        recovery_us.filter(|us| *us > 2 * self.baseline.busy_until_us)
     }
 
     fn list_core_faults(
@@ -203,8 +206,8 @@ impl Survey {
         let all = all.chain(varied.iter().map(|(plan, census)| (plan.clone(), census)));
         let all: Vec<_> = all.map(|(plan, census)| (scenario(plan, census), census)).collect();
 
-        let long_us = self.long_pause_us(recovery_us);
-        let measured_us = self.lease_us(recovery_us).unwrap_or(u64::MAX);
+        let long_us = self.long_pause_us();
+        let measured_us = self.takeover_us.unwrap_or(u64::MAX);
         let short_us = (measured_us.min(ASSUMED_LEASE_US).min(long_us) / 4).next_multiple_of(1_000);
         // Without tests, the first scenario has all that the others have.
         let typical = if system.has_accepted_tests() { &all[..] } else { &all[..1] };
@@ -216,7 +219,6 @@ impl Survey {
             targets: self.observed.targets.clone(),
             pauses: Pauses::new(waits_us, &leases_us, short_us, long_us),
             grace_us: self.grace_us(),
-            has_measured_lease: self.lease_us(recovery_us).is_some(),
         };
         let mut core = CoreFaults::new(system, &catalogue, &all, rehearser);
         if !self.policy().centres_on_core_faults {
@@ -245,13 +247,13 @@ impl Survey {
 
     /// The length of the core faults that outlast every timeout. Replicas of unmodified Rust are assumed to have a
     /// lease, as programs are. That does not enter `hold_us`, on which the plans of their seeds depend.
-    fn long_pause_us(&self, recovery_us: Option<u64>) -> u64 {
+    fn long_pause_us(&self) -> u64 {
         let known_us = self.hold_us().unwrap_or(self.observed.ways().long_us);
         let hosts = self.observed.targets.hosts.iter();
         let mut servers = hosts.filter(|host| !self.observed.clients.contains(host));
         let mut roles = BTreeSet::new();
         let has_replicas = servers.any(|host| !roles.insert(role_of(host)));
-        let is_lease_unknown = self.longest_us.is_none() && self.lease_us(recovery_us).is_none();
+        let is_lease_unknown = self.longest_us.is_none() && self.takeover_us.is_none();
         if has_replicas && is_lease_unknown && self.has_unmodified_code() {
             known_us.max(ASSUMED_LEASE_US + ASSUMED_LEASE_US / 2)
         } else {
@@ -295,7 +297,7 @@ impl Survey {
     /// The number of runs that include a sweep's first `count` core faults.
     fn runs_with_faults(&self, mix: Mix, scope: &Scope, count: u64) -> u64 {
         if scope.is_limited() {
-            return (self.core.first.len() + self.core.groups(scope).len()) as u64;
+            return self.core.first.len() as u64 + count;
         }
         let mix = if mix.matrix > 0 { mix } else { self.default_mix() };
         self.schedule(mix).runs_with_cells(self.core.matrix_cells(count))
@@ -306,10 +308,11 @@ impl Survey {
         self.runs_with_faults(mix, &Scope::default(), self.core.count_with_leading())
     }
 
-    /// The default length of a sweep of chosen sites: their core faults, and half as many follow-ups.
+    /// The default length of a sweep of chosen sites: their core faults, and half as many follow-ups unless it is quick.
     pub(crate) fn runs_in(&self, scope: &Scope) -> u64 {
         let count = self.count_in(scope);
-        self.runs_with_faults(self.default_mix(), scope, count) + (count / 2).max(PROGRAM_ROUND)
+        let follow_ups = if scope.is_quick() { 0 } else { (count / 2).max(PROGRAM_ROUND) };
+        (self.runs_with_faults(self.default_mix(), scope, count) + follow_ups).max(1)
     }
 
     /// A mix that the user has chosen applies from the first run.
@@ -363,8 +366,7 @@ impl Survey {
     /// The configured longest fault, or else whole seconds that outlast the longest timeout of
     /// unmodified code.
     pub(super) fn hold_us(&self) -> Option<u64> {
-        let derived_us = self.timeout_us.map(|us| (us + us / 2).next_multiple_of(1_000_000));
-        self.longest_us.or(derived_us)
+        self.longest_us.or(self.timeout_us.map(outlasting_us))
     }
 
     pub(crate) fn profile(&self) -> Profile {
@@ -429,6 +431,23 @@ impl Survey {
             .extend(deployments.into_iter().filter_map(|one| self.observed.environment().fit(one)));
     }
 
+    /// Ends the faults of most random plans soon after a takeover. The longest timer is often that of an idle pool,
+    /// and waiting for it only adds polls. A user's own profile is left as it is.
+    pub(super) fn shorten(&self, plan: &mut Plan, profile: &Profile) {
+        let Some(takeover_us) = self.takeover_us else { return };
+        let is_long = between(&mut plan.seed.stream("long faults"), 1, LONG_FAULTS_ONE_IN) == 1;
+        if is_long || Some(profile.fault_us_max) != self.hold_us() {
+            return;
+        }
+        let longest = Duration::from_micros(outlasting_us(takeover_us));
+        let environment = self.observed.environment().longest_fault(longest);
+        for planned in &mut plan.faults {
+            if let Some(shorter) = environment.fit(planned.clone()) {
+                *planned = shorter;
+            }
+        }
+    }
+
     /// A trigger like `original` that fires at this moment, if there is one.
     fn move_to(&self, moment: &TimedMoment, original: &Trigger) -> Option<Trigger> {
         let trigger = moment.trigger();
@@ -443,6 +462,11 @@ impl Survey {
         };
         (is_alike && original.hosts() == trigger.hosts()).then_some(trigger)
     }
+}
+
+/// Whole seconds that are safely longer than a timeout.
+fn outlasting_us(timeout_us: u64) -> u64 {
+    (timeout_us + timeout_us / 2).next_multiple_of(1_000_000)
 }
 
 fn check_destinations(observed: &Observed) -> Result<(), PlanError> {

@@ -17,10 +17,10 @@ use super::remarks::Remarks;
 use super::strikes::InjectedFaults;
 use super::{Divergence, EndsAt, Failure, Outcome, Progress, Strikes, Sweep, Tally};
 use crate::plan::Plan;
-use crate::rule::Subscription;
+use crate::rule::{MissingReceipt, Subscription};
 use crate::run::{Activity, EVERYTHING_SETTLES, FailureSite, Finding, Run};
 use crate::search::novelty::Feature;
-use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard, Split};
+use crate::search::{Feedback, FollowUp, Mix, NewSite, Origin, Search, Shard};
 use crate::world::{CLIENT_SUCCEEDS, machine};
 
 /// The result of a run, buffered until it can be counted.
@@ -152,8 +152,6 @@ pub(super) struct Collected {
     follow_ups: Vec<FollowUp>,
     #[serde(default)]
     new_sites: Vec<NewSite>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    splits: Vec<Split>,
 }
 
 impl Collected {
@@ -293,8 +291,11 @@ impl Collector {
             lessons,
             follow_ups,
             new_sites,
-            splits,
         } = &mut self.collected;
+        let entries = summary.heard.iter().map(|(entry, _)| entry);
+        let missing = entries.filter(|entry| MissingReceipt::decode(entry).is_some());
+        let mut activity = summary.activity;
+        activity.unknown_runs = missing.map(|entry| (entry.clone(), 1)).collect();
         counts.add_subscriptions(summary.heard);
         counts.runs += 1;
         counts.random_runs += u64::from(matches!(origin, Origin::Seed(_)));
@@ -302,17 +303,11 @@ impl Collector {
         counts.runs_with_faults += u64::from(summary.has_faults);
         counts.faults.count(summary.injected, finding.is_some());
         counts.situations.count(run, origin, &summary.reached);
-        let mut activity = summary.activity;
         let is_aborted = finding.as_ref().is_some_and(Finding::aborts_run);
         activity.aborted_runs = is_aborted.into();
-        if !is_aborted {
-            activity.core_faults = feedback.core_faults.len() as u64;
-            activity
-                .core_results
-                .extend(feedback.core_faults.iter().map(|index| (*index, finding.is_some())));
-        }
-        if feedback.is_pack {
-            activity.packed_faults = activity.core_faults;
+        if !is_aborted && let Some(index) = feedback.core_fault {
+            activity.core_faults = 1;
+            activity.core_results.insert(index, finding.is_some());
         }
         activity.follow_ups = feedback.is_follow_up.into();
         activity.failure_sites.extend(activity.failure_site.take().map(|site| (run, site)));
@@ -332,7 +327,6 @@ impl Collector {
         }
         follow_ups.extend(feedback.follow_ups);
         new_sites.extend(feedback.new_sites);
-        splits.extend(feedback.splits);
         let features = feedback.features;
         match finding {
             Some(finding) => failures.push(Failure { run, origin, plan, finding, digest }),
@@ -347,13 +341,8 @@ impl Collector {
         for (plan, features) in self.collected.lessons.drain(..) {
             search.learn(&plan, &features);
         }
-        let Collected { follow_ups, new_sites, splits, .. } = &mut self.collected;
-        search.end_round(
-            next_run,
-            std::mem::take(follow_ups),
-            std::mem::take(new_sites),
-            std::mem::take(splits),
-        );
+        let Collected { follow_ups, new_sites, .. } = &mut self.collected;
+        search.end_round(next_run, std::mem::take(follow_ups), std::mem::take(new_sites));
     }
 
     /// Moves the failures into an outcome. Runs that are buffered behind a hung one are included.

@@ -4,9 +4,9 @@ use serde::Serialize;
 
 use super::results::Results;
 use crate::search::faults_in;
-use crate::system::Depth;
+use crate::system::{Depth, Scope};
 
-/// The sites of one depth, without those of the earlier ones, and their core faults.
+/// The sites of one depth, and their core faults.
 #[derive(Clone, Copy, Serialize)]
 pub(crate) struct Coverage {
     pub(crate) sites: u64,
@@ -25,17 +25,34 @@ impl Results {
         self.counts.situations.activity().map_or(0, |activity| activity.packed_faults)
     }
 
-    /// The coverage of each depth. The shards of earlier releases have none.
+    /// The coverage of each depth that has sites of its own. The shards of earlier releases have none.
     pub(crate) fn depths(&self) -> Vec<(Depth, Coverage)> {
-        let coverage = |depth: &Depth| {
-            let sites = self.definition.sites.iter().filter(|site| site.depth == *depth);
-            let faults = sites.clone().flat_map(|site| &site.faults);
-            let tried = faults.clone().filter_map(|(index, _)| self.core_result(*index));
-            let [sites, total, tried] =
-                [sites.count(), faults.count(), tried.count()].map(|count| count as u64);
-            (*depth, Coverage { sites, total, tried })
+        let sites = &self.definition.sites;
+        let of_depth = |depth| {
+            let own = sites.iter().filter(|site| site.depth == depth);
+            (depth, self.coverage(own.map(|site| &site.faults[..])))
         };
-        Depth::EACH.iter().filter(|_| !self.definition.sites.is_empty()).map(coverage).collect()
+        if sites.is_empty() {
+            return Vec::new();
+        }
+        [Depth::Effects, Depth::Workload, Depth::All].map(of_depth).into()
+    }
+
+    /// The coverage of the quick faults, which also count among those of their sites' depth.
+    pub(crate) fn quick_coverage(&self) -> Coverage {
+        let scope = Scope { depth: Some(Depth::Quick), focus: None };
+        self.coverage(self.definition.sites.iter().map(|site| site.faults_in(&scope)))
+    }
+
+    fn coverage<'a>(&self, faults_by_site: impl Iterator<Item = &'a [(u64, String)]>) -> Coverage {
+        let mut coverage = Coverage { sites: 0, total: 0, tried: 0 };
+        for faults in faults_by_site.filter(|faults| !faults.is_empty()) {
+            let results = faults.iter().filter_map(|(index, _)| self.core_result(*index));
+            coverage.sites += 1;
+            coverage.total += faults.len() as u64;
+            coverage.tried += results.count() as u64;
+        }
+        coverage
     }
 
     /// The number of the system's core faults that were not tried.

@@ -101,7 +101,7 @@ impl Status<'_> {
 
     /// See [`Execution::runs`].
     pub fn planned_runs(&self) -> u64 {
-        planned_runs(self.sweep, self.shard, self.search)
+        planned_runs(self.sweep, self.shard)
     }
 
     /// What the sweep is doing beside its counted runs, if anything.
@@ -146,9 +146,9 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// The number of runs that this execution is to make. It grows when a pack of pauses is split.
+    /// The number of runs that this execution is to make.
     pub fn runs(&self) -> u64 {
-        planned_runs(self.sweep, self.shard, &self.search)
+        planned_runs(self.sweep, self.shard)
     }
 
     /// Ends the sweep this many runs after its last failure at a new site, as if its time had run out. If the
@@ -198,8 +198,8 @@ impl<'a> Execution<'a> {
             return false;
         }
         let mut is_cut_short = false;
-        while self.round_start < self.runs() {
-            let total = self.runs();
+        let total = self.runs();
+        while self.round_start < total {
             let (search, round_start) = (&self.search, self.round_start);
             let length =
                 if search.is_learning() { search.round_length(round_start) } else { total };
@@ -254,8 +254,8 @@ impl<'a> Execution<'a> {
     }
 }
 
-fn planned_runs(sweep: &Sweep, shard: Option<Shard>, search: &Search) -> u64 {
-    search.with_splits(shard.unwrap_or(Shard::WHOLE).runs(sweep.mix, sweep.run_count()))
+fn planned_runs(sweep: &Sweep, shard: Option<Shard>) -> u64 {
+    shard.unwrap_or(Shard::WHOLE).runs(sweep.mix, sweep.run_count())
 }
 
 fn conclude(
@@ -266,11 +266,8 @@ fn conclude(
     wall: Duration,
     is_out_of_time: bool,
 ) -> (Outcome, Results) {
-    let planned_runs = if collector.is_exhausted {
-        collector.progress().runs
-    } else {
-        planned_runs(sweep, shard, search)
-    };
+    let planned_runs =
+        if collector.is_exhausted { collector.progress().runs } else { planned_runs(sweep, shard) };
     let (outcome, collected) = collector.finish(sweep, search.matrix().cells(), wall);
     let mut results = Results {
         shard,

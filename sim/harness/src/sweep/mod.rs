@@ -94,6 +94,7 @@ use crate::run::{Activity, Finding, Run, run_with_activity, watchdog};
 use crate::search::{self, CoreSize, FirstRun, Guide, Mix, Profile, Search, Survey, Swarm};
 use crate::situation::{Lookout, Situation};
 use crate::system::{AnySystem, Closure};
+use crate::test_output::TestProgress;
 use crate::world::{World, machine};
 
 /// The least default number of runs with programs, which take about a second each.
@@ -524,6 +525,7 @@ fn observe(
     hang_after: Duration,
     first: Option<FirstRun>,
 ) -> Result<(Arc<dyn Guide>, Profile), PlanError> {
+    let _progress = TestProgress::start(system.name(), "preparing: finding the sites of faults");
     let survey = Survey::of(system, hang_after, first)?;
     let profile = survey.profile();
     Ok((Arc::new(survey), profile))

@@ -4,8 +4,8 @@ use super::Sweep;
 use crate::system::Depth;
 
 impl Sweep {
-    /// Runs only the core faults up to this depth, and then their follow-ups. The sweep does not
-    /// [hold](super::Outcome::holds) if any of those core faults is left.
+    /// Runs only the core faults up to this depth, and then their follow-ups unless it is
+    /// [`Depth::Quick`]. The sweep does not [hold](super::Outcome::holds) if any of those core faults is left.
     ///
     /// This sets the number of runs, which [`runs`](Self::runs) can change afterwards, and replaces the
     /// mix. It has no effect on a system without core faults.
@@ -23,13 +23,10 @@ impl Sweep {
         self.with_runs_of_scope()
     }
 
-    /// Gives every core fault a run of its own. With programs, a sweep of a [depth](Self::depth) or
-    /// [focus](Self::focus) otherwise tries several pauses in one run, and separates them only if a server reacts.
-    ///
-    /// After one of those methods, this sets the number of runs again.
+    /// Changes no plan, because every core fault has a run of its own. After [`depth`](Self::depth) or
+    /// [`focus`](Self::focus), it sets the number of runs again.
     #[must_use]
-    pub fn without_packing(mut self) -> Self {
-        self.system.scope.is_unpacked = true;
+    pub fn without_packing(self) -> Self {
         if self.system.scope.is_limited() { self.with_runs_of_scope() } else { self }
     }
 
@@ -43,7 +40,7 @@ impl Sweep {
     #[doc(hidden)]
     pub fn site_count(&self) -> usize {
         let sites = self.guide.survey().map(crate::search::Survey::sites).unwrap_or_default();
-        sites.iter().filter(|site| site.is_in(&self.system.scope)).count()
+        sites.iter().filter(|site| !site.faults_in(&self.system.scope).is_empty()).count()
     }
 
     /// The number of runs that include the first plans of every effect.

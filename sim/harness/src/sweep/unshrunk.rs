@@ -51,7 +51,7 @@ impl UnshrunkPlans {
             lines.push(one_line(&format!(
                 "found {} in {}{}; {place}",
                 failure.finding.class(),
-                failure.origin,
+                failure.origin.in_words(),
                 FailureSite::suffix(site.as_ref())
             )));
             if status.has_programs() {

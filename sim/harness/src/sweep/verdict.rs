@@ -333,7 +333,7 @@ impl Results {
     }
 
     /// Names all that withholds `HOLDS`, apart from untried core faults.
-    pub(super) fn reservations(&self) -> Vec<String> {
+    pub(crate) fn reservations(&self) -> Vec<String> {
         let mut names = Vec::new();
         if let count @ 1.. = self.questions().len() {
             names.push(counted(count, "open question"));
@@ -342,8 +342,8 @@ impl Results {
             names.push("no rule".into());
         }
         names.extend(self.awaited_witnesses().iter().map(|rule| format!("no witness for {rule}")));
-        for MissingReceipt { rule, kind } in self.missing_receipts() {
-            names.push(format!("a missing receipt `{kind}` for {rule}"));
+        for (MissingReceipt { rule, kind }, runs) in self.missing_receipts() {
+            names.push(format!("a missing receipt `{kind}` for {rule} in {runs}"));
         }
         names.extend(self.late_blind_spots().iter().map(BlindSpot::title));
         names.extend(self.surviving_state().map(BlindSpot::title));
@@ -366,9 +366,18 @@ impl Results {
         names
     }
 
-    /// The absent receipts on whose loss the pass of some run rests.
-    pub(crate) fn missing_receipts(&self) -> impl Iterator<Item = MissingReceipt<'_>> {
-        self.counts.subscriptions.keys().filter_map(|entry| MissingReceipt::decode(entry))
+    /// The absent receipts on whose loss the pass of some run rests, each with its runs in words.
+    pub(crate) fn missing_receipts(&self) -> impl Iterator<Item = (MissingReceipt<'_>, String)> {
+        self.counts.subscriptions.keys().filter_map(|entry| {
+            let missing = MissingReceipt::decode(entry)?;
+            let activity = self.counts.situations.activity();
+            let runs = match activity.and_then(|activity| activity.unknown_runs.get(entry)) {
+                Some(runs) => format!("{runs} of {}", counted(self.counts.runs, "run")),
+                None if self.counts.runs == 1 => "the run".into(),
+                None => "some runs".into(),
+            };
+            Some((missing, runs))
+        })
     }
 
     /// Whether a Rust system has stated nothing that must hold. In a system file, the clients are the user's tests.
@@ -434,8 +443,9 @@ impl Results {
     /// The reason why a rule that no run broke cannot be said to hold, apart from a question.
     pub(crate) fn withheld_reason(&self, rule: &str) -> Option<String> {
         self.unchecked_reason(rule).or_else(|| {
-            let missing = self.missing_receipts().find(|missing| missing.rule == rule)?;
-            Some(format!("a run lacks a receipt `{}`", missing.kind))
+            let (missing, runs) =
+                self.missing_receipts().find(|(missing, _)| missing.rule == rule)?;
+            Some(format!("a receipt `{}` is missing in {runs}", missing.kind))
         })
     }
 

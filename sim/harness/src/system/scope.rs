@@ -4,12 +4,15 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The distance of a site from the effects that the rules watch. A sweep of one depth includes the
-/// earlier ones.
+/// How far a sweep searches from the effects that the rules watch. A sweep of one depth starts with the
+/// faults of the earlier ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Depth {
+    /// The staged experiments and the likeliest faults at the sites of `Effects`.
+    // The released depths keep their discriminants.
+    Quick = -1,
     /// An effect's request, and the claim, check, record and acknowledgement of its job.
     Effects,
     /// Everything else that the clients cause, and the renewal of leases.
@@ -20,11 +23,12 @@ pub enum Depth {
 
 impl Depth {
     /// Every depth, in the order of the search.
-    pub const EACH: &[Self] = &[Self::Effects, Self::Workload, Self::All];
+    pub const EACH: &[Self] = &[Self::Quick, Self::Effects, Self::Workload, Self::All];
 
     /// The name, as in `--depth effects`.
     pub fn name(self) -> &'static str {
         match self {
+            Self::Quick => "quick",
             Self::Effects => "effects",
             Self::Workload => "workload",
             Self::All => "all",
@@ -43,8 +47,6 @@ impl fmt::Display for Depth {
 pub(crate) struct Scope {
     pub(crate) depth: Option<Depth>,
     pub(crate) focus: Option<String>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_unpacked: bool,
 }
 
 impl Scope {
@@ -52,7 +54,7 @@ impl Scope {
         self.depth.is_some() || self.focus.is_some()
     }
 
-    pub(crate) fn packs_pauses(&self) -> bool {
-        self.is_limited() && !self.is_unpacked
+    pub(crate) fn is_quick(&self) -> bool {
+        self.depth == Some(Depth::Quick)
     }
 }

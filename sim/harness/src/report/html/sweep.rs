@@ -10,7 +10,7 @@ use crate::fault::FaultName;
 use crate::report::detail::Detail;
 use crate::report::markup::escaped;
 use crate::report::summary::{known, unwitnessed_rules};
-use crate::report::{clients, core_faults};
+use crate::report::{clients, core_faults, next_step};
 use crate::run::FailureSite;
 use crate::search::Origin;
 use crate::sweep::verdict::Verdict;
@@ -133,7 +133,9 @@ fn statistics(page: &mut String, results: &Results) {
     }
     if results.part().is_none() {
         let tried = core_faults::tried(results).map(|tried| format!("Tried {tried}"));
-        for line in tried.into_iter().chain(core_faults::remaining(results)) {
+        let next = (results.untried() > 0)
+            .then(|| format!("Next: {}", next_step::further_search(results)));
+        for line in tried.into_iter().chain(next) {
             let _ = writeln!(page, "<p>{}.</p>", escaped(&line));
         }
     }
@@ -185,7 +187,7 @@ fn found(page: &mut String, results: &Results) {
             escaped(&(FailureSite::suffix(results.failure_site(*run)) + &cause)),
             counted(results.failures.len(), "failure"),
             counted(run + 1, "run"),
-            escaped(&origin.to_string()),
+            escaped(&origin.in_words()),
         );
         let trace = trace.clone().unwrap_or_else(|| Err("no timeline was recorded".into()));
         match trace

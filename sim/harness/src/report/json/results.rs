@@ -75,6 +75,7 @@ struct CoreFaultsReport {
     tried: u64,
     packed: u64,
     equivalent: u64,
+    quick: Coverage,
     depths: BTreeMap<Depth, Coverage>,
 }
 
@@ -153,6 +154,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             tried: results.tried().0,
             packed: results.packed(),
             equivalent: core.equivalent,
+            quick: results.quick_coverage(),
             depths: results.depths().into_iter().collect(),
         }),
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),

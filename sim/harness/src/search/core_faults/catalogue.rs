@@ -244,8 +244,6 @@ pub(in crate::search) struct Catalogue {
     pub(in crate::search) pauses: Pauses,
     /// It outlasts the workload, so that a slow shutdown meets the lease's expiry.
     pub(in crate::search) grace_us: u64,
-    /// Whether a probe has seen work resume without its host.
-    pub(in crate::search) has_measured_lease: bool,
 }
 
 /// The cells of one occurrence, while they are collected.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::catalogue::{Cell, CoreFault};
-use super::packs::Pause;
+use super::quick::StepKind;
 use super::relation::Part;
 use super::site::{Entry, Occurrence, SiteKey};
 use crate::system::Depth;
@@ -19,8 +19,10 @@ type TestCost = (u64, usize);
 pub(super) struct Choice {
     pub(super) scenario: usize,
     pub(super) cell: Cell,
-    /// Exists if it may share a run.
-    pub(super) pause: Option<Pause>,
+    pub(super) step: StepKind,
+    pub(super) entry: Option<Entry>,
+    /// Set on the best choice of a quick fault, once all are known.
+    pub(super) is_quick: bool,
     test: TestCost,
     remoteness: (Depth, usize, Part, bool),
     is_idle: bool,
@@ -41,12 +43,14 @@ impl Options {
         self.test = test;
     }
 
-    pub(super) fn add(&mut self, occurrence: &Occurrence<'_>, cell: Cell, pause: Option<Pause>) {
+    pub(super) fn add(&mut self, occurrence: &Occurrence<'_>, cell: Cell) {
         let by_entry = self.choices.entry((occurrence.key.clone(), cell.kind)).or_default();
         by_entry.entry(occurrence.entry.clone()).or_default().push(Choice {
             scenario: self.scenario,
             cell,
-            pause,
+            step: StepKind::of(occurrence),
+            entry: occurrence.entry.clone(),
+            is_quick: false,
             test: self.test,
             remoteness: occurrence.relation.remoteness(),
             is_idle: occurrence.is_idle(),
@@ -57,7 +61,7 @@ impl Options {
     pub(super) fn add_at_site(&mut self, key: &SiteKey, all: &[Occurrence<'_>], cell: Cell) {
         let alike = all.iter().filter(|occurrence| occurrence.key == *key);
         let nearest = alike.min_by_key(|occurrence| occurrence.site.at_us.abs_diff(cell.at_us));
-        self.add(nearest.expect("a cell's site occurs in its scenario"), cell, None);
+        self.add(nearest.expect("a cell's site occurs in its scenario"), cell);
     }
 
     pub(super) fn has(&self, key: &SiteKey, kind: CoreFault) -> bool {

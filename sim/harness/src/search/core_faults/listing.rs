@@ -18,6 +18,9 @@ pub(crate) struct ListedSite {
     pub(crate) label: String,
     /// The index of each core fault in the order of the search, with its kind in words.
     pub(crate) faults: Vec<(u64, String)>,
+    /// The number of its first faults that a quick sweep tries.
+    #[serde(default)]
+    pub(crate) quick_count: usize,
 }
 
 impl ListedSite {
@@ -27,21 +30,26 @@ impl ListedSite {
         self.peer.as_ref().map_or_else(|| role.clone(), |peer| format!("{role} -> {peer}"))
     }
 
-    pub(crate) fn is_in(&self, scope: &Scope) -> bool {
+    /// The faults that a sweep of this scope tries.
+    pub(crate) fn faults_in(&self, scope: &Scope) -> &[(u64, String)] {
         let has_text = |focus: &String| {
             let (focus, link) = (focus.to_lowercase(), self.link());
             let mut texts = self.hosts.iter().chain([&self.label, &link]);
             texts.any(|text| text.to_lowercase().contains(&focus))
         };
-        scope.depth.is_none_or(|depth| self.depth <= depth)
-            && scope.focus.as_ref().is_none_or(has_text)
+        match scope.depth {
+            _ if !scope.focus.as_ref().is_none_or(has_text) => &[],
+            Some(Depth::Quick) => self.faults.get(..self.quick_count).unwrap_or(&self.faults),
+            Some(depth) if depth < self.depth => &[],
+            Some(_) | None => &self.faults,
+        }
     }
 }
 
 /// The indices of the core faults in a scope, in the order of the search.
 pub(crate) fn faults_in(sites: &[ListedSite], scope: &Scope) -> Vec<u64> {
-    let selected = sites.iter().filter(|site| site.is_in(scope));
-    let mut indices: Vec<_> = selected.flat_map(|site| &site.faults).map(|one| one.0).collect();
+    let selected = sites.iter().flat_map(|site| site.faults_in(scope));
+    let mut indices: Vec<_> = selected.map(|(index, _)| *index).collect();
     indices.sort_unstable();
     indices
 }

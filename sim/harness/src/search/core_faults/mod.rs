@@ -7,7 +7,6 @@
 //! Sites come from several fault-free runs with different seeds and latencies, called scenarios. A cell
 //! repeats one of them exactly until its fault, so the fault is certain to be injected.
 
-mod behaviour;
 pub(super) mod catalogue;
 mod choice;
 mod depth;
@@ -15,9 +14,9 @@ mod equivalence;
 mod forgotten_keys;
 mod handler;
 pub(super) mod listing;
-pub(super) mod packs;
 pub(super) mod pauses;
 mod providers;
+mod quick;
 mod races;
 pub(super) mod rehearsal;
 mod relation;
@@ -38,19 +37,16 @@ use super::census::Census;
 use super::hold;
 use crate::fault::PlannedFault;
 use crate::plan::{DAY_US, Plan};
-use crate::run::Run;
 use crate::system::webhooks::WebhookSources;
-use crate::system::{AnySystem, Depth, Environment, Scope};
+use crate::system::{AnySystem, Depth, Environment};
 use crate::wire::{Names, is_named, site_role};
-use behaviour::Behaviour;
 use catalogue::{Catalogue, Cell, CoreFault, Place};
 use choice::{Choice, Options};
 use listing::ListedSite;
-use packs::Packer;
 use rehearsal::Rehearser;
 use site::{Occurrence, SiteKey};
 
-/// After the first depth, the matrix runs this many core faults before each of its other cells.
+/// After the effects, the matrix runs this many core faults before each of its other cells.
 pub(super) const PER_OTHER_CELL: u64 = 4;
 
 /// If a host has a next version, this many of those cells take turns with the first core faults.
@@ -80,10 +76,6 @@ pub(super) struct CoreFaults {
     scenarios: Vec<Plan>,
     /// Each core fault, in every scenario that suits it.
     cells: Vec<Vec<Choice>>,
-    /// What the servers do in each scenario.
-    behaviours: Vec<Behaviour>,
-    /// The most time that the pauses of one pack may take together.
-    pack_us_max: u64,
     /// The most occurrences of each site in one scenario, idle ones apart.
     pub(super) sites: BTreeMap<SiteKey, usize>,
     /// The sites at which the fault model allows a core fault, by depth and then in the order of a run.
@@ -166,13 +158,9 @@ impl CoreFaults {
             }
             for other in site::others(&all) {
                 for cell in catalogue.cells_of_other(other) {
-                    options.add(other.1, cell, None);
+                    options.add(other.1, cell);
                 }
             }
-            core.behaviours.push(Behaviour::of(&all, census));
-            core.pack_us_max = packs::duration_us_max(census, catalogue);
-            let raced = listed_races.iter().map(|(key, _)| key).collect();
-            let packer = Packer::new(&all, census, catalogue, raced);
             let distinct = site::distinct(all.into_iter().inspect(|occurrence| {
                 *counts.entry(occurrence.key.clone()).or_insert(0) +=
                     usize::from(!occurrence.is_idle());
@@ -193,8 +181,7 @@ impl CoreFaults {
                 core.equivalent.extend(equivalent.map(|kind| (occurrence.key.clone(), kind)));
                 core.note_excluded(occurrence, unlimited.cells(occurrence, place), catalogue);
                 for cell in cells {
-                    let pause = packer.pause(occurrence, &cell);
-                    options.add(occurrence, cell, pause);
+                    options.add(occurrence, cell);
                 }
             }
             core.scenarios.push(plan.clone());
@@ -225,7 +212,7 @@ impl CoreFaults {
         }
     }
 
-    /// The number of core faults in the first depth.
+    /// The number of core faults at the effects.
     pub(super) fn count_at_effects(&self) -> u64 {
         self.cells.partition_point(|options| options[0].cell.depth == Depth::Effects) as u64
     }
@@ -258,45 +245,6 @@ impl CoreFaults {
         let Choice { scenario, cell, .. } =
             &options[place(index.wrapping_add(first_seed) % options.len() as u64)];
         with_faults(&self.scenarios[*scenario], &cell.faults, cell.at_us)
-    }
-
-    /// The core faults of a sweep, in the groups that share a run. Only a sweep of chosen sites has [`packs`].
-    pub(super) fn groups(&self, scope: &Scope) -> Vec<Vec<u64>> {
-        let pauses = listing::faults_in(&self.listed, scope).into_iter().map(|index| {
-            let Choice { scenario, pause, .. } = self.best(index);
-            let pause = if scope.packs_pauses() { pause.as_ref() } else { None };
-            (index, pause.map(|pause| (*scenario, pause)))
-        });
-        packs::groups(pauses, self.pack_us_max)
-    }
-
-    fn best(&self, index: u64) -> &Choice {
-        &self.cells[usize::try_from(index).expect("an index fits in usize")][0]
-    }
-
-    fn pauses(&self, pack: &[u64]) -> Vec<&packs::Pause> {
-        pack.iter().filter_map(|index| self.best(*index).pause.as_ref()).collect()
-    }
-
-    /// The plan of one of the [`groups`](Self::groups).
-    pub(super) fn plan_of_group(&self, group: &[u64], first_seed: u64) -> Plan {
-        if let [only] = group {
-            return self.plan(*only, first_seed);
-        }
-        let pauses = self.pauses(group);
-        let faults: Vec<_> = pauses.iter().map(|pause| pause.fault.clone()).collect();
-        with_faults(
-            &self.scenarios[self.best(group[0]).scenario],
-            &faults,
-            packs::last_start_us(&pauses),
-        )
-    }
-
-    /// The members of a pack that its run has tried.
-    pub(super) fn tried_in_pack(&self, pack: &[u64], run: &Run, census: &Census) -> Vec<u64> {
-        let usual = &self.behaviours[self.best(pack[0]).scenario];
-        let places = packs::tried(&self.pauses(pack), usual, run, census);
-        places.into_iter().map(|place| pack[place]).collect()
     }
 
     /// The number of faults in each plan.
@@ -333,6 +281,9 @@ fn order(cells: &mut [Choices], places: &Places) {
         // Of two equal sites, the later one is closer to the result of the work.
         (cell.rank, !cell.leads, Reverse(cell.at_us))
     });
+    for place in quick::choose(cells) {
+        cells[place].1[0].is_quick = true;
+    }
     let mut turns = BTreeMap::new();
     for (_, options) in &mut *cells {
         let cell = &mut options[0].cell;
@@ -345,15 +296,16 @@ fn order(cells: &mut [Choices], places: &Places) {
         // A short pause has a low rank only where the run has shown the window of a race.
         (group(cell), cell.rank, !cell.leads && cell.kind != CoreFault::ShortPause, cell.kind)
     });
-    let count =
-        cells.partition_point(|(_, options)| group(&options[0].cell) == (Depth::Effects, false));
+    cells.sort_by_key(|(_, options)| !options[0].is_quick);
+    let count = cells
+        .partition_point(|(_, options)| options[0].is_quick && !options[0].cell.only_fails_client);
     promote_untried(&mut cells[..count], |(_, options)| options[0].cell.kind.heading());
     // A stale write is what holdover exists for, and the final state of other runs often hides it.
     let opens = |cell: &Cell| cell.leads && cell.kind.is_staged_takeover();
     cells[..count].sort_by_key(|(_, options)| !opens(&options[0].cell));
 }
 
-/// A takeover is in the first depth, wherever the other faults of its site are.
+/// A takeover is at the effects, wherever the other faults of its site are.
 fn place_of(key: &SiteKey, cell: &Cell, places: &Places) -> (Depth, usize, usize) {
     let (depth, scenario, scene) = places[key];
     (if cell.kind.is_staged_takeover() { Depth::Effects } else { depth }, scenario, scene)
@@ -384,8 +336,10 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
             hosts: hosts.iter().filter(is_involved).cloned().collect(),
             label: key.label(&names),
             faults: Vec::new(),
+            quick_count: 0,
         });
         site.faults.push((index, options[0].cell.kind.heading().into()));
+        site.quick_count += usize::from(options[0].is_quick);
     }
     sites.into_values().collect()
 }

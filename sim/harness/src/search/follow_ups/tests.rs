@@ -230,7 +230,6 @@ fn a_follow_up_of_any_traffic_injects_its_faults_at_moments_of_its_parent() {
             targets: observed.targets,
             pauses: Pauses::new([2_000_000].into_iter(), &[], 1_000_000, 5_000_000),
             grace_us: 10_000_000,
-            has_measured_lease: false,
         };
         let fault_free = Plan { seed, heal_at_us: 30_000_000, ..quiet(system.simplest()) };
         let (_, baseline) = record(&system, &fault_free);

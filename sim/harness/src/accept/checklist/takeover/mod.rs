@@ -751,6 +751,10 @@ impl Site<'_> {
                 return RowResult::fail(trial, summary);
             }
         };
-        RowResult::of_finding(trial).unwrap_or_else(|| RowResult::pass(trial, summary))
+        RowResult::of_finding(trial).unwrap_or_else(|| match trial.checks.question() {
+            // The retry may have had a second effect, whatever its method and response.
+            Some(question) => RowResult::unexercised(question),
+            None => RowResult::pass(trial, summary),
+        })
     }
 }
