@@ -75,7 +75,13 @@ impl SiteChoice {
         }
         if has_sites && sweep.site_count() == 0 {
             let flags = flags.join(" ");
-            return Err(format!("{flags}: no site matches; the `sites` command lists them").into());
+            let depth = match (self.depth, &self.focus) {
+                (Some(depth), Some(_)) => format!(" --depth {depth}"),
+                _ => String::new(),
+            };
+            return Err(
+                format!("{flags}: no site matches; the `sites{depth}` command lists them").into()
+            );
         }
         Ok(sweep)
     }

@@ -91,10 +91,30 @@ fn a_replay_proves_an_effect_unless_that_may_have_been_wrong() {
         (format!("{takeover}; effect-replayed"), lost),
         (format!("effect-replayed; {failure}"), lost),
         ("effect-replayed version_after=2".into(), lost),
+        ("effect-replayed; effect-replayed version_after=2".into(), lost),
         ("effect-replayed epoch=7".into(), lost),
     ] {
         let log = format!("lease-granted; {middle}; operation-completed");
         assert_results("receipt-binds-intent", &[(&log, expected)]);
+    }
+}
+
+#[test]
+fn an_effect_that_only_a_replay_shows_leaves_rules_undecided() {
+    for (log, expected) in [
+        ("effect-committed; takeover-complete worker=B epoch=2; effect-replayed", ""),
+        ("effect-replayed; effect-committed", ""),
+        ("effect-replayed; effect-replayed", "no-lost-update"),
+        ("effect-replayed; effect-committed version_after=2", "at-most-one-effect no-lost-update"),
+        ("takeover-complete worker=B epoch=2; effect-replayed", "no-lost-update no-stale-effect"),
+    ] {
+        let mut monitor = PartialMonitor::new(Guarantee::default());
+        for (position, event) in (0..).zip(events(&format!("lease-granted; {log}"))) {
+            assert_eq!(monitor.observe(position, &event), [], "{log}");
+        }
+        let mut rules: Vec<_> = monitor.undecided().iter().map(ToString::to_string).collect();
+        rules.sort();
+        assert_eq!(rules.join(" "), expected, "{log}");
     }
 }
 

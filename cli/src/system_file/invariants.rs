@@ -110,7 +110,10 @@ impl Judge for AuditedInvariants {
         let missing = open
             .clone()
             .map(|(doubt, broken)| (missing_receipt(&broken.rule, doubt.missing), false));
-        self.results.iter().flat_map(of_rule).chain(missing).collect()
+        let undecided = self.monitor.undecided().into_iter();
+        let undecided = undecided
+            .map(|rule| (missing_receipt(rule.as_str(), EventKind::EffectCommitted), false));
+        self.results.iter().flat_map(of_rule).chain(missing).chain(undecided).collect()
     }
 
     fn claims(&self) -> Vec<(&'static str, Claim)> {

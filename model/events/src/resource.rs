@@ -84,9 +84,7 @@ impl ResourceVersion {
     pub fn next(self) -> Self {
         Self { version: self.version.next(), ..self }
     }
-}
 
-impl ResourceVersion {
     /// The version as a system logs it, which is a plain number unless the resource was recreated.
     pub(crate) fn as_logged(self) -> String {
         if self.incarnation.0 == 0 { self.version.0.to_string() } else { self.to_string() }

@@ -21,10 +21,15 @@ pub(crate) fn test_name() -> Option<String> {
     thread::current().name().filter(|name| *name != "main" && is_path(name)).map(str::to_owned)
 }
 
-/// The current test, unless Cargo has not built this program as a test, or `--quiet` asks for no further lines.
+/// Whether Cargo has built this program as a test.
+pub(crate) fn is_test() -> bool {
+    env::current_exe()
+        .is_ok_and(|path| path.parent().is_some_and(|directory| directory.ends_with("deps")))
+}
+
+/// The current test, unless `--quiet` asks for no further lines.
 fn audible_test() -> Option<String> {
-    let is_test = env::current_exe().ok()?.parent()?.ends_with("deps");
-    if is_test && !has_flag(["-q", "--quiet"]) { test_name() } else { None }
+    if is_test() && !has_flag(["-q", "--quiet"]) { test_name() } else { None }
 }
 
 fn has_flag(spellings: [&str; 2]) -> bool {

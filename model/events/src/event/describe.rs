@@ -54,6 +54,14 @@ fn attempt(operation_id: &OperationId, attempt_id: AttemptId) -> String {
     }
 }
 
+/// What a destination says of an operation whose attempt has taken effect before.
+fn replay(first: AttemptId) -> String {
+    match first.0 {
+        0 => "has a stored receipt".into(),
+        number => format!("deduplicated with the receipt of attempt {number}"),
+    }
+}
+
 /// The versions around an effect, if the system logs them.
 fn versions(before: ResourceVersion, after: ResourceVersion) -> String {
     if after == ResourceVersion::default() {
@@ -140,12 +148,7 @@ impl fmt::Display for Event {
             ),
             Self::EffectReplayed { receipt, attempt_id } => {
                 let repeated = attempt(&receipt.operation_id, *attempt_id);
-                match receipt.attempt_id.0 {
-                    0 => write!(f, "{repeated} has a stored receipt"),
-                    first => {
-                        write!(f, "{repeated} deduplicated with the receipt of attempt {first}")
-                    }
-                }
+                write!(f, "{repeated} {}", replay(receipt.attempt_id))
             }
             Self::OutcomeUnknown { operation_id, attempt_id } => {
                 write!(f, "{} timed out: outcome unknown", attempt(operation_id, *attempt_id))

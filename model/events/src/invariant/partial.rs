@@ -11,7 +11,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{InvariantId, Monitor, Violation, implied};
+use super::implied::Implications;
+use super::{InvariantId, Monitor, Violation};
 use crate::design::guarantee::Guarantee;
 use crate::event::{Event, EventKind, LeaseEnd, OperationStatus, Outcome, Rejection};
 use crate::identity::OperationId;
@@ -215,28 +216,18 @@ impl PartialMonitor {
             doubt(violation.clone(), step.kind(), *position, step.may_be_lost())
         });
         let mut doubts: Vec<_> = unsettled.chain(suspended).collect();
-        if !self.suspended.is_empty()
-            && let Some(completed) = implied::complete(&self.events)
-        {
-            let logged = self.violations_in(&self.events);
-            let remaining = self.violations_in(&completed);
-            // A new violation depends on the time of an implied step, which is unknown.
-            if remaining.iter().all(|violation| logged.contains(violation)) {
-                for doubt in &mut doubts {
-                    doubt.is_settled = !remaining.contains(&doubt.violation);
-                }
+        if !self.suspended.is_empty() {
+            let settled = Implications::of(&self.events, self.guarantee).settled;
+            for doubt in &mut doubts {
+                doubt.is_settled = settled.contains(&doubt.violation);
             }
         }
         doubts
     }
 
-    /// The violations of a log that has ended, and lacks no receipt.
-    fn violations_in(&self, log: &[Event]) -> Vec<Violation> {
-        let mut monitor = Monitor::new(self.guarantee);
-        let mut violations: Vec<_> =
-            log.iter().flat_map(|event| monitor.observe_each(event)).collect();
-        violations.extend(monitor.settling.unsettled());
-        violations
+    /// Returns the invariants that may have been broken by an effect that only its replay shows.
+    pub fn undecided(&self) -> BTreeSet<InvariantId> {
+        Implications::of(&self.events, self.guarantee).undecided
     }
 
     fn has(&self, is_wanted: impl Fn(&Event) -> bool) -> bool {

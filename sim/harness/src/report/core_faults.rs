@@ -17,14 +17,16 @@ pub(super) fn core_faults(results: &Results) -> Option<String> {
     let core = results.definition.core.filter(|core| core.total > 0)?;
     let all = format!("{} at {}", counted(core.total, "core fault"), counted(core.sites, "site"));
     let share = |Coverage { tried, total, .. }| format!("{tried} of {total}");
+    let focus = &results.definition.scope.focus;
     Some(match results.depths()[..] {
         _ if results.untried() == 0 && core.equivalent > 0 => {
             format!("all {all} ({} more skipped as equivalent)", core.equivalent)
         }
         _ if results.untried() == 0 => format!("all {all}"),
         _ if results.definition.scope.is_quick() => format!(
-            "{} quick faults, which are only the likeliest of {}",
-            share(results.quick_coverage()),
+            "{} quick faults{}, which are only the likeliest of {}",
+            share(results.quick_coverage(focus.clone())),
+            if focus.is_some() { " in the focus" } else { "" },
             counted(core.total, "core fault")
         ),
         [(_, effects), (_, workload), (_, others)] => format!(

@@ -2,19 +2,25 @@
 
 use super::core_faults::time_of;
 use crate::count::counted;
-use crate::interface::Interface;
 use crate::search::{Mix, faults_in};
-use crate::sweep::Results;
+use crate::sweep::results::{Ending, Results};
 use crate::system::{Depth, Scope};
+use crate::test_output;
 
 /// A suggested sweep is this many times as long as one that holds.
 const LONGER_BY: u64 = 10;
 
+/// Whether the reader has Rust's methods. A command has flags, also for a system in Rust.
+fn is_in_test(results: &Results) -> bool {
+    !results.definition.interface.is_file() && test_output::is_test()
+}
+
 /// Continues "Next: ".
 pub(super) fn of(results: &Results) -> String {
-    let report = match results.definition.interface {
-        Interface::Rust => "the full report, which a test shows with `-- --nocapture`",
-        Interface::SystemFile => "the report above",
+    let report = if is_in_test(results) {
+        "the full report, which `-- --nocapture` shows"
+    } else {
+        "the report above"
     };
     if !results.questions().is_empty() {
         format!("answer each QUESTION in {report}")
@@ -49,6 +55,8 @@ fn finish(results: &Results, runs: u64) -> String {
     let setting = length(results, runs);
     if results.definition.mix.matrix == 0 {
         format!("with the default mix, {setting} would try the {left}")
+    } else if results.ending == Ending::OutOfTime && results.planned_runs >= runs {
+        format!("a --duration of about {} would try the {left}", time(results, runs))
     } else if results.counts.runs < runs {
         format!("{setting} would try the {left}, in about {}", time(results, runs))
     } else {
@@ -65,9 +73,10 @@ fn deeper(results: &Results) -> Option<String> {
     Depth::EACH.iter().find_map(|depth| {
         let scope = Scope { depth: Some(*depth), ..definition.scope.clone() };
         let total = faults_in(&definition.sites, &scope).len();
-        let setting = match definition.interface {
-            Interface::Rust => format!("`.depth(Depth::{depth:?})`"),
-            Interface::SystemFile => format!("--depth {depth}"),
+        let setting = if is_in_test(results) {
+            format!("`.depth(Depth::{depth:?})`")
+        } else {
+            format!("--depth {depth}")
         };
         (total > chosen).then(|| format!("{setting} would try {} more", total - chosen))
     })
@@ -76,13 +85,13 @@ fn deeper(results: &Results) -> Option<String> {
 /// The setting for a number of runs.
 fn length(results: &Results, runs: u64) -> String {
     let mix = results.definition.mix;
-    match results.definition.interface {
-        Interface::Rust => format!("`.runs({runs})` or --seeds {runs}"),
-        Interface::SystemFile if mix.matrix == 0 || mix == Mix::PROGRAMS => {
-            format!("--seeds {runs}")
-        }
+    if is_in_test(results) {
+        format!("`.runs({runs})` or HOLDOVER_SEEDS={runs}")
+    } else if !results.definition.interface.is_file() || mix.matrix == 0 || mix == Mix::PROGRAMS {
+        format!("--seeds {runs}")
+    } else {
         // The number is for this mix, which a command may choose only in the absence of `--seeds`.
-        Interface::SystemFile => format!("--seeds {runs} --mix {mix}"),
+        format!("--seeds {runs} --mix {mix}")
     }
 }
 

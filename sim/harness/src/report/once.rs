@@ -120,7 +120,9 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
                 "PARTIAL {name}: {effort}; no fault can reach the work in a client's own process"
             )
         }
-        (None, None) if !results.blind_rules().is_empty() => {
+        (None, None)
+            if !results.blind_rules().is_empty() || results.missing_receipts().next().is_some() =>
+        {
             format!("PARTIAL {name}: {effort}; a rule lacks the receipts that it needs")
         }
         (None, None) if results.unread_state().next().is_some() => {

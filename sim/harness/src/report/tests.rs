@@ -86,7 +86,9 @@ fn the_last_line_has_the_verdict_the_coverage_and_one_next_step() {
     let effects = "PARTIAL shop: no failure in 1 of 1 core fault at effects, 0 of 1 in the workload and 0 of 0 others";
     let quick = "PARTIAL shop: no failure in 1 of 1 quick faults, which are only the likeliest of 2 core faults";
     let all = "HOLDS shop: all 2 core faults at 2 sites, 0 follow-ups and 0 random seeds";
+    let timed = Results { ending: Ending::OutOfTime, planned_runs: 2, ..sweep(None, &[], None) };
     for (results, claim, ending) in [
+        (timed, effects, ". Next: a --duration of about 0 s would try the 1 remaining core fault"),
         (at_effects(None), effects, ". Next: --depth workload would try 1 more"),
         (sweep(Some(Depth::Quick), &[], None), quick, ". Next: --depth workload would try 1 more"),
         (
@@ -133,7 +135,7 @@ fn an_open_point_fails_only_a_strict_sweep() {
     let mut takeover = Activity::default();
     takeover.judged_runs.insert("no-stale-effect".into(), 0);
     unjudged.counts.situations.add_activity(takeover);
-    for (results, point) in [
+    let cases = vec![
         (unjudged, "no witness for no-stale-effect"),
         (at_effects(Some(question())), "1 open question"),
         (at_effects(Some(Fact::SerialServer)), "a race without overlap on api"),
@@ -146,7 +148,8 @@ fn an_open_point_fails_only_a_strict_sweep() {
         (in_process, "in-process work of tests"),
         (without_rule, "no rule"),
         (sweep(None, &[], None), "1 untried core fault"),
-    ] {
+    ];
+    for (results, point) in cases {
         assert_eq!(passes(&results), [true; 3], "{point}");
         let open = point.replace("untried", "remaining");
         assert!(last_line(&results).contains(&open), "{}", last_line(&results));

@@ -179,9 +179,7 @@ impl Judge for Conformance {
             heard.push((part_of(AS_DESIGNED, "attempts without attempt_id"), false));
         }
         let mut missing: Vec<_> = self.validation.missing().collect();
-        missing.extend(
-            self.guarantees.iter().flat_map(Invariants::open_doubts).map(|doubt| doubt.missing),
-        );
+        missing.extend(self.guarantees.iter().flat_map(Invariants::missing).map(|(_, kind)| kind));
         if self.unfenced.is_some() && has_fence {
             missing.push(EventKind::FenceAdvanced);
         }

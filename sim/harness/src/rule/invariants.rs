@@ -98,8 +98,15 @@ impl Invariants {
     }
 
     /// The doubts that remained when the run ended, and that no later receipt has settled.
-    pub(super) fn open_doubts(&self) -> impl Iterator<Item = &Doubt> {
+    fn open_doubts(&self) -> impl Iterator<Item = &Doubt> {
         self.excused.iter().filter(|doubt| !doubt.is_settled)
+    }
+
+    /// Each invariant that the run has left unknown, with the kind of receipt that it lacks.
+    pub(super) fn missing(&self) -> impl Iterator<Item = (InvariantId, EventKind)> {
+        let doubts = self.open_doubts().map(|doubt| (doubt.violation.invariant, doubt.missing));
+        let undecided = self.monitor.undecided().into_iter().filter(|rule| self.is_asked(*rule));
+        doubts.chain(undecided.map(|invariant| (invariant, EventKind::EffectCommitted)))
     }
 
     fn judge(&mut self, sequence: u64, event: &Event) -> Result<(), Broken> {
@@ -216,10 +223,9 @@ impl Judge for Invariants {
                 self.open_doubts().any(|doubt| doubt.violation.invariant == *invariant);
             (entry, was_received && !is_in_doubt)
         };
-        let missing = |doubt: &Doubt| {
-            (missing_receipt(doubt.violation.invariant.as_str(), doubt.missing), false)
-        };
-        asked.map(of_one).chain(self.open_doubts().map(missing)).collect()
+        let missing =
+            self.missing().map(|(rule, kind)| (missing_receipt(rule.as_str(), kind), false));
+        asked.map(of_one).chain(missing).collect()
     }
 
     fn claims(&self) -> Vec<(&'static str, Claim)> {

@@ -39,8 +39,8 @@ impl Results {
     }
 
     /// The coverage of the quick faults, which also count among those of their sites' depth.
-    pub(crate) fn quick_coverage(&self) -> Coverage {
-        let scope = Scope { depth: Some(Depth::Quick), focus: None };
+    pub(crate) fn quick_coverage(&self, focus: Option<String>) -> Coverage {
+        let scope = Scope { depth: Some(Depth::Quick), focus };
         self.coverage(self.definition.sites.iter().map(|site| site.faults_in(&scope)))
     }
 

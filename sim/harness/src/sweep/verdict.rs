@@ -3,6 +3,7 @@
 //! A sweep without a failure passes only if it could have failed. [`Outcome`] and [`Results`] share
 //! this one definition.
 
+use holdover_events::invariant::Need;
 use serde::Serialize;
 
 use super::results::{Ending, Results};
@@ -370,6 +371,10 @@ impl Results {
     pub(crate) fn missing_receipts(&self) -> impl Iterator<Item = (MissingReceipt<'_>, String)> {
         self.counts.subscriptions.keys().filter_map(|entry| {
             let missing = MissingReceipt::decode(entry)?;
+            // No run has a conditional write, so the lost receipt was not that of one either.
+            if let Some(Gap::Unmet(Need::ConditionalEffect, _)) = self.witness_gap(missing.rule) {
+                return None;
+            }
             let activity = self.counts.situations.activity();
             let runs = match activity.and_then(|activity| activity.unknown_runs.get(entry)) {
                 Some(runs) => format!("{runs} of {}", counted(self.counts.runs, "run")),
@@ -442,11 +447,12 @@ impl Results {
 
     /// The reason why a rule that no run broke cannot be said to hold, apart from a question.
     pub(crate) fn withheld_reason(&self, rule: &str) -> Option<String> {
-        self.unchecked_reason(rule).or_else(|| {
-            let (missing, runs) =
-                self.missing_receipts().find(|(missing, _)| missing.rule == rule)?;
-            Some(format!("a receipt `{}` is missing in {runs}", missing.kind))
-        })
+        match self.missing_receipts().find(|(missing, _)| missing.rule == rule) {
+            Some((missing, runs)) if !self.witness_gap(rule).is_some_and(Gap::is_defect) => {
+                Some(format!("a receipt `{}` is missing in {runs}", missing.kind))
+            }
+            _ => self.unchecked_reason(rule),
+        }
     }
 
     /// The reason why a rule has received nothing that it could judge, if so.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Depth {
-    /// The staged experiments and the likeliest faults at the sites of `Effects`.
+    /// The staged experiments and the likeliest faults at the nearest sites, usually those of `Effects`.
     // The released depths keep their discriminants.
     Quick = -1,
     /// An effect's request, and the claim, check, record and acknowledgement of its job.

@@ -154,7 +154,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             tried: results.tried().0,
             packed: results.packed(),
             equivalent: core.equivalent,
-            quick: results.quick_coverage(),
+            quick: results.quick_coverage(None),
             depths: results.depths().into_iter().collect(),
         }),
         holds: Some(results.holds()).filter(|holds| !holds || results.part().is_none()),
