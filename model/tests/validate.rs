@@ -162,7 +162,7 @@ fn a_restarted_role_may_repeat_its_latest_receipt() {
     ] {
         assert_eq!(missing("", log), Some(vec![]), "{log}");
     }
-    assert_eq!(missing("", "lease-granted; lease-ended; lease-granted epoch=2; lease-ended"), None);
+    assert_eq!(missing("", "lease-granted; lease-granted"), None);
 }
 
 #[test]

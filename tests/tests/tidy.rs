@@ -196,11 +196,13 @@ const EXCEPTIONS_CLOCK: &[(&str, &str)] = &[
     ("model/src/check/rollout/mod.rs", "measures how long a rollout check takes"),
     ("sim/harness/src/sweep/execution.rs", "measures how long a sweep takes, outside of any world"),
     ("sim/harness/src/run/watchdog.rs", "detects a hung run in real time"),
+    ("sim/harness/src/test_output.rs", "times a test's progress, outside of any world"),
 ];
 const EXCEPTIONS_THREADS: &[(&str, &str)] = &[
     ("model/src/check/search.rs", "results do not depend on the number of threads"),
     ("model/events/src/parallel.rs", "returns results in input order"),
     ("sim/harness/src/assert.rs", "reads the test's name"),
+    ("sim/harness/src/test_output.rs", "prints a test's progress, outside of any world"),
     ("sim/harness/src/sweep/round.rs", "runs one world per thread; worlds share nothing"),
     ("sim/harness/src/run/watchdog.rs", "watches a world from another thread"),
     ("sim/engine/src/world/channel.rs", "the threads of an isolated host are simulated"),
@@ -365,6 +367,7 @@ const LAYERS: &[&str] = &[
     "point",
     "message",
     "count",
+    "test_output",
     "policy",
     "wire",
     "situation",

@@ -147,7 +147,7 @@ fn a_file_that_a_call_names_may_be_lost_in_any_power_loss() {
 fn a_sweep_starts_with_the_retry_that_the_survey_suspects() {
     // A second `create_account` changes only a time.
     let parts =
-        ["in cell 0", "add_credit is unsafe to retry. The result of", "as the effect. timeline"];
+        ["in plan 0", "add_credit is unsafe to retry. The result of", "as the effect. timeline"];
     sweep("--seeds 1 --no-shrink", "list", 1, &parts);
 }
 

@@ -129,10 +129,11 @@ fn only_a_fault_of_its_host_loses_a_receipt() {
 }
 
 #[test]
-fn a_restarted_server_settles_the_receipts_that_it_has_lost() {
+fn a_recovered_server_settles_the_receipts_that_it_has_lost() {
+    // A commit whose sync has failed can still be in the log.
     for recovers_receipts in [false, true] {
         let sweep = system::relay(Config { recovers_receipts, ..Config::default() })
-            .environment(Environment::default().only([FaultKind::Kill]))
+            .environment(Environment::default().only([FaultKind::Kill, FaultKind::Fail]))
             .sweep();
         let summary = terminal::summary(&sweep.runs(150).all_core_faults().run());
         let verdict = summary.lines().last().unwrap();

@@ -9,7 +9,7 @@ use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use holdover_events::text::{file_stem, one_line, printable, shell_word};
 use sha2::{Digest, Sha256};
@@ -55,9 +55,9 @@ fn summary(results: &Results) -> String {
     if is_verbose() { results.verbose_summary() } else { results.summary() }
 }
 
-/// The status of a sweep of `total` runs, which began at that time.
-fn progress_line(Progress { runs, failures }: Progress, total: u64, began: Instant) -> String {
-    let Some(each) = began.elapsed().checked_div(u32::try_from(runs).unwrap_or(u32::MAX)) else {
+/// The status of a sweep of `total` runs, whose search has taken `elapsed`.
+fn progress_line(Progress { runs, failures }: Progress, total: u64, elapsed: Duration) -> String {
+    let Some(each) = elapsed.checked_div(u32::try_from(runs).unwrap_or(u32::MAX)) else {
         return "making the first run".into();
     };
     let left = time_of(total.saturating_sub(runs), each);
@@ -159,9 +159,8 @@ impl Sweep {
         let mut execution = Execution::new(&sweep, shard);
         let identity = shard.map(|_| Identity::of(&execution, ""));
         let mut unshrunk = UnshrunkPlans::new(&plan_directory);
-        let began = Instant::now();
         let mut save_new = |status: &Status<'_>| {
-            progress.tell(progress_line(status.progress, status.planned_runs(), began));
+            progress.tell(progress_line(status.progress, status.planned_runs(), status.elapsed));
             let lines = unshrunk.save_new(&sweep.system, status);
             for line in lines {
                 println!("{line}");
@@ -260,9 +259,11 @@ impl Sweep {
         sweep.ends_at = EndsAt::Finding(rule.to_owned());
         sweep.print_headline();
         progress.tell("preparing: listing the faults");
-        let began = Instant::now();
-        let mut outcome =
-            sweep.run_with(|done| progress.tell(progress_line(done, sweep.run_count(), began)));
+        let before_search = progress.elapsed();
+        let mut outcome = sweep.run_with(|done| {
+            let elapsed = progress.elapsed().saturating_sub(before_search);
+            progress.tell(progress_line(done, sweep.run_count(), elapsed));
+        });
         progress.tell(SHRINKING);
         let summary = summary(&Results::of(&outcome));
         outcome.failures.retain(|failure| failure.finding.class() == rule);

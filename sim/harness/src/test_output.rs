@@ -54,6 +54,7 @@ pub(crate) fn print_report(report: &str) {
 /// Shows what a test is doing at intervals, until it is dropped. Outside a test, it shows nothing.
 pub(crate) struct TestProgress {
     status: Arc<Mutex<String>>,
+    began: Instant,
     /// Dropping the sender ends the thread.
     reporter: Option<(Sender<()>, JoinHandle<()>)>,
 }
@@ -62,9 +63,9 @@ impl TestProgress {
     pub(crate) fn start(system: String, status: &str) -> Self {
         let status = Arc::new(Mutex::new(status.to_owned()));
         let latest = Arc::clone(&status);
+        let began = Instant::now();
         let reporter = audible_test().and_then(|test| {
             let (lifeline, ended) = mpsc::channel();
-            let began = Instant::now();
             let report = move || {
                 while ended.recv_timeout(PROGRESS_EVERY) == Err(RecvTimeoutError::Timeout) {
                     let status = latest.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -73,7 +74,11 @@ impl TestProgress {
             };
             Some((lifeline, thread::Builder::new().spawn(report).ok()?))
         });
-        Self { status, reporter }
+        Self { status, began, reporter }
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
     }
 
     pub(crate) fn tell(&self, status: impl Into<String>) {

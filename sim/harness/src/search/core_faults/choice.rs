@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::catalogue::{Cell, CoreFault};
-use super::quick::StepKind;
+use super::outcome::StepKind;
 use super::relation::Part;
 use super::site::{Entry, Occurrence, SiteKey};
 use crate::system::Depth;

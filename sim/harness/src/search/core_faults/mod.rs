@@ -14,6 +14,7 @@ mod equivalence;
 mod forgotten_keys;
 mod handler;
 pub(super) mod listing;
+mod outcome;
 pub(super) mod pauses;
 mod providers;
 mod quick;
