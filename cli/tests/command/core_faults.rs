@@ -80,10 +80,10 @@ fn the_verdict_counts_core_faults_and_names_the_budget_that_finishes_them() {
         [3, 6, 6]
     );
 
-    assert!(
-        output(path, "sweep --seeds 0..4", 0)
-            .contains("in 4 random runs. Next: with the default mix")
-    );
+    let random = output(path, "sweep --seeds 0..4", 0);
+    for part in ["in 4 random runs. Next: with the default mix", "the 6 remaining core faults"] {
+        assert!(random.contains(part), "{random}");
+    }
     assert!(output(path, "sweep --seeds 0..4 --first-seed 1", 2).contains("use --seeds N"));
 }
 

@@ -47,7 +47,7 @@ fn a_clean_sweep_is_short_unless_it_is_verbose() {
     let folder = shop("env.FIXED = '1'");
     let report = text(&holdover(folder.path(), &["sweep", "--seeds=2"]).stdout);
     assert!(report.lines().count() <= 6, "{report}");
-    for part in ["rule no-stale-overwrite: not checked", "Next: "] {
+    for part in ["rule no-stale-overwrite: not checked", "remaining core faults"] {
         assert!(report.contains(part), "{report}");
     }
     let statistics = ["runs per second", "bank counted as effects", "compared the rows of shop"];
