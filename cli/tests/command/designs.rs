@@ -8,7 +8,7 @@ use super::{ONE_TAKEOVER, folder, holdover, is_refused, json, text};
 
 #[test]
 fn a_safe_design_is_safe_within_stated_bounds() {
-    let arguments = [&["check", "push-before-ready"][..], &ONE_TAKEOVER].concat();
+    let arguments = [&["check", "push-before-ready", "--verbose"][..], &ONE_TAKEOVER].concat();
     let output = holdover(folder().path(), &arguments);
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{out}");
@@ -25,7 +25,7 @@ fn a_safe_design_is_safe_within_stated_bounds() {
 
 #[test]
 fn a_broken_design_comes_with_a_counterexample() {
-    let arguments = [&["check", "highest-seen"][..], &ONE_TAKEOVER].concat();
+    let arguments = [&["check", "highest-seen", "-v"][..], &ONE_TAKEOVER].concat();
     let output = holdover(folder().path(), &arguments);
     let out = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{out}");
@@ -38,6 +38,93 @@ fn a_broken_design_comes_with_a_counterexample() {
     ] {
         assert!(out.contains(part), "no {part:?} in {out}");
     }
+}
+
+/// Checks a design file within small bounds, and returns the exit code and the report.
+fn check_file(design: &str, flags: &[&str]) -> (Option<i32>, String) {
+    let folder = folder();
+    fs::write(folder.path().join("ours.toml"), design).unwrap();
+    let arguments = [&["check", "ours.toml"][..], &ONE_TAKEOVER, flags].concat();
+    let output = holdover(folder.path(), &arguments);
+    (output.status.code(), text(&output.stdout))
+}
+
+#[test]
+fn a_counterexample_fits_on_one_screen_in_plain_words() {
+    let (code, out) = check_file("fence.enforced-at = 'nowhere'", &[]);
+    assert_eq!(code, Some(1), "{out}");
+    assert!(out.lines().count() <= 35, "{out}");
+    for part in [
+        "ours: no-stale-effect is broken",
+        "Bounds: up to 2 workers, 1 resource, 1 operation and 2 attempts; 1 of 1 exhausted",
+        "Faults, up to 1 in a run: takeovers.",
+        "1. agent-1 makes request 1.",
+        "The supervisor suspects that worker-A has failed.",
+        "APPLIES operation 1 from worker-A at epoch 1",
+        "=> no-stale-effect: operation 1 changed the resource",
+        "identity.allocated-by = \"ledger\": a request gets",
+        "--verbose",
+    ] {
+        assert!(out.contains(part), "no {part:?} in {out}");
+    }
+    for noise in ["sha256", "op_", "staging/", "approval 1", "fence.advance"] {
+        assert!(!out.contains(noise), "{noise:?} in {out}");
+    }
+}
+
+#[test]
+fn distinct_ids_keep_distinct_short_names() {
+    let flags = ["--retries", "1", "--unconditional"];
+    let (_, out) = check_file("identity.allocated-by = 'per-attempt'", &flags);
+    let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    let twice = "request 1 was claimed as operation 1 and again as operation 2";
+    assert!(words.contains(twice), "{out}");
+}
+
+#[test]
+fn a_brief_safe_verdict_states_its_limits() {
+    let design = "fence.check = 'current-epoch'";
+    let (code, out) = check_file(design, &["--assume", "ordered-links"]);
+    assert_eq!(code, Some(0), "{out}");
+    for part in ["links deliver in order", "not exercised", "Not checked: ", "collision-blocks"] {
+        assert!(out.contains(part), "no {part:?} in {out}");
+    }
+    assert_eq!(out.matches(" = ").count(), 5, "{out}");
+
+    let (_, out) = check_file(design, &["--rule", "approval-bound", "--rule", "collision-blocks"]);
+    for part in ["hold: receipt-binds-intent, approval-bound.", "Not checked: collision-blocks"] {
+        assert!(out.contains(part), "no {part:?} in {out}");
+    }
+}
+
+#[test]
+fn a_design_whose_code_has_failed_is_never_called_safe() {
+    let design = "\u{feff}failures = [\"a job ran\\ntwice\"]\n";
+    for flags in [&[][..], &["--verbose"]] {
+        let (code, out) = check_file(design, flags);
+        assert_eq!(code, Some(1), "{out}");
+        assert!(out.starts_with("ours: the code has failed, although"), "{out}");
+        assert!(out.contains(r"a job ran\ntwice") && out.contains("delete `failures`"), "{out}");
+    }
+    let (_, out) = check_file(&format!("{design}fence.enforced-at = 'nowhere'"), &[]);
+    assert!(out.starts_with("ours: no-stale-effect") && out.contains("a job ran"), "{out}");
+    let (code, out) = check_file("failures = []", &["--json"]);
+    assert!(code == Some(0) && out.contains("\"code_failures\": []"), "{out}");
+}
+
+#[test]
+fn failures_of_the_code_reach_ci_and_other_commands() {
+    let folder = folder();
+    fs::write(folder.path().join("ours.toml.new"), "failures = ['a job ran twice']").unwrap();
+    let run = |command: &[&str]| holdover(folder.path(), &[command, &ONE_TAKEOVER[..]].concat());
+    let output = run(&["check", "ours.toml.new", "--json", "--junit", "cases.xml"]);
+    assert_eq!(output.status.code(), Some(1));
+    assert_eq!(json(&output)["code_failures"][0], "a job ran twice");
+    let cases = fs::read_to_string(folder.path().join("cases.xml")).unwrap();
+    assert!(cases.contains("<failure") && cases.contains("a job ran twice"), "{cases}");
+
+    let errors = text(&run(&["rollout", "ours.toml.new", "push-before-ready"]).stderr);
+    assert_eq!(errors.matches("warning: ours: the code has failed").count(), 1, "{errors}");
 }
 
 #[test]
@@ -73,7 +160,7 @@ fn json_has_the_documented_fields() {
 #[test]
 fn unexercised_settings_are_listed() {
     let names = |more: &[&str]| {
-        let check = [&["check", "push-before-ready"][..], &ONE_TAKEOVER, more].concat();
+        let check = [&["check", "push-before-ready", "-v"][..], &ONE_TAKEOVER, more].concat();
         let out = text(&holdover(folder().path(), &check).stdout);
         let report = json(&holdover(folder().path(), &[&check[..], &["--json"]].concat()));
         let names = report["not_exercised"].as_array().unwrap().iter();
@@ -200,7 +287,7 @@ fn a_check_lists_the_safeguards_that_the_file_omits() {
     let check = |more: &[&str]| {
         holdover(folder.path(), &[&["check", "ours.toml"][..], &ONE_TAKEOVER, more].concat())
     };
-    let report = text(&check(&[]).stdout);
+    let report = text(&check(&["--verbose"]).stdout);
     let (_, assumed) = report.split_once("safeguards assumed").unwrap();
     assert!(
         assumed.contains("fence.advance = \"before-ready\"") && !assumed.contains("fence.check")
@@ -286,7 +373,7 @@ fn each_rule_has_a_verdict_and_the_harm_comes_first() {
         let check = ["check", "key-after-effect", "--unconditional", "--attempts", "1"];
         holdover(folder().path(), &[&check[..], &ONE_TAKEOVER, more].concat())
     };
-    let output = check(&["--retries", "1", "--rule", "claim-before-dispatch"]);
+    let output = check(&["--retries", "1", "--rule", "claim-before-dispatch", "--verbose"]);
     let out = text(&output.stdout);
     assert!(
         out.starts_with("key-after-effect: at-most-one-effect is broken, and 1 other"),
@@ -315,7 +402,7 @@ fn each_rule_has_a_verdict_and_the_harm_comes_first() {
 fn a_template_is_a_commented_design_file() {
     let folder = folder();
     let names = text(&holdover(folder.path(), &["design", "--template"]).stdout);
-    assert_eq!(names.lines().count(), 4);
+    assert_eq!(names.lines().count(), 5);
     for name in names.lines() {
         let template = holdover(folder.path(), &["design", "--template", name]).stdout;
         assert!(template.starts_with(b"# "));

@@ -56,6 +56,7 @@ fn equal_broken_and_unreadable_designs_get_a_clear_answer() {
         ("push-before-ready", "push-before-ready", 0, "nothing to roll out"),
         ("push-before-ready", "modest.toml", 0, "drops or weakens\n  guarantee.expiry = true"),
         ("key-after-effect", "key-after-effect", 1, "the old design is BROKEN"),
+        ("key-after-effect", "push-before-ready", 1, "--demand fenced-from=first-write"),
         ("push-before-ready", "key-after-effect", 1, "the new design is BROKEN"),
     ] {
         let output = holdover(folder.path(), &[&["rollout", old, new][..], &SMALL].concat());

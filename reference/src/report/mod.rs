@@ -1,6 +1,8 @@
 //! Text and JSON reports for `check`, `ablate`, `repair` and `zoo`.
 
 pub mod ablate;
+#[doc(hidden)]
+pub mod answer;
 pub mod case;
 pub mod check;
 pub mod differential;

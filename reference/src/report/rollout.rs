@@ -11,9 +11,20 @@ use super::check::bound;
 use super::phrase::{bounds, change};
 use super::rules::{counterexample, summary, table};
 
+/// The ways to check a change whose purpose is to mend the old design.
+const AFTER_OLD_BROKEN: [&str; 2] = [
+    "weaken the claim to one that the old design meets, such as --demand fenced-from=first-write \
+     or --demand fenced-from=never",
+    "select rules that the old design keeps, with --rule RULE; `holdover check OLD --verbose` \
+     lists them",
+];
+
 /// Formats the answer, the safe orders and rollbacks, the counterexamples and the bounds.
 pub fn rollout(found: &Rollout) -> String {
     let mut text = format!("{} -> {}: {}\n", found.old.design, found.new.design, headline(found));
+    if found.answer == Answer::OldBroken {
+        section(&mut text, "to check the rollout anyway, do one of these", AFTER_OLD_BROKEN);
+    }
     section(&mut text, "changes", found.changes.iter().copied().map(change));
     section(&mut text, "claims that the new design drops or weakens", &found.dropped_claims);
     section(&mut text, "new claims, which only `holdover check` verifies", &found.added_claims);

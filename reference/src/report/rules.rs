@@ -12,8 +12,12 @@ use super::check::{NOT_EXHAUSTED, searches};
 
 /// Formats the status of each rule, the counterexamples and the searched bounds.
 pub fn verdicts(found: &RuleVerdicts) -> String {
-    let mut text =
-        format!("{}: {}\n\n{}", found.first.design, headline(found), table(&found.rules));
+    format!("{}: {}\n\n{}", found.first.design, headline(found), details(found))
+}
+
+/// Formats everything below the headline.
+pub(super) fn details(found: &RuleVerdicts) -> String {
+    let mut text = table(&found.rules);
     let is_incomplete = |verdict: &RuleVerdict| {
         matches!(verdict.status, RuleStatus::NotChecked(Unchecked::Incomplete { .. }))
     };
@@ -28,7 +32,7 @@ pub fn verdicts(found: &RuleVerdicts) -> String {
     text + "\nbounds searched\n" + &searches(&all, is_live)
 }
 
-fn headline(found: &RuleVerdicts) -> String {
+pub(super) fn headline(found: &RuleVerdicts) -> String {
     let mut broken = found.broken().map(|failure| failure.counterexample.violation.invariant);
     let is_selection = found.rules.iter().any(is_unselected);
     match (broken.next(), broken.count(), found.first.verdict) {
@@ -74,7 +78,7 @@ pub(super) fn table(rules: &[RuleVerdict]) -> String {
 }
 
 /// States whether the harm that a broken precaution should prevent does occur.
-fn harm(protected: &RuleVerdict) -> String {
+pub(super) fn harm(protected: &RuleVerdict) -> String {
     let rule = protected.rule;
     match protected.status {
         RuleStatus::Broken(_) => format!("; for the harm, see {rule}"),

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use holdover::events::text::one_line;
 use holdover::trace::Trace;
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::note;
@@ -11,8 +12,8 @@ use holdover_model::check::{
     Bounds, Failure, Graph, Judgement, Options, Progress, RuleOptions, check_rules,
 };
 use holdover_model::design::Design;
-use holdover_model::design::change::Change;
 use holdover_reference::directed;
+use holdover_reference::report::answer::CheckAnswer;
 use holdover_reference::report::{self, InWorld};
 
 use crate::bounds::BoundFlags;
@@ -29,12 +30,12 @@ const STATES_MAX_ONCE_BROKEN: u64 = 300_000;
 /// Model-check a design: show that it is safe within bounds, or print the shortest counterexample.
 ///
 /// Explores every interleaving. Unless you set custom bounds, it checks a built-in portfolio of
-/// bounds. Each rule is reported as holding, broken or not checked, with harmful effects first.
-/// Timelines, --graph and --replay-in-world show the first violation found; select another with
-/// --rule.
+/// bounds. Prints the verdict, the bounds, a counterexample for the most harmful broken rule and
+/// the main assumptions; --verbose prints the rest. Timelines, --graph and --replay-in-world show
+/// the first violation found; select another with --rule.
 ///
-/// Exits with 0 if every bound was exhausted without a violation, 1 if an invariant is broken or
-/// the search was incomplete, and 2 on invalid input.
+/// Exits with 0 if every bound was exhausted without a violation; 1 if an invariant is broken, the
+/// search was incomplete or the file lists `failures` of the code; and 2 on invalid input.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -43,6 +44,7 @@ Examples:
   holdover check ours.toml --demand fenced-from=ready
   holdover check ours.toml --operations 2 --takeovers 1 --worker-crashes 1
   holdover check highest-seen --replay-in-world --save seeds")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent flag")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     design: DesignFlags,
@@ -60,6 +62,9 @@ pub(crate) struct Arguments {
     save: Option<PathBuf>,
     #[command(flatten)]
     bounds: BoundFlags,
+    /// Print every rule, counterexample, bound and assumed safeguard.
+    #[arg(long, short)]
+    verbose: bool,
     /// Print one JSON object instead of text.
     #[arg(long)]
     json: bool,
@@ -76,6 +81,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let written = arguments.design.written()?;
     let assumed = written.assumed();
+    let code_failures = written.failures();
     let design = arguments.design.demanding(written.design)?;
     let only = arguments.checker.rules(design.guarantee)?;
     let own = arguments.bounds.own()?.map(|own| own.for_workload(&design));
@@ -96,7 +102,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     ));
     arguments.cases.check()?;
     let (stop, watch) = (interrupt::flag()?, Watch::telling());
-    let on_broken = |failure: &Failure| watch.note(&report::rules::summary(failure));
+    let on_broken = |failure: &Failure| {
+        if arguments.verbose || arguments.json {
+            watch.note(&report::rules::summary(failure));
+        } else {
+            watch.note(&format!("{} is broken", failure.counterexample.violation.invariant));
+        }
+    };
     let mut rules = RuleOptions::default();
     rules.only = &only;
     rules.states_max_once_broken = is_default.then_some(STATES_MAX_ONCE_BROKEN);
@@ -108,15 +120,24 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let verdict = &found.first;
     let in_world =
         if arguments.replay_in_world { Some(replay(arguments, &design, verdict)?) } else { None };
+    let failure_lines: Vec<_> = code_failures.iter().map(String::as_str).map(one_line).collect();
+    let answer = CheckAnswer {
+        design: &design,
+        found: &found,
+        is_selection: !only.is_empty(),
+        assumed: &assumed,
+        code_failures: &failure_lines,
+    };
     if arguments.json {
         let mut object = serde_json::to_value(&found)?;
         object["assumed_safeguards"] = serde_json::to_value(&assumed)?;
+        object["code_failures"] = serde_json::to_value(&code_failures)?;
         if let Some(in_world) = &in_world {
             object["world"] = serde_json::to_value(in_world.data())?;
         }
         crate::say(&serde_json::to_string_pretty(&object)?);
     } else {
-        let text = report::rules::verdicts(&found) + &assumptions(&assumed);
+        let text = if arguments.verbose { answer.full() } else { answer.brief() };
         crate::say(holdover_cli::page().lines(&text).trim_end());
         if let Some(in_world) = &in_world {
             crate::say(&in_world.told(holdover_cli::page()));
@@ -129,7 +150,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
             trace,
             "no violation was found",
         ),
-        arguments.cases.write(|| report::case::of_rules(&found)),
+        arguments.cases.write(|| answer.cases()),
     ];
     if let Some(file) = &arguments.graph {
         match Graph::of(&design, verdict, graph::STATES_MAX) {
@@ -142,20 +163,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         }
     }
     holdover_cli::output::all_written(writes)?;
-    Ok(if verdict.verdict == Judgement::Safe { Verdict::Holds } else { Verdict::Found })
-}
-
-/// Lists the safeguards on which the verdict rests although the file does not state them.
-fn assumptions(assumed: &[Change]) -> String {
-    if assumed.is_empty() {
-        return String::new();
-    }
-    let lines: Vec<_> = assumed.iter().map(Change::to_string).collect();
-    format!(
-        "\nsafeguards assumed, because the file omits them\n  {}\nThe verdict applies to code that \
-         has them. `holdover design --explain SETTING` describes each.\n",
-        lines.join("\n  ")
-    )
+    let holds = verdict.verdict == Judgement::Safe && code_failures.is_empty();
+    Ok(if holds { Verdict::Holds } else { Verdict::Found })
 }
 
 /// Searches for a plan that reproduces the counterexample in simulation, and saves it on request.

@@ -15,14 +15,15 @@ use crate::Problem;
 pub(crate) struct Written {
     pub(crate) design: Design,
     pub(crate) text: Cow<'static, str>,
+    /// The parsed text, unless the design is built in.
+    file: Option<toml::Table>,
 }
 
 impl Written {
     /// The safeguards that a file omits, with the safe values that they get. A built-in design
     /// describes no user's code, so it assumes nothing.
     pub(crate) fn assumed(&self) -> Vec<Change> {
-        let Cow::Owned(text) = &self.text else { return Vec::new() };
-        let file: toml::Table = text.parse().unwrap_or_default();
+        let Some(file) = &self.file else { return Vec::new() };
         let is_omitted = |id: &SettingId| {
             file.get(id.section().name).and_then(|section| section.get(id.setting().name)).is_none()
         };
@@ -30,10 +31,27 @@ impl Written {
         omitted.map(|setting| Change { setting, to: self.design.value(setting) }).collect()
     }
 
-    /// Loads a file if `name` ends in `.toml`, and a built-in design otherwise. `argument` labels
-    /// errors.
-    fn read(argument: &str, name: &str) -> Result<Self, Problem> {
-        let path = Path::new(name);
+    /// The failures of the observed code that the model cannot express, as the file states them.
+    pub(crate) fn failures(&self) -> Vec<String> {
+        let listed = self.file.as_ref().and_then(|file| file.get("failures")?.as_array());
+        listed.into_iter().flatten().filter_map(toml::Value::as_str).map(str::to_owned).collect()
+    }
+
+    /// Warns if the code has failed, because a result about its design could pass for approval.
+    pub(crate) fn warn_of_failures(&self) {
+        if !self.failures().is_empty() {
+            holdover_cli::output::error(&format!(
+                "warning: {}: the code has failed in a way that this design does not express; see \
+                 `failures` in its file",
+                self.design.name
+            ));
+        }
+    }
+
+    /// Loads a file if `name` ends in `.toml` or `.toml.new`, and a built-in design otherwise.
+    /// `argument` labels errors.
+    pub(crate) fn read(argument: &str, name: &str) -> Result<Self, Problem> {
+        let path = Path::new(name.strip_suffix(".new").unwrap_or(name));
         if path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml")) {
             let design = Design::named(name).map_err(|error| {
                 match near::word(name, NAMED.iter().map(|(known, _)| *known)) {
@@ -43,11 +61,12 @@ impl Written {
             })?;
             let named = NAMED.iter().find(|(known, _)| *known == name);
             let (_, text) = named.expect("a named design has a text");
-            return Ok(Self { design, text: Cow::Borrowed(text) });
+            return Ok(Self { design, text: Cow::Borrowed(text), file: None });
         }
-        let text = holdover_cli::text_file::read(path)?;
+        let text = holdover_cli::text_file::read(Path::new(name))?;
+        let content = text.trim_start_matches('\u{feff}');
         // Every setting defaults to its safe value, so an accidentally empty file would pass.
-        let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+        let mut lines = content.lines().map(str::trim);
         if lines.all(|line| line.is_empty() || line.starts_with('#')) {
             return Err(format!("{name}: the design is empty; expected at least one setting (see `holdover design --help`)").into());
         }
@@ -57,13 +76,16 @@ impl Written {
         }
         // Every report prints the name.
         design.name = one_line(&design.name);
-        Ok(Self { design, text: Cow::Owned(text) })
+        let file = content.parse::<toml::Table>().map_err(|error| format!("{name}: {error}"))?;
+        Ok(Self { design, text: Cow::Owned(text), file: Some(file) })
     }
 }
 
-/// Loads a built-in design or a design file. `argument` labels errors.
+/// Loads a built-in design or a design file, and warns of its failures. `argument` labels errors.
 pub(crate) fn design(argument: &str, name: &str) -> Result<Design, Problem> {
-    Ok(Written::read(argument, name)?.design)
+    let written = Written::read(argument, name)?;
+    written.warn_of_failures();
+    Ok(written.design)
 }
 
 /// Applies the values of `--demand` to the guarantees of `design`.
@@ -92,9 +114,9 @@ impl DesignFlags {
         Written::read("NAME", &self.design)
     }
 
-    /// Loads the design and applies `--demand`.
+    /// Loads the design, warns of its failures and applies `--demand`.
     pub(crate) fn demanded(&self) -> Result<Design, Problem> {
-        self.demanding(self.written()?.design)
+        self.demanding(design("NAME", &self.design)?)
     }
 
     /// Applies `--demand` to the guarantees of `design`.

@@ -70,7 +70,9 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
-    let Written { design, text } = arguments.design.written()?;
+    let given = arguments.design.written()?;
+    given.warn_of_failures();
+    let Written { design, text, .. } = given;
     let design = arguments.fixed.iter().try_fold(design, |design, name| {
         design.fixing(name).map_err(|error| format!("--fixed: {error}"))
     })?;
