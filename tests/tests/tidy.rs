@@ -382,6 +382,8 @@ const LAYERS: &[&str] = &[
     "trace",
     "search",
     "shrink",
+    "checklist",
+    "design",
     "sweep",
     "accept",
     "report",

@@ -2,7 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use holdover::accept::Checklist;
+use holdover::events::parallel;
 use holdover::run::watchdog::HANG_AFTER;
+use holdover::sweep::ObservedDesign;
 use holdover::system::{AnySystem, Boots, System};
 
 use super::adapter::Discovery;
@@ -170,6 +173,40 @@ pub fn sites(path: &Path, arguments: &crate::sites::Arguments) -> Result<Verdict
     crate::sites::run(arguments, sweep)
 }
 
+/// Runs the experiments and the quick sweep of `design --from`.
+pub fn observe_design(path: &Path) -> Result<ObservedDesign, Problem> {
+    let boots = Boots::new(true);
+    let watch = crate::progress::Watch::telling();
+    let progress = |step: &str| watch.tell(format!("running: {step}"));
+    let system = ProgramSystem::load(path, &[], Some(&boots))?;
+    let erase =
+        |system: ProgramSystem| AnySystem::from(system).for_sweep(boots.clone(), parallel::cores());
+    let baseline =
+        Baseline::run(erase(system.clone()), HANG_AFTER, &|step| watch.tell(step.into()))?;
+    let failure = baseline.failure();
+    failure.iter().cloned().chain(warnings(&baseline, &system)).for_each(|line| watch.note(&line));
+    let takeover = workloads_of(&system, Checklist::Takeover);
+    let identity = workloads_of(&system, Checklist::Identity);
+    let (mut observed, _) = baseline.sweep().run_experiments(&takeover, &identity, &progress)?;
+    if let Some(obstacle) = observed.obstacle() {
+        return Err(format!("{}: {obstacle}", path.display()).into());
+    }
+    if observed.failures().is_empty() {
+        watch.tell("finding the system's requests and timeouts".into());
+        let sweep = if failure.is_some() {
+            baseline.sweep()
+        } else {
+            sweep_after(&baseline, system, erase)?
+        };
+        sweep.search_beyond_design(&mut observed, &progress);
+    }
+    Ok(observed)
+}
+
+fn workloads_of(system: &ProgramSystem, checklist: Checklist) -> Vec<serde_json::Value> {
+    system.checklist_workloads(checklist).iter().map(|work| serde_json::json!(work)).collect()
+}
+
 pub fn accept(path: &Path, arguments: crate::accept::Arguments) -> Result<Verdict, Problem> {
     let (boots, jobs) = (arguments.boots(), arguments.job_count()?);
     let system = ProgramSystem::load(path, &[], Some(&boots))?;
@@ -179,8 +216,7 @@ pub fn accept(path: &Path, arguments: crate::accept::Arguments) -> Result<Verdic
         // A row may explain the failure, and then shows it.
         baseline.failure().iter().for_each(|failure| note(failure));
         warnings(&baseline, &system).for_each(|warning| note(&warning));
-        let workloads = system.checklist_workloads(checklist);
-        let workloads: Vec<_> = workloads.iter().map(|work| serde_json::json!(work)).collect();
+        let workloads = workloads_of(&system, checklist);
         return crate::accept::run_checklist(&arguments, checklist, baseline.sweep(), &workloads);
     }
     if let Some(failure) = baseline.failure() {

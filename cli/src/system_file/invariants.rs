@@ -131,6 +131,10 @@ impl Judge for AuditedInvariants {
         InvariantId::ALL.iter().map(claim).collect()
     }
 
+    fn guarantee(&self) -> Option<Guarantee> {
+        self.is_stated.then_some(self.guarantee)
+    }
+
     /// None: reports would list an invariant as passed even if no program prints its events.
     fn demands(&self) -> Vec<Demand> {
         Vec::new()

@@ -78,6 +78,10 @@ pub mod command {
         Err(UNSUPPORTED.into())
     }
 
+    pub fn observe_design(_: &Path) -> Result<holdover::sweep::ObservedDesign, Problem> {
+        Err(UNSUPPORTED.into())
+    }
+
     pub fn accept(_: &Path, _: crate::accept::Arguments) -> Result<Verdict, Problem> {
         Err(UNSUPPORTED.into())
     }

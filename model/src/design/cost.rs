@@ -170,6 +170,7 @@ efforts! {
         "counter": Component, "The reclaim leaves the counter unchanged.";
         "token": Component, "The worker keeps the token that its acquisition returned.";
         "cache": Component, "The worker clears its cache when it acquires a lease.";
+        "attempt": Component, "A worker that is rejected as stale leaves the outcome to its successor.";
     }
     "workload" {
         "writes": Protocol, "Clients must read a version and send it with each write.";

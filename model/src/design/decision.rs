@@ -7,9 +7,9 @@ use crate::design::approval::ApprovalSettings;
 use crate::design::asked::Asked;
 use crate::design::authority::{AuthoritySettings, EpochIssue};
 use crate::design::destination::DestinationSettings;
-use crate::design::fence::{Check, Fence, FenceSettings};
+use crate::design::fence::{Check, Completion, Fence, FenceSettings};
 use crate::design::guarantee::Guarantee;
-use crate::design::handover::HandoverSettings;
+use crate::design::handover::{Attempt, HandoverSettings};
 use crate::design::identity::{AnswersMatchedBy, IdentitySettings};
 use crate::design::lease::LeaseSettings;
 use crate::design::recovery::{OnTimeout, ReconcileBy, RecoverySettings};
@@ -92,6 +92,12 @@ impl<'a> Asked<'a, Design> {
         self.identity().answers_matched_by() == AnswersMatchedBy::RequestNumber
             && self.request().numbers() == Numbers::PerClient
             && self.request().replies() == Replies::Labelled
+    }
+
+    /// Whether a worker that has lost its lease can record its attempt as failed.
+    pub(crate) fn records_stale_failures(self) -> bool {
+        self.handover().attempt() == Attempt::Open
+            || self.fence().completion() == Completion::ByOperationIdOnly
     }
 
     /// Whether takeover needs no operator. This is the only claim that affects the roles.

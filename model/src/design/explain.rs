@@ -467,6 +467,13 @@ const PRACTICE: &[(&str, &str, &[&str])] = &[
         &["model/designs/examples/cached-state.toml"],
     ),
     (
+        "handover.attempt",
+        "The claim of a job table raises the attempt number, so the old worker's `UPDATE ... WHERE \
+         attempt = $n` matches no row. That matters to a worker that retries without asking: the \
+         rejection of a retry does not show that an earlier attempt had no effect.",
+        &["model/designs/templates/job-table-http.toml"],
+    ),
+    (
         "workload.writes",
         "Charges, emails and appends replace no earlier state. They need no version check, and \
          only deduplication makes them safe to retry.",

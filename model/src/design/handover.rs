@@ -29,5 +29,22 @@ section! {
             /// unless the destination checks versions.
             AcrossLeases = "across-leases",
         }
+        /// The attempt of a worker that has lost its lease.
+        attempt = "attempt" #[serde(skip_serializing_if = "Attempt::is_open")]: Attempt #[non_exhaustive] {
+            /// It stays the latest in the ledger until the successor dispatches, so its worker can
+            /// still record it as failed.
+            Open = "open",
+            /// It ends with the lease, as when one row is both lease and ledger. If
+            /// `fence.completion` is `fenced`, its worker cannot record a failure.
+            EndsWithLease = "ends-with-lease",
+        }
+    }
+}
+
+impl Attempt {
+    /// The default is not stored, which preserves the checksums of saved plans.
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+    fn is_open(&self) -> bool {
+        *self == Self::Open
     }
 }

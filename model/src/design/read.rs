@@ -19,9 +19,11 @@ use crate::design::{Design, DesignError, sections};
 use crate::invariant::InvariantId;
 
 /// The top-level keys.
-const HEAD: &[&str] = &["name", "summary", "source", EXPECT, FIXED];
+const HEAD: &[&str] = &["name", "summary", "source", EXPECT, FIXED, FAILURES];
 const EXPECT: &str = "expect";
 const FIXED: &str = "fixed";
+/// The failures of the observed code. They concern the code, and so are no part of a [`Design`].
+const FAILURES: &str = "failures";
 
 /// The table of change costs.
 const COST: &str = "cost";
@@ -50,8 +52,9 @@ fn read(file: &str, text: &str) -> Result<Design, DesignError> {
     if text.len() > Design::FILE_BYTES_MAX {
         return Err(malformed((0..0, "the design exceeds the limit of 1 MiB".into())));
     }
-    let table = DeTable::parse(text).map_err(|error| malformed(not_toml(text, &error)))?;
+    let mut table = DeTable::parse(text).map_err(|error| malformed(not_toml(text, &error)))?;
     check_document(table.get_ref()).map_err(malformed)?;
+    table.get_mut().remove(FAILURES);
     Design::deserialize(toml::de::Deserializer::from(table))
         .map_err(|error| malformed((error.span().unwrap_or(0..0), one_line(error.message()))))
 }
@@ -107,6 +110,12 @@ fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), SpannedErr
             return check_words(name, "an invariant", value, &known);
         }
         DeValue::Array(parts) if name == FIXED => return check_fixed(parts),
+        DeValue::Array(texts)
+            if name == FAILURES && texts.iter().all(|text| text.get_ref().is_str()) =>
+        {
+            return Ok(());
+        }
+        _ if name == FAILURES => "a list of strings",
         DeValue::String(_) if name != EXPECT && name != FIXED => return Ok(()),
         _ if name == EXPECT => "a list of invariants",
         _ if name == FIXED => "a list of settings and sections",

@@ -15,7 +15,7 @@ macro_rules! section {
         })? {
             $(
                 $(#[doc = $setting_doc:literal])+
-                $field:ident = $setting_name:literal: $setting:ident $(#[$attribute:meta])? {
+                $field:ident = $setting_name:literal $(#[$field_attribute:meta])?: $setting:ident $(#[$attribute:meta])? {
                     $(#[doc = $first_doc:literal])+
                     $first:ident = $first_name:literal,
                     $(
@@ -37,6 +37,7 @@ macro_rules! section {
             $(
                 $(#[doc = $setting_doc])+
                 #[serde(rename = $setting_name)]
+                $(#[$field_attribute])?
                 pub $field: $setting,
             )+
             $($(

@@ -9,6 +9,7 @@ pub const TEMPLATES: &[(&str, &str)] = &[
     ("redis-lock", include_str!("../../designs/templates/redis-lock.toml")),
     ("visibility-queue", include_str!("../../designs/templates/visibility-queue.toml")),
     ("http-idempotency", include_str!("../../designs/templates/http-idempotency.toml")),
+    ("job-table-http", include_str!("../../designs/templates/job-table-http.toml")),
 ];
 
 /// Returns the source of the template with this name.

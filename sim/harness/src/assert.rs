@@ -2,6 +2,7 @@
 
 mod cargo;
 mod checklist;
+mod design;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -19,6 +20,7 @@ use crate::report::actions::JobReport;
 use crate::report::case::{self, Case};
 use crate::report::core_faults::time_of;
 use crate::report::{Page, annotation, explanation, html, junit, terminal};
+use crate::rule::AS_DESIGNED;
 use crate::search::Shard;
 use crate::shrink::Effort;
 use crate::sweep::shard::{Identity, ShardFile, ShardState};
@@ -139,6 +141,9 @@ impl Sweep {
                 .unwrap_or_else(|error| fail(format!("{SHARD}: {error}")))
         });
         let result_file = shard.map(|shard| sweep.clear_result_file(shard));
+        if let Some(report) = sweep.design_failure(&plan_directory) {
+            panic!("{report}");
+        }
         let progress = TestProgress::start(sweep.system.name(), "replaying saved plans");
         let replayed = sweep.replay_corpus_in(shard).unwrap_or_else(|error| fail(error));
         if let Some(failed) = replayed.iter().find(|replayed| replayed.has_failed()) {
@@ -255,6 +260,11 @@ impl Sweep {
             one_line(&format!("FOUND {}: {rule} is broken, as expected", sweep.system.name()));
         if !saved.is_empty() {
             return print_report(&found);
+        }
+        if rule == AS_DESIGNED
+            && let Some(differences) = sweep.design_differences()
+        {
+            return print_report(&format!("{differences}\n{found}"));
         }
         sweep.ends_at = EndsAt::Finding(rule.to_owned());
         sweep.print_headline();

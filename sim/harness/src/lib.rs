@@ -7,8 +7,11 @@
 pub mod accept;
 mod assert;
 mod check;
+mod checklist;
 mod count;
 pub mod database;
+#[cfg(feature = "model")]
+mod design;
 pub mod plan;
 mod policy;
 pub mod report;

@@ -1,15 +1,22 @@
-//! `holdover design`: the reference for design files.
+//! `holdover design`: design files, from templates or from observation, and their reference.
 
+use std::path::{Path, PathBuf};
+
+use holdover::events::text::one_line;
+use holdover_cli::note;
 use holdover_model::design::cost::{Cost, Effort};
 use holdover_model::design::explain::{Explanation, explain, explain_all};
+use holdover_model::design::setting::SettingId;
 use holdover_model::design::{Design, NAMED, TEMPLATES, sections, template};
 
-use crate::{Problem, Verdict};
+use crate::given::Written;
+use crate::{Problem, Verdict, system_file};
 
-/// List the design settings, explain one, or print a design or a template.
+/// Print the design that your system shows, a template or a built-in design, or explain the settings.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
+  holdover design --from holdover.toml   print the design that experiments observe
   holdover design                        list every setting and its values
   holdover design --explain fence.check  explain a setting, with real-world examples
   holdover design --template redis-lock  print a commented file to start from
@@ -25,20 +32,32 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["design", "explain"])]
     #[expect(clippy::option_option, reason = "this is how clap declares an optional value")]
     template: Option<Option<String>>,
+    /// Stage takeovers and retries on a system file, and print its design. Each setting is marked as
+    /// observed or assumed.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["design", "explain", "template"])]
+    from: Option<PathBuf>,
     /// Print JSON instead of text.
     #[arg(long)]
     json: bool,
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
+    if let Some(file) = &arguments.from {
+        return observe(file, arguments.json);
+    }
     let (text, json) = match (&arguments.explain, &arguments.design) {
         (Some(setting), _) => {
             let explanation = explain(setting).map_err(|error| format!("--explain: {error}"))?;
             (explanation.to_string(), serde_json::to_string_pretty(&explanation)?)
         }
         (None, Some(name)) => {
-            let design = crate::design("NAME", name)?;
-            (design.to_toml_in_full(), serde_json::to_string_pretty(&design)?)
+            let written = Written::read("NAME", name)?;
+            let mut text = written.design.to_toml_in_full();
+            let failures = written.failures();
+            if !failures.is_empty() {
+                text = format!("failures = {}\n{text}", toml::Value::from(failures));
+            }
+            (text, serde_json::to_string_pretty(&written.design)?)
         }
         (None, None) => match &arguments.template {
             Some(Some(name)) => {
@@ -56,6 +75,37 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         },
     };
     crate::say(if arguments.json { &json } else { text.trim_end() });
+    Ok(Verdict::Holds)
+}
+
+/// Succeeds even if the code has failed, because the design says so and `check` then fails.
+fn observe(file: &Path, is_json: bool) -> Result<Verdict, Problem> {
+    let observed = system_file::observe_design(file)?;
+    let entry =
+        |setting: SettingId| Some((setting.to_string(), observed.evidence(setting)?.into()));
+    let evidence: serde_json::Map<_, _> = SettingId::all().filter_map(entry).collect();
+    if is_json {
+        let object = serde_json::json!({
+            "design": observed.design(),
+            "evidence": evidence,
+            "code_failures": observed.failures(),
+            "gaps": observed.gaps(),
+        });
+        crate::say(&serde_json::to_string_pretty(&object)?);
+    } else {
+        crate::say(observed.to_toml().trim_end());
+    }
+    for gap in observed.gaps() {
+        note(&one_line(&format!("warning: {gap}")));
+    }
+    for failure in observed.failures() {
+        note(&one_line(&format!("The code has failed. {failure}")));
+    }
+    let total = SettingId::all().filter(|setting| !setting.is_claim()).count();
+    note(&format!(
+        "observed {} of {total} settings, and assumed the others. Next: save the design, and run `holdover check` on it",
+        evidence.len()
+    ));
     Ok(Verdict::Holds)
 }
 

@@ -105,7 +105,7 @@ impl Worker {
         let Some(job) = self.jobs.get_mut(&key) else { return };
         job.has_conflicted = false;
         if job.holder.is_none() {
-            self.fail_unsent(context, key, attempt_id, out);
+            self.end_stale_attempt(context, key, attempt_id, out);
         } else if context.design.fence().enforced_at() == EnforcedAt::Adapter
             || context.design.handover().token() == Token::ReadBack
         {
@@ -115,16 +115,19 @@ impl Worker {
         }
     }
 
-    /// Settles an attempt that was never sent, and is therefore known to have failed.
-    pub(super) fn fail_unsent(
+    /// Ends an attempt that has lost its lease. It was rejected or never sent, and so had no effect.
+    pub(super) fn end_stale_attempt(
         &mut self,
         context: Context<'_>,
         key: IntentHash,
         attempt_id: AttemptId,
         out: &mut Out,
     ) {
-        let status = OperationStatus::FailedBeforeEffect;
-        self.settle(context, key, attempt_id, status, None, out);
+        if context.design.records_stale_failures() {
+            self.settle(context, key, attempt_id, OperationStatus::FailedBeforeEffect, None, out);
+        } else {
+            self.begin_after(context, key, attempt_id, out);
+        }
     }
 
     pub(super) fn applied(
@@ -173,7 +176,7 @@ impl Worker {
                 if held == refused || context.design.handover().token() == Token::ReadBack {
                     self.drop_holding(context, &resource, out);
                 }
-                OperationStatus::FailedBeforeEffect
+                return self.end_stale_attempt(context, key, attempt_id, out);
             }
             Rejection::VersionConflict
                 if attempt_id > AttemptId(1)

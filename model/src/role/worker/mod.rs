@@ -270,7 +270,7 @@ impl Worker {
             if is_current {
                 self.enter(context, key, Stage::InFlight(attempt_id), out);
             } else {
-                self.fail_unsent(context, key, attempt_id, out);
+                self.end_stale_attempt(context, key, attempt_id, out);
             }
         }
     }

@@ -48,10 +48,21 @@ impl Worker {
 
     /// Starts or restarts a job, acquiring a lease first if necessary.
     fn begin(&mut self, context: Context<'_>, key: IntentHash, out: &mut Out) {
+        self.begin_after(context, key, AttemptId::default(), out);
+    }
+
+    /// Like [`begin`](Self::begin), for a job that has made the attempt `after`.
+    pub(super) fn begin_after(
+        &mut self,
+        context: Context<'_>,
+        key: IntentHash,
+        after: AttemptId,
+        out: &mut Out,
+    ) {
         if self.find_lease(key) {
             self.enter(context, key, Stage::Reading, out);
         } else {
-            self.acquire(context, key, AttemptId::default(), out);
+            self.acquire(context, key, after, out);
         }
     }
 
@@ -529,7 +540,7 @@ impl Worker {
             }
             // The lease was lost during the check, so the attempt was never sent.
             Stage::Confirming(attempt_id) if job.holder.is_none() => {
-                self.fail_unsent(context, key, attempt_id, out);
+                self.end_stale_attempt(context, key, attempt_id, out);
             }
             _ => self.send_request(context, key, out),
         }

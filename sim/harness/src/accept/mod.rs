@@ -47,12 +47,12 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use holdover_events::parallel;
-use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 pub use checklist::{Checklist, Observation, Review, Reviewer};
 pub use evidence::{Collision, Evidence, Unresolved};
 
+pub use crate::checklist::status::Status;
 use crate::plan::{Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::row::{Row, Verdict};
@@ -87,29 +87,6 @@ pub enum Origin {
     Planned(usize, String),
     /// A random seed.
     Swept(Seed),
-}
-
-/// The result of a row.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Status {
-    /// Every run that exercised the row produced the evidence.
-    Pass,
-    /// At least one run exercised the row without producing the evidence.
-    Fail,
-    /// No run exercised the row.
-    NotExercised,
-}
-
-impl Status {
-    /// The name in tables and reports.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Pass => "pass",
-            Self::Fail => "fail",
-            Self::NotExercised => "not-exercised",
-        }
-    }
 }
 
 /// A row and its result.

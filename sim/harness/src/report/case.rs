@@ -12,7 +12,7 @@ use super::databases::{self, LeftOut};
 use super::{Page, core_faults};
 use crate::accept::{Status, Table};
 use crate::count::counted;
-use crate::rule::Demand;
+use crate::rule::{AS_DESIGNED, Demand};
 use crate::run::{FailureSite, Finding};
 use crate::stand_in::DefaultRule;
 use crate::sweep::records::{FailureRecord, ReplayRecord};
@@ -243,6 +243,11 @@ fn of_rules(results: &Results, group: &str) -> Vec<Case> {
 
 fn rule_status(results: &Results, name: &str) -> Came {
     let Some(failure) = results.failures.iter().find(|failure| failure.finding == name) else {
+        if name == AS_DESIGNED
+            && let Some(why) = results.design_problems()
+        {
+            return Came::failed(why);
+        }
         if let Some(why) = results.known_of(name) {
             return Came::Skipped { why };
         }

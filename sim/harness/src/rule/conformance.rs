@@ -2,12 +2,13 @@
 //!
 //! A run conforms to a design if the design's roles can emit each of its receipts, each successor's
 //! fence is installed when the design says, and the run keeps the design's guarantees. Receipts may
-//! be missing. Settings whose steps leave no receipt are not compared.
+//! be missing. A sweep also compares the settings by [experiment](crate::design).
 
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
+use std::sync::Arc;
 
 use holdover_events::event::{Event, EventKind};
 use holdover_events::invariant::Subject;
@@ -17,17 +18,21 @@ use holdover_model::design::Design;
 use holdover_model::validate::{Role, Validation};
 
 use super::subscription::{missing_receipt, part_of};
-use super::{Absence, Broken, Circumstances, Claim, Demand, Invariants, Judge, Rules};
+use super::{
+    AS_DESIGNED, Absence, Broken, Circumstances, Claim, Demand, DesignSource, Invariants, Judge,
+    Rules,
+};
 use crate::evidence::EVIDENCE_IS_WHOLE;
 use crate::world::Record;
 
-const AS_DESIGNED: &str = "as-designed";
-
-/// The rule `as-designed`: the receipts of each run are those of a system with this design.
+/// The rule `as-designed`: the system behaves as this design says.
+///
+/// A sweep first stages takeovers, restarts, lost responses and repeated requests. It fails if these contradict a
+/// setting, and lists the settings that they cannot tell. The receipts of each run, if any, must fit the design too.
 ///
 /// A [closure](crate::system::Closure::conforms_to) adds it with one call. An implementor of
 /// [`System`](crate::system::System) loads it once, and returns a clone among its rules. A sweep
-/// without receipts fails, because the rule was not checked.
+/// fails if neither an experiment nor a receipt has checked the rule.
 ///
 /// ```no_run
 /// use holdover_harness::rule::{Conformance, Rules};
@@ -38,6 +43,7 @@ const AS_DESIGNED: &str = "as-designed";
 /// ```
 #[derive(Clone, Debug)]
 pub struct Conformance {
+    design: Arc<Design>,
     validation: Validation,
     /// `None` for a design that expects to break its guarantees.
     guarantees: Option<Invariants>,
@@ -52,6 +58,7 @@ impl Conformance {
     pub fn to(design: &Design) -> Self {
         let fence = design.fence.asked();
         Self {
+            design: Arc::new(design.clone()),
             validation: Validation::of_log(design),
             guarantees: design.expect.is_empty().then(|| Invariants::claiming(design.guarantee)),
             fences: (fence.is_pushed() && !fence.is_co_located()).then(BTreeMap::new),
@@ -190,6 +197,10 @@ impl Judge for Conformance {
     fn claims(&self) -> Vec<(&'static str, Claim)> {
         let included = self.guarantees.iter().flat_map(Judge::claims).map(|(_, claim)| claim);
         vec![(AS_DESIGNED, Claim::including(included))]
+    }
+
+    fn design(&self) -> Option<DesignSource> {
+        Some(DesignSource::Loaded(Arc::clone(&self.design)))
     }
 
     fn absence(&self) -> Absence {

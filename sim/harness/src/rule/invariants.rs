@@ -240,6 +240,10 @@ impl Judge for Invariants {
         asked.map(claim).collect()
     }
 
+    fn guarantee(&self) -> Option<Guarantee> {
+        Some(self.guarantee)
+    }
+
     fn absence(&self) -> Absence {
         if self.asked.is_some() { Absence::Fails } else { Absence::FailsIfTotal }
     }

@@ -28,6 +28,8 @@ mod circumstances;
 pub(crate) mod clues;
 #[cfg(feature = "model")]
 mod conformance;
+#[cfg(feature = "model")]
+mod design_source;
 mod evidence;
 mod fields;
 mod invariants;
@@ -42,6 +44,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
 
+use holdover_events::design::guarantee::Guarantee;
 use holdover_events::invariant::Subject;
 use holdover_history::check::Complaint;
 use serde::de::DeserializeOwned;
@@ -53,13 +56,18 @@ pub use circumstances::Circumstances;
 #[cfg(feature = "model")]
 pub use conformance::Conformance;
 #[cfg(feature = "model")]
+#[doc(hidden)]
+pub use design_source::DesignSource;
+#[cfg(feature = "model")]
+pub(crate) use design_source::MissingDesign;
+#[cfg(feature = "model")]
 pub(crate) use evidence::minimize;
 pub use fields::fields_of;
 #[doc(hidden)]
 pub use holdover_history::comparison::Reference;
 pub use invariants::Invariants;
 pub use known::KnownFailure;
-pub(crate) use subscription::{MissingReceipt, is_subscription_of};
+pub(crate) use subscription::{MissingReceipt, is_entry_of, is_subscription_of};
 #[doc(hidden)]
 pub use subscription::{Subscription, comparable_output, missing_receipt, part_of};
 pub(crate) use term::Closest;
@@ -71,6 +79,9 @@ pub use witness::Claim;
 use crate::world::guest::IntoGuest;
 use crate::world::{Record, World};
 use addendum::Addendum;
+
+/// The rule that ties a model check to the code.
+pub(crate) const AS_DESIGNED: &str = "as-designed";
 
 /// Turns a condition into the result of a rule.
 ///
@@ -210,6 +221,17 @@ pub trait Judge {
     /// The rules over receipts, each with what it needs for a witness.
     fn claims(&self) -> Vec<(&'static str, Claim)> {
         Vec::new()
+    }
+
+    /// The guarantee that the user has stated with this rule.
+    fn guarantee(&self) -> Option<Guarantee> {
+        None
+    }
+
+    /// The design with which this rule compares the system.
+    #[cfg(feature = "model")]
+    fn design(&self) -> Option<DesignSource> {
+        None
     }
 
     /// The names and values that the rules select, compared with a run's events.
@@ -380,6 +402,21 @@ impl Rules {
 
     pub(crate) fn claims(&self) -> Vec<(&'static str, Claim)> {
         self.0.iter().flat_map(|judge| judge.claims()).collect()
+    }
+
+    #[cfg(feature = "model")]
+    pub(crate) fn guarantee(&self) -> Option<Guarantee> {
+        self.0.iter().find_map(|judge| judge.guarantee())
+    }
+
+    #[cfg(feature = "model")]
+    pub(crate) fn designs(&self) -> Vec<DesignSource> {
+        self.0.iter().filter_map(|judge| judge.design()).collect()
+    }
+
+    pub(crate) fn without_conformance(mut self) -> Self {
+        self.0.retain(|judge| judge.demands().iter().all(|demand| demand.name != AS_DESIGNED));
+        self
     }
 
     pub(crate) fn terms(&self, records: &[Record]) -> Vec<Term> {

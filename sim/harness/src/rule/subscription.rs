@@ -70,6 +70,12 @@ pub(crate) fn is_subscription_of(entry: &str, rule: &str) -> bool {
     entry.strip_prefix(rule).is_some_and(|rest| rest.is_empty() || rest.starts_with(SEPARATOR))
 }
 
+/// Like [`is_subscription_of`], and also for a [part](part_of) of the rule.
+pub(crate) fn is_entry_of(entry: &str, rule: &str) -> bool {
+    is_subscription_of(entry, rule)
+        || entry.strip_prefix(rule).is_some_and(|rest| rest.starts_with(" ("))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

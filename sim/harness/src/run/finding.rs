@@ -50,6 +50,13 @@ pub enum Finding {
 }
 
 impl Finding {
+    /// The broken rule, with the start of its explanation.
+    pub(crate) fn headline(&self) -> String {
+        let explanation = self.explanation();
+        let problem = explanation.lines().next().unwrap_or_default().trim_end_matches([':', '.']);
+        format!("{}: {problem}", self.class())
+    }
+
     /// The built-in checks that apply to every system.
     pub fn always_demanded() -> Vec<Demand> {
         [

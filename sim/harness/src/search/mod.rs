@@ -352,16 +352,20 @@ impl Search {
             matrix.start_with_fault();
         }
         let mut follow_ups = Queue::default();
-        if let Some(survey) = guide.survey() {
-            if (mix.matrix > 0 || is_scoped) && survey.hung.is_none() {
-                matrix.add_core(&survey.core, scope, first_seed);
-            }
+        if let Some(survey) = guide.survey()
+            && (mix.matrix > 0 || is_scoped)
+            && survey.hung.is_none()
+        {
+            matrix.add_core(&survey.core, scope, first_seed);
+        }
+        let is_quick = is_scoped && scope.is_quick();
+        if !is_quick && let Some(survey) = guide.survey() {
             for index in 0..survey.core.len() {
                 follow_ups.note(follow_ups::of_plan(&survey.core.plan(index, first_seed)));
             }
             let ranks = (0..).map(|place| place * follow_ups::SPACING_RUNS);
             // A probe may have paused a host at any site.
-            if scope.focus.is_none() && !(is_scoped && scope.is_quick()) {
+            if scope.focus.is_none() {
                 let releases = ranks.zip(shard.part_of(&survey.releases).cloned());
                 follow_ups.end_round(0, releases.collect(), Vec::new());
             }
@@ -477,9 +481,12 @@ impl Search {
     fn learning_survey(&self) -> Option<&Survey> {
         let survey = self.guide.survey()?;
         let has_sites = survey.policy().centres_on_core_faults || survey.catalogue.is_some();
-        // A quick sweep has no follow-ups, so it need not decode its runs.
-        let is_quick = self.scoped_runs.is_some() && self.swarm.system.scope.is_quick();
-        (has_sites && self.is_learning() && !is_quick).then_some(survey)
+        (has_sites && self.is_learning() && self.quick_runs().is_none()).then_some(survey)
+    }
+
+    /// The length of a quick sweep, which has no follow-ups.
+    pub(crate) fn quick_runs(&self) -> Option<u64> {
+        if self.swarm.system.scope.is_quick() { self.scoped_runs } else { None }
     }
 
     /// The number of runs in the round that starts at this run. It is 0 once no plan is left.

@@ -14,6 +14,8 @@ impl Outcome {
         let is_in_process = has_in_process_hosts(&self.sweep.system);
         let mut caveats = if is_in_process { process_caveats() } else { Vec::new() };
         caveats.extend(self.sweep.system.comparison_notes());
+        let design = self.sweep.system.design_verdict.get();
+        caveats.extend(design.into_iter().flat_map(|verdict| verdict.notes.clone()));
         let survey = self.sweep.guide.survey();
         let spots = survey.into_iter().flat_map(|survey| &survey.blind_spots);
         caveats.extend(spots.map(|spot| spot.note(self.sweep.system.interface())));

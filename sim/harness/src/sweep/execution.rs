@@ -99,9 +99,9 @@ impl Status<'_> {
         self.first_failures().len()
     }
 
-    /// See [`Execution::runs`].
+    /// Like [`Execution::runs`], but a quick sweep ends with its last fault.
     pub fn planned_runs(&self) -> u64 {
-        planned_runs(self.sweep, self.shard)
+        planned_runs(self.sweep, self.shard).min(self.search.quick_runs().unwrap_or(u64::MAX))
     }
 
     /// What the sweep is doing beside its counted runs, if anything.
@@ -126,6 +126,8 @@ type Control<'a> = &'a mut dyn FnMut(&Status<'_>) -> ControlFlow<()>;
 impl<'a> Execution<'a> {
     /// Prepares a sweep, or one shard of it. Only a shard can be resumed or merged.
     pub fn new(sweep: &'a Sweep, shard: Option<Shard>) -> Self {
+        #[cfg(feature = "model")]
+        sweep.compare_with_design();
         let began = Instant::now();
         let Sweep { system, guide, profile, mix, seeds, hang_after, .. } = sweep;
         Confirmation::forget_all(system);

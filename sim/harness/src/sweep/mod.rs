@@ -24,6 +24,8 @@ mod confirmation;
 mod corpus;
 mod counts;
 pub(crate) mod depths;
+#[cfg(feature = "model")]
+mod design;
 mod digests;
 pub(crate) mod divergence;
 mod examination;
@@ -87,6 +89,9 @@ pub use tally::{Reached, Tally};
 #[doc(hidden)]
 pub use unshrunk::UnshrunkPlans;
 
+#[cfg(feature = "model")]
+#[doc(hidden)]
+pub use crate::design::{Agreement, ObservedDesign};
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
 use crate::random::Seed;

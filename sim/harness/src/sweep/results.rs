@@ -22,6 +22,7 @@ use crate::run::{FailureSite, Finding, Reach};
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard, Survey};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::Scope;
+use crate::system::design_verdict::DesignVerdict;
 
 /// The settings of a sweep, on which all of its shards agree.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -51,6 +52,8 @@ pub(crate) struct Definition {
     pub(crate) interface: Interface,
     #[serde(default)]
     pub(crate) known: Vec<KnownFailure>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) design: Option<DesignVerdict>,
     /// The meaning of each situation.
     pub(crate) situations: BTreeMap<String, String>,
     pub(crate) required: BTreeSet<String>,
@@ -81,6 +84,7 @@ impl Definition {
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
             known: system.known_failures(),
+            design: system.design_verdict.get().cloned(),
             interface: system.interface(),
             situations: sweep
                 .situations

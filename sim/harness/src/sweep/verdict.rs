@@ -11,7 +11,10 @@ use super::{Outcome, PlanStatus};
 use crate::count::counted;
 use crate::interface::Setting;
 use crate::rule::witness::Gap;
-use crate::rule::{Closest, MissingReceipt, Subscription, comparable_output, is_subscription_of};
+use crate::rule::{
+    AS_DESIGNED, Closest, MissingReceipt, Subscription, comparable_output, is_entry_of,
+    is_subscription_of,
+};
 use crate::run::Finding;
 use crate::run::Reach;
 use crate::search::BlindSpot;
@@ -134,8 +137,20 @@ impl Results {
             Some(self.panic().unwrap_or("the sweep was interrupted before its last run").into())
         } else {
             self.source_change()
+                .or_else(|| self.design_problems())
                 .or_else(|| self.has_failed_replay().then(|| "a saved plan still fails".into()))
         }
+    }
+
+    pub(crate) fn design_problems(&self) -> Option<String> {
+        let problems = &self.definition.design.as_ref()?.problems;
+        (!problems.is_empty()).then(|| problems.join(" "))
+    }
+
+    /// Whether experiments have checked this rule, which then needs no event.
+    fn is_checked_by_experiment(&self, rule: &str) -> bool {
+        rule == AS_DESIGNED
+            && self.definition.design.as_ref().is_some_and(|design| design.has_witness)
     }
 
     pub(crate) fn has_failed_replay(&self) -> bool {
@@ -422,6 +437,11 @@ impl Results {
     pub(crate) fn unheard_events(&self) -> Vec<String> {
         let mut events = self.counts.unheard();
         events.retain(|event| self.inapplicable_rules().all(|rule| rule.subscription() != *event));
+        if self.is_checked_by_experiment(AS_DESIGNED) {
+            events.retain(|event| {
+                !is_entry_of(event, AS_DESIGNED) || MissingReceipt::decode(event).is_some()
+            });
+        }
         events
     }
 
@@ -482,7 +502,7 @@ impl Results {
             Some("no run with a fault could be compared with a reference".into())
         } else if let Some(default) = self.inapplicable_rules().find(|one| one.name() == rule) {
             Some(self.inapplicable_reason(default).into())
-        } else if has_event == Some(false) {
+        } else if has_event == Some(false) && !self.is_checked_by_experiment(rule) {
             Some("it never received its event".into())
         } else if self.counts.runs == 0 {
             Some("no run was completed".into())
@@ -523,6 +543,7 @@ impl Results {
     /// Whether a run or a saved plan broke the rule.
     pub(crate) fn is_broken(&self, rule: &str) -> bool {
         self.failures_of(rule) > 0
+            || rule == AS_DESIGNED && self.design_problems().is_some()
             || self.known_of(rule).is_some()
             || self.corpus.iter().any(|replay| replay.found == rule)
     }

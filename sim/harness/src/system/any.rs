@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::boots::RunSettings;
 use super::calibrations::Calibrations;
+use super::design_verdict::DesignVerdict;
 use super::horizon::Horizon;
 use super::memo::Memo;
 use super::references::ReferenceCache;
@@ -57,6 +58,8 @@ pub struct AnySystem {
     pub(super) horizon: Horizon,
     /// The independent workloads that a survey has accepted. The first takes the place of the simplest.
     pub(super) accepted_tests: Arc<OnceLock<Vec<Value>>>,
+    /// Set by the first sweep of a system that has a design.
+    pub(crate) design_verdict: Arc<OnceLock<DesignVerdict>>,
 }
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
@@ -264,6 +267,7 @@ impl<S: System> From<S> for AnySystem {
             is_strict: false,
             horizon: Horizon::default(),
             accepted_tests: Arc::default(),
+            design_verdict: Arc::default(),
         }
     }
 }
@@ -272,7 +276,7 @@ impl AnySystem {
     /// See [`System::isolated`].
     #[must_use]
     pub fn isolated(self) -> Self {
-        Self { is_isolated: true, ..self }
+        Self { is_isolated: true, design_verdict: Arc::default(), ..self }
     }
 
     /// See [`System::name`].
@@ -394,7 +398,24 @@ impl AnySystem {
     ///
     /// Fails if `work` is not a workload of this system.
     pub fn rules(&self, work: &Value) -> Result<Rules, PlanError> {
-        self.erased.rules(work).map_err(|problem| self.not_its_work(problem))
+        self.applicable(self.erased.rules(work))
+    }
+
+    fn applicable(&self, rules: Result<Rules, Misfit>) -> Result<Rules, PlanError> {
+        let rules = rules.map_err(|problem| self.not_its_work(problem))?;
+        Ok(if self.settings.omits_conformance { rules.without_conformance() } else { rules })
+    }
+
+    /// This system for the experiments that observe its design, whose runs a wrong design must not end.
+    #[cfg(feature = "model")]
+    pub(crate) fn without_conformance(&self) -> Self {
+        Self {
+            settings: RunSettings { omits_conformance: true, ..self.settings.clone() },
+            references: ReferenceCache::default(),
+            logged_kinds: Memo::default(),
+            design_verdict: Arc::default(),
+            ..self.clone()
+        }
     }
 
     /// See [`System::safeguards`].
@@ -495,7 +516,7 @@ impl AnySystem {
         if self.is_isolated {
             isolation::isolate(world);
         }
-        self.erased.build(world, &plan.work).map_err(|problem| self.not_its_work(problem))
+        self.applicable(self.erased.build(world, &plan.work))
     }
 
     /// Removes faults on hosts that this workload does not create.

@@ -57,6 +57,7 @@ pub(super) struct RunSettings {
     pub(super) skips_comparisons: bool,
     /// Whether a changed payload under a used id gets only a note, although the system names a destination.
     pub(super) allows_changed_payloads: bool,
+    pub(super) omits_conformance: bool,
     pub(super) skips_probes: bool,
     pub(super) records_calls: bool,
     pub(super) first_plans: Arc<[Plan]>,
@@ -76,6 +77,7 @@ impl Default for RunSettings {
             skips_verdict: false,
             skips_comparisons: false,
             allows_changed_payloads: false,
+            omits_conformance: false,
             skips_probes: false,
             records_calls: false,
             first_plans: Arc::default(),

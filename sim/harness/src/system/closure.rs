@@ -90,18 +90,24 @@ impl Closure {
         self
     }
 
-    /// Checks that the receipts of each run [conform](crate::rule::Conformance) to a design file, so
-    /// that a model check of the file says something about the code.
+    /// Checks that the system [conforms](crate::rule::Conformance) to a design file, so that a model check of the
+    /// file says something about the code.
+    ///
+    /// If the file does not exist, a sweep writes the design that it observes to `FILE.new`, and fails.
     ///
     /// # Panics
     ///
-    /// Panics if the file cannot be [loaded](crate::rule::Conformance::load).
+    /// Panics if the file exists and cannot be [loaded](crate::rule::Conformance::load).
     #[cfg(feature = "model")]
     #[must_use]
     #[track_caller]
     pub fn conforms_to(self, design_file: impl AsRef<std::path::Path>) -> Self {
-        match crate::rule::Conformance::load(design_file) {
+        let file = design_file.as_ref().to_owned();
+        match crate::rule::Conformance::load(&file) {
             Ok(conformance) => self.rule(move || conformance.clone()),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+                self.rule(move || Rules::custom(crate::rule::MissingDesign(file.clone())))
+            }
             Err(error) => panic!("conforms_to: {error}"),
         }
     }

@@ -38,6 +38,7 @@ pub(crate) mod boots;
 pub(crate) mod calibrations;
 pub(crate) mod chores;
 mod closure;
+pub(crate) mod design_verdict;
 mod environment;
 pub(crate) mod horizon;
 mod isolation;

@@ -12,6 +12,7 @@ use holdover_history::check::Remark;
 
 use super::super::attempt::Submission;
 use super::super::barrier::Pair;
+use super::super::behaviour::Behaviour;
 use super::super::dispatch::{View, mentions};
 use super::super::runs::{Runs, Trial, Unexercised};
 use super::super::verdict::RowResult;
@@ -140,7 +141,10 @@ fn copy(trial: &Rc<Trial>, request: &Submission) -> Option<RowResult> {
     })?;
     let requests = format!("Two equal requests {}", name(request));
     if trial.checks.remarks.iter().any(|remark| matches!(remark, Remark::SecondRequest { .. })) {
-        return Some(RowResult::fail(trial, format!("{requests} each changed the stored data.")));
+        return Some(
+            RowResult::fail(trial, format!("{requests} each changed the stored data."))
+                .showing(Behaviour::CopiesDiverge),
+        );
     }
     Some(RowResult::of_data(
         trial,
@@ -149,14 +153,14 @@ fn copy(trial: &Rc<Trial>, request: &Submission) -> Option<RowResult> {
 }
 
 /// The third row, from the experiment with changed payloads that follows a fault-free run.
-fn changed_payload(trial: &Rc<Trial>) -> Option<RowResult> {
+pub(super) fn changed_payload(trial: &Rc<Trial>) -> Option<RowResult> {
     let change = "a used id with another payload";
     RowResult::all(trial.checks.remarks.iter().filter_map(|remark| match remark {
         Remark::RefusedChange => {
-            Some(RowResult::pass(trial, format!("The server refused {change}.")))
+            Some(RowResult::pass(trial, format!("The server refused {change}.")).showing(Behaviour::ChangeRefused))
         }
         Remark::AcceptedChange { server, request, is_certain: true } => {
-            Some(RowResult::fail(trial, format!("{server} accepted {change} in `{request}`.")))
+            Some(RowResult::fail(trial, format!("{server} accepted {change} in `{request}`.")).showing(Behaviour::ChangeAccepted))
         }
         Remark::AcceptedChange { server, request, .. } => {
             let reason = format!(

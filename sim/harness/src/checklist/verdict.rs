@@ -2,24 +2,24 @@
 
 use std::rc::Rc;
 
-use super::Observation;
+use super::behaviour::Behaviour;
 use super::runs::{Trial, Unexercised};
-use crate::accept::Status;
+use crate::checklist::status::Status;
 
 /// The fixed words of a row.
-pub(super) struct RowText {
-    pub(super) name: &'static str,
-    pub(super) step: &'static str,
-    pub(super) evidence: &'static str,
+pub(crate) struct RowText {
+    pub(crate) name: &'static str,
+    pub(crate) step: &'static str,
+    pub(crate) evidence: &'static str,
 }
 
 #[derive(Clone)]
-pub(super) struct RowResult {
-    pub(super) status: Status,
+pub(crate) struct RowResult {
+    pub(crate) status: Status,
     summary: String,
-    pub(super) trial: Option<Rc<Trial>>,
+    pub(crate) trial: Option<Rc<Trial>>,
     /// The number of runs that have exercised the row.
-    pub(super) runs: u64,
+    pub(crate) runs: u64,
 }
 
 impl From<Unexercised> for RowResult {
@@ -38,7 +38,7 @@ impl RowResult {
     }
 
     /// `advice` says what would exercise the row.
-    pub(super) fn unexercised(advice: impl Into<String>) -> Self {
+    pub(crate) fn unexercised(advice: impl Into<String>) -> Self {
         Self { status: Status::NotExercised, summary: advice.into(), trial: None, runs: 0 }
     }
 
@@ -78,13 +78,18 @@ impl RowResult {
         Self { runs: self.runs.min(1), ..self }
     }
 
-    pub(super) fn observation(&self) -> Observation {
+    /// Notes what its run shows of the system's design, with the summary as the evidence.
+    pub(super) fn showing(self, behaviour: Behaviour) -> Self {
+        if let Some(trial) = &self.trial {
+            trial.note(behaviour, &self.summary);
+        }
+        self
+    }
+
+    pub(crate) fn masked_summary(&self) -> String {
         match &self.trial {
-            Some(trial) => Observation {
-                summary: trial.secrets.mask_displayed(&self.summary),
-                timeline: trial.timeline(),
-            },
-            None => Observation { summary: self.summary.clone(), timeline: Vec::new() },
+            Some(trial) => trial.secrets.mask_displayed(&self.summary),
+            None => self.summary.clone(),
         }
     }
 }

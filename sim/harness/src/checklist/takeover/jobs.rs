@@ -11,11 +11,12 @@ use holdover_history::takeover::{self, Succession};
 use holdover_history::{HostKind, Operation};
 
 use super::super::authority::{Authority, RESTART_AFTER_US};
+use super::super::behaviour::Behaviour;
 use super::super::runs::{Runs, Trial, Unexercised};
 use super::super::verdict::RowResult;
 use super::{ROWS, recovery_us};
-use crate::accept::Status;
 use crate::check::wording::remarks::clause;
+use crate::checklist::status::Status;
 use crate::fault::{PlannedFault, Successor, Trigger};
 use crate::run::staged::stall_fault;
 use crate::run::takeovers::Candidate;
@@ -239,6 +240,23 @@ impl Write<'_> {
             }
             result
         });
+        trial.note(Behaviour::Succession, &format!("{new} took over from {old}."));
+        if early.status == Status::Pass {
+            trial.note(Behaviour::EarlyWriteRejected, &early.masked_summary());
+            if succession.second_claim.peer_name() == Some(store) {
+                trial.note(
+                    Behaviour::FenceInLeaseStore,
+                    &format!("{store} has both the claims and the results."),
+                );
+            }
+        }
+        for (row, behaviour) in
+            [(&early, Behaviour::EarlyWriteAccepted), (&late, Behaviour::LateWriteAccepted)]
+        {
+            if row.status == Status::Fail {
+                trial.note(behaviour, &row.masked_summary());
+            }
+        }
         Ok([RowResult::pass(&trial, pause), advance, early, late, restart])
     }
 
@@ -289,7 +307,9 @@ impl Write<'_> {
             let summary = format!(
                 "After {host} had restarted, {new} succeeded {old} with the same epoch or token."
             );
-            return Ok(RowResult::fail(&trial, summary));
+            return Ok(
+                RowResult::fail(&trial, summary).showing(Behaviour::EpochReissuedAfterRestart)
+            );
         }
         if host == self.store && trial.checks.unjudged_takeover() == Some(NotJudged::NoLateCall) {
             let summary = format!(

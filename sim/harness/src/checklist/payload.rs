@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::Operation;
 use holdover_standin::is_epoch_name;
-use holdover_standin::words::{leaves, split};
+use holdover_standin::words::{has_any, leaves, split};
 use serde_json::{Deserializer, Value};
 
 use super::grpc;
@@ -111,6 +111,12 @@ impl Payload {
     pub(super) fn epoch(&self) -> Option<i128> {
         let named = self.fields.iter().chain(&self.headers).filter(|(name, _)| is_epoch_name(name));
         named.map(|(_, value)| value).find_map(|value| value.parse().ok())
+    }
+
+    /// Whether it seems to name the version that it replaces.
+    pub(super) fn is_conditional(&self) -> bool {
+        self.headers.keys().any(|name| name.eq_ignore_ascii_case("if-match"))
+            || self.fields.keys().any(|name| has_any(name, "version revision rev etag expected"))
     }
 
     /// The id, and each field and header, by name.

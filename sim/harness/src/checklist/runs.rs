@@ -1,7 +1,10 @@
 //! Makes and keeps the runs of a checklist.
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use holdover_events::event::Event;
 use holdover_events::text::one_line;
@@ -11,8 +14,8 @@ use holdover_history::{History, HostKind, Operation};
 use serde_json::Value;
 
 use super::attempt::{self, Attempt, Submission};
+use super::behaviour::Behaviour;
 use super::checks::Checks;
-use crate::accept::Origin;
 use crate::evidence::Secrets;
 use crate::fault::{Fault, Microseconds, PlannedFault, ProxyFaultKind, Successor, Trigger};
 use crate::interface::{Interface, Setting};
@@ -24,7 +27,6 @@ use crate::run::takeovers::{self, Candidate};
 use crate::run::witnessed::{JOBS_SEED, Witnessed};
 use crate::run::{Finding, Run};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet, with_faults};
-use crate::sweep::Sweep;
 use crate::system::{AnySystem, Environment};
 use crate::wire::{Call, ResponseClass};
 
@@ -50,10 +52,12 @@ impl From<&str> for Unexercised {
 }
 
 /// One run with its evidence.
-pub(super) struct Trial {
-    pub(super) origin: Origin,
-    pub(super) plan: Plan,
-    pub(super) run: Run,
+pub(crate) struct Trial {
+    /// Its place among the runs, and the row that has asked for it.
+    pub(crate) index: usize,
+    pub(crate) row: String,
+    pub(crate) plan: Plan,
+    pub(crate) run: Run,
     pub(super) history: History,
     calls: Vec<Call>,
     pub(super) secrets: Secrets,
@@ -61,6 +65,8 @@ pub(super) struct Trial {
     pub(super) attempts: Vec<Attempt>,
     pub(super) checks: Checks,
     policy: Option<Policy>,
+    /// What the rows have seen in it, each with its evidence.
+    pub(crate) behaviours: RefCell<BTreeMap<Behaviour, String>>,
 }
 
 /// A packet at which a fault can be injected, with its time in its run.
@@ -71,6 +77,11 @@ pub(super) struct Moment {
 }
 
 impl Trial {
+    pub(super) fn note(&self, behaviour: Behaviour, evidence: &str) {
+        let masked = || self.secrets.mask_displayed(evidence);
+        self.behaviours.borrow_mut().entry(behaviour).or_insert_with(masked);
+    }
+
     pub(super) fn operation(&self, call: usize) -> &Operation {
         &self.history.operations[call]
     }
@@ -104,10 +115,7 @@ impl Trial {
 
     /// The rule that the run breaks, with the start of its explanation.
     pub(super) fn broken_rule(&self) -> Option<String> {
-        let finding = self.run.finding.as_ref()?;
-        let explanation = finding.explanation();
-        let problem = explanation.lines().next().unwrap_or_default().trim_end_matches([':', '.']);
-        Some(format!("{}: {problem}", finding.class()))
+        self.run.finding.as_ref().map(Finding::headline)
     }
 
     /// Explains why a step is missing from this run. A broken rule has ended the run, and takes precedence.
@@ -148,7 +156,7 @@ impl Trial {
     }
 
     /// The faults, and the attempts from the first fault on.
-    pub(super) fn timeline(&self) -> Vec<String> {
+    pub(crate) fn timeline(&self) -> Vec<String> {
         let faults = self.run.faults_fired.iter().filter(|fired| !is_staging(&self.plan, fired));
         let faults = faults.map(|fired| (fired.at_ns, fired.fault.past()));
         let attempts = self.attempts.iter().map(|attempt| {
@@ -178,22 +186,29 @@ impl Trial {
     }
 }
 
-pub(super) struct Runs<'a> {
-    sweep: &'a Sweep,
+pub(crate) struct Runs<'a> {
     system: AnySystem,
+    hang_after: Duration,
+    stop: Option<&'a AtomicBool>,
     progress: &'a dyn Fn(&str),
-    pub(super) trials: Vec<Rc<Trial>>,
+    pub(crate) trials: Vec<Rc<Trial>>,
     /// The number of runs that were skipped after an interrupt or a hung run.
-    pub(super) left_out: usize,
-    pub(super) notes: BTreeSet<String>,
-    pub(super) witnesses: Witnesses,
+    pub(crate) left_out: usize,
+    pub(crate) notes: BTreeSet<String>,
+    pub(crate) witnesses: Witnesses,
 }
 
 impl<'a> Runs<'a> {
-    pub(super) fn new(sweep: &'a Sweep, progress: &'a dyn Fn(&str)) -> Self {
+    pub(crate) fn new(
+        system: &AnySystem,
+        hang_after: Duration,
+        stop: Option<&'a AtomicBool>,
+        progress: &'a dyn Fn(&str),
+    ) -> Self {
         Self {
-            sweep,
-            system: sweep.system.cached_for_one_seed().allowing_changed_payloads(),
+            hang_after,
+            stop,
+            system: system.cached_for_one_seed().allowing_changed_payloads(),
             progress,
             trials: Vec::new(),
             left_out: 0,
@@ -210,7 +225,7 @@ impl<'a> Runs<'a> {
             .sparing(&clients.map(|host| host.name.clone()).collect::<Vec<_>>())
     }
 
-    pub(super) fn interface(&self) -> Interface {
+    pub(crate) fn interface(&self) -> Interface {
         self.system.interface()
     }
 
@@ -330,13 +345,14 @@ impl<'a> Runs<'a> {
             return Ok(Some(Rc::clone(known)));
         }
         let has_hung = |trial: &Rc<Trial>| matches!(trial.run.finding, Some(Finding::Hang { .. }));
-        if self.sweep.is_stopped() || self.trials.iter().any(has_hung) {
+        let is_stopped = self.stop.is_some_and(|stop| stop.load(Ordering::Relaxed));
+        if is_stopped || self.trials.iter().any(has_hung) {
             self.left_out += 1;
             return Ok(None);
         }
         (self.progress)(row);
         let Witnessed { run, history, calls, secrets, activity, policy } =
-            Witnessed::of(&self.system, &plan, self.sweep.hang_after)?;
+            Witnessed::of(&self.system, &plan, self.hang_after)?;
         let checks = Checks::of(&activity);
         let has_usual_data = run.finding.is_none() && checks.data_gap().is_none();
         self.witnesses.add(activity.witnesses);
@@ -348,9 +364,10 @@ impl<'a> Runs<'a> {
             &self.system.destinations(),
             has_usual_data,
         );
-        let origin = Origin::Planned(self.trials.len(), row.into());
         let trial = Rc::new(Trial {
-            origin,
+            index: self.trials.len(),
+            row: row.into(),
+            behaviours: RefCell::default(),
             plan,
             run,
             history,

@@ -2,6 +2,7 @@
 //!
 //! Each kind of write that jobs make is tested, and a row passes only if it does for all of them.
 
+mod conduct;
 mod jobs;
 
 use std::collections::BTreeSet;
@@ -14,17 +15,18 @@ use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Source};
 use super::authority::{Authority, RESTART_AFTER_US};
+use super::behaviour::Behaviour;
 use super::hold::{Way, has_replica};
 use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
 use super::verdict::{RowResult, RowText};
-use crate::accept::Status;
+use crate::checklist::status::Status;
 use crate::fault::{Microseconds, PlannedFault, Successor, Trigger};
 use crate::interface::Setting;
 use crate::plan::{PlanError, role_of};
 use crate::search::takeover::{Hold, Takeover};
 use jobs::Jobs;
 
-pub(super) const ROWS: [RowText; 6] = [
+pub(crate) const ROWS: [RowText; 6] = [
     RowText {
         name: "pause-before-the-mutation",
         step: "Pause A immediately before the destination mutation",
@@ -66,7 +68,7 @@ const NO_WINDOW: &str =
 const NO_RECONCILIATION: &str = "After the lost response, nothing asked the destination or sent the write again. Read \
     the resource, or log the receipt `reconciled`.";
 
-pub(super) fn results(
+pub(crate) fn results(
     runs: &mut Runs<'_>,
     workloads: &[Value],
 ) -> Result<Vec<RowResult>, PlanError> {
@@ -195,6 +197,7 @@ impl Site<'_> {
             Ok(start) => start,
             Err(reason) => return vec![reason.into(); ROWS.len()],
         };
+        self.note_condition();
         let (mut rows, for_us) = self.takeovers(runs, &start, proven);
         let is_guarded = self.checks_authority(&rows[3]);
         rows.push(self.lost_response(runs, for_us, is_guarded).unwrap_or_else(Into::into));
@@ -509,6 +512,7 @@ impl Site<'_> {
             .chain(after_write.iter().filter(|trial| !Rc::ptr_eq(trial, long)))
             .map(|trial| self.stale_write(trial, &late, is_fenced));
         let late = RowResult::any(late).expect("the long hold is among them");
+        self.note_takeover(long, successor, &handover, [&early, &late]);
         [self.fence_advance(long, successor, &handover, &early), early, late]
     }
 
@@ -540,7 +544,7 @@ impl Site<'_> {
                 " It then sent `{}` without a new claim, and that was accepted.",
                 retry.text
             );
-            return RowResult::fail(trial, summary + &retried);
+            return RowResult::fail(trial, summary + &retried).showing(Behaviour::TokenReadBack);
         }
         match held.outcome {
             Outcome::Rejected => RowResult::pass(trial, summary),
@@ -635,7 +639,8 @@ impl Site<'_> {
                 format!(
                     "After {service} had restarted, {new} succeeded {old} without a higher epoch."
                 ),
-            );
+            )
+            .showing(Behaviour::EpochReissuedAfterRestart);
         }
         if self.held(trial).is_none()
             && *self.write.destination == *service
@@ -663,6 +668,7 @@ impl Site<'_> {
         let call = self.write.last_call;
         let Moment { at_us, .. } = self.base.response(call)?;
         let trial = runs.losing_response(ROWS[5].name, self.base, call, recovery_us)?;
+        self.note_recovery(&trial, at_us * 1_000);
         Ok(self
             .repeated_effect(&trial)
             .unwrap_or_else(|| self.reconciliation(&trial, at_us * 1_000, is_guarded)))
@@ -693,6 +699,9 @@ impl Site<'_> {
                 "`{}` had taken effect when its response was lost, and took effect again.",
                 write.route
             );
+            if extra.id == write.id {
+                trial.note(Behaviour::RepeatedEffect, &summary);
+            }
             Some(RowResult::fail(trial, summary))
         } else {
             None

@@ -17,10 +17,11 @@ use holdover_history::cause::{self, Job, Step};
 use holdover_history::{HostKind, Operation};
 
 use super::attempt::Attempt;
+use super::behaviour::Behaviour;
 use super::payload::Payload;
 use super::runs::{Runs, Trial, Unexercised};
 use super::verdict::RowResult;
-use crate::accept::Status;
+use crate::checklist::status::Status;
 use crate::plan::role_of;
 use crate::wire::ResponseClass;
 
@@ -81,6 +82,10 @@ impl Authority {
         Self { services, stores }
     }
 
+    pub(super) fn includes(&self, host: &str) -> bool {
+        self.services.contains(host) || self.stores.contains(host)
+    }
+
     /// The fifth row, from the result of each host's `restart`.
     pub(super) fn restarts(
         &self,
@@ -91,13 +96,16 @@ impl Authority {
         for host in self.services.iter().chain(&self.stores) {
             let result = restart(runs, host).unwrap_or_else(Into::into);
             if result.status == Status::NotExercised && self.stores.contains(host) {
-                let reason = result.observation().summary;
+                let reason = result.masked_summary();
                 runs.notes.insert(format!("{host} may also keep leases or epochs, and its restart was not judged. {reason}"));
             } else {
                 results.push(result);
             }
         }
-        RowResult::all(results).unwrap_or_else(|| RowResult::unexercised(NO_AUTHORITY))
+        match RowResult::all(results) {
+            Some(row) if row.status == Status::Pass => row.showing(Behaviour::EpochSurvivesRestart),
+            row => row.unwrap_or_else(|| RowResult::unexercised(NO_AUTHORITY)),
+        }
     }
 }
 

@@ -61,6 +61,7 @@ pub(super) enum Purpose {
     Announcement,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub(super) struct Attempt {
     /// The index of the operation with which it starts, which may open a transaction.
     pub(super) call: usize,
@@ -80,6 +81,8 @@ pub(super) struct Attempt {
     pub(super) epoch: Option<i128>,
     /// Whether the destination checks its epoch or version.
     pub(super) is_guarded: bool,
+    /// Whether it names the version that it replaces.
+    pub(super) is_conditional: bool,
     pub(super) purpose: Purpose,
     pub(super) outcome: Outcome,
     pub(super) source: Source,
@@ -248,6 +251,7 @@ impl Reader<'_> {
             may_be_replay: false,
             is_opaque: payload.is_opaque,
             is_guarded: false,
+            is_conditional: payload.is_conditional(),
             purpose: Purpose::Update,
             outcome: Outcome::Landed,
             text: operation.label().into(),
@@ -300,6 +304,7 @@ impl Reader<'_> {
             epoch: conditions.epoch.as_ref().map(|epoch| epoch.value),
             is_guarded: write.is_conditional
                 || conditions.epoch.iter().chain(&conditions.version).any(|one| one.is_enforced),
+            is_conditional: write.is_conditional || conditions.version.is_some(),
             purpose: match write.change {
                 _ if is_announcement => Purpose::Announcement,
                 Change::Adds => Purpose::Addition,

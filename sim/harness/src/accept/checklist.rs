@@ -1,21 +1,4 @@
-//! The checklists for worker takeover and operation identity, for any system.
-//!
-//! Each row has runs that are planned from what the system does without faults. Its evidence is the writes that
-//! destinations have received, as stand-ins, receipts or HTTP statuses show them. In the system's own database, it is
-//! the verdict of the automatic rules.
-
-mod attempt;
-mod authority;
-mod barrier;
-mod checks;
-mod dispatch;
-mod grpc;
-mod hold;
-mod identity;
-mod payload;
-mod runs;
-mod takeover;
-mod verdict;
+//! The checklists for worker takeover and operation identity, as acceptance tables.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -24,14 +7,15 @@ use serde::Serialize;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{Acceptance, Evidence, Example, Judged, Status, Table};
+use super::{Acceptance, Evidence, Example, Judged, Origin, Status, Table};
+use crate::checklist::runs::{Runs, Trial};
+use crate::checklist::verdict::{RowResult, RowText};
+use crate::checklist::{identity, takeover};
 use crate::plan::{PlanError, as_data};
 use crate::row::{Judge, Row, Verdict};
 use crate::rule::witness::Gap;
 use crate::sweep::{IntoSweep, Sweep, save};
 use crate::world::Sight;
-use runs::Runs;
-use verdict::{RowResult, RowText};
 
 /// A fixed table of tests, which needs no rows or rules of your own.
 ///
@@ -147,7 +131,8 @@ impl Reviewer {
     ///
     /// Fails if a workload is invalid for the system.
     pub fn run_with(&self, progress: impl Fn(&str)) -> Result<Review, PlanError> {
-        let mut runs = Runs::new(&self.sweep, &progress);
+        let Sweep { system, hang_after, stop, .. } = &self.sweep;
+        let mut runs = Runs::new(system, *hang_after, stop.as_deref(), &progress);
         let mut results = match self.checklist {
             Checklist::Takeover => takeover::results(&mut runs, &self.workloads)?,
             Checklist::Identity => identity::results(&mut runs, &self.workloads)?,
@@ -158,7 +143,7 @@ impl Reviewer {
             texts.zip(&results).map(|(text, result)| self.judged(text, result)).collect();
         Ok(Review {
             checklist: self.checklist,
-            observations: results.iter().map(RowResult::observation).collect(),
+            observations: results.iter().map(observation).collect(),
             table: self.table(rows, &runs),
             notes: runs.notes.into_iter().collect(),
         })
@@ -167,7 +152,7 @@ impl Reviewer {
     fn judged(&self, text: &RowText, result: &RowResult) -> Judged {
         let row = Row::judged(text.name, text.step, text.evidence, || Box::new(JudgedByHistory));
         let example = result.trial.as_ref().map(|trial| Example {
-            origin: trial.origin.clone(),
+            origin: origin(trial),
             saved: save(
                 &self.sweep.system,
                 &trial.plan,
@@ -180,7 +165,7 @@ impl Reviewer {
             status: result.status,
             runs: result.runs,
             example,
-            wrong: (result.status == Status::Fail).then(|| result.observation().summary),
+            wrong: (result.status == Status::Fail).then(|| result.masked_summary()),
         }
     }
 
@@ -190,9 +175,8 @@ impl Reviewer {
         let mut findings = Vec::new();
         for trial in &runs.trials {
             digest.update(trial.run.digest);
-            evidence.add(Evidence::of(&trial.run, &trial.origin.to_string()));
-            findings
-                .extend(trial.run.finding.clone().map(|finding| (trial.origin.clone(), finding)));
+            evidence.add(Evidence::of(&trial.run, &origin(trial).to_string()));
+            findings.extend(trial.run.finding.clone().map(|finding| (origin(trial), finding)));
         }
         Table {
             acceptance: Acceptance {
@@ -209,6 +193,17 @@ impl Reviewer {
             evidence,
             digest: digest.finalize().into(),
         }
+    }
+}
+
+fn origin(trial: &Trial) -> Origin {
+    Origin::Planned(trial.index, trial.row.clone())
+}
+
+fn observation(result: &RowResult) -> Observation {
+    Observation {
+        summary: result.masked_summary(),
+        timeline: result.trial.as_deref().map(Trial::timeline).unwrap_or_default(),
     }
 }
 

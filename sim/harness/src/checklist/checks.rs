@@ -10,6 +10,8 @@ pub(super) struct Checks {
     facts: Facts,
     /// Whether the run has faults, and its stored data was compared with that of a reference.
     is_compared: bool,
+    /// Whether it has a staged takeover that was judged.
+    has_judged_takeover: bool,
 }
 
 impl Checks {
@@ -18,7 +20,18 @@ impl Checks {
             remarks: activity.remarks.clone(),
             facts: activity.stand_ins.clone(),
             is_compared: activity.judged_runs.get(DefaultRule::SameData.name()) == Some(&1),
+            has_judged_takeover: activity.judged_runs.get(DefaultRule::NoStaleEffect.name())
+                == Some(&1),
         }
+    }
+
+    /// Whether the rules have read the stored data, and have no doubt about it.
+    pub(super) fn vouch_for_data(&self) -> bool {
+        let has_late_write =
+            self.remarks.iter().any(|remark| matches!(remark, Remark::LateWrite { .. }));
+        !has_late_write
+            && self.question().is_none()
+            && (self.has_judged_takeover || self.data_gap().is_none())
     }
 
     pub(super) fn unjudged_takeover(&self) -> Option<NotJudged> {

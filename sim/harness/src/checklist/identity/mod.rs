@@ -6,20 +6,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use holdover_events::event::{Event, OperationStatus};
+use holdover_events::invariant::InvariantId;
 use holdover_history::HostKind;
+use holdover_history::check::DefaultRule;
 use holdover_standin::words::{contains_whole, has_any};
 use serde_json::Value;
 
 use super::attempt::{Attempt, Outcome, Purpose, Submission};
 use super::barrier::{Barrier, Pair};
+use super::behaviour::Behaviour;
 use super::dispatch::{Dispatch, ID_BYTES_MIN, View, is_stored_write, mentions};
 use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
 use super::verdict::{RowResult, RowText};
-use crate::accept::Status;
+use crate::checklist::status::Status;
 use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::plan::{PlanError, role_of};
+use crate::run::EVERYTHING_SETTLES;
 
-pub(super) const ROWS: [RowText; 4] = [
+pub(crate) const ROWS: [RowText; 4] = [
     RowText {
         name: "different-intents-concurrently",
         step: "Different intents launched concurrently",
@@ -67,7 +71,7 @@ const NO_JOURNAL: &str = "Nothing was stored before the dispatch. Write the oper
 const NO_RECOVERY: &str = "After the crash, the operation was neither dispatched nor closed. Let the client retry, or \
     log `status-changed` to `never_sent`.";
 
-pub(super) fn results(
+pub(crate) fn results(
     runs: &mut Runs<'_>,
     workloads: &[Value],
 ) -> Result<Vec<RowResult>, PlanError> {
@@ -94,6 +98,10 @@ pub(super) fn results(
         different.extend(view.different_intents(runs));
         identical.extend(view.copies_at_barrier(runs));
         identical.extend(view.identical_retries());
+    }
+    for base in &bases {
+        // That experiment shows the behaviour even if no client of the workload changes a payload.
+        stored::changed_payload(base);
     }
     let changed = views.iter().filter_map(View::changed_payload);
     let mut crashes = Vec::new();
@@ -132,6 +140,15 @@ fn shares_id_field(one: &Submission, other: &Submission) -> bool {
     })
 }
 
+fn has_unfinished_work(trial: &Trial) -> bool {
+    let rules = [
+        EVERYTHING_SETTLES,
+        InvariantId::EveryOperationSettles.as_str(),
+        DefaultRule::WorkFinishes.name(),
+    ];
+    trial.run.finding.as_ref().is_some_and(|finding| rules.contains(&finding.class()))
+}
+
 fn name(request: &Submission) -> String {
     format!("`{}`", request.payload.action())
 }
@@ -158,7 +175,7 @@ fn clashing_ids(pair: &Pair, aligned: &Pair) -> Option<RowResult> {
         "Two different requests that start in the same clock tick are both sent with the id `{id}`."
     );
     (together[0] == together[1] && usual[0] != usual[1])
-        .then(|| RowResult::fail(&aligned.trial, summary))
+        .then(|| RowResult::fail(&aligned.trial, summary).showing(Behaviour::SharedId))
 }
 
 /// Releases two different requests in the same clock tick.
@@ -197,7 +214,8 @@ fn race(runs: &mut Runs<'_>, pair: &Pair) -> Result<RowResult, Unexercised> {
             return Ok(RowResult::fail(
                 &release.trial,
                 summary + " Both were reported as a success.",
-            ));
+            )
+            .showing(Behaviour::SharedId));
         }
         return Err(release.trial.lacks(
             "a dispatch",
@@ -266,7 +284,7 @@ impl<'a> View<'a> {
             (*intents.entry(id).or_insert(intent_hash) != intent_hash && !is_of_client(id))
                 .then(|| format!("Two different intents both claimed the id `{id}`."))
         });
-        Some(RowResult::fail(self.trial, of_requests.or(of_receipts)?))
+        Some(RowResult::fail(self.trial, of_requests.or(of_receipts)?).showing(Behaviour::SharedId))
     }
 
     /// What a run has against the first row.
@@ -315,7 +333,7 @@ impl<'a> View<'a> {
             for result in results.iter().filter(|result| result.status == Status::NotExercised) {
                 runs.notes.insert(format!(
                     "Row 1 was not exercised for one pair of routes. {}",
-                    result.observation().summary
+                    result.masked_summary()
                 ));
             }
         }
@@ -437,7 +455,15 @@ impl<'a> View<'a> {
                 format!("Two equal requests {request} ran at once, and became one operation{id}."),
             )
         });
-        Some(self.unless_broken(RowResult::any(results)?.in_one_run()))
+        let row = RowResult::any(results)?.in_one_run();
+        // Without a key, two equal requests may rightly be two operations.
+        let row = match row.status {
+            _ if self.copies().any(|[first, _]| first.payload.id.is_none()) => row,
+            Status::Pass => row.showing(Behaviour::CopiesConverge),
+            Status::Fail => row.showing(Behaviour::CopiesDiverge),
+            Status::NotExercised => row,
+        };
+        Some(self.unless_broken(row))
     }
 
     /// Sends a request twice: through a barrier, and a little apart. The copy then overtakes the first
@@ -560,6 +586,7 @@ impl<'a> View<'a> {
                     self.trial,
                     format!("{request} got an error, and nothing was dispatched for it."),
                 )
+                .showing(Behaviour::ChangeRefused)
             } else if is_same_action {
                 RowResult::fail(
                     self.trial,
@@ -571,7 +598,11 @@ impl<'a> View<'a> {
                 return None;
             })
         };
-        Some(self.unless_broken(RowResult::any(self.all_pairs().filter_map(result))?.in_one_run()))
+        let mut row = RowResult::any(self.all_pairs().filter_map(result))?.in_one_run();
+        if row.status == Status::Fail {
+            row = row.showing(Behaviour::ChangeAccepted);
+        }
+        Some(self.unless_broken(row))
     }
 
     /// Restarts the sender of a dispatch just before it. If the operation survives that, each ledger restarts with it.
@@ -586,7 +617,7 @@ impl<'a> View<'a> {
                 let result =
                     self.crash_with(runs, dispatch, Some(ledger)).unwrap_or_else(Into::into);
                 if result.status == Status::NotExercised {
-                    let reason = result.observation().summary;
+                    let reason = result.masked_summary();
                     runs.notes.insert(format!(
                         "{ledger} stores operations, and its restart was not judged. {reason}"
                     ));
@@ -637,7 +668,15 @@ impl<'a> View<'a> {
                     &trial,
                     format!("{crash}. Its operation `{id}` had been accepted, and was lost."),
                 ),
-                None => RowResult::unexercised(NO_RECOVERY),
+                None => {
+                    if ledger.is_none() && has_unfinished_work(&trial) {
+                        trial.note(
+                            Behaviour::Abandonment,
+                            &format!("{crash}, and no worker finished its job."),
+                        );
+                    }
+                    RowResult::unexercised(NO_RECOVERY)
+                }
             },
             None => RowResult::unexercised(NO_ID),
         };
@@ -698,7 +737,7 @@ impl<'a> View<'a> {
                 format!(
                     "{crash}. Its operation `{id}` was abandoned, and the intent was dispatched as `{other}`."
                 ),
-            )
+            ).showing(Behaviour::NewId)
         })
     }
 }
