@@ -119,6 +119,7 @@ fn failures_of_the_code_reach_ci_and_other_commands() {
     let run = |command: &[&str]| holdover(folder.path(), &[command, &ONE_TAKEOVER[..]].concat());
     let output = run(&["check", "ours.toml.new", "--json", "--junit", "cases.xml"]);
     assert_eq!(output.status.code(), Some(1));
+    assert_eq!(json(&output)["verdict"], "code-failed");
     assert_eq!(json(&output)["code_failures"][0], "a job ran twice");
     let cases = fs::read_to_string(folder.path().join("cases.xml")).unwrap();
     assert!(cases.contains("<failure") && cases.contains("a job ran twice"), "{cases}");

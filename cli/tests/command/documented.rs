@@ -70,7 +70,7 @@ fn every_command_in_the_pages_works() {
             let is_quick = matches!(
                 arguments[..],
                 ["design", ..] | ["situations"] | ["check", "highest-seen"]
-            );
+            ) && !arguments.contains(&"--from");
             // The program after `--` exists only on the reader's machine.
             if let Some(program) = arguments.iter().position(|word| *word == "--") {
                 arguments.insert(program, "--help");

@@ -51,7 +51,8 @@ fn assert_variants(receipts: bool) {
         let text = observe(relay(bug, receipts)).to_toml();
         let design = Design::from_toml("observed", &text).unwrap();
         let verdict = check(&design, &small_portfolio(&design), Options::default()).verdict;
-        println!("=== {bug:?} {verdict:?} {}\n{text}", text.lines().any(|own| own == line));
+        assert!(text.lines().any(|own| own == line), "{bug:?}: {text}");
+        assert_eq!(verdict == Judgement::Safe, bug == Bug::None, "{bug:?}: {text}");
     }
 }
 
@@ -106,7 +107,7 @@ fn every_changed_setting_fails_or_is_listed() {
         "rejects-invented-epochs = false",
     ];
     assert_eq!(satisfied, weaker.map(|claim| format!("guarantee.{claim}")));
-    assert_eq!(counts, [("fails", 0), ("listed", 0), ("satisfied", 5)].into());
+    assert_eq!(counts, [("fails", 20), ("listed", 69), ("satisfied", 5)].into());
 }
 
 #[test]

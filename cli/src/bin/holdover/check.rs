@@ -132,6 +132,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         let mut object = serde_json::to_value(&found)?;
         object["assumed_safeguards"] = serde_json::to_value(&assumed)?;
         object["code_failures"] = serde_json::to_value(&code_failures)?;
+        if verdict.verdict == Judgement::Safe && !code_failures.is_empty() {
+            object["verdict"] = "code-failed".into();
+        }
         if let Some(in_world) = &in_world {
             object["world"] = serde_json::to_value(in_world.data())?;
         }

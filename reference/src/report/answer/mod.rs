@@ -11,6 +11,7 @@ use holdover_harness::report::case::{Came, Case};
 use holdover_model::check::{Judgement, RuleVerdicts};
 use holdover_model::design::Design;
 use holdover_model::design::change::Change;
+use holdover_model::design::guarantee::FencedFrom;
 
 use super::{case, rules};
 
@@ -36,6 +37,15 @@ impl CheckAnswer<'_> {
             self.opening(),
             scope::bounds(self.found) + &scope::rules(self.found, self.is_selection),
         ];
+        sections[1].push_str(match self.design.guarantee.fenced_from {
+            FencedFrom::Never => {
+                "The design claims no fence, so a replaced worker may still write.\n"
+            }
+            FencedFrom::FirstWrite => {
+                "The design lets a replaced worker write until its successor has written.\n"
+            }
+            FencedFrom::Ready | FencedFrom::Grant => "",
+        });
         if let Some(failure) = self.found.broken().next() {
             sections.push(story::story(&failure.counterexample));
         }

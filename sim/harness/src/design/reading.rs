@@ -162,7 +162,9 @@ impl<'a> Reading<'a> {
 
 /// Such as `"nowhere" or "adapter"`.
 pub(super) fn alternatives(values: impl IntoIterator<Item = SettingValue>) -> String {
-    values.into_iter().map(|value| value.to_string()).collect::<Vec<_>>().join(" or ")
+    let mut words: Vec<_> = values.into_iter().map(|value| value.to_string()).collect();
+    let last = words.pop().unwrap_or_default();
+    if words.is_empty() { last } else { format!("{} or {last}", words.join(", ")) }
 }
 
 #[cfg(test)]

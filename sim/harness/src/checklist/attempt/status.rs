@@ -1,7 +1,7 @@
 //! The attempts at a service without receipts, as its HTTP or gRPC statuses show them.
 //!
-//! A write must have data from a client. Unless the system names its destinations, it must also be an HTTP update or
-//! have an epoch, and go to another service than its job's queue.
+//! A write must have data from a client. Unless the system names its destinations, it must also be an HTTP update,
+//! have an epoch or be a job's write with a key, and go to another service than its job's queue.
 
 use std::collections::BTreeSet;
 
@@ -23,14 +23,15 @@ impl Reader<'_> {
         let steps = cause::steps(operations, operations.last().map_or(0, Operation::end_ns));
         let mut all: Vec<_> =
             (0..operations.len()).filter_map(|call| self.of_status(call)).collect();
-        all.retain(|Attempt { call, destination, epoch, .. }| {
+        all.retain(|Attempt { call, destination, epoch, id, .. }| {
             if !destinations.is_empty() {
                 return destinations
                     .iter()
                     .any(|name| [&**destination, role_of(destination)].contains(&&**name));
             }
             let queue = || operations[Job::around(&steps, *call).claim?].peer_name();
-            (epoch.is_some() || is_update(&Payload::of_request(&operations[*call])))
+            let is_keyed_job = id.is_some() && steps[*call].parent.is_none();
+            (epoch.is_some() || is_keyed_job || is_update(&Payload::of_request(&operations[*call])))
                 && queue() != Some(destination)
         });
         all.sort_by_key(|attempt| attempt.at_ns);

@@ -61,10 +61,7 @@ impl<'a> Jobs<'a> {
                     runs.with_faults(ROWS[row_of(*successor)].name, self.base, &faults, times_us)
             {
                 runs.notes.extend(trial.checks.question());
-                let finding = trial.run.finding.as_ref();
-                if finding
-                    .is_some_and(|finding| finding.class() == DefaultRule::NoStaleEffect.name())
-                {
+                if has_stale_effect(&trial) {
                     failures
                         .extend(RowResult::of_finding(&trial).map(|row| (row_of(*successor), row)));
                 }
@@ -131,6 +128,11 @@ impl<'a> Jobs<'a> {
         }
         rows
     }
+}
+
+fn has_stale_effect(trial: &Trial) -> bool {
+    let finding = trial.run.finding.as_ref();
+    finding.is_some_and(|finding| finding.class() == DefaultRule::NoStaleEffect.name())
 }
 
 /// The calls on the connection of a step, from its packet to the end of its transaction.
@@ -250,14 +252,18 @@ impl Write<'_> {
                 );
             }
         }
-        for (row, behaviour) in
-            [(&early, Behaviour::EarlyWriteAccepted), (&late, Behaviour::LateWriteAccepted)]
-        {
-            if row.status == Status::Fail {
-                trial.note(behaviour, &row.masked_summary());
-            }
-        }
+        self.note_acceptance(&early, Behaviour::EarlyWriteAccepted);
+        self.note_acceptance(&late, Behaviour::LateWriteAccepted);
         Ok([RowResult::pass(&trial, pause), advance, early, late, restart])
+    }
+
+    /// A row also fails if its run breaks another rule, which says nothing about the fence.
+    fn note_acceptance(&self, row: &RowResult, behaviour: Behaviour) {
+        if let Some(trial) = &row.trial
+            && (has_stale_effect(trial) || trial.checks.late_write(site_role(self.store)).is_some())
+        {
+            trial.note(behaviour, &row.masked_summary());
+        }
     }
 
     fn obstacle(&self, trial: &Trial) -> Unexercised {
