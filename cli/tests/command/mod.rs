@@ -46,6 +46,7 @@ mod mcp_launch;
 mod mcp_protocol;
 mod mcp_state;
 mod models;
+mod observed_designs;
 mod operations;
 mod outputs;
 mod patterns;
