@@ -113,6 +113,13 @@ fn a_design_whose_code_has_failed_is_never_called_safe() {
 }
 
 #[test]
+fn an_open_point_qualifies_a_safe_verdict() {
+    let (code, out) = check_file("open-points = ['1 open question']", &[]);
+    assert_eq!(code, Some(0), "{out}");
+    assert!(out.contains("bounds, but the code has open points\n  * 1 open question"), "{out}");
+}
+
+#[test]
 fn failures_of_the_code_reach_ci_and_other_commands() {
     let folder = folder();
     fs::write(folder.path().join("ours.toml.new"), "failures = ['a job ran twice']").unwrap();

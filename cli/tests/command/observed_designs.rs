@@ -54,7 +54,7 @@ fn a_fence_that_waits_for_the_first_write_breaks_the_model_too() {
 fn a_key_for_each_attempt_breaks_the_model_too() {
     require_python!();
     let folder = observe("key-per-attempt", &[r#"allocated-by = "per-attempt""#]);
-    assert_check(&folder, 1, &["one-operation-per-intent is broken"]);
+    assert_check(&folder, 1, &["=> one-operation-per-intent"]);
 }
 
 #[test]
@@ -91,9 +91,9 @@ fn a_correct_job_table_is_safe() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
-fn a_retry_that_stores_only_its_epoch_is_deduplicated() {
+fn a_retry_that_stores_only_its_epoch_is_no_second_effect() {
     require_python!();
-    let folder = observe("rewrites-fence", &[r#"dedupe = "operation-id""#]);
+    let folder = observe("rewrites-fence", &[r#"# dedupe = "operation-id"  # assumed"#]);
     assert_check(&folder, 0, &["payouts: safe within these bounds"]);
 }
 

@@ -107,7 +107,7 @@ fn every_changed_setting_fails_or_is_listed() {
         "rejects-invented-epochs = false",
     ];
     assert_eq!(satisfied, weaker.map(|claim| format!("guarantee.{claim}")));
-    assert_eq!(counts, [("fails", 20), ("listed", 69), ("satisfied", 5)].into());
+    assert_eq!(counts, [("fails", 19), ("listed", 70), ("satisfied", 5)].into());
 }
 
 #[test]

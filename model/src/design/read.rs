@@ -19,11 +19,12 @@ use crate::design::{Design, DesignError, sections};
 use crate::invariant::InvariantId;
 
 /// The top-level keys.
-const HEAD: &[&str] = &["name", "summary", "source", EXPECT, FIXED, FAILURES];
+const HEAD: &[&str] = &["name", "summary", "source", EXPECT, FIXED, FAILURES, OPEN_POINTS];
 const EXPECT: &str = "expect";
 const FIXED: &str = "fixed";
-/// The failures of the observed code. They concern the code, and so are no part of a [`Design`].
+/// These two keys concern the observed code, and so are no part of a [`Design`].
 const FAILURES: &str = "failures";
+const OPEN_POINTS: &str = "open-points";
 
 /// The table of change costs.
 const COST: &str = "cost";
@@ -55,6 +56,7 @@ fn read(file: &str, text: &str) -> Result<Design, DesignError> {
     let mut table = DeTable::parse(text).map_err(|error| malformed(not_toml(text, &error)))?;
     check_document(table.get_ref()).map_err(malformed)?;
     table.get_mut().remove(FAILURES);
+    table.get_mut().remove(OPEN_POINTS);
     Design::deserialize(toml::de::Deserializer::from(table))
         .map_err(|error| malformed((error.span().unwrap_or(0..0), one_line(error.message()))))
 }
@@ -104,6 +106,7 @@ fn unknown_key(name: &str) -> String {
 }
 
 fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), SpannedError> {
+    let concerns_code = [FAILURES, OPEN_POINTS].contains(&name);
     let expected = match value.get_ref() {
         DeValue::Array(_) if name == EXPECT => {
             let known: Vec<_> = InvariantId::ALL.iter().map(|id| id.as_str()).collect();
@@ -111,11 +114,11 @@ fn check_head(name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), SpannedErr
         }
         DeValue::Array(parts) if name == FIXED => return check_fixed(parts),
         DeValue::Array(texts)
-            if name == FAILURES && texts.iter().all(|text| text.get_ref().is_str()) =>
+            if concerns_code && texts.iter().all(|text| text.get_ref().is_str()) =>
         {
             return Ok(());
         }
-        _ if name == FAILURES => "a list of strings",
+        _ if concerns_code => "a list of strings",
         DeValue::String(_) if name != EXPECT && name != FIXED => return Ok(()),
         _ if name == EXPECT => "a list of invariants",
         _ if name == FIXED => "a list of settings and sections",

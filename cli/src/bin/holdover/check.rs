@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use holdover::events::text::one_line;
 use holdover::trace::Trace;
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::note;
@@ -82,6 +81,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let written = arguments.design.written()?;
     let assumed = written.assumed();
     let code_failures = written.failures();
+    let open_points = written.open_points();
     let design = arguments.design.demanding(written.design)?;
     let only = arguments.checker.rules(design.guarantee)?;
     let own = arguments.bounds.own()?.map(|own| own.for_workload(&design));
@@ -120,18 +120,19 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let verdict = &found.first;
     let in_world =
         if arguments.replay_in_world { Some(replay(arguments, &design, verdict)?) } else { None };
-    let failure_lines: Vec<_> = code_failures.iter().map(String::as_str).map(one_line).collect();
     let answer = CheckAnswer {
         design: &design,
         found: &found,
         is_selection: !only.is_empty(),
         assumed: &assumed,
-        code_failures: &failure_lines,
+        code_failures: &code_failures,
+        open_points: &open_points,
     };
     if arguments.json {
         let mut object = serde_json::to_value(&found)?;
         object["assumed_safeguards"] = serde_json::to_value(&assumed)?;
         object["code_failures"] = serde_json::to_value(&code_failures)?;
+        object["open_points"] = serde_json::to_value(&open_points)?;
         if verdict.verdict == Judgement::Safe && !code_failures.is_empty() {
             object["verdict"] = "code-failed".into();
         }

@@ -53,9 +53,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
         (None, Some(name)) => {
             let written = Written::read("NAME", name)?;
             let mut text = written.design.to_toml_in_full();
-            let failures = written.failures();
-            if !failures.is_empty() {
-                text = format!("failures = {}\n{text}", toml::Value::from(failures));
+            written.warn_of_failures();
+            for (key, entries) in
+                [("open-points", written.open_points()), ("failures", written.failures())]
+            {
+                if !entries.is_empty() {
+                    text = format!("{key} = {}\n{text}", toml::Value::from(entries));
+                }
             }
             (text, serde_json::to_string_pretty(&written.design)?)
         }
@@ -89,17 +93,23 @@ fn observe(file: &Path, is_json: bool) -> Result<Verdict, Problem> {
             "design": observed.design(),
             "evidence": evidence,
             "code_failures": observed.failures(),
+            "open_points": observed.open_points(),
             "gaps": observed.gaps(),
         });
         crate::say(&serde_json::to_string_pretty(&object)?);
     } else {
         crate::say(observed.to_toml().trim_end());
     }
-    for gap in observed.gaps() {
+    for gap in observed.gaps().iter().chain(&observed.open_points()) {
         note(&one_line(&format!("warning: {gap}")));
     }
     for failure in observed.failures() {
         note(&one_line(&format!("The code has failed. {failure}")));
+    }
+    if !observed.failures().is_empty() {
+        note(
+            "For a full report, run `holdover sweep --depth quick` or `holdover accept --checklist NAME`",
+        );
     }
     let total = SettingId::all().filter(|setting| !setting.is_claim()).count();
     note(&format!(

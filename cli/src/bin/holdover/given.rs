@@ -31,9 +31,18 @@ impl Written {
         omitted.map(|setting| Change { setting, to: self.design.value(setting) }).collect()
     }
 
-    /// The failures of the observed code that the model cannot express, as the file states them.
+    /// The failures of the observed code, as the file states them.
     pub(crate) fn failures(&self) -> Vec<String> {
-        let listed = self.file.as_ref().and_then(|file| file.get("failures")?.as_array());
+        self.sentences("failures")
+    }
+
+    /// The doubts about the observed code.
+    pub(crate) fn open_points(&self) -> Vec<String> {
+        self.sentences("open-points")
+    }
+
+    fn sentences(&self, key: &str) -> Vec<String> {
+        let listed = self.file.as_ref().and_then(|file| file.get(key)?.as_array());
         listed.into_iter().flatten().filter_map(toml::Value::as_str).map(str::to_owned).collect()
     }
 
@@ -41,8 +50,7 @@ impl Written {
     pub(crate) fn warn_of_failures(&self) {
         if !self.failures().is_empty() {
             holdover_cli::output::error(&format!(
-                "warning: {}: the code has failed in a way that this design does not express; see \
-                 `failures` in its file",
+                "warning: {}: the code has failed; see `failures` in its design file",
                 self.design.name
             ));
         }

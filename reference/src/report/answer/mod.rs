@@ -5,13 +5,13 @@ mod safeguards;
 mod scope;
 mod story;
 
-use std::fmt::Write;
-
 use holdover_harness::report::case::{Came, Case};
-use holdover_model::check::{Judgement, RuleVerdicts};
+use holdover_model::check::{Failure, Judgement, RuleVerdicts};
 use holdover_model::design::Design;
 use holdover_model::design::change::Change;
 use holdover_model::design::guarantee::FencedFrom;
+use holdover_model::invariant::InvariantId;
+use holdover_model::text::one_line;
 
 use super::{case, rules};
 
@@ -26,8 +26,10 @@ pub struct CheckAnswer<'a> {
     pub is_selection: bool,
     /// The safeguards that the file omits.
     pub assumed: &'a [Change],
-    /// Failures of the code that the model cannot express, each escaped to one line.
+    /// The failures of the observed code.
     pub code_failures: &'a [String],
+    /// The doubts about that code.
+    pub open_points: &'a [String],
 }
 
 impl CheckAnswer<'_> {
@@ -46,7 +48,11 @@ impl CheckAnswer<'_> {
             }
             FencedFrom::Ready | FencedFrom::Grant => "",
         });
-        if let Some(failure) = self.found.broken().next() {
+        // Work that never settles is often the consequence of another broken rule.
+        let is_unsettled = |failure: &&Failure| {
+            failure.counterexample.violation.invariant == InvariantId::EveryOperationSettles
+        };
+        if let Some(failure) = self.found.broken().min_by_key(is_unsettled) {
             sections.push(story::story(&failure.counterexample));
         }
         if !self.assumed.is_empty() {
@@ -79,19 +85,27 @@ impl CheckAnswer<'_> {
         let name = &self.found.first.design;
         let headline = rules::headline(self.found);
         if self.code_failures.is_empty() {
-            return format!("{name}: {headline}\n");
+            if self.open_points.is_empty() || self.found.first.verdict != Judgement::Safe {
+                return format!("{name}: {headline}\n");
+            }
+            return format!(
+                "{name}: {headline}, but the code has open points\n{}",
+                bullets(self.open_points)
+            );
         }
-        let mut text = if self.found.first.verdict == Judgement::Safe {
+        let text = if self.found.first.verdict == Judgement::Safe {
             format!(
                 "{name}: the code has failed, although the model finds no violation within these \
                  bounds\n"
             )
         } else {
-            format!("{name}: {headline}\n\nApart from the model's verdict, the code has failed:\n")
+            format!("{name}: {headline}\n\nIn its experiments, the code has failed too:\n")
         };
-        for failure in self.code_failures {
-            let _ = writeln!(text, "  * {failure}");
-        }
-        text + "Fix the code, then delete `failures` from the design file.\n"
+        text + &bullets(self.code_failures)
+            + "Once the code or a changed setting mends that, delete `failures` from the design file.\n"
     }
+}
+
+fn bullets(sentences: &[String]) -> String {
+    sentences.iter().map(|sentence| ["  * ", &one_line(sentence), "\n"].concat()).collect()
 }

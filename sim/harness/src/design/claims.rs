@@ -18,18 +18,18 @@ impl ObservedDesign {
         }
         let demands_fence = self.names_destination
             || self.broken_rules.contains(InvariantId::NoStaleEffect.as_str());
-        let is_unfenced = self.shows(Behaviour::LateWriteAccepted);
-        let fenced_from = if demands_fence
-            || self.shows(Behaviour::EarlyWriteRejected)
-                && !self.shows(Behaviour::EarlyWriteAccepted)
-                && !is_unfenced
-        {
-            FencedFrom::Ready
-        } else if self.shows(Behaviour::LateWriteRejected) && !is_unfenced {
-            FencedFrom::FirstWrite
-        } else {
-            FencedFrom::Never
-        };
+        let has_fence = !self.shows(Behaviour::LateWriteAccepted)
+            && (self.shows(Behaviour::LateWriteRejected)
+                || self.shows(Behaviour::EarlyWriteRejected)
+                    && !self.shows(Behaviour::EarlyWriteAccepted));
+        let fenced_from =
+            if demands_fence || has_fence && !self.shows(Behaviour::EarlyWriteAccepted) {
+                FencedFrom::Ready
+            } else if has_fence {
+                FencedFrom::FirstWrite
+            } else {
+                FencedFrom::Never
+            };
         let shows_any = |behaviours: &[Behaviour]| behaviours.iter().any(|it| self.shows(*it));
         let guesses_outcomes = shows_any(&[Behaviour::NoRetry, Behaviour::LookupByState])
             || shows_any(&[Behaviour::BlindRetry, Behaviour::RetryAfterLookup])
@@ -65,7 +65,9 @@ impl ObservedDesign {
             (_, Word("grant")) => (vec![never, first_write], vec![]),
             (_, Word("ready")) => (vec![never, first_write], vec![EarlyWriteRejected]),
             (_, Word("first-write")) => (vec![never], vec![LateWriteRejected, EarlyWriteRejected]),
-            ("stable-identity", _) => (vec![(NewId, Truth(false))], vec![KeptId]),
+            ("stable-identity", _) if !self.shows(Behaviour::SharedId) => {
+                (vec![(NewId, Truth(false))], vec![KeptId])
+            }
             _ => (vec![], vec![]),
         };
         for (behaviour, value) in refutations {

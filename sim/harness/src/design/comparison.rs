@@ -3,6 +3,7 @@
 use holdover_model::design::Design;
 use holdover_model::design::authority::EpochIssue;
 use holdover_model::design::change::SettingValue;
+use holdover_model::design::fence::Advance;
 use holdover_model::design::identity::{AllocatedBy, Carried, Claimed};
 use holdover_model::design::recovery::{OnTimeout, Resend};
 use holdover_model::design::request::Key;
@@ -34,7 +35,7 @@ pub enum Agreement {
 }
 
 /// Whether another setting of the design could cause the behaviour that is otherwise a sign of this one.
-fn is_masked(setting: SettingId, design: &Design) -> bool {
+pub(super) fn is_masked(setting: SettingId, design: &Design) -> bool {
     let Design { authority, fence, identity, recovery, .. } = design;
     let has_client_key = design.request().key != Key::None;
     match setting.to_string().as_str() {
@@ -133,16 +134,17 @@ impl ObservedDesign {
     /// Whether the experiments could have refuted the safeguard on which the design rests: its fence, or else the
     /// handling of a retry.
     pub(crate) fn has_tested(&self, design: &Design) -> bool {
-        let witnesses: &[_] = if design.fence.asked().is_kept() {
-            &[Behaviour::EarlyWriteRejected, Behaviour::LateWriteRejected]
-        } else {
+        let witnesses: &[_] = if !design.fence.asked().is_kept() {
             &[
                 Behaviour::BlindRetry,
                 Behaviour::RetryAfterLookup,
                 Behaviour::LookupById,
                 Behaviour::LookupByState,
-                Behaviour::Succession,
             ]
+        } else if design.fence.advance == Advance::OnFirstWrite {
+            &[Behaviour::LateWriteRejected]
+        } else {
+            &[Behaviour::EarlyWriteRejected]
         };
         witnesses.iter().any(|witness| self.shows(*witness))
     }

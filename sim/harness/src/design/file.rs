@@ -3,21 +3,38 @@
 use std::fmt::Write as _;
 
 use holdover_events::text::one_line;
-use holdover_model::check::bounds::small_portfolio;
-use holdover_model::check::{Judgement, Options, check};
 use holdover_model::design::change::Change;
 use holdover_model::design::fence::Check;
 use holdover_model::design::setting::SettingId;
 use holdover_model::design::{Design, sections};
 use textwrap::{WordSplitter, WrapAlgorithm};
 
-use super::reading::alternatives;
+use super::comparison::is_masked;
+use super::reading::{Reading, alternatives};
 use super::{Agreement, ObservedDesign};
 
 const COLUMNS: usize = 100;
 
 const INTRODUCTION: &str = "The design that holdover has observed. An assumed setting is commented out, and has its \
     safe default. Compare it with your code: `holdover design --explain SETTING` describes it.";
+
+const FAILURES: &str = "The code has failed, so `holdover check` fails too. Delete an entry once the code is \
+    fixed, or once you have changed the setting that causes it.";
+
+const OPEN_POINTS: &str =
+    "`holdover check` repeats these doubts about the code. Delete each that you have settled.";
+
+/// A key with its comment, or nothing if it has no entries.
+fn list(key: &str, meaning: &str, entries: &[String]) -> String {
+    if entries.is_empty() {
+        return String::new();
+    }
+    let mut text = format!("\n{}{key} = [\n", comment(meaning));
+    for entry in entries {
+        let _ = writeln!(text, "  {},", toml::Value::from(one_line(entry)));
+    }
+    text + "]\n"
+}
 
 fn comment(text: &str) -> String {
     let options = textwrap::Options::new(COLUMNS)
@@ -37,13 +54,21 @@ impl ObservedDesign {
         if !(guarantee.expiry || guarantee.revocation || guarantee.rejects_invented_epochs) {
             design.fence.check = Check::AtLeastHighestSeen;
         }
-        let observed = |setting| Some(Change { setting, to: self.reading(setting)?.likeliest });
+        let observed =
+            |setting| Some(Change { setting, to: self.relevant_reading(setting)?.likeliest });
         design.with_all(SettingId::all().filter_map(observed))
+    }
+
+    /// The reading of a setting, unless that of another explains the same behaviour.
+    fn relevant_reading(&self, setting: SettingId) -> Option<Reading<'_>> {
+        let likeliest = |setting| Some(Change { setting, to: self.reading(setting)?.likeliest });
+        let design = Design::default().with_all(SettingId::all().filter_map(likeliest));
+        if is_masked(setting, &design) { None } else { self.reading(setting) }
     }
 
     /// The evidence for the value of a setting in [`design`](Self::design). `None` if it is assumed.
     pub fn evidence(&self, setting: SettingId) -> Option<String> {
-        let reading = self.reading(setting)?;
+        let reading = self.relevant_reading(setting)?;
         if reading.others.is_empty() {
             return Some(reading.evidence.into());
         }
@@ -54,48 +79,23 @@ impl ObservedDesign {
         ))
     }
 
-    /// The text of the file. If the code has failed, this makes a small model check.
+    /// The text of the file.
     pub fn to_toml(&self) -> String {
         let design = self.design();
         let mut text = comment(INTRODUCTION);
         text.extend(self.clean_sweep.as_deref().map(comment));
         text.extend(self.gaps.iter().map(|gap| comment(&format!("Not shown: {gap}"))));
         let _ = writeln!(text, "name = {}", toml::Value::from(&*self.name));
-        text += &self.failures_in(&design);
+        text += &list("failures", FAILURES, &self.failures);
+        text += &list("open-points", OPEN_POINTS, &self.open_points());
         for section in sections() {
             let _ = writeln!(text, "\n[{}]", section.name);
             let own = SettingId::all().filter(|setting| setting.section().name == section.name);
             let mut settings: Vec<_> = own.collect();
-            settings.sort_by_key(|setting| self.reading(*setting).is_none());
+            settings.sort_by_key(|setting| self.relevant_reading(*setting).is_none());
             text.extend(settings.into_iter().map(|setting| self.entry(&design, setting)));
         }
         text
-    }
-
-    /// A failure that the model cannot show is stored, so that `holdover check` does not call the design safe.
-    fn failures_in(&self, design: &Design) -> String {
-        if self.failures.is_empty() {
-            return String::new();
-        }
-        let mut text = String::from("\n");
-        if check(design, &small_portfolio(design), Options::default()).verdict
-            == Judgement::Violated
-        {
-            text.extend(
-                self.failures
-                    .iter()
-                    .map(|failure| comment(&format!("The code has failed. {failure}"))),
-            );
-            return text;
-        }
-        text += &comment(
-            "The code has failed in a way that these settings do not explain. Fix it, and delete this key.",
-        );
-        text += "failures = [\n";
-        for failure in &self.failures {
-            let _ = writeln!(text, "  {},", toml::Value::from(one_line(failure)));
-        }
-        text + "]\n"
     }
 
     fn entry(&self, design: &Design, setting: SettingId) -> String {

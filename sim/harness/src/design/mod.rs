@@ -23,7 +23,7 @@ use crate::checklist::runs::Runs;
 use crate::checklist::status::Status;
 use crate::checklist::{identity, takeover};
 use crate::count::counted;
-use crate::plan::PlanError;
+use crate::plan::{Plan, PlanError};
 use crate::run::Finding;
 use crate::system::AnySystem;
 pub use comparison::Agreement;
@@ -43,6 +43,8 @@ pub struct ObservedDesign {
     gaps: Vec<String>,
     /// The result of a sweep that has found no failure.
     clean_sweep: Option<String>,
+    /// What that sweep has left open.
+    reservations: Vec<String>,
 }
 
 impl ObservedDesign {
@@ -64,17 +66,22 @@ impl ObservedDesign {
             failures: Vec::new(),
             gaps: Vec::new(),
             clean_sweep: None,
+            reservations: Vec::new(),
         };
         for trial in &runs.trials {
             for (behaviour, evidence) in trial.behaviours.take() {
                 observed.behaviours.entry(behaviour).or_insert(evidence);
             }
             if let Some(finding) = &trial.run.finding {
-                observed.add_failure(finding);
+                observed.add_failure(finding, &trial.plan);
             }
         }
         // No rule may see this, because the fault-free runs can have the same collision.
         observed.failures.extend(observed.behaviours.get(&Behaviour::SharedId).cloned());
+        if observed.shows(Behaviour::ChangeRefused) || observed.shows(Behaviour::ChangeAccepted) {
+            // holdover's own request has shown that, even if the workload has none for the row.
+            rows.remove(takeover::ROWS.len() + identity::CHANGED_PAYLOAD_ROW);
+        }
         for row in rows.iter().filter(|row| row.status == Status::NotExercised) {
             let reason = row.masked_summary();
             if !observed.gaps.contains(&reason) {
@@ -104,18 +111,32 @@ impl ObservedDesign {
         Some(one_line(&format!("No experiment showed any setting. {}", reasons.join(" "))))
     }
 
-    pub(crate) fn add_failure(&mut self, finding: &Finding) {
+    /// The doubts that a safe verdict on the design must not hide.
+    pub fn open_points(&self) -> Vec<String> {
+        let mut points = Vec::new();
+        if !self.shows(Behaviour::EarlyWriteRejected) && !self.shows(Behaviour::EarlyWriteAccepted)
+        {
+            points.push("No experiment got a replaced worker's write in before its successor's, so the fence is untested.".into());
+        }
+        if !self.reservations.is_empty() {
+            points.push(format!("A quick sweep ends with this: {}.", self.reservations.join("; ")));
+        }
+        points
+    }
+
+    pub(crate) fn add_failure(&mut self, finding: &Finding, plan: &Plan) {
         if self.broken_rules.insert(finding.class().into()) {
-            self.failures.push(format!("A run breaks {}.", finding.headline()));
+            let faults: Vec<_> =
+                plan.faults.iter().map(|planned| format!("`{}`", planned.fault)).collect();
+            let faults = if faults.is_empty() { "no fault".into() } else { faults.join(" and ") };
+            self.failures.push(format!("A run with {faults} breaks {}.", finding.headline()));
         }
     }
 
-    pub(crate) fn add_clean_sweep(&mut self, runs: u64, open_points: &[String]) {
+    pub(crate) fn add_clean_sweep(&mut self, runs: u64, reservations: Vec<String>) {
         self.clean_sweep =
             Some(format!("A quick sweep found no failure in {}.", counted(runs, "run")));
-        if !open_points.is_empty() {
-            self.gaps.push(format!("A quick sweep left this open: {}.", open_points.join("; ")));
-        }
+        self.reservations = reservations;
     }
 
     fn shows(&self, behaviour: Behaviour) -> bool {

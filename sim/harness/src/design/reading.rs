@@ -79,7 +79,8 @@ const SIGNS: &[(&str, &[Sign])] = &[
         &[
             (NewId, &[]),
             (CopiesDiverge, &["lookup-then-insert"]),
-            (CopiesConverge, &["unique-insert"]),
+            // One server may have handled them in turn.
+            (CopiesConverge, &["unique-insert", "lookup-then-insert"]),
         ],
     ),
     (
@@ -101,9 +102,10 @@ const SIGNS: &[(&str, &[Sign])] = &[
     (
         "recovery.on-timeout",
         &[
-            (NoRetry, &["assume-failed", "assume-succeeded", "reconcile"]),
             (BlindRetry, &["retry-blindly", "assume-failed"]),
             (RetryAfterLookup, &["retry-blindly", "assume-failed", "reconcile"]),
+            // The write itself may have ended the job, so that nothing was left to do.
+            (NoRetry, &[]),
             (LookupByState, &["reconcile", "assume-failed", "assume-succeeded"]),
             (LookupById, &["reconcile"]),
         ],

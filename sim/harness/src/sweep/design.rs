@@ -2,11 +2,12 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{EndsAt, Results, Sweep, save};
+use super::{EndsAt, Execution, Sweep, save};
 use crate::checklist::runs::Runs;
 use crate::design::ObservedDesign;
 use crate::plan::{PlanError, SavedPlan};
@@ -48,15 +49,25 @@ impl Sweep {
         }
         let system = self.system.without_conformance();
         let quick = Self { system, ends_at: EndsAt::Failure, ..self.clone() }.depth(Depth::Quick);
-        let total = quick.run_count();
-        let outcome = quick
-            .run_with(|done| progress(&format!("a quick sweep, {} of {total} runs", done.runs)));
+        let mut execution = Execution::new(&quick, None);
+        execution.run(&mut |status| {
+            progress(&format!(
+                "a quick sweep, {} of {} runs",
+                status.progress.runs,
+                status.planned_runs()
+            ));
+            ControlFlow::Continue(())
+        });
+        let (outcome, results) = execution.finish(false);
         if let Some(failure) = outcome.failures.first() {
-            return observed.add_failure(&failure.finding);
+            return observed.add_failure(&failure.finding, &failure.plan);
         }
-        let results = Results::without_caveats(&outcome);
-        let open_points = results.shortfall().into_iter().chain(results.reservations());
-        observed.add_clean_sweep(outcome.runs, &open_points.collect::<Vec<_>>());
+        let mut reservations = results.reservations();
+        reservations.extend(results.shortfall());
+        if !outcome.divergences.is_empty() {
+            reservations.push("nondeterministic runs".into());
+        }
+        observed.add_clean_sweep(outcome.runs, reservations);
     }
 
     /// Gives a system that has a design its [`DesignVerdict`], unless it has one.

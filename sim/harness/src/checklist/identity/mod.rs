@@ -46,6 +46,9 @@ pub(crate) const ROWS: [RowText; 4] = [
     },
 ];
 
+#[cfg(feature = "model")]
+pub(crate) const CHANGED_PAYLOAD_ROW: usize = 2;
+
 /// The most pairs of one workload that go through a barrier.
 const PAIRS_MAX: usize = 3;
 
@@ -669,7 +672,14 @@ impl<'a> View<'a> {
                     format!("{crash}. Its operation `{id}` had been accepted, and was lost."),
                 ),
                 None => {
-                    if ledger.is_none() && has_unfinished_work(&trial) {
+                    // A successor may be trying in vain.
+                    let is_blocked = trial.history.operations.iter().any(|call| {
+                        call.at_ns / 1_000 > at_us
+                            && call.is_work
+                            && call.peer_name() == Some(&attempt.destination)
+                            && call.answered_ns.is_none()
+                    });
+                    if ledger.is_none() && !is_blocked && has_unfinished_work(&trial) {
                         trial.note(
                             Behaviour::Abandonment,
                             &format!("{crash}, and no worker finished its job."),

@@ -33,7 +33,8 @@ impl Site<'_> {
         long: &Trial,
         successor: &Attempt,
         handover: &Handover,
-        [early, late]: [&RowResult; 2],
+        early: &RowResult,
+        late: &RowResult,
     ) {
         let write = self.write;
         let succession = format!("{} took over from {}.", successor.holder(), write.holder());

@@ -512,7 +512,7 @@ impl Site<'_> {
             .chain(after_write.iter().filter(|trial| !Rc::ptr_eq(trial, long)))
             .map(|trial| self.stale_write(trial, &late, is_fenced));
         let late = RowResult::any(late).expect("the long hold is among them");
-        self.note_takeover(long, successor, &handover, [&early, &late]);
+        self.note_takeover(long, successor, &handover, &early, &late);
         [self.fence_advance(long, successor, &handover, &early), early, late]
     }
 
