@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use holdover::events::text::one_line;
 use holdover::trace::Trace;
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::note;
@@ -120,13 +121,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let verdict = &found.first;
     let in_world =
         if arguments.replay_in_world { Some(replay(arguments, &design, verdict)?) } else { None };
+    let lines = |sentences: &[String]| -> Vec<_> {
+        sentences.iter().map(|sentence| one_line(sentence)).collect()
+    };
     let answer = CheckAnswer {
         design: &design,
         found: &found,
         is_selection: !only.is_empty(),
         assumed: &assumed,
-        code_failures: &code_failures,
-        open_points: &open_points,
+        code_failures: &lines(&code_failures),
+        open_points: &lines(&open_points),
     };
     if arguments.json {
         let mut object = serde_json::to_value(&found)?;

@@ -11,7 +11,6 @@ use holdover_model::design::Design;
 use holdover_model::design::change::Change;
 use holdover_model::design::guarantee::FencedFrom;
 use holdover_model::invariant::InvariantId;
-use holdover_model::text::one_line;
 
 use super::{case, rules};
 
@@ -26,9 +25,9 @@ pub struct CheckAnswer<'a> {
     pub is_selection: bool,
     /// The safeguards that the file omits.
     pub assumed: &'a [Change],
-    /// The failures of the observed code.
+    /// The failures of the observed code, each escaped to one line.
     pub code_failures: &'a [String],
-    /// The doubts about that code.
+    /// The doubts about that code, likewise.
     pub open_points: &'a [String],
 }
 
@@ -107,5 +106,5 @@ impl CheckAnswer<'_> {
 }
 
 fn bullets(sentences: &[String]) -> String {
-    sentences.iter().map(|sentence| ["  * ", &one_line(sentence), "\n"].concat()).collect()
+    sentences.iter().map(|sentence| ["  * ", sentence, "\n"].concat()).collect()
 }

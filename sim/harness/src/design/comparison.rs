@@ -101,7 +101,7 @@ impl ObservedDesign {
             match self.agreement(design, setting) {
                 Agreement::Confirmed => confirmed.push(setting.to_string()),
                 Agreement::NotCompared(others) if others.is_empty() => {
-                    unknown.push(setting.to_string())
+                    unknown.push(setting.to_string());
                 }
                 Agreement::NotCompared(others) => {
                     narrowed.push(format!("{setting} (may be {})", alternatives(others)));

@@ -121,7 +121,7 @@ impl Reader<'_> {
             [first, second] if second < first => attempt.may_be_replay = true,
             // One sync or statement may have stored the effect, or only the fence.
             [1, 1] if self.has_usual_data && attempt.purpose == Purpose::Addition => {
-                attempt.may_be_replay = true
+                attempt.may_be_replay = true;
             }
             _ => {}
         }
