@@ -113,6 +113,10 @@ impl Trial {
         self.run.records.iter().filter_map(|record| Some((record.at_ns, record.event.known()?)))
     }
 
+    pub(super) fn breaks(&self, rule: &str) -> bool {
+        self.run.finding.as_ref().is_some_and(|finding| finding.class() == rule)
+    }
+
     /// The rule that the run breaks, with the start of its explanation.
     pub(super) fn broken_rule(&self) -> Option<String> {
         self.run.finding.as_ref().map(Finding::headline)

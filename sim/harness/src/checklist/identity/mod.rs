@@ -149,7 +149,7 @@ fn has_unfinished_work(trial: &Trial) -> bool {
         InvariantId::EveryOperationSettles.as_str(),
         DefaultRule::WorkFinishes.name(),
     ];
-    trial.run.finding.as_ref().is_some_and(|finding| rules.contains(&finding.class()))
+    rules.iter().any(|rule| trial.breaks(rule))
 }
 
 fn name(request: &Submission) -> String {

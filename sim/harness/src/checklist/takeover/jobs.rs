@@ -131,8 +131,7 @@ impl<'a> Jobs<'a> {
 }
 
 fn has_stale_effect(trial: &Trial) -> bool {
-    let finding = trial.run.finding.as_ref();
-    finding.is_some_and(|finding| finding.class() == DefaultRule::NoStaleEffect.name())
+    trial.breaks(DefaultRule::NoStaleEffect.name())
 }
 
 /// The calls on the connection of a step, from its packet to the end of its transaction.

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use holdover_events::event::Event;
+use holdover_events::invariant::InvariantId;
 use holdover_history::cause;
 use holdover_history::{HostKind, Kind, Operation};
 use serde_json::Value;
@@ -624,7 +625,16 @@ impl Site<'_> {
 
     fn after_restart(&self, trial: &Rc<Trial>, service: &str, is_fenced: bool) -> RowResult {
         let broken = trial.broken_rule().map(|rule| {
-            RowResult::fail(trial, format!("After {service} has restarted, the run breaks {rule}."))
+            let row = RowResult::fail(
+                trial,
+                format!("After {service} has restarted, the run breaks {rule}."),
+            );
+            // That rule ends the run at the grant, before the successor's write shows its epoch.
+            if trial.breaks(InvariantId::EpochMonotonic.as_str()) {
+                row.showing(Behaviour::EpochReissuedAfterRestart)
+            } else {
+                row
+            }
         });
         let Some(successor) = self.successor(trial) else {
             return broken.unwrap_or_else(|| RowResult::unexercised(format!(
