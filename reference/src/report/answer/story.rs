@@ -70,6 +70,9 @@ fn subject(step: &Moment) -> String {
     let services = [Actor::Supervisor, Actor::Authority, Actor::Ledger, Actor::Destination];
     if step.happening == Happening::Term {
         "Time".to_owned()
+    } else if matches!(step.happening, Happening::Signal(Signal::Effect(..))) {
+        // A destination that shares the authority's store acts under the authority's name.
+        "The destination".to_owned()
     } else if services.iter().any(|service| service.name() == step.actor) {
         format!("The {}", step.actor)
     } else {
