@@ -66,7 +66,7 @@ fn a_run_is_compared_with_the_nearest_passing_run() {
 #[test]
 fn a_counterexample_is_drawn_by_steps() {
     let folder = folder();
-    let check = ["check", "highest-seen", "--html", "found.html", "--trace", "found.json"];
+    let check = ["check", "highest-seen", "-v", "--html", "found.html", "--trace", "found.json"];
     let output = holdover(folder.path(), &check);
     assert_eq!(output.status.code(), Some(1));
     assert!(read(folder.path(), "found.html").contains(r#""clock":"steps""#));
@@ -112,7 +112,7 @@ fn a_graph_shows_all_states_or_those_near_the_counterexample() {
 
     let output = holdover(
         folder.path(),
-        &[&["check", "highest-seen", "--rule", "no-stale-effect"], &graph[..]].concat(),
+        &[&["check", "highest-seen", "-v", "--rule", "no-stale-effect"], &graph[..]].concat(),
     );
     assert_eq!(output.status.code(), Some(1));
     let svg = read(folder.path(), "graph.svg");
