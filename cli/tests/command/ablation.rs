@@ -51,7 +51,7 @@ fn each_safeguard_is_listed_with_the_invariant_that_needs_it() {
         out.lines().find(|line| line.starts_with("| destination.dedupe = \"none\"")).unwrap();
     assert!(pair.contains("| destination.version = \"none\""), "{pair}");
     let summary: Vec<_> = out.lines().rev().take(4).collect();
-    assert!(summary[3].starts_with("no-automatic-takeover, 47 settings: "), "{summary:?}");
+    assert!(summary[3].starts_with("no-automatic-takeover, 48 settings: "), "{summary:?}");
     for part in [" load-bearing, ", " covered, ", " not needed, ", " not exercised"] {
         assert!(summary[3].contains(part), "{summary:?}");
     }
