@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use holdover::evidence::Secrets;
 use holdover_wire::field_name;
+use regex::Regex;
 use serde_json::Value;
 use url::form_urlencoded;
 
@@ -32,8 +33,35 @@ pub(super) struct CallWriter<'a, 'b> {
     arguments: BTreeMap<String, String>,
 }
 
+/// The headers that the script sends unless a call has its own.
+#[derive(Clone, Copy)]
+pub(super) struct UsualHeaders<'a> {
+    pub(super) types: &'a str,
+    pub(super) agent: &'a str,
+}
+
+impl<'a> UsualHeaders<'a> {
+    pub(super) fn of(exchanges: &'a [Exchange]) -> Self {
+        let agents = exchanges.iter().filter_map(|exchange| exchange.headers.get("user-agent"));
+        Self {
+            types: commonest(exchanges.iter().map(accepted_types)).unwrap_or_default(),
+            agent: commonest(agents).unwrap_or("Mozilla/5.0"),
+        }
+    }
+}
+
+fn commonest<'a>(values: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let values: Vec<_> = values.collect();
+    values.iter().copied().max_by_key(|value| values.iter().filter(|other| *other == value).count())
+}
+
+/// Percent-encodes a traced value if the page did so.
+fn escaped_like(recorded: &str, traced: Expression) -> Expression {
+    if decode(recorded) == recorded { traced } else { Expression::call("escape", [traced]) }
+}
+
 /// The types that a request accepts. A browser's long list for pages is shortened.
-pub(super) fn accepted_types(exchange: &Exchange) -> &str {
+fn accepted_types(exchange: &Exchange) -> &str {
     let types = exchange.headers.get("accept").unwrap_or("*/*");
     if types.starts_with("text/html,") { "text/html,*/*;q=0.8" } else { types }
 }
@@ -64,21 +92,24 @@ impl<'a, 'b> CallWriter<'a, 'b> {
         Some(Expression::joined([Expression::text(scheme), token]))
     }
 
-    pub(super) fn call(&mut self, is_redirected: bool, usual_types: &str) -> Expression {
+    pub(super) fn call(&mut self, is_redirected: bool, usual: UsualHeaders<'_>) -> Expression {
         let exchange = self.exchange;
         let path = self.path(exchange.url.path());
         let mut call = match &*exchange.method {
             "GET" if is_redirected => Expression::call("browser.follow", [path]),
-            "GET" if exchange.awaited.is_some() => Expression::call("browser.poll", [path]),
+            "GET" if exchange.is_poll() => Expression::call("browser.poll", [path]),
             "GET" => Expression::call("browser.get", [path]),
             "POST" => Expression::call("browser.post", [path]),
             method => Expression::call("browser.send", [Expression::text(method), path]),
         };
-        if let Some((name, state)) = exchange.awaited.as_ref().filter(|_| !is_redirected) {
+        if let Some((name, state)) = &exchange.awaited {
             call.pass(
                 "until",
                 Expression::call("", [Expression::text(name), Expression::text(state)]),
             );
+        }
+        if exchange.is_poll() && !exchange.pending.is_empty() {
+            call.pass("pending", Expression::list(exchange.pending.iter().map(Expression::code)));
         }
         let owner = shape::noun_of_path(exchange.url.path());
         let owner = owner.as_deref();
@@ -94,13 +125,16 @@ impl<'a, 'b> CallWriter<'a, 'b> {
             Body::Multipart(parts) => call.pass("multipart", self.parts(parts, owner)),
             Body::Other(file) => call.pass("file", self.file(file)),
         }
-        let headers = self.headers(usual_types);
+        let headers = self.headers(usual);
         if !headers.is_empty() {
             call.pass("headers", Expression::fields(headers));
         }
-        match exchange.status {
-            // The script has no cache.
-            Some(200 | 304) => {}
+        let cookies = self.cookies();
+        if !cookies.is_empty() {
+            call.pass("cookies", Expression::fields(cookies));
+        }
+        match exchange.expected_status() {
+            Some(200) => {}
             Some(status) => call.pass("expect", Expression::code(&status)),
             None => {
                 self.tracer
@@ -138,11 +172,16 @@ impl<'a, 'b> CallWriter<'a, 'b> {
         Expression::fields(pairs.collect())
     }
 
-    fn headers(&mut self, usual_types: &str) -> Vec<(Expression, Expression)> {
+    fn headers(&mut self, usual: UsualHeaders<'_>) -> Vec<(Expression, Expression)> {
         let exchange = self.exchange;
         let mut headers = Vec::new();
-        if accepted_types(exchange) != usual_types {
+        if accepted_types(exchange) != usual.types {
             headers.push((Expression::text("Accept"), Expression::text(accepted_types(exchange))));
+        }
+        if let Some(agent) = exchange.headers.get("user-agent")
+            && agent != usual.agent
+        {
+            headers.push((Expression::text("User-Agent"), Expression::text(agent)));
         }
         if let (Body::Json(_), Some(media_type)) =
             (&exchange.body, exchange.headers.get("content-type"))
@@ -165,6 +204,20 @@ impl<'a, 'b> CallWriter<'a, 'b> {
         headers
     }
 
+    /// The cookies that the page has set. The script keeps those of the server by itself.
+    fn cookies(&mut self) -> Vec<(Expression, Expression)> {
+        let exchange = self.exchange;
+        let mut cookies = Vec::new();
+        for pair in exchange.headers.all("cookie").flat_map(|line| line.split(';')) {
+            if let Some((name, value)) = pair.trim().split_once('=')
+                && let Some(traced) = self.tracer.trace_cookie(name, &decode(value))
+            {
+                cookies.push((Expression::text(name), escaped_like(value, traced)));
+            }
+        }
+        cookies
+    }
+
     fn path(&mut self, path: &str) -> Expression {
         let mut parts = Vec::new();
         let mut start = 0;
@@ -180,10 +233,11 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                 Slot { location: Location::Path, name, owner: owner.as_deref() },
                 &decode(stem),
             );
-            parts.extend([
-                traced.unwrap_or_else(|| self.without_labelled_secrets(stem)),
-                Expression::text(&piece[stem.len()..]),
-            ]);
+            parts.push(match traced {
+                Some(traced) => escaped_like(stem, traced),
+                None => self.untraced_piece(stem),
+            });
+            parts.push(Expression::text(&piece[stem.len()..]));
             start += piece.len();
         }
         Expression::joined(parts)
@@ -209,7 +263,7 @@ impl<'a, 'b> CallWriter<'a, 'b> {
         let key = if is_bare {
             self.text(Slot { name: "query", ..slot }, slot.name)
         } else {
-            self.with_uuids("key", slot.name)
+            self.with_ids("key", slot.name)
         };
         (key, self.text(slot, value))
     }
@@ -267,10 +321,7 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                     } else {
                         key.clone()
                     };
-                    (
-                        self.with_uuids("key", key),
-                        self.json(field, &full, noun.as_deref().or(owner)),
-                    )
+                    (self.with_ids("key", key), self.json(field, &full, noun.as_deref().or(owner)))
                 });
                 Expression::fields(pairs.collect())
             }
@@ -326,22 +377,25 @@ impl<'a, 'b> CallWriter<'a, 'b> {
                     let end = if piece.ends_with('&') { "&" } else { "" };
                     parts.extend([
                         Expression::Text(format!("{name}=")),
-                        traced,
+                        escaped_like(piece, traced),
                         Expression::text(end),
                     ]);
                 }
-                None => parts.push(self.without_labelled_secrets(piece)),
+                None => parts.push(self.untraced_piece(piece)),
             }
         }
         Expression::joined(parts)
     }
 
-    /// A piece of a URL may have one after `;` or `#`.
-    fn without_labelled_secrets(&mut self, piece: &str) -> Expression {
+    /// A piece of a URL may have a credential after `;` or `#`, or be a list of ids.
+    fn untraced_piece(&mut self, piece: &str) -> Expression {
         if piece.contains([';', '#']) {
             self.with_secrets("url", piece)
-        } else {
+        } else if shape::is_generated(&decode(piece)) {
+            // It has its note already.
             Expression::text(piece)
+        } else {
+            self.with_ids("url", piece)
         }
     }
 
@@ -371,28 +425,42 @@ impl<'a, 'b> CallWriter<'a, 'b> {
             .min_by_key(|(start, value, _)| (*start, std::cmp::Reverse(value.len())))
         {
             parts.extend([
-                self.with_uuids(name, &rest[..start]),
+                self.with_ids(name, &rest[..start]),
                 Expression::Variable(variable.clone()),
             ]);
             rest = &rest[start + value.len()..];
         }
-        parts.push(self.with_uuids(name, rest));
+        parts.push(self.with_ids(name, rest));
         Expression::joined(parts)
     }
 
-    fn with_uuids(&mut self, name: &str, text: &str) -> Expression {
+    /// Replaces the ids within a longer text, such as a list or a GraphQL query.
+    fn with_ids(&mut self, name: &str, text: &str) -> Expression {
+        self.with_matches(name, text, &[&*shape::UUID, &*shape::TOKEN, &*shape::WORD])
+    }
+
+    /// Traces the matches of the first pattern, and leaves the remaining text to the others.
+    fn with_matches(&mut self, name: &str, text: &str, patterns: &[&Regex]) -> Expression {
+        let Some((pattern, others)) = patterns.split_first() else { return Expression::text(text) };
+        let slot = Slot { location: Location::Form, name, owner: None };
         let mut parts = Vec::new();
         let mut start = 0;
-        for uuid in shape::UUID.find_iter(text) {
-            if let Some(traced) = self
-                .tracer
-                .trace(Slot { location: Location::Form, name, owner: None }, uuid.as_str())
+        for found in pattern.find_iter(text) {
+            let before = &text[start..found.start()];
+            let traced = if name == "query"
+                && shape::is_number(found.as_str())
+                && let Some(argument) = shape::id_argument(before)
             {
-                parts.extend([Expression::text(&text[start..uuid.start()]), traced]);
-                start = uuid.end();
+                self.tracer.trace(Slot { name: argument, ..slot }, found.as_str())
+            } else {
+                self.tracer.trace_part(slot, found.as_str())
+            };
+            if let Some(traced) = traced {
+                parts.extend([self.with_matches(name, before, others), traced]);
+                start = found.end();
             }
         }
-        parts.push(Expression::text(&text[start..]));
+        parts.push(self.with_matches(name, &text[start..], others));
         Expression::joined(parts)
     }
 

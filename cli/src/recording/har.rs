@@ -1,5 +1,7 @@
 //! Reads an HTTP Archive, as Chrome, Firefox and Playwright write it. An error never quotes its text.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use regex::{Captures, Regex};
 use serde_json::Value;
@@ -32,9 +34,21 @@ pub(super) struct Exchange {
     pub(super) polled_s: i64,
     /// The field that changed meanwhile, with its last state.
     pub(super) awaited: Option<(String, String)>,
+    /// The other statuses that it got meanwhile, such as 202.
+    pub(super) pending: BTreeSet<u16>,
 }
 
 impl Exchange {
+    /// The status for the script, which has no cache.
+    pub(super) fn expected_status(&self) -> Option<u16> {
+        if self.status == Some(304) { Some(200) } else { self.status }
+    }
+
+    /// Whether the browser repeated this read until its response changed.
+    pub(super) fn is_poll(&self) -> bool {
+        self.method == "GET" && (self.awaited.is_some() || !self.pending.is_empty())
+    }
+
     pub(super) fn is_write(&self) -> bool {
         !matches!(&*self.method, "GET" | "HEAD" | "OPTIONS")
     }
@@ -173,5 +187,6 @@ fn exchange(entry: &Value) -> Result<Option<Exchange>, &'static str> {
         response_text,
         polled_s: 0,
         awaited: None,
+        pending: BTreeSet::new(),
     }))
 }

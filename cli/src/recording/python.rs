@@ -10,7 +10,7 @@ const LINE_CHARS_MAX: usize = 110;
 const NAME_CHARS_MAX: usize = 30;
 
 /// Keywords, and the names that the session's function uses.
-const RESERVED: &str = "and as assert async await break browser class continue def del elif else except finally find_in_mail for from \
+const RESERVED: &str = "and as assert async await break browser class continue def del elif else escape except finally find_in_mail for from \
     global if import in int is json lambda nonlocal not not_recorded or pass raise reply return secret str time try while with yield";
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

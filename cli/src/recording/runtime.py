@@ -19,6 +19,7 @@ from urllib.request import Request, urlopen
 HOST = "localhost:8000"
 ORIGIN = "http://localhost:8000"
 ACCEPT = "*/*"
+USER_AGENT = "Mozilla/5.0"
 
 
 def session(browser: Browser) -> None:
@@ -54,22 +55,33 @@ class Browser:
     def post(self, path: str, **options: Any) -> Reply:
         return self.send("POST", path, **options)
 
-    def poll(self, path: str, until: tuple[str, str], **options: Any) -> Reply:
+    def poll(self, path: str, until: tuple[str, str] = ("", ""), pending: Any = (), **options: Any) -> Reply:
+        """Repeats a read while its status is `pending`, and `until` a field has a state."""
         name, state = until
         for _ in range(POLLS_MAX):
             time.sleep(1)
-            reply = self.get(path, **options)
-            if state in reply.leaves(name):
+            reply = self.get(path, pending=pending, **options)
+            if reply.status not in pending and (not name or state in reply.leaves(name)):
                 return reply
-        sys.exit(f"{name} of {path} never became {state}")
+        sys.exit(f"{name} of {path} never became {state}" if name else f"{path} still answers {reply.status}")
 
     def follow(self, path: str, **options: Any) -> Reply:
         if unquote(self.location) != unquote(path):
             sys.exit(f"expected a redirect to {path}, but it leads to {self.location}")
+        if "until" in options or "pending" in options:
+            return self.poll(path, **options)
         return self.get(path, **options)
 
     def send(
-        self, method: str, path: str, query: Any = (), headers: Any = (), expect: int | None = 200, **body: Any
+        self,
+        method: str,
+        path: str,
+        query: Any = (),
+        headers: Any = (),
+        cookies: Any = (),
+        expect: int | None = 200,
+        pending: Any = (),
+        **body: Any,
     ) -> Reply:
         if method != "GET":
             time.sleep(1)  # A person pauses before each action.
@@ -78,7 +90,7 @@ class Browser:
         usual = {
             "Host": HOST,
             "Accept": ACCEPT,
-            "User-Agent": "Mozilla/5.0",
+            "User-Agent": USER_AGENT,
             "Origin": ORIGIN,
             "Referer": ORIGIN + self.page,
             "X-Forwarded-Proto": "https" if ORIGIN.startswith("https") else "",
@@ -91,6 +103,10 @@ class Browser:
             if value != "":
                 request.add_header(name, str(value))
         self.cookies.add_cookie_header(request)
+        if cookies:
+            kept = [pair.split("=", 1) for pair in request.get_header("Cookie", "").split("; ") if "=" in pair]
+            merged = {**dict(kept), **dict(cookies)}
+            request.add_header("Cookie", "; ".join(f"{name}={value}" for name, value in merged.items()))
         connect = HTTPSConnection if self.server.scheme == "https" else HTTPConnection
         connection = connect(self.server.netloc, timeout=TIMEOUT_S)
         connection.request(method, target, content, dict(request.header_items()))
@@ -98,7 +114,7 @@ class Browser:
         reply = Reply(f"{method} {path}", response)
         connection.close()
         self.cookies.extract_cookies(response, request)
-        if response.status != expect and (expect or response.status >= 400):
+        if response.status not in (expect, *pending) and (expect or response.status >= 400):
             sys.exit(f"{method} {path} got {response.status} instead of {expect or 'a success'}: {reply.text[:300]!r}")
         self.location = urlsplit(urljoin(target, response.headers.get("Location", ""))).path
         self.fields.update(reply.fields)
@@ -137,6 +153,7 @@ class Reply:
     def __init__(self, request: str, response: HTTPResponse) -> None:
         self.request = request
         self.source = f"in the response to {request}"
+        self.status = response.status
         self.headers = response.headers
         self.text = response.read().decode(errors="replace")
         self.is_page = "html" in self.headers.get_content_type()
@@ -221,6 +238,10 @@ def encode(form: Any = None, data: Any = None, multipart: Any = None, file: Any 
         content = value.content if isinstance(value, Upload) else str(value).encode()
         body += head.encode() + b"\r\n\r\n" + content + b"\r\n"
     return f"multipart/form-data; boundary={boundary}", body + f"--{boundary}--\r\n".encode()
+
+
+def escape(value: object) -> str:
+    return quote(str(value), safe="")
 
 
 def matches(pattern: str, text: str) -> list[str]:

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_wire::field_name;
 
-use super::call::{CallWriter, accepted_types};
+use super::call::{CallWriter, UsualHeaders};
 use super::har::Exchange;
 use super::offers::{self, Offer, Source};
 use super::python::{Expression, visible};
@@ -37,17 +37,14 @@ struct Call {
 
 pub(super) fn write(selection: &Selection, is_sanitised: bool) -> Result<Script, String> {
     let exchanges = &selection.exchanges;
-    let count = |types: &&str| {
-        exchanges.iter().filter(|exchange| accepted_types(exchange) == *types).count()
-    };
-    let usual_types = exchanges.iter().map(accepted_types).max_by_key(count).unwrap_or_default();
+    let usual = UsualHeaders::of(exchanges);
     // One pass finds the values that are sent, and one the credentials, so that `confirm` is hidden even before `password`.
     let mut tracer = Tracer::new(exchanges);
     for _ in 0..2 {
-        calls(exchanges, &mut tracer, usual_types, is_sanitised)?;
+        calls(exchanges, &mut tracer, usual, is_sanitised)?;
         tracer = tracer.next_pass();
     }
-    let calls = calls(exchanges, &mut tracer, usual_types, is_sanitised)?;
+    let calls = calls(exchanges, &mut tracer, usual, is_sanitised)?;
 
     let (head, rest) = TEMPLATE.split_once(TEMPLATE_START).expect("the template has its constants");
     let (_, tail) = rest.split_once(TEMPLATE_END).expect("the template has its runtime");
@@ -59,7 +56,8 @@ pub(super) fn write(selection: &Selection, is_sanitised: bool) -> Result<Script,
     for (label, value) in [
         ("HOST = ", origin.split_once("://").unwrap_or_default().1),
         ("ORIGIN = ", &origin_of(page_origin.as_ref().unwrap_or(url))),
-        ("ACCEPT = ", usual_types),
+        ("ACCEPT = ", usual.types),
+        ("USER_AGENT = ", usual.agent),
     ] {
         lines.push(Expression::text(value).wrapped(label, 0));
     }
@@ -83,7 +81,7 @@ pub(super) fn write(selection: &Selection, is_sanitised: bool) -> Result<Script,
 fn calls(
     exchanges: &[Exchange],
     tracer: &mut Tracer<'_>,
-    usual_types: &str,
+    usual: UsualHeaders<'_>,
     is_sanitised: bool,
 ) -> Result<Vec<Call>, String> {
     let mut calls = Vec::new();
@@ -92,7 +90,7 @@ fn calls(
     for (step, exchange) in exchanges.iter().enumerate() {
         let mut writer = CallWriter::new(tracer, exchange);
         let mut authorization = writer.authorization(guessed_login.as_ref());
-        let expression = writer.call(location.as_deref() == Some(exchange.url.path()), usual_types);
+        let expression = writer.call(location.as_deref() == Some(exchange.url.path()), usual);
         if is_sanitised && exchange.status != Some(401) {
             authorization.clone_from(&guessed_login);
         }
@@ -162,7 +160,7 @@ fn add_session(
     let mut notes = BTreeMap::<_, Vec<_>>::new();
     let mut authorization = &None;
     for ((exchange, call), step) in exchanges.iter().zip(calls).zip(&tracer.steps) {
-        if exchange.polled_s > 0 && exchange.awaited.is_none() {
+        if exchange.polled_s > 0 && !exchange.is_poll() {
             lines.push(format!("    time.sleep({})", exchange.polled_s.min(PAUSE_S_MAX)));
         }
         if call.authorization != *authorization {

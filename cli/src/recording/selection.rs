@@ -71,7 +71,14 @@ pub(super) fn select(mut all: Vec<Exchange>, wanted: Option<&Url>) -> Result<Sel
                 .zip(last.start)
                 .map_or(0, |(new, old)| new.as_second() - old.as_second());
             exchange.polled_s = last.polled_s + gap_s;
-            exchange.awaited = changed_state(&last, &exchange).or(last.awaited);
+            let status = exchange.expected_status();
+            let earlier = last.pending.iter().copied().chain(last.expected_status());
+            exchange.pending = earlier.filter(|other| Some(*other) != status).collect();
+            exchange.awaited = changed_state(&last, &exchange);
+            // The result of a job may lack the field that showed its progress.
+            if exchange.awaited.is_none() && last.expected_status() == status {
+                exchange.awaited = last.awaited;
+            }
             exchange.response_text = exchange.response_text.or(last.response_text);
             leave_out("repeated reads");
         }

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use holdover_wire::field_name;
-use regex::Regex;
+use regex::{Match, Regex};
 
 /// An untraced value of this length may open a door, as the token in a link does.
 const TOKEN_CHARS_MIN: usize = 20;
@@ -16,6 +16,13 @@ pub(super) static UUID: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new("(?i-u)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
         .expect("the pattern is a valid constant")
 });
+
+/// The characters of a generated value, including those of Base64.
+pub(super) static TOKEN: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(?-u)[\w.:+/=|~%-]+").expect("the pattern is a valid constant"));
+
+pub(super) static WORD: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(?-u)[\w-]+").expect("the pattern is a valid constant"));
 
 /// What precedes a value in `password: x`, `"password" => x`, `PASSWORD = x`, `<password>x` and `--password x`.
 static LABEL: LazyLock<Regex> = LazyLock::new(|| {
@@ -37,7 +44,7 @@ pub(super) fn is_number(value: &str) -> bool {
     !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn is_uuid(value: &str) -> bool {
+pub(super) fn is_uuid(value: &str) -> bool {
     UUID.find(value).is_some_and(|found| found.len() == value.len())
 }
 
@@ -68,6 +75,27 @@ pub(super) fn is_generated(value: &str) -> bool {
         || is_token
             && !value.contains("://")
             && value.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_random)
+}
+
+/// The only generated word of a longer value, as in `QRx7Kd+` and `eq.QRx7Kd`.
+pub(super) fn inner_id(value: &str) -> Option<Match<'_>> {
+    let mut ids = WORD.find_iter(value).filter(|word| is_generated(word.as_str()));
+    let id = ids.next()?;
+    (id.len() < value.len() && ids.next().is_none()).then_some(id)
+}
+
+/// Whether a value is one word with several numbers in it. A name such as `addressLine1` has at most one.
+pub(super) fn is_random_word(value: &str) -> bool {
+    let numbers = value.split(|letter: char| !letter.is_ascii_digit());
+    WORD.find(value).is_some_and(|word| word.len() == value.len())
+        && numbers.filter(|number| !number.is_empty()).count() > 1
+}
+
+/// The name of the id whose value follows a piece of GraphQL, such as `pay(orderId: "`.
+pub(super) fn id_argument(before: &str) -> Option<&str> {
+    let label = before.trim_end_matches([' ', '"']).strip_suffix(':')?;
+    let name = label.rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_').next()?;
+    is_id(name).then_some(name)
 }
 
 pub(super) fn is_id(name: &str) -> bool {

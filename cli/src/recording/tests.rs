@@ -295,3 +295,91 @@ fn the_kept_offers_do_not_grow_with_the_responses() {
     assert_eq!(steps, [0, 19, 19]);
     assert!(index.get("mug").is_empty());
 }
+
+#[test]
+fn each_request_keeps_its_user_agent() {
+    let from = |agent: &str| with_header(entry("POST /a", "", ""), "request", "user-agent", agent);
+    let entries = [from("Chrome/130"), from("Chrome/130"), from("App/2"), entry("GET /", "", "")];
+    let parts = [r#"USER_AGENT = "Chrome/130""#, r#"headers={"User-Agent": "App/2"}"#];
+    assert_eq!(assert_writes("", &entries, &parts).matches("User-Agent").count(), 1);
+}
+
+#[test]
+fn a_known_id_with_a_suffix_comes_from_no_mail() {
+    let entries = [
+        entry("POST /tickets", "", r#"<a href="/QRx7Kd">Your ticket</a>"#),
+        with_header(entry("GET /QRx7Kd+", "", "<p>"), "request", "Accept", "text/html"),
+    ];
+    assert!(!assert_writes("", &entries, &[r#"f"/{id}+""#]).contains("mail"));
+}
+
+#[test]
+fn an_id_within_a_text_is_traced_or_listed() {
+    for (id, text, expected) in [
+        (TOKEN, r#"{ pay(id: "ID") }"#, r#"pay(id: \"{order_id}\")"#),
+        ("T3JkZXI6MQ==", r#"{ pay(id: "ID") }"#, r#"pay(id: \"{order_id}\")"#),
+        ("7", "{ pay(orderId: ID, cents: 7) }", "pay(orderId: {order_id}, cents: 7)"),
+        (TOKEN, "ID,ID", r#"f"{order_id},{order_id}""#),
+        (TOKEN, "eq.ID", r#"f"eq.{order_id}""#),
+        (TOKEN, r#"{ pay(id: "cm4xk29qz") }"#, "Not traced: `query`"),
+        (TOKEN, "{ pay(orderId: 8) }", "Not traced: `orderId`"),
+    ] {
+        let entries = [
+            entry("POST /orders", "{}", &json!({ "id": id }).to_string()),
+            entry("POST /a", &json!({ "query": text.replace("ID", id) }).to_string(), ""),
+        ];
+        assert_writes("", &entries, &[expected]);
+    }
+    let names = entry("POST /a", r#"{"query": "{ addressLine1 }", "sha256Hash": 1}"#, "");
+    assert!(!assert_writes("", &[names], &[]).contains("Not traced"));
+}
+
+#[test]
+fn an_encoded_id_is_encoded_again() {
+    let entries = [
+        entry("POST /orders", "{}", r#"{"id": "Xk29/Qz7Lm3"}"#),
+        entry("POST /orders/Xk29%2FQz7Lm3/pay", r#"{"next": "/a?order=Xk29%2FQz7Lm3"}"#, ""),
+    ];
+    let parts = [r#""/orders/" + escape(order_id) + "/pay""#, r#""/a?order=" + escape(order_id)"#];
+    assert_writes("", &entries, &parts);
+}
+
+#[test]
+fn a_cookie_that_the_page_sets_is_traced_or_listed() {
+    let login = entry("POST /login", "{}", &json!({ "token": TOKEN }).to_string());
+    let cookies = format!("sid=hidden; jwt={TOKEN}; zone=hidden");
+    let entries = [
+        with_header(login, "response", "Set-Cookie", "sid=hidden; Path=/"),
+        with_header(entry("POST /orders", "", ""), "request", "Cookie", &cookies),
+    ];
+    let parts = [r#"cookies={"jwt": token}"#, "Not traced: the cookie `zone`"];
+    let all = assert_writes("", &entries, &parts);
+    assert!(!all.contains("hidden") && !all.contains("`sid`") && !all.contains(TOKEN), "{all}");
+}
+
+#[test]
+fn a_poll_accepts_the_recorded_statuses() {
+    let read = |status: u16, body: &str| {
+        let mut entry = entry("GET /a", "", body);
+        entry["response"]["status"] = status.into();
+        entry
+    };
+    let new = r#"{"state": "new"}"#;
+    let done = r#"{"state": "done"}"#;
+    let mut redirect = with_header(entry("POST /b", "", ""), "response", "Location", "/a");
+    redirect["response"]["status"] = 303.into();
+    for (entries, expected) in [
+        (
+            [read(404, ""), read(202, new), read(200, done)],
+            r#"poll("/a", until=("state", "done"), pending=[202, 404])"#,
+        ),
+        ([read(202, new), read(202, done), read(200, "{}")], r#"poll("/a", pending=[202])"#),
+        (
+            [read(200, new), read(200, done), read(304, "")],
+            r#"poll("/a", until=("state", "done"))"#,
+        ),
+        ([redirect, read(202, ""), read(200, "")], r#"follow("/a", pending=[202])"#),
+    ] {
+        assert_writes("", &entries, &[expected]);
+    }
+}

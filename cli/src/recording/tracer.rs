@@ -85,6 +85,10 @@ pub(super) struct Tracer<'a> {
     is_first_pass: bool,
     /// The decoded value of each cookie that a response has set.
     cookies: BTreeMap<String, String>,
+    /// Each name and value that a response has set, or that the browser had from the start.
+    given_cookies: BTreeSet<(String, String)>,
+    /// The cookies that have a note.
+    untraced_cookies: BTreeSet<String>,
     /// The values that came from no response: the user's own, and those of mails.
     known: BTreeMap<String, Expression>,
     /// The variable of each credential, by its value.
@@ -108,6 +112,8 @@ impl<'a> Tracer<'a> {
             sent: BTreeSet::new(),
             is_first_pass: true,
             cookies: BTreeMap::new(),
+            given_cookies: BTreeSet::new(),
+            untraced_cookies: BTreeSet::new(),
             known: BTreeMap::new(),
             secrets: BTreeMap::new(),
             looked_up: BTreeMap::new(),
@@ -132,6 +138,7 @@ impl<'a> Tracer<'a> {
     pub(super) fn note_sent(&mut self, value: &str) {
         if self.is_first_pass {
             self.sent.insert(value.into());
+            self.sent.extend(shape::inner_id(value).map(|id| id.as_str().to_owned()));
         }
     }
 
@@ -154,6 +161,7 @@ impl<'a> Tracer<'a> {
                 line.split(';').next().and_then(|pair| pair.split_once('='))
             {
                 self.cookies.insert(name.trim().into(), decode(value.trim()));
+                self.given_cookies.insert((name.trim().into(), decode(value.trim())));
             }
         }
         self.current += 1;
@@ -206,10 +214,10 @@ impl<'a> Tracer<'a> {
         }
         let found = self.in_offers(slot, value, is_unique).or_else(|| {
             let text = if is_unique {
-                self.in_cookies(value)
-                    .or_else(|| self.in_links(slot, value))
-                    .or_else(|| self.in_texts(slot, "", value))
+                self.in_responses(slot, value)
                     .or_else(|| self.in_unrecorded(slot))
+                    // No part of a credential is copied.
+                    .or_else(|| if is_credential { None } else { self.around_id(slot, value) })
                     .or_else(|| self.in_mail(slot, value))
             } else if is_id
                 || is_path
@@ -242,7 +250,7 @@ impl<'a> Tracer<'a> {
             || is_returned
             || is_id && value.contains(|letter: char| letter.is_ascii_digit())
         {
-            self.note(format!("Not traced: {} is sent as recorded.", slot.words()));
+            self.note_untraced(slot);
         }
         if is_unique
             || (!shape::is_number(value) || shape::is_reference(value) && !is_returned && !is_id)
@@ -252,6 +260,64 @@ impl<'a> Tracer<'a> {
             self.known.insert(value.into(), Expression::text(value));
         }
         None
+    }
+
+    /// Traces a part of a longer text. Only a named value is a source, since a text has too many parts to search for.
+    pub(super) fn trace_part(&mut self, slot: Slot<'_>, part: &str) -> Option<Expression> {
+        if shape::is_uuid(part) {
+            return self.trace(slot, part);
+        }
+        if !shape::is_generated(part) {
+            return None;
+        }
+        self.note_sent(part);
+        if let Some(variable) = self.secrets.get(part) {
+            return Some(Expression::Variable(variable.clone()));
+        }
+        let found = match self.known.get(part) {
+            Some(Expression::Text(_)) => return None,
+            Some(variable) => Some(variable.clone()),
+            None => self.in_offers(slot, part, true),
+        };
+        if found.is_none() && shape::is_random_word(part) {
+            self.note_untraced(slot);
+        }
+        found
+    }
+
+    /// Traces a cookie that the page has set. Any cookie may be a login, so none is sent as recorded.
+    pub(super) fn trace_cookie(&mut self, name: &str, value: &str) -> Option<Expression> {
+        let cookie = (name.to_owned(), value.to_owned());
+        // The report warns of the first request's cookies.
+        if self.current == 0 {
+            self.given_cookies.insert(cookie);
+            return None;
+        }
+        if value.is_empty() || self.given_cookies.contains(&cookie) {
+            return None;
+        }
+        if shape::may_be_credential("", name) {
+            self.note_untraced_cookie("a cookie with a random name");
+            return None;
+        }
+        self.note_sent(value);
+        let slot = Slot { location: Location::Header, name, owner: None };
+        let found = self.in_offers(slot, value, shape::is_generated(value));
+        if found.is_none() {
+            self.note_untraced_cookie(&format!("the cookie `{name}`"));
+        }
+        found
+    }
+
+    fn note_untraced(&mut self, slot: Slot<'_>) {
+        self.note(format!("Not traced: {} is sent as recorded.", slot.words()));
+    }
+
+    /// Only the first request with the cookie gets the note.
+    fn note_untraced_cookie(&mut self, cookie: &str) {
+        if self.untraced_cookies.insert(cookie.into()) {
+            self.note(format!("Not traced: {cookie} is sent only if the server sets it."));
+        }
     }
 
     /// Returns the variable of a credential.
@@ -342,6 +408,30 @@ impl<'a> Tracer<'a> {
             found.flat()
         ));
         Some(found)
+    }
+
+    /// Searches for a generated value that is not among the offers.
+    fn in_responses(&mut self, slot: Slot<'_>, value: &str) -> Option<Expression> {
+        self.in_cookies(value)
+            .or_else(|| self.in_links(slot, value))
+            .or_else(|| self.in_texts(slot, "", value))
+    }
+
+    /// Traces the id in a value such as `QRx7Kd+`, and keeps the rest.
+    fn around_id(&mut self, slot: Slot<'_>, value: &str) -> Option<Expression> {
+        let id = shape::inner_id(value)?;
+        let found = match self.known.get(id.as_str()) {
+            Some(Expression::Text(_)) => return None,
+            Some(variable) => variable.clone(),
+            None => self
+                .in_offers(slot, id.as_str(), true)
+                .or_else(|| self.in_responses(slot, id.as_str()))?,
+        };
+        Some(Expression::joined([
+            Expression::text(&value[..id.start()]),
+            found,
+            Expression::text(&value[id.end()..]),
+        ]))
     }
 
     fn in_cookies(&self, value: &str) -> Option<Expression> {

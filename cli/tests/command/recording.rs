@@ -36,6 +36,18 @@ fn assert_repeats(recording: &str) {
 }
 
 #[test]
+fn a_poll_has_the_recorded_agent_cookies_and_encoding() {
+    require_python!();
+    let folder = project(&[
+        ("Procfile", "web: python3 -S exports.py 0.0.0.0 $PORT"),
+        ("exports.py", include_str!("recording/exports.py")),
+        ("session.har", include_str!("recording/exports.har")),
+    ]);
+    run(folder.path(), "init --from . --from session.har", &[]);
+    assert_has(&run(folder.path(), "run", &[]), "the export was fetched");
+}
+
+#[test]
 fn a_recording_alone_prints_its_client_and_replaces_no_file() {
     let system = "[hosts.api]\nready.port = 3001\n[hosts.post]\nservice = 'smtp'";
     let folder = project(&[("holdover.toml", system), ("a.har", RECORDING)]);
