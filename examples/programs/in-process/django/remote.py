@@ -1,7 +1,9 @@
 """Sends the requests of Django's test client to SERVER_URL: `manage.py test --testrunner remote.Runner`."""
 
+import json
 import os
 from contextlib import closing
+from functools import cached_property
 from http.client import HTTPConnection
 from typing import Any
 from unittest import TestSuite
@@ -11,14 +13,30 @@ from urllib.parse import urlsplit
 from django.conf import settings
 from django.core.handlers.wsgi import WSGIRequest
 from django.http import HttpResponse
-from django.test import TestCase
+from django.test import TestCase, TransactionTestCase
 from django.test.client import ClientHandler
 from django.test.runner import DiscoverRunner
 
 CSRF_TOKEN = "0" * 32
 
 
+class Response(HttpResponse):
+    """Adds the attributes of a redirect, and of Django REST framework's response."""
+
+    @property
+    def url(self) -> str:
+        return self["Location"]
+
+    @cached_property
+    def data(self) -> Any:
+        return json.loads(self.content) if self.content else None
+
+
 def forward(handler: ClientHandler, environ: dict[str, Any]) -> HttpResponse:
+    if getattr(handler, "_force_user", None) or getattr(handler, "_force_token", None):
+        raise RuntimeError(
+            "force_authenticate() cannot reach the server: use credentials() or force_login()"
+        )
     request = WSGIRequest(environ)
     headers = {name: value for name, value in request.headers.items() if name != "Host"}
     if not handler.enforce_csrf_checks:
@@ -31,10 +49,14 @@ def forward(handler: ClientHandler, environ: dict[str, Any]) -> HttpResponse:
         method = environ["REQUEST_METHOD"]
         server.request(method, request.get_full_path(), request.body, headers)
         answer = server.getresponse()
-        response = HttpResponse(answer.read(), status=answer.status)
+        response = Response(answer.read(), status=answer.status)
     for name, value in answer.getheaders():
         if name.lower() == "set-cookie":
             response.cookies.load(value)
+        elif name.lower() == "location" and urlsplit(value).netloc == address:
+            # The test knows the server by another name.
+            host = environ.get("HTTP_HOST", environ["SERVER_NAME"])
+            response[name] = value.replace(address, host, 1)
         else:
             response[name] = value
     vars(response)["wsgi_request"] = request
@@ -60,6 +82,7 @@ class Runner(DiscoverRunner):
 
     def run_suite(self, suite: TestSuite, **options: Any) -> Any:
         """Keeps the last test's rows, without which a late retry would do nothing."""
-        for last in list(suite)[-1:]:
+        with_rows = [test for test in suite if isinstance(test, TransactionTestCase)]
+        for last in with_rows[-1:]:
             patch.object(last, "_fixture_teardown").start()
         return super().run_suite(suite, **options)
