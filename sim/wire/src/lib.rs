@@ -9,6 +9,7 @@
 //! * An `Interceptor` does that on a connection that must stay open.
 
 mod access;
+mod action;
 mod body;
 mod bounded_map;
 mod buffer;

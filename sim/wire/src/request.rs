@@ -28,7 +28,7 @@ pub struct Request {
     /// Increasingly detailed labels, for a run in which different requests share `text`.
     pub longer_texts: [String; 3],
     /// Distinguishes requests with one label. It is the text of a statement or script without its values, or
-    /// else a path or key, which is never shown.
+    /// else a path or key, of which only the [actions](Self::with_actions) are shown.
     pub shape: String,
     /// The table, key prefix or route that it addresses, if that is known.
     pub target: String,

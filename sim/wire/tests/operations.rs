@@ -66,6 +66,45 @@ fn a_label_names_the_operation_and_keeps_its_released_form() {
 }
 
 #[test]
+fn a_name_shows_the_action_that_its_label_hides() {
+    for (start, label) in [
+        ("POST /api/auth/create-admin", "POST /api/auth/{id}"),
+        ("POST /api/auth/sign-in/email", "POST /api/auth/{id}/email"),
+        ("PUT /users/password_reset/", "PUT /users/{id}/"),
+        ("POST /resend-verification-email", "POST /{id}"),
+    ] {
+        assert_eq!(sites([http(start, "", "")]), [start]);
+        assert_eq!(operations([http(start, "", "")])[0].text, label);
+    }
+    let starts =
+        ["POST /auth/log-in?code=1", "POST /auth/log-in?name=1", "POST /auth/log-out?name=1"];
+    assert_eq!(
+        sites(starts.map(|start| http(start, "", ""))),
+        ["POST /auth/log-in with code", "POST /auth/log-in with name", "POST /auth/log-out"]
+    );
+}
+
+#[test]
+fn a_name_shows_no_value() {
+    for (route, value) in [
+        ("auth", "ann-smith"),
+        ("auth", "abc-defg-hij"),
+        ("auth", "reset-kQzXwPbn"),
+        ("auth", "reset-4f9a"),
+        ("auth", "reset-ann@b.example"),
+        ("auth", "send-correct-horse-battery-staple"),
+        ("tokens", "send-horse"),
+        ("reset-password", "send-horse"),
+    ] {
+        let request = http(&format!("POST /{route}/{value}"), "", "");
+        assert_eq!(sites([request]), [format!("POST /{route}/{{id}}")], "{value}");
+    }
+    let each = |form: &str| sites(words().map(|word| http(&form.replace('*', &word), "", "")));
+    assert_eq!(each("GET /posts/create-*"), ["GET /posts/{id}"]);
+    assert_eq!(each("POST /auth/verify-email/7*"), ["POST /auth/verify-email/{id}"]);
+}
+
+#[test]
 fn only_a_graphql_mutation_writes() {
     for (body, label, writes) in [
         (r#"{"query": "query Cart($id: ID = \"){\") { cart }"}"#, " Cart", false),

@@ -24,6 +24,7 @@ fn sweep(depth: Option<Depth>, others: &[u64], fact: Option<Fact>) -> Results {
         peer: Some("api".into()),
         hosts: BTreeSet::new(),
         label: "POST /charges".into(),
+        general_label: None,
         faults: vec![(index, "lose a response".into())],
         quick_count: usize::from(depth == Depth::Effects),
     };

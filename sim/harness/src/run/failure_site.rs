@@ -226,6 +226,24 @@ mod tests {
     }
 
     #[test]
+    fn an_action_keeps_its_released_entries() {
+        let reset = ("api", "POST /api/auth/reset-password");
+        let mut alone = sites(&[reset]).remove(0);
+        alone.name_as_in(&[reset.1]);
+        assert_eq!(alone.label, reset.1);
+        let both = sites(&[reset, ("api", "POST /api/auth/change-email?email=1")]);
+        assert_eq!(both[0].label, reset.1);
+        for (words, expected) in [
+            ("POST /api/auth/reset-password to api", [true, false]),
+            ("POST /api/auth/{id} #ac5fdf to api", [true, false]),
+            ("POST /api/auth/{id} with email", [false, true]),
+            ("POST /api/auth/{id}", [true, true]),
+        ] {
+            assert_eq!([0, 1].map(|index| both[index].is_named(words)), expected, "{words}");
+        }
+    }
+
+    #[test]
     fn a_site_is_the_same_whatever_else_its_run_has_sent() {
         let email = ("api", "POST /rpc?op=email&to=ann");
         let mut alone = sites(&[email]).remove(0);

@@ -26,6 +26,15 @@ pub(crate) const COMMITS_MAX: usize = 6;
 
 /// The names that a listing may give a request, from its label to one that no other operation has.
 pub(crate) fn names_of(request: &Request) -> Vec<String> {
+    let mut names = labels_of(request);
+    // The first and the last name are stored, and an action says more than the fields or a hash.
+    let longer = names.split_off(1);
+    names.extend(request.with_actions().iter().flat_map(labels_of));
+    names.extend(longer);
+    names
+}
+
+fn labels_of(request: &Request) -> Vec<String> {
     let hashed = format!("{}{SHAPE_MARK}{}", request.longer_texts[0], request.shape_hash());
     let mut names = vec![request.text.clone()];
     names.extend(request.longer_texts.iter().cloned().chain([hashed]));

@@ -16,6 +16,9 @@ pub(crate) struct ListedSite {
     /// The hosts that have those roles.
     pub(crate) hosts: BTreeSet<String>,
     pub(crate) label: String,
+    /// The label with `{id}` for its actions, if it has any. A focus may name either.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) general_label: Option<String>,
     /// The index of each core fault in the order of the search, with its kind in words.
     pub(crate) faults: Vec<(u64, String)>,
     /// The number of its first faults that a quick sweep tries.
@@ -34,7 +37,8 @@ impl ListedSite {
     pub(crate) fn faults_in(&self, scope: &Scope) -> &[(u64, String)] {
         let has_text = |focus: &String| {
             let (focus, link) = (focus.to_lowercase(), self.link());
-            let mut texts = self.hosts.iter().chain([&self.label, &link]);
+            let mut texts =
+                self.hosts.iter().chain([&self.label, &link]).chain(&self.general_label);
             texts.any(|text| text.to_lowercase().contains(&focus))
         };
         match scope.depth {

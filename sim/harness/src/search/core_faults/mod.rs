@@ -336,6 +336,7 @@ fn list(cells: &[Choices], places: &Places, hosts: &[String]) -> Arc<[ListedSite
             peer: key.peer.clone(),
             hosts: hosts.iter().filter(is_involved).cloned().collect(),
             label: key.label(&names),
+            general_label: key.general_label(&names),
             faults: Vec::new(),
             quick_count: 0,
         });

@@ -60,6 +60,13 @@ impl SiteKey {
         matches!(self.step, Step::Undecoded { .. })
     }
 
+    /// Its label with `{id}` for its actions, if it has any.
+    pub(super) fn general_label(&self, names: &Names) -> Option<String> {
+        let request = self.request()?;
+        let general = names.general(request);
+        (general != names.get(request)).then(|| general.to_owned())
+    }
+
     /// The words for this site in reports.
     pub(super) fn label(&self, names: &Names) -> String {
         match &self.step {

@@ -337,7 +337,9 @@ impl Index {
 
     /// Whether a user's words name a site: as reports do, or by any of its labels, with or without its hash.
     fn is_named(&self, site: &Site, words: &str) -> bool {
-        let is_reported = |request: &Request| is_same(self.names.get(request), words);
+        let is_reported = |request: &Request| {
+            is_same(self.names.get(request), words) || is_same(self.names.general(request), words)
+        };
         if let Some(own) = self.request(site)
             && self.requests.values().any(|request| is_reported(request))
         {
@@ -347,8 +349,10 @@ impl Index {
             Some((label, hash)) if site.shape.as_deref() == Some(hash) => label,
             _ => words,
         };
-        let longer = self.request(site).into_iter().flat_map(|request| &request.longer_texts);
-        longer.chain([&site.request]).any(|text| is_same(text, label))
+        let exact = self.request(site).and_then(Request::with_actions);
+        let forms = self.request(site).into_iter().chain(&exact);
+        let texts = forms.flat_map(|form| form.longer_texts.iter().chain([&form.text]));
+        texts.chain([&site.request]).any(|text| is_same(text, label))
     }
 
     fn fits(&self, site: &Site, written: &WrittenSite) -> bool {

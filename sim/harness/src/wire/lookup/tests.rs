@@ -42,6 +42,9 @@ fn conversation() -> Conversation {
         ("POST /jobs:cancel(now)", ""),
         ("POST /graphql", r#"{"query":"mutation { refundOrder(id: 1) { id } }"}"#),
         ("POST /mcp", call),
+        ("POST /api/auth/create-admin", ""),
+        ("POST /api/auth/reset-password", ""),
+        ("POST /api/auth/change-email", r#"{"email":1}"#),
     ];
     for (connection, (start, body)) in (2..).zip(requests) {
         let request = format!(
@@ -138,6 +141,29 @@ fn every_listed_label_finds_a_request_that_has_it() {
         "pay",
     ] {
         assert!(seen.iter().any(|(label, _)| label.contains(part)), "no {part} in {seen:?}");
+    }
+}
+
+#[test]
+fn an_action_is_found_by_its_name_and_by_its_released_words_and_trigger() {
+    let known = KnownSites::of(&capture());
+    let packet =
+        |name: &str| resolve(&known, &format!("kill web before POST /api/auth/{name}")).1.2;
+    let first = packet("create-admin");
+    for (name, offset) in [
+        ("{id} #fc23da", 0),
+        ("reset-password", 1),
+        ("{id} #ac5fdf", 1),
+        ("change-email", 2),
+        ("change-email with email", 2),
+        ("{id} with email", 2),
+    ] {
+        assert_eq!(packet(name), first + offset, "{name}");
+    }
+    for (label, nth) in [("{id} #ac5fdf", 1), ("{id}", 2)] {
+        let name = format!("site: request to api: POST /api/auth/{label}");
+        let (site, _) = Site::of(&Trigger::Point { host: "web".into(), name, nth }).unwrap();
+        assert_eq!(known.anchors.packet_number(&site, nth), Some(first + 1), "{label}");
     }
 }
 
