@@ -10,16 +10,24 @@ use crate::message::Response;
 const LETTERS_MAX: usize = 500;
 const BYTES_MAX: usize = 64 << 20;
 
-const PAGE_LETTERS: usize = 50;
+pub(super) const PAGE_LETTERS: usize = 50;
+
+/// Stands for the id of the newest message.
+pub(super) const LATEST: &str = "latest";
 
 #[derive(Default)]
 pub(in super::super) struct Inbox {
     /// The newest is first.
     pub(super) letters: VecDeque<Letter>,
+    /// The totals include deleted messages.
+    pub(super) accepted_count: usize,
+    pub(super) accepted_bytes: usize,
 }
 
 impl Inbox {
     pub(in super::super) fn add(&mut self, id: String, mail: Mail, unix_s: i64) {
+        self.accepted_count += 1;
+        self.accepted_bytes += mail.data.len();
         self.letters.push_front(Letter { id, mail, unix_s, is_read: false });
         self.letters.truncate(LETTERS_MAX);
         let mut bytes = 0;
@@ -29,9 +37,22 @@ impl Inbox {
         });
     }
 
+    pub(super) fn unread_count(&self) -> usize {
+        self.letters.iter().filter(|letter| !letter.is_read).count()
+    }
+
+    fn position(&self, id: &str) -> Option<usize> {
+        self.letters.iter().position(|letter| id == LATEST || letter.id == id)
+    }
+
+    pub(super) fn get(&self, id: &str) -> Option<&Letter> {
+        self.letters.get(self.position(id)?)
+    }
+
     /// Returns a message, and marks it as read.
     pub(super) fn open(&mut self, id: &str) -> Option<&Letter> {
-        let letter = self.letters.iter_mut().find(|letter| id == "latest" || letter.id == id)?;
+        let position = self.position(id)?;
+        let letter = &mut self.letters[position];
         letter.is_read = true;
         Some(letter)
     }

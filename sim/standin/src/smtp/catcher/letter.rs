@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use mail_parser::{Address, Message, MessageParser, MessagePart, MimeHeaders as _};
 
 use super::super::mail::Mail;
+use crate::message::Response;
 
 pub(super) struct Letter {
     pub(super) id: String,
@@ -44,6 +45,10 @@ impl Letter {
         blind.map(|address| Person { name: String::new(), address: address.clone() }).collect()
     }
 
+    pub(super) fn download(&self) -> Response {
+        Response::new(200, "message/rfc822", self.mail.data.clone())
+    }
+
     pub(super) fn raw(&self, start: u32, end: u32) -> String {
         String::from_utf8_lossy(
             self.mail.data.get(start as usize..end as usize).unwrap_or_default(),
@@ -81,4 +86,16 @@ pub(super) fn media_type(part: &MessagePart<'_>) -> String {
     part.content_type().map_or("text/plain".into(), |own| {
         format!("{}/{}", own.ctype(), own.subtype().unwrap_or_default())
     })
+}
+
+/// The start of the text, on one line.
+pub(super) fn snippet(message: &Message<'_>, chars_max: usize) -> String {
+    let text = message.body_text(0).unwrap_or_default();
+    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(chars_max).collect()
+}
+
+pub(super) fn download(part: &MessagePart<'_>) -> Response {
+    // The sender has chosen the type, which must not end the header.
+    let content_type = media_type(part).replace(char::is_control, " ");
+    Response::new(200, &content_type, part.contents().into())
 }

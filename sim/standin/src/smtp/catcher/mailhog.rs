@@ -15,6 +15,7 @@ pub(super) fn answer(inbox: &mut Inbox, query: &Query<'_>) -> Option<Response> {
         ("GET", ["api", "v2", "messages"]) => list(inbox, query, &|_| true),
         ("GET", ["api", "v2", "search"]) => search(inbox, query),
         ("GET", ["api", "v1", "messages", id]) => Response::of(200, &whole(inbox.open(id)?)),
+        ("GET", ["api", "v1", "messages", id, "download"]) => inbox.get(id)?.download(),
         ("DELETE", ["api", "v1", "messages", id]) => {
             inbox.remove(id).map(|_| text_response("plain", ""))?
         }

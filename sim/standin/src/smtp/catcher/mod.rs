@@ -26,7 +26,7 @@ pub(super) fn answer(inbox: &mut Inbox, request: &Request) -> Response {
     let apis = [mailpit::answer, mailhog::answer, maildev::answer];
     apis.iter().find_map(|answer| answer(inbox, &query)).unwrap_or_else(|| {
         let message = "There is no such message or route. The stand-in lists its mail at /api/v1/messages (Mailpit), \
-                       /api/v2/messages (MailHog) and /email (MailDev).";
+                       /api/v2/messages (MailHog) and /email or /api/email (MailDev).";
         Response::error(404, "not_found", message)
     })
 }
