@@ -67,12 +67,15 @@ pub(super) fn warnings(
     baseline: &Baseline,
     system: &ProgramSystem,
 ) -> impl Iterator<Item = String> {
+    // Agents make other calls in later runs.
+    let unused = if system.agents.is_some() { Vec::new() } else { baseline.first.unused_hosts() };
     system
         .warnings()
         .chain(baseline.warning())
         .chain(baseline.comparison_warnings())
         .chain(effect_warning(baseline))
         .chain(baseline.launcher_warnings())
+        .chain(unused.into_iter().map(|note| format!("note: {note}")))
 }
 
 /// Creates a sweep that fails unless every rule and `always` assertion is exercised.

@@ -27,6 +27,7 @@ mod divergences;
 mod documented;
 mod each;
 mod exec;
+mod first_run;
 mod handwritten_plans;
 mod horizon;
 mod host_keys;

@@ -36,6 +36,14 @@ impl Failure {
         Self::new("program-yields", explanation)
     }
 
+    /// Starts the explanation with its cause, if that is known.
+    pub(crate) fn caused_by(mut self, cause: Option<String>) -> Self {
+        if let Some(cause) = cause {
+            self.explanation = format!("{cause}; {}", self.explanation);
+        }
+        self
+    }
+
     /// The explanation, for the author of a system file or of Rust code.
     pub(crate) fn explain(self, interface: Interface) -> String {
         let Some(limit) = self.limit else { return self.explanation };

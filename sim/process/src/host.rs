@@ -1,5 +1,6 @@
 //! A program as a host of the engine: its starts, readiness, output and exits.
 
+mod cause;
 mod meter;
 mod probe;
 mod visit;
@@ -18,11 +19,12 @@ use holdover_engine::world::guest::{
     StopsAtOnce, Upgradable, Visitable,
 };
 use holdover_engine::world::isolation::Main;
-use holdover_engine::world::{TlsTerminator, World, nanoseconds};
+use holdover_engine::world::{CLIENT_SUCCEEDS, TlsTerminator, World, nanoseconds};
 use holdover_logs::prose;
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
+use crate::connections::Configuration;
 use crate::container::Container;
 use crate::events::EventReader;
 use crate::failure::{Failure, SEE_DOCTOR};
@@ -41,6 +43,9 @@ use probe::Probe;
 /// How much of a host's output a finding quotes.
 const TAIL_LINES: usize = 12;
 const TAIL_LINE_CHARS: usize = 300;
+
+/// How much of it is searched for a cause, which a long stack may follow.
+const KEPT_LINES: usize = 200;
 
 /// A server that fails this often in a row before any fault is broken, not unlucky.
 const FAILED_EXITS_MAX: u32 = 3;
@@ -152,6 +157,12 @@ impl Guest for ProgramHost {
         if self.program.next_arguments.is_some() {
             kernel.show(&Upgradable);
         }
+        kernel.show(&Configuration {
+            environment: self.program.environment.clone(),
+            has_forwards: !self.program.forwards.is_empty(),
+            has_tls: self.program.tls.is_some(),
+            has_check: matches!(self.program.readiness, Readiness::Command(_)),
+        });
         let reader = |mapping| EventReader::new(kernel, mapping, &self.program.own_events);
         self.events = self.program.mapping.as_ref().map(reader);
         let start = |supervisor: &mut Supervisor, images| Ok(supervisor.start(kernel, images)?);
@@ -195,7 +206,7 @@ impl Guest for ProgramHost {
                 self.program.limits.startup,
                 self.probe.as_ref().map_or("", |probe| &probe.last_result)
             );
-            self.fail(kernel, Failure::cannot_start(reason));
+            self.fail(kernel, Failure::cannot_start(reason).caused_by(self.cause(false)));
         } else {
             let now_ns = kernel.clocks().monotonic_ns;
             let probe_at_ns = self.probe.as_ref().and_then(|probe| probe.wake_at_ns(now_ns));
@@ -243,7 +254,8 @@ impl Guest for ProgramHost {
 
     fn last_output(&self) -> String {
         let heading = if self.tail.is_empty() { "" } else { "; its last output was:" };
-        self.tail.iter().fold(heading.into(), |mut text, line| {
+        let quoted = self.tail.iter().skip(self.tail.len().saturating_sub(TAIL_LINES));
+        quoted.fold(heading.into(), |mut text, line| {
             let _ = write!(text, "\n    {line}");
             text
         })
@@ -391,7 +403,7 @@ impl ProgramHost {
                 line.text = kernel.mask(&prose::plain(&line.text)).into_owned();
             }
             line.text = conceal(&line.text).into_owned();
-            if self.tail.len() == TAIL_LINES {
+            if self.tail.len() == KEPT_LINES {
                 self.tail.pop_front();
             }
             self.tail.push_back(line.text.chars().take(TAIL_LINE_CHARS).collect());
@@ -426,16 +438,30 @@ impl ProgramHost {
         if !kernel.has_injected_faults() && !kernel.is_client() {
             if self.ready_by_ns.is_some() {
                 let reason = format!("it ended ({status}) and did not {}", self.program.readiness);
-                return self.fail(kernel, Failure::cannot_start(reason));
+                return self.fail_after_exit(kernel, Failure::cannot_start(reason));
             }
             if self.failed_exits == FAILED_EXITS_MAX || !status.success() && !kernel.restarts(code)
             {
                 let explanation =
                     format!("the program fails ({status}) although no fault was injected");
-                return self.fail(kernel, Failure::new("host-succeeds", explanation));
+                return self.fail_after_exit(kernel, Failure::new("host-succeeds", explanation));
             }
         }
+        // Only the programs that prepare data record their inputs.
+        if self.program.inputs.is_some() && kernel.is_client() && !status.success() {
+            let explanation = format!("it ended with exit status {code}");
+            return self.fail_after_exit(kernel, Failure::new(CLIENT_SUCCEEDS, explanation));
+        }
         kernel.exit(code, &self.failure_details(kernel));
+    }
+
+    fn cause(&self, has_ended: bool) -> Option<String> {
+        let lines: Vec<_> = self.tail.iter().map(String::as_str).collect();
+        cause::describe(&lines, has_ended)
+    }
+
+    fn fail_after_exit(&mut self, kernel: &Kernel, failure: Failure) {
+        self.fail(kernel, failure.caused_by(self.cause(true)));
     }
 
     /// The last output, and the likely cause if that reports a missing file.

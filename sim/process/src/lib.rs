@@ -18,6 +18,7 @@ mod affinity;
 mod arch;
 mod bytecode;
 mod cache;
+mod connections;
 mod container;
 mod cost;
 mod cpu_time;
@@ -54,6 +55,8 @@ mod tracer;
 mod unwind;
 
 pub use cache::BootCache;
+#[doc(hidden)]
+pub use connections::ConnectionWatch;
 pub use cost::{HostCost, Phase};
 pub use cpu_time::CpuTime;
 pub use data::{FirstBootObserver, OutputReceiver};

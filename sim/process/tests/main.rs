@@ -7,6 +7,7 @@ mod aarch64;
 mod assertions;
 mod bytecode;
 mod calls;
+mod causes;
 mod clocks;
 mod containers;
 mod containment;

@@ -17,7 +17,6 @@ use crate::stand_in::facts::Fact;
 use crate::sweep::{Once, system_caveats};
 use crate::system::AnySystem;
 use crate::wire::Labels;
-use crate::world::UnknownName;
 
 /// Names the run and its faults, and says which of them last until everything heals.
 pub fn header(system: &AnySystem, plan: &Plan, remarks: &[String]) -> String {
@@ -49,7 +48,7 @@ fn open_end(fault: &Fault, heal_at: Microseconds) -> Option<String> {
 
 /// Reports the failure, if any, and then the verdict. `again` says how to replay the run.
 pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> String {
-    let Once { shown, missed, results, skipped_rules, unknown_names } = once;
+    let Once { shown, missed, results, skipped_rules, address_advice, unused_hosts } = once;
     let (name, run, plan) = (system.name(), &shown.run, &shown.saved.plan);
     let mut lines = Vec::new();
     let mut text = match (&run.finding, &shown.divergence) {
@@ -63,11 +62,12 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     if run.finding.is_none() {
         let spots = results.definition.blind_spots.iter();
         caveats.extend(spots.map(|spot| spot.note(system.interface())));
+        caveats.extend_from_slice(unused_hosts);
     }
     text += &page.lines(&notes(&caveats));
     // The finding of a fault-free run already has this advice.
     if run.finding.is_none() || !run.faults_fired.is_empty() {
-        text += &page.lines(UnknownName::advice(unknown_names, system.interface()).trim_start());
+        text += &page.lines(address_advice.trim_start());
     }
     lines.extend(missed.iter().map(|fault| format!("NOT INJECTED: {fault}")));
     lines.extend(super::stand_ins::lines(results, Detail::Full));

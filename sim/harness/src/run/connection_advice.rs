@@ -1,13 +1,15 @@
-//! Advice for a run that fails because a client cannot connect: a name is unknown, or a certificate is
+//! Advice for a run that fails because a client cannot connect: an address is unknown, or a certificate is
 //! distrusted or not yet valid.
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use super::addresses::{self, AddressAdvice};
 use super::finding::Finding;
 use crate::interface::Interface;
+use crate::system::AnySystem;
 use crate::world::guest::OutputLine;
-use crate::world::{Sight, SightKind, UnknownName, Watches, World};
+use crate::world::{Sight, SightKind, Watches, World};
 
 const WORDINGS: [&str; 7] = [
     // OpenSSL, and so Python, Node and curl.
@@ -29,11 +31,22 @@ fn is_not_yet_valid(text: &str) -> bool {
     WORDINGS.iter().any(|wording| text.contains(wording)) && !text.contains(" is after ")
 }
 
-/// The first program that printed an error about validity. A failure may quote neither that host nor that line.
-pub(super) struct ConnectionAdvice(Rc<RefCell<Option<String>>>);
+fn text_of(finding: &mut Finding) -> Option<&mut String> {
+    match finding {
+        Finding::Broken(broken) => Some(&mut broken.explanation),
+        Finding::Panic { message, .. } => Some(message),
+        _ => None,
+    }
+}
+
+pub(super) struct ConnectionAdvice {
+    /// The first program that printed an error about validity. A failure may quote neither that host nor that line.
+    first: Rc<RefCell<Option<String>>>,
+    addresses: Option<AddressAdvice>,
+}
 
 impl ConnectionAdvice {
-    pub(super) fn new(world: &mut World) -> Self {
+    pub(super) fn new(world: &mut World, system: &AnySystem) -> Self {
         let first = Rc::new(RefCell::new(None));
         if !world.guests().is_empty() {
             let first = Rc::clone(&first);
@@ -46,7 +59,8 @@ impl ConnectionAdvice {
                 }
             });
         }
-        Self(first)
+        let has_programs = !world.programs().is_empty();
+        Self { first, addresses: has_programs.then(|| addresses::watch(world, system)) }
     }
 
     /// Adds the advice to a finding if it applies.
@@ -56,12 +70,8 @@ impl ConnectionAdvice {
         world: &World,
         interface: Interface,
     ) -> Finding {
-        let text = match &mut finding {
-            Finding::Broken(broken) => &mut broken.explanation,
-            Finding::Panic { message, .. } => message,
-            _ => return finding,
-        };
-        let host = self.0.take().or_else(|| is_not_yet_valid(text).then(|| "A host".into()));
+        let Some(text) = text_of(&mut finding) else { return finding };
+        let host = self.first.take().or_else(|| is_not_yet_valid(text).then(|| "A host".into()));
         let advice = if interface.is_file() {
             "Set `start-time` in the system file to a time at which it is valid; the default is \
              2026-01-01. A saved plan keeps its own `start_time`."
@@ -71,14 +81,22 @@ impl ConnectionAdvice {
         if let Some(host) = host {
             text.extend(["\n", &host, " rejected a certificate as not yet valid. ", advice]);
         }
-        // After a fault, neither is the likely cause.
+        // After a fault, this is not the likely cause.
         if world.faults_fired().is_empty() {
             text.extend(world.tls_advice().iter().flat_map(|advice| ["\n", advice]));
-            if !world.programs().is_empty() {
-                *text += &UnknownName::advice(&world.unknown_names(), interface);
-            }
         }
         finding
+    }
+
+    /// Adds to a finding that is already masked, because a password such as `postgres` would spoil the
+    /// lines to paste. The advice masks its own names and addresses.
+    pub(super) fn add_addresses(&self, finding: &mut Finding, world: &World) {
+        if let Some(addresses) = &self.addresses
+            && let Some(text) = text_of(finding)
+            && world.faults_fired().is_empty()
+        {
+            *text += &addresses();
+        }
     }
 }
 

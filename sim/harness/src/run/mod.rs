@@ -16,6 +16,7 @@
 
 mod absences;
 mod activity;
+pub(crate) mod addresses;
 pub(crate) mod behind;
 mod connection_advice;
 mod crash_loop;
@@ -245,7 +246,7 @@ fn execute(
     epilogue: impl FnOnce(&mut World, &Run),
 ) -> Result<(Run, Activity), PlanError> {
     let mut trial = Trial::new(system, plan, prepare, horizon::lasting_history)?;
-    let advice = ConnectionAdvice::new(&mut trial.execution.world);
+    let advice = ConnectionAdvice::new(&mut trial.execution.world, system);
     let relies_on_rules = trial.execution.world.ignores_client_results();
     let needs_verdict = !matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_));
     let result =
@@ -254,6 +255,9 @@ fn execute(
     let finding = result.err().map(explain);
     let mut run =
         trial.result(finding.map(|found| restart_advice::advise(found, &trial.execution.world)));
+    if let Some(finding) = &mut run.finding {
+        advice.add_addresses(finding, &trial.execution.world);
+    }
     let mut activity = trial.take_activity();
     activity.relies_on_rules = relies_on_rules;
     if needs_verdict {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::census::Census;
 use super::quiet_run::QuietRun;
 use super::suite::{Audience, Suite};
+use super::unused;
 use crate::plan::{Plan, PlanError};
 use crate::run::Run;
 use crate::system::AnySystem;
@@ -38,6 +39,16 @@ impl FirstRun {
         let QuietRun { plan, run, census } =
             QuietRun::with_jobs(system, system.simplest(), hang_after, watch)?;
         Ok(Self { plan, run, census, suite })
+    }
+
+    /// Notes on the servers and workers that no test used.
+    pub fn unused_hosts(&self) -> Vec<String> {
+        if self.run.finding.is_some() {
+            return Vec::new();
+        }
+        let others = self.suite.iter().flat_map(|suite| &suite.others);
+        let all: Vec<_> = others.map(|test| &test.census).chain([&self.census]).collect();
+        unused::notes(&all)
     }
 
     /// This run, and those of the system's other tests.

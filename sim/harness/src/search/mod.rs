@@ -54,6 +54,7 @@ mod surviving_state;
 mod swarm;
 pub(crate) mod takeover;
 mod targets;
+pub(crate) mod unused;
 mod upgrades;
 mod ways;
 

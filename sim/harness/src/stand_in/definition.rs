@@ -277,6 +277,17 @@ impl StandIn {
         }
     }
 
+    /// The ports that its clients may use.
+    pub(crate) fn ports(&self) -> Vec<u16> {
+        let mut ports = if self.server == Server::Mail {
+            [&mail_host::PORTS[..], &mail_host::HTTP_PORTS[..]].concat()
+        } else {
+            vec![80, 443]
+        };
+        ports.extend(self.port.map(NonZeroU16::get));
+        ports
+    }
+
     async fn serve(self, surroundings: Rc<RefCell<Surroundings>>) {
         let Self { name, definition, port, server, replies, enable_tls, .. } = self;
         if server == Server::Mail {

@@ -20,10 +20,10 @@ use crate::time::sleep;
 const IMPLICIT_TLS_PORT: u16 = 465;
 
 /// The standard ports, and those of common providers and development servers.
-const PORTS: [u16; 5] = [25, IMPLICIT_TLS_PORT, 587, 1025, 2525];
+pub(super) const PORTS: [u16; 5] = [25, IMPLICIT_TLS_PORT, 587, 1025, 2525];
 
 /// Those of MailDev, and of Mailpit and MailHog.
-const HTTP_PORTS: [u16; 2] = [1080, 8025];
+pub(super) const HTTP_PORTS: [u16; 2] = [1080, 8025];
 
 /// The time from a message's effect to its confirmation.
 const QUEUEING_TIME: Duration = Duration::from_millis(5);

@@ -12,12 +12,13 @@ use super::{Results, Shown, Tally};
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
 use crate::plan::{Plan, PlanError};
 use crate::random::Seed;
+use crate::run::addresses;
 use crate::run::watchdog::{self, HANG_AFTER};
-use crate::search::{BlindSpot, census, in_process, quiet};
+use crate::search::{BlindSpot, census, in_process, quiet, unused};
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::wire::WrittenFault;
-use crate::world::{Sight, SightKind, UnknownName, Watches, World};
+use crate::world::World;
 
 /// A finished run, and the evidence for its verdict.
 #[non_exhaustive]
@@ -30,7 +31,10 @@ pub struct Once {
     pub(crate) results: Results,
     /// The rules that a race or a takeover leaves out.
     pub(crate) skipped_rules: Vec<String>,
-    pub(crate) unknown_names: Vec<UnknownName>,
+    /// The advice on names and addresses that no host serves.
+    pub(crate) address_advice: String,
+    /// The notes on hosts that a fault-free run did not use.
+    pub(crate) unused_hosts: Vec<String>,
 }
 
 impl Once {
@@ -71,7 +75,8 @@ impl Once {
     ) -> Result<Self, PlanError> {
         let (injections, recorder) = (Injections::default(), Recorder::default());
         let observers = (injections.clone(), recorder.clone());
-        let (name_sender, names) = mpsc::channel();
+        let (advice_sender, advice) = mpsc::channel();
+        let own_system = system.clone();
         let (census_sender, census_recorders) = mpsc::channel();
         // A fault can end a client before it has called a server.
         let is_fault_free = plan.faults.is_empty();
@@ -79,13 +84,7 @@ impl Once {
             watchdog::run_with_activity(system, plan, HANG_AFTER, move |world| {
                 observers.0.attach(world);
                 observers.1.attach(world);
-                world.watch_only(Watches::of(&[SightKind::Shown]), move |sight| {
-                    if let Sight::Shown { what, .. } = *sight
-                        && let Some(name) = what.downcast_ref::<UnknownName>()
-                    {
-                        let _ = name_sender.send(name.clone());
-                    }
-                });
+                let _ = advice_sender.send(addresses::watch(world, &own_system));
                 if is_fault_free && !world.programs().is_empty() {
                     let capture = observers.0.capture.clone();
                     let _ = census_sender.send(census::Recorder::attach_beside(capture, world));
@@ -141,7 +140,8 @@ impl Once {
             missed,
             results,
             skipped_rules,
-            unknown_names: names.try_iter().collect(),
+            address_advice: advice.try_recv().map(|words| words()).unwrap_or_default(),
+            unused_hosts: unused::notes(&[&census]),
         })
     }
 

@@ -8,6 +8,7 @@ use holdover_engine::fault::{Fault, PlannedFault, Trigger};
 use holdover_engine::random::Seed;
 use holdover_engine::world::{RunEnd, World, WorldConfig};
 
+use crate::connections::ConnectionWatch;
 use crate::container::OwnerTable;
 use crate::export::Export;
 use crate::fingerprint::{self, Hash};
@@ -20,6 +21,9 @@ const DURATION_MAX: Duration = Duration::from_secs(120);
 
 /// The least real CPU time between two system calls. Creating keys, for example, is slow.
 const COMPUTATION_MIN: Duration = Duration::from_secs(60);
+
+const RUNS_ALONE: &str = "\nIt tried to reach a server, but it runs alone. A step that needs another \
+    host belongs in a preparation: in a system file, a client with `prepare = true`.";
 
 pub(crate) struct Job<'a> {
     pub(crate) host: &'a str,
@@ -60,7 +64,13 @@ impl Job<'_> {
                 world
                     .plan(PlannedFault { trigger: Trigger::After { at_us: None }, fault })
                     .expect("the host exists");
-                run_clients(world, duration, |_| Vec::new()).map_err(|failed| failed.reason)
+                let connections = ConnectionWatch::attach(world, &[]);
+                run_clients(world, duration, |_| Vec::new()).map_err(|mut failed| {
+                    if connections.has_misses() {
+                        failed.reason += RUNS_ALONE;
+                    }
+                    failed.reason
+                })
             }))
         })
     }

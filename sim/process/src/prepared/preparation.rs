@@ -2,17 +2,17 @@
 
 use std::fmt;
 use std::panic::AssertUnwindSafe;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use holdover_engine::fault::{FOR_EVER_US, Fault, PlannedFault, Trigger};
 use holdover_engine::interface::Interface;
 use holdover_engine::world::guest::OutputLine;
-use holdover_engine::world::{
-    RestartPolicy, Sight, SightKind, UnknownName, Watches, World, nanoseconds,
-};
+use holdover_engine::world::{RestartPolicy, Sight, SightKind, Watches, World, nanoseconds};
 
 use super::job::{self, Failed};
+use crate::connections::ConnectionWatch;
 use crate::data::OutputReceiver;
 use crate::export::Export;
 use crate::program::Program;
@@ -112,7 +112,9 @@ impl Preparation {
         members: Vec<Member>,
         duration: Duration,
     ) -> Result<(), Failed> {
-        self.run_members(world, members, duration).map_err(|mut failed| {
+        let exports = self.add_members(world, members);
+        let connections = ConnectionWatch::attach(world, &[]);
+        self.run_members(world, &exports, duration).map_err(|mut failed| {
             let interface =
                 Interface::from(self.members.iter().any(|one| one.program.interface.is_file()));
             let names = world.unknown_names();
@@ -123,8 +125,8 @@ impl Preparation {
                 );
                 return failed;
             }
-            failed.reason += &UnknownName::advice(&names, interface);
-            if interface.is_file() && !names.is_empty() {
+            failed.reason += &connections.advice(interface);
+            if interface.is_file() && connections.has_misses() {
                 failed.reason += "\nA preparation has only the hosts that its clients wait for, \
                      so also name the host in `after`.";
             }
@@ -133,12 +135,8 @@ impl Preparation {
         })
     }
 
-    fn run_members(
-        &self,
-        world: &mut World,
-        members: Vec<Member>,
-        duration: Duration,
-    ) -> Result<(), Failed> {
+    /// Returns each host that exports volumes, with their destination.
+    fn add_members(&self, world: &mut World, members: Vec<Member>) -> Vec<(String, PathBuf)> {
         let mut exports = Vec::new();
         let has_clients = members.iter().any(|member| member.is_client);
         for Member { name, mut program, is_client } in members {
@@ -161,6 +159,15 @@ impl Preparation {
         for (name, hosts) in &self.aliases {
             world.alias(name, hosts);
         }
+        exports
+    }
+
+    fn run_members(
+        &self,
+        world: &mut World,
+        exports: &[(String, PathBuf)],
+        duration: Duration,
+    ) -> Result<(), Failed> {
         let awaited = |name: &str| {
             let own = self.members.iter().filter(|member| member.name == name);
             own.flat_map(|member| member.program.after.clone()).collect()
@@ -189,7 +196,7 @@ impl Preparation {
             job::run_clients(world, duration + CLIENTS_WITHIN, awaited)?;
         }
         let trigger = Trigger::At { at_us: nanoseconds(world.now()) / 1_000 + 1 };
-        for (host, _) in &exports {
+        for (host, _) in exports {
             let (host, trigger) = (host.clone(), trigger.clone());
             let fault =
                 Fault::Terminate { host, grace_us: FOR_EVER_US, restart_after_us: FOR_EVER_US };

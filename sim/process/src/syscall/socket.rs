@@ -13,7 +13,9 @@ use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 
 use super::call::{Call, Descriptor, Kind, Outcome, SUCCESS, Step};
 use super::{address, channel, interface, path};
+use crate::connections::SocketUse;
 use crate::machine::engine::{ask, ask_recorded};
+use crate::machine::journal;
 use crate::machine::stand_in::readiness;
 
 pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
@@ -152,6 +154,9 @@ fn operate(call: &mut Call<'_>, stand_in: u64, socket: i32) -> Outcome {
         libc::SYS_connect => {
             let peer = address::read(memory, name, name_length)?;
             let peer = forwarded(call, &peer).unwrap_or(peer);
+            if let Address::Network(peer) = &peer {
+                show_use(call, socket, SocketUse::Connects(*peer));
+            }
             ask_recorded(kernel, move || simulated::connect(socket, &peer))?;
         }
         libc::SYS_accept | libc::SYS_accept4 => {
@@ -208,11 +213,19 @@ pub(super) fn is_stream(call: &Call<'_>, socket: i32) -> bool {
     )
 }
 
+/// Goes through the journal, so that a start-up from an image shows the same.
+fn show_use(call: &Call<'_>, socket: i32, used: SocketUse) {
+    if is_stream(call, socket) {
+        journal::consult(call.kernel, move |kernel| kernel.show(&used));
+    }
+}
+
 fn announce_port(call: &mut Call<'_>, socket: i32) -> nix::Result<()> {
     if let Address::Network(local) =
         ask_recorded(call.kernel, move || simulated::local_address(socket))?
     {
         call.machine.opened_ports.push(local.port());
+        show_use(call, socket, SocketUse::Listens(local));
     }
     Ok(())
 }
