@@ -213,15 +213,15 @@ fn a_retry_that_only_stores_the_fence_has_no_second_effect() {
     }
 }
 
-/// `expected` has a letter for each row: `p` passes, `F` fails and `-` is not exercised.
+/// `expected` has a letter for each row: `p` passes, `F` fails, `-` is not exercised and `?` may be any.
 #[track_caller]
 fn assert_deposits(checklist: &str, mode: &str, expected: &str) {
     let roles = ["'web'", "'work'", "'deposit', 'ann', '1200'", "'deposit', 'bob', '700'"];
     let [web, work, ann, bob] = roles.map(|role| {
         format!("command = ['python3', '-S', 'deposits.py', {role}]\nenv.MODE = '{mode}'")
     });
-    let has_log = if mode == "snapshots" { "no" } else { "yes" };
-    let file = format!(
+    let has_log = if mode.contains("snapshots") { "no" } else { "yes" };
+    let mut file = format!(
         "name = 'deposits'
          [hosts.db]\nservice = 'redis'\nsettings.appendonly = '{has_log}'\nignore = ['attempts']
          [hosts.web]\n{web}\nready.port = 80\nafter = 'db'
@@ -229,12 +229,17 @@ fn assert_deposits(checklist: &str, mode: &str, expected: &str) {
          [clients.ann]\n{ann}\nafter = 'web'
          [clients.bob]\n{bob}\nafter = 'web'"
     );
+    if mode.contains("notifies") {
+        file +=
+            "\n[hosts.inbox]\ncommand = ['python3', '-S', 'deposits.py', 'inbox']\nenv.MODE = ''";
+    }
     let folder = folder();
     fs::write(folder.path().join("holdover.toml"), file).unwrap();
     write_script(folder.path(), "deposits.py", include_str!("takeovers/deposits.py"));
     let rows = (1..).zip(expected.chars()).map(|(row, letter)| match letter {
         'p' => format!("{row}. pass"),
         'F' => format!("{row}. fail"),
+        '?' => format!("{row}. "),
         _ => format!("{row}. not-exercised"),
     });
     let rows: Vec<_> = rows.collect();
@@ -257,6 +262,13 @@ fn the_identity_checklist_judges_a_database_without_receipts() {
     assert_deposits("identity", "", "pppp");
     assert_deposits("identity", "requeues", "pFpp");
     assert_deposits("identity", "ignores-payload", "ppFp");
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_keyed_request_to_another_service_does_not_hide_the_database() {
+    assert_deposits("takeover", "notifies snapshots", "????F?");
+    assert_deposits("identity", "notifies ignores-payload", "??F?");
 }
 
 #[test]

@@ -45,7 +45,7 @@ pub use model::ModelReply;
 pub use notice::{List, Notice, NoticeKind, Omission};
 pub use openapi::OpenApi;
 #[doc(hidden)]
-pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name};
+pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name, is_version_name};
 pub use precondition::{Fence, Version};
 #[doc(hidden)]
 pub use provider::stripe_event_types;

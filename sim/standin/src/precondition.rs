@@ -104,7 +104,9 @@ pub fn is_epoch_name(name: &str) -> bool {
         && !words::has_any(name, "ms millis seconds time")
 }
 
-fn is_version_name(name: &str) -> bool {
+/// Whether a field seems to hold the version of a resource.
+#[doc(hidden)]
+pub fn is_version_name(name: &str) -> bool {
     words::has_any(name, "version revision rev") && !words::has_any(name, "api schema sdk app")
 }
 

@@ -60,12 +60,23 @@ def web():
     light_http.Server(submit, is_threaded=True).serve_forever()
 
 
+def inbox():
+    light_http.Server(lambda request: request.respond(200, b"{}"), is_threaded=True).serve_forever()
+
+
+def notify(account):
+    headers = {"Content-Type": "application/json", "Idempotency-Key": f"notice-to-{account}"}
+    light_http.request("inbox", "POST", "/notices", json.dumps({"account": account}), headers)
+
+
 def work():
     while True:
         time.sleep(4)
         try:
             if claim := evaluate(CLAIM, 3600 if "patient" in MODE else 15):
                 evaluate(BOOK, *claim.split(), "unfenced" in MODE)
+                if "notifies" in MODE:
+                    notify(claim.split()[0])
         except OSError as error:
             print(error, flush=True)
 

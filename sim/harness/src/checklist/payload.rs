@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::Operation;
-use holdover_standin::is_epoch_name;
 use holdover_standin::words::{has_any, leaves, split};
+use holdover_standin::{is_epoch_name, is_version_name};
 use serde_json::{Deserializer, Value};
 
 use super::grpc;
@@ -116,7 +116,10 @@ impl Payload {
     /// Whether it seems to name the version that it replaces.
     pub(super) fn is_conditional(&self) -> bool {
         self.headers.keys().any(|name| name.eq_ignore_ascii_case("if-match"))
-            || self.fields.keys().any(|name| has_any(name, "version revision rev etag expected"))
+            || self
+                .fields
+                .keys()
+                .any(|name| is_version_name(name) || has_any(name, "etag expected"))
     }
 
     /// The id, and each field and header, by name.

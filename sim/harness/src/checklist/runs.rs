@@ -82,6 +82,11 @@ impl Trial {
         self.behaviours.borrow_mut().entry(behaviour).or_insert_with(masked);
     }
 
+    /// Whether the system's own database may be its destination, because no other is certain.
+    pub(super) fn lacks_certain_attempt(&self) -> bool {
+        self.attempts.iter().all(|attempt| attempt.is_presumed)
+    }
+
     pub(super) fn operation(&self, call: usize) -> &Operation {
         &self.history.operations[call]
     }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::behaviour::Behaviour;
-use super::runs::{Trial, Unexercised};
+use super::runs::{Runs, Trial, Unexercised};
 use crate::checklist::status::Status;
 
 /// The fixed words of a row.
@@ -92,4 +92,26 @@ impl RowResult {
             None => self.summary.clone(),
         }
     }
+}
+
+/// Makes experiments at places that may be no destination, and returns each failure after the index of its row.
+///
+/// A pass there says nothing about the real destination. So without a failure, they leave no notes and no behaviours.
+pub(super) fn refutations(
+    runs: &mut Runs<'_>,
+    experiments: impl FnOnce(&mut Runs<'_>) -> Vec<Vec<RowResult>>,
+) -> Vec<(usize, RowResult)> {
+    let notes = runs.notes.clone();
+    let behaviours: Vec<_> =
+        runs.trials.iter().map(|trial| trial.behaviours.borrow().clone()).collect();
+    let rows = experiments(runs).into_iter().flat_map(|rows| rows.into_iter().enumerate());
+    let failures: Vec<_> = rows.filter(|(_, row)| row.status == Status::Fail).collect();
+    if failures.is_empty() {
+        runs.notes = notes;
+        let mut earlier = behaviours.into_iter();
+        for trial in &runs.trials {
+            trial.behaviours.replace(earlier.next().unwrap_or_default());
+        }
+    }
+    failures
 }

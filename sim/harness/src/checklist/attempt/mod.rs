@@ -90,6 +90,8 @@ pub(super) struct Attempt {
     pub(super) may_be_replay: bool,
     /// Whether it may have an id or an epoch that is not known.
     pub(super) is_opaque: bool,
+    /// Whether only its idempotency key suggests that it is its job's effect.
+    pub(super) is_presumed: bool,
     /// The request with its values, for reports.
     pub(super) text: String,
 }
@@ -250,6 +252,7 @@ impl Reader<'_> {
             source: Source::Status,
             may_be_replay: false,
             is_opaque: payload.is_opaque,
+            is_presumed: false,
             is_guarded: false,
             is_conditional: payload.is_conditional(),
             purpose: Purpose::Update,

@@ -23,7 +23,7 @@ impl Reader<'_> {
         let steps = cause::steps(operations, operations.last().map_or(0, Operation::end_ns));
         let mut all: Vec<_> =
             (0..operations.len()).filter_map(|call| self.of_status(call)).collect();
-        all.retain(|Attempt { call, destination, epoch, id, .. }| {
+        all.retain_mut(|Attempt { call, destination, epoch, id, is_presumed, .. }| {
             if !destinations.is_empty() {
                 return destinations
                     .iter()
@@ -31,8 +31,8 @@ impl Reader<'_> {
             }
             let queue = || operations[Job::around(&steps, *call).claim?].peer_name();
             let is_keyed_job = id.is_some() && steps[*call].parent.is_none();
-            (epoch.is_some() || is_keyed_job || is_update(&Payload::of_request(&operations[*call])))
-                && queue() != Some(destination)
+            *is_presumed = epoch.is_none() && !is_update(&Payload::of_request(&operations[*call]));
+            (!*is_presumed || is_keyed_job) && queue() != Some(&**destination)
         });
         all.sort_by_key(|attempt| attempt.at_ns);
         let announcements =

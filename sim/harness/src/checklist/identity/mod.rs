@@ -17,7 +17,7 @@ use super::barrier::{Barrier, Pair};
 use super::behaviour::Behaviour;
 use super::dispatch::{Dispatch, ID_BYTES_MIN, View, is_stored_write, mentions};
 use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
-use super::verdict::{RowResult, RowText};
+use super::verdict::{RowResult, RowText, refutations};
 use crate::checklist::status::Status;
 use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind};
 use crate::plan::{PlanError, role_of};
@@ -83,12 +83,12 @@ pub(crate) fn results(
         bases.extend(runs.quiet("the workload", work)?);
     }
     let views: Vec<_> = bases.iter().map(View::of).collect();
+    let may_be_stored = bases.iter().all(|base| base.lacks_certain_attempt());
     if views.iter().all(|view| view.dispatches.is_empty()) {
-        let has_write = bases.iter().any(|base| !base.attempts.is_empty());
-        let mut rows = if has_write {
-            vec![RowResult::unexercised(NO_CAUSE); ROWS.len()]
-        } else {
+        let mut rows = if may_be_stored {
             stored::results(runs, &views)
+        } else {
+            vec![RowResult::unexercised(NO_CAUSE); ROWS.len()]
         };
         if let Some(collision) = views.iter().find_map(View::collision) {
             rows[0] = collision;
@@ -128,12 +128,20 @@ pub(crate) fn results(
     let or = |result: Option<RowResult>, advice| {
         result.unwrap_or_else(|| bases[0].lacks("the requests of this row", advice).into())
     };
-    Ok(vec![
+    let mut rows = vec![
         or(RowResult::any(different), NO_RIVALS),
         or(RowResult::any(identical), NO_COPY),
         or(RowResult::any(changed), NO_CHANGE),
         or(RowResult::all(crashes), NO_CAUSE),
-    ])
+    ];
+    if may_be_stored {
+        for (row, failure) in refutations(runs, |runs| vec![stored::results(runs, &views)]) {
+            if rows[row].status != Status::Fail {
+                rows[row] = failure;
+            }
+        }
+    }
+    Ok(rows)
 }
 
 /// Whether two requests have the same value in a field such as `payment_id`, by which a server may tell a retry.

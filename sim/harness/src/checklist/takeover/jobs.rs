@@ -76,11 +76,12 @@ impl<'a> Jobs<'a> {
         let base = self.base;
         let named = runs.destinations();
         let is_tested = |host: &str| {
-            if named.is_empty() {
-                return base.attempts.is_empty();
-            }
-            named.iter().any(|name| is_named(host, name))
-                && base.attempts.iter().all(|attempt| *attempt.destination != *host)
+            let is_destination = if named.is_empty() {
+                base.lacks_certain_attempt()
+            } else {
+                named.iter().any(|name| is_named(host, name))
+            };
+            is_destination && base.attempts.iter().all(|attempt| *attempt.destination != *host)
         };
         let mut writes = BTreeMap::new();
         for (step, takeover) in &self.takeovers {

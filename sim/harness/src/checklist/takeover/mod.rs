@@ -19,7 +19,7 @@ use super::authority::{Authority, RESTART_AFTER_US};
 use super::behaviour::Behaviour;
 use super::hold::{Way, has_replica};
 use super::runs::{Moment, RECOVERY_US, Runs, Trial, Unexercised};
-use super::verdict::{RowResult, RowText};
+use super::verdict::{RowResult, RowText, refutations};
 use crate::checklist::status::Status;
 use crate::fault::{Microseconds, PlannedFault, Successor, Trigger};
 use crate::interface::Setting;
@@ -86,7 +86,11 @@ pub(crate) fn results(
                 sites.push(Site { base: &base, write, is_staged }.results(runs, &mut proven));
             }
         }
-        sites.extend(jobs.stored_writes(runs));
+        if base.attempts.iter().any(|attempt| attempt.is_presumed) {
+            failures.extend(refutations(runs, |runs| jobs.stored_writes(runs)));
+        } else {
+            sites.extend(jobs.stored_writes(runs));
+        }
         failures.extend(jobs.stale_effects(runs));
     }
     let row = |index: usize| {
