@@ -3,6 +3,8 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 
 use holdover::process::{MySql, Postgres};
 use serde_json::{Value, json};
@@ -10,11 +12,12 @@ use serde_json::{Value, json};
 use super::compose::{project, run, system};
 use super::host_keys::assert_has;
 use super::is_refused;
+use super::system_files::output;
 use super::tools::is_installed;
 
 /// Compares the value at each JSON pointer of `expected`, and returns all that was written or printed.
 #[track_caller]
-fn assert_converts(files: &[(&str, &str)], expected: &Value) -> String {
+pub(super) fn assert_converts(files: &[(&str, &str)], expected: &Value) -> String {
     let folder = project(files);
     let report = run(folder.path(), "init --from .", &[]);
     let (text, table) = system(folder.path());
@@ -93,7 +96,8 @@ services:
         "/hosts/api/command": ["node", "a.js"],
         "/hosts/api/cwd": "api",
         "/hosts/api/env": { "DB_HOST": "db", "DB_PORT": "5432", "PORT": "4000" },
-        "/hosts/jobs/command": ["node_modules/.bin/tsx", "j.ts"],
+        "/hosts/jobs/command": ["tsx", "j.ts"],
+        "/hosts/jobs/env/PATH": "node_modules/.bin:${PATH}",
         "/clients/migrate/command": ["npm", "run", "migrate"],
         "/hosts/mongo/image": "mongo",
         "/hosts/ui": null,
@@ -155,7 +159,7 @@ fn assert_logs_in(service: &str, line: &str) {
     run(folder.path(), "init --from compose.yaml", &[]);
     let client = format!("[clients.read]\nafter = 'db'\ncommand = {}", json!(["sh", "-c", line]));
     fs::write(folder.path().join("holdover.toml"), system(folder.path()).0 + &client).unwrap();
-    assert_has(&super::system_files::output(folder.path(), "run", 0), "| seeded");
+    assert_has(&output(folder.path(), "run", 0), "| seeded");
 }
 
 #[test]
@@ -186,6 +190,8 @@ fn a_bad_project_is_refused_and_nothing_is_written() {
         (&[("Procfile", "web: a 'b")], "Procfile:1: expected a command"),
         (&[("package.json", "{\n,")], "package.json: key must be a string at line 2"),
         (&[("pyproject.toml", "\n[a")], "pyproject.toml:2: "),
+        (&[("Cargo.toml", "[package]\nname = 1")], "Cargo.toml:2: "),
+        (&[("Cargo.toml", "[package]\nname = 'a'"), ("src/lib.rs", "")], "found no server"),
         (&[procfile, (".env", "DB=postgres://a;b@h/d")], "the name of a user"),
         (
             &[procfile, (".env", "DB=postgres://a@h/d"), ("holdover-db.sql", "mine")],
@@ -229,4 +235,173 @@ fn rails_gets_its_only_environment_and_uv_is_removed() {
     assert_converts(&rails, &json!({ "/hosts/web/env/RAILS_ENV": "production" }));
     let procfile = [("Procfile", "web: uv run --active --frozen python web.py")];
     assert_converts(&procfile, &json!({ "/hosts/web/command": ["python", "web.py"] }));
+}
+
+/// A server that answers each request with 200.
+pub(super) const SERVER: &str = "import _socket, os
+listener = _socket.socket()
+listener.bind(('', int(os.environ['PORT'])))
+listener.listen()
+while True:
+    peer = listener._accept()[0]
+    os.read(peer, 999)
+    os.write(peer, b'HTTP/1.0 200 OK\\r\\n\\r\\n')
+    os.close(peer)
+";
+
+pub(super) fn make_executable(path: &Path) {
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+#[test]
+fn the_checkout_replaces_its_published_image() {
+    let compose = "
+services:
+  app: {image: 'ghcr.io/acme/notes-api:2', environment: {SALT: sample, DATABASE_URL: 'postgres://search:x@db/notes'}}
+  jobs: {image: 'ghcr.io/acme/notes-api:2', command: node jobs.js}
+  search: {image: acme/notes-search}
+  db: {image: postgres}";
+    let package = r#"{"name": "@acme/notes", "scripts": {"start": "node a.js"}, "dependencies": {"pg": "8"}}"#;
+    let code = ("a.js", "use(process.env.DATABASE_URL, process.env.POSTCODE_DATABASE_URL)");
+    let expected = json!({
+        "/hosts/app/command": ["node", "a.js"],
+        "/hosts/app/env/SALT": "sample",
+        "/hosts/jobs/command": ["node", "jobs.js"],
+        "/hosts/web": null,
+        "/hosts/search": null,
+    });
+    let all =
+        assert_converts(&[("compose.yaml", compose), ("package.json", package), code], &expected);
+    assert_has(&all, "Guess: `jobs.js` does not exist");
+    assert!(!all.contains("`a.js` does not exist"), "{all}");
+    assert_converts(
+        &[("package.json", package), code],
+        &json!({ "/hosts/web/env/POSTCODE_DATABASE_URL": null }),
+    );
+}
+
+#[test]
+fn each_service_runs_its_stage_of_the_dockerfile() {
+    let compose = "
+services:
+  web: {build: ., ports: ['80:5000'], command: sh -c 'pg_isready -p 5432; python3 app.py'}
+  worker: {build: {context: ., target: jobs}}
+  mailer: {build: {context: ., target: jobs}, command: mail.py}
+  admin: {build: .}
+  db: {image: 'mysql:8.4', command: --mysql-native-password=ON --sql_mode=ANSI}";
+    let dockerfile = r#"FROM python AS base
+EXPOSE 7000
+FROM base AS jobs
+ENTRYPOINT ["tini", "--", "python3"]
+CMD ["worker.py"]
+FROM base
+ENV MAIN=admin.py PIP_NO_CACHE_DIR=1
+ENTRYPOINT ["./docker-entrypoint.sh"]
+CMD python3 $MAIN"#;
+    let expected = json!({
+        "/hosts/web/ready/port": 5000,
+        "/hosts/worker/command": ["python3", "worker.py"],
+        "/hosts/worker/ready": null,
+        "/hosts/mailer/command": ["python3", "mail.py"],
+        "/hosts/admin/command/2": "exec python3 $MAIN",
+        "/hosts/admin/env/MAIN": "admin.py",
+        "/hosts/admin/env/PIP_NO_CACHE_DIR": null,
+        "/hosts/admin/ready/port": 7000,
+        "/hosts/db/settings": { "sql_mode": "ANSI" },
+    });
+    let files =
+        [("compose.yaml", compose), ("Dockerfile", dockerfile), ("requirements.txt", "flask")];
+    assert_has(&assert_converts(&files, &expected), "option --mysql-native-password of db");
+    assert_converts(&files[..1], &json!({ "/hosts/db/image": "mysql:8.4" }));
+}
+
+#[test]
+fn a_package_has_the_services_and_the_tool_of_its_workspace() {
+    let files = [
+        ("compose.yaml", "services: {web: {build: {context: ., dockerfile: apps/web/Dockerfile}}}"),
+        ("pnpm-workspace.yaml", ""),
+        ("pnpm-lock.yaml", ""),
+        ("apps/web/Dockerfile", "FROM node\nCMD [\"./boot.sh\"]"),
+        (
+            "apps/web/package.json",
+            r#"{"scripts": {"start": "next start"}, "dependencies": {"next": "1", "pay": "*"}}"#,
+        ),
+        (
+            "packages/pay/package.json",
+            r#"{"name": "pay", "dependencies": {"stripe": "1", "pg": "1", "pay": "*"}}"#,
+        ),
+        ("packages/pay/a.js", "process.env.STRIPE_KEY"),
+        ("packages/unused/package.json", r#"{"name": "unused", "dependencies": {"ioredis": "1"}}"#),
+    ];
+    let expected = json!({
+        "/hosts/web/command": ["next", "start"],
+        "/hosts/web/env/PATH": "node_modules/.bin:../../node_modules/.bin:${PATH}",
+        "/hosts/web/env/STRIPE_KEY": "sk_test_dummy",
+        "/hosts/db/service": "postgres",
+        "/hosts/redis": null,
+    });
+    assert_has(&assert_converts(&files, &expected), "pnpm install");
+}
+
+#[test]
+fn a_script_finds_the_programs_of_its_packages() {
+    require_python!();
+    let package =
+        r#"{"scripts": {"start": "env A='a b' wrapper runner"}, "dependencies": {"koa": "1"}}"#;
+    let folder = project(&[
+        ("api/package.json", package),
+        ("api/server.py", SERVER),
+        ("api/node_modules/.bin/wrapper", "#!/bin/sh\nexec \"$@\""),
+        ("api/node_modules/.bin/runner", "#!/bin/sh\necho \"got $A\"\nexec python3 -S server.py"),
+    ]);
+    for name in ["wrapper", "runner"] {
+        make_executable(&folder.path().join("api/node_modules/.bin").join(name));
+    }
+    assert!(!run(folder.path(), "init --from .", &[]).contains("does not exist"));
+    assert_has(&output(folder.path(), "run", 0), "| got a b");
+}
+
+#[test]
+fn a_go_module_gives_its_drivers() {
+    let module = "module a.example/b\nrequire github.com/lib/pq v1.0.0\nrequire (\n\tgithub.com/redis/go-redis/v9 v9.0.0 // indirect\n)";
+    let files =
+        [("Procfile", "web: ./b"), ("go.mod", module), ("main.go", "os.LookupEnv(\"DB_DSN\")")];
+    let expected = json!({
+        "/hosts/web/env/DB_DSN": "postgresql://postgres:dummy@db:5432/postgres",
+        "/hosts/web/env/PGSSLMODE": "disable",
+        "/hosts/redis": null,
+    });
+    assert_converts(&files, &expected);
+}
+
+#[test]
+fn workers_of_a_sqlite_file_join_their_server() {
+    let rails =
+        [("Gemfile", "gem 'rails'\ngem 'sqlite3'\ngem 'solid_queue'"), ("db/migrate/1_a.rb", "")];
+    let all = assert_converts(&rails, &json!({ "/hosts/worker": null }));
+    assert_has(&all, "db:prepare && { bin/jobs || kill -KILL $$ & exec bundle exec rails server");
+    let settings =
+        "SECRET_KEY = os.getenv('NOTES_KEY')\nAWS_SECRET_KEY = os.getenv('AWS_SECRET_KEY')";
+    let django =
+        [("requirements.txt", "django\nhuey"), ("manage.py", ""), ("settings.py", settings)];
+    let all = assert_converts(
+        &django,
+        &json!({ "/hosts/worker": null, "/hosts/web/env/AWS_SECRET_KEY": null }),
+    );
+    assert_has(&all, "NOTES_KEY = \"holdover-dummy-key");
+}
+
+#[test]
+fn a_worker_beside_its_server_sees_its_files_and_cannot_fail_unnoticed() {
+    require_python!();
+    for (worker, code, expected) in
+        [("cat state && sleep 9999", 0, "| migrated"), ("cat other", 1, "No such file")]
+    {
+        let procfile =
+            format!("web: python3 -S server.py\nworker: {worker}\nrelease: echo migrated > state");
+        let folder =
+            project(&[("Procfile", &procfile), (".env", "DB=sqlite:state"), ("server.py", SERVER)]);
+        run(folder.path(), "init --from .", &[]);
+        assert_has(&output(folder.path(), "run", code), expected);
+    }
 }

@@ -11,6 +11,7 @@ mod acknowledgements;
 mod actions;
 mod audits;
 mod blind_spots;
+mod cargo_projects;
 mod cases;
 mod checklists;
 mod checkout;

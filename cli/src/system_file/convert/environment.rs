@@ -21,6 +21,8 @@ pub(super) struct Environment {
     pub(super) files: Vec<PathBuf>,
     /// The variables whose values no file of the project states.
     pub(super) guessed: BTreeSet<String>,
+    /// The directories that come first in `PATH`.
+    pub(super) search_path: Vec<String>,
 }
 
 /// The keys of a host that hold variables or can refer to them.
@@ -94,7 +96,7 @@ impl Environment {
             .map(|variable| (variable.name.clone(), interpolator.value(variable)))
             .collect();
         values.extend(own.into_iter().filter_map(|(name, value)| Some((name, value?))));
-        Ok(Self { values, files, guessed: BTreeSet::new() })
+        Ok(Self { values, files, ..Self::default() })
     }
 
     /// Rewrites `words` for a system file in `directory`. `exports` collects the secrets that the shell must provide.
@@ -130,11 +132,16 @@ impl Environment {
         env.retain(|name, value| !referrer.provide(name, value));
         let mut texts: Vec<_> = env.values_mut().collect();
         texts.extend(words);
-        let expand = texts.iter().any(|text| interpolator.has_secret(text));
+        let expand =
+            !self.search_path.is_empty() || texts.iter().any(|text| interpolator.has_secret(text));
         if expand {
             for text in texts {
                 *text = referrer.template(text)?;
             }
+        }
+        if !self.search_path.is_empty() {
+            let path = env.entry("PATH".into()).or_insert("${PATH}".into());
+            *path = format!("{}:{path}", self.search_path.join(":"));
         }
         Ok(References { env, expand, ..referrer.host })
     }

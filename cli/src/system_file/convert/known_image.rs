@@ -18,6 +18,14 @@ const MAIL_CATCHERS: [&str; 7] =
 const REDIS_DEFAULTS: [(&str, &str); 3] =
     [("appendonly", "no"), ("appendfsync", "everysec"), ("save", "3600 1 300 100 60 10000")];
 
+/// The options that mean the same to MySQL and MariaDB. MariaDB does not start with one that it lacks.
+const SHARED_MYSQL_OPTIONS: &str = "autocommit bind-address binlog-format character-set-server collation-server \
+    default-authentication-plugin default-storage-engine default-time-zone event-scheduler explicit-defaults-for-timestamp \
+    init-connect innodb-buffer-pool-size innodb-flush-log-at-trx-commit innodb-lock-wait-timeout innodb-log-file-size \
+    innodb-rollback-on-timeout interactive-timeout lock-wait-timeout log-bin lower-case-table-names max-allowed-packet \
+    max-connections net-read-timeout net-write-timeout port server-id sql-mode sync-binlog transaction-isolation \
+    wait-timeout";
+
 /// What happens to a service with a setting that its preset lacks.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Fidelity {
@@ -40,6 +48,9 @@ pub(super) fn replace(service: &mut Service, interpolator: &Interpolator, fideli
         losses.extend(read_login(service, interpolator, &mut preset));
         losses.extend(read_command(service, interpolator, &mut preset));
         losses.extend(read_mounts(service, &mut preset));
+        if kind == Kind::Mysql && !image.contains("mariadb") {
+            losses.extend(drop_mysql_options(interpolator, &mut preset));
+        }
     }
     if fidelity == Fidelity::Exact {
         losses.extend(preset.init_script(interpolator).err().map(|_| "environment".into()));
@@ -154,6 +165,21 @@ fn read_command(
     }
     losses.extend(service.entrypoint.is_some().then(|| "entrypoint".into()));
     losses.extend((service.replicas > 1).then(|| "replicas".into()));
+    losses
+}
+
+fn drop_mysql_options(interpolator: &Interpolator, preset: &mut Preset) -> Vec<String> {
+    let mut losses = Vec::new();
+    preset.settings.retain(|name, value| {
+        // Collations such as `utf8mb4_0900_ai_ci` are MySQL's own.
+        let is_shared =
+            SHARED_MYSQL_OPTIONS.split(' ').any(|option| option == name.replace('_', "-"))
+                && !interpolator.reveal(value).contains("_0900_");
+        if !is_shared {
+            losses.push(format!("option --{name}"));
+        }
+        is_shared
+    });
     losses
 }
 

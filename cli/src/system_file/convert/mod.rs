@@ -59,7 +59,7 @@ fn read(conversion: &Conversion<'_>) -> Result<(System, Interpolator), String> {
         if project::files(conversion.sources).is_err() {
             return Err(format!(
                 "found no server in {}: expected a Procfile, a compose.yaml, or a requirements.txt, pyproject.toml, \
-                 Pipfile, package.json or Gemfile with a web framework. Write `web: COMMAND` in a Procfile, or start \
+                 Pipfile, package.json, Gemfile or Cargo.toml with a web framework. Write `web: COMMAND` in a Procfile, or start \
                  from `holdover init`",
                 root.display()
             ));

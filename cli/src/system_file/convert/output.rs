@@ -111,6 +111,7 @@ impl Output {
         self.list("aliases", &place.aliases);
         self.list("after", &place.after);
         self.list("volumes", service.mounts.iter().map(|mount| mount.target.to_string_lossy()));
+        self.set("setup", service.setup.clone());
         let forwards =
             place.forwards.iter().map(|(port, host)| (port.to_string(), host.as_str().into()));
         self.set(

@@ -15,6 +15,10 @@ pub(super) struct Preset {
     pub(super) databases: Vec<String>,
     /// The project's SQL files, at their mounted paths.
     pub(super) scripts: Vec<PathBuf>,
+    /// Those that follow, in the application's database.
+    pub(super) migrations: Vec<PathBuf>,
+    /// The first database that a process's variables name.
+    pub(super) used_database: Option<String>,
     pub(super) settings: BTreeMap<String, String>,
     /// A further port of a stand-in.
     pub(super) port: Option<u16>,
@@ -28,6 +32,8 @@ impl Preset {
             users: BTreeMap::new(),
             databases: Vec::new(),
             scripts: Vec::new(),
+            migrations: Vec::new(),
+            used_database: None,
             settings: BTreeMap::new(),
             port: None,
             idempotency_header: None,
@@ -67,6 +73,19 @@ impl Preset {
         }
     }
 
+    pub(super) fn use_database(&mut self, name: &str, interpolator: &Interpolator) {
+        self.add_database(name, interpolator);
+        self.used_database.get_or_insert(spelling(name, self.databases.iter(), interpolator));
+    }
+
+    /// Each list of SQL files, after the database in which it runs.
+    fn files(&self) -> impl Iterator<Item = (Option<&String>, &Vec<PathBuf>)> {
+        let first = self.databases.first();
+        let lists =
+            [(first, &self.scripts), (self.used_database.as_ref().or(first), &self.migrations)];
+        lists.into_iter().filter(|(_, files)| !files.is_empty())
+    }
+
     /// Returns the `init` script, unless the preset's own user and database suffice.
     pub(super) fn init_script(
         &self,
@@ -74,7 +93,11 @@ impl Preset {
     ) -> Result<Option<String>, String> {
         // The commands of psql and mariadb have quoting rules of their own, so other names are refused.
         let is_plain = |letter: char| letter.is_alphanumeric() || "_-.@/+ ".contains(letter);
-        let scripts = self.scripts.iter().map(|path| path.to_string_lossy().into_owned());
+        let scripts = self
+            .scripts
+            .iter()
+            .chain(&self.migrations)
+            .map(|path| path.to_string_lossy().into_owned());
         let mut names = self.users.keys().chain(&self.databases).cloned().chain(scripts);
         if !names.all(|name| interpolator.reveal(&name).chars().all(is_plain)) {
             return Err(
@@ -96,9 +119,9 @@ impl Preset {
             users.map(|user| format!("CREATE ROLE \"{user}\" LOGIN SUPERUSER;")).collect();
         let databases = self.databases.iter().filter(is_new);
         lines.extend(databases.map(|name| format!("CREATE DATABASE \"{name}\";")));
-        if !self.scripts.is_empty() {
-            lines.extend(self.databases.first().map(|name| format!("\\connect \"{name}\"")));
-            lines.extend(self.scripts.iter().map(|path| format!("\\i '{}'", path.display())));
+        for (database, files) in self.files() {
+            lines.extend(database.map(|name| format!("\\connect \"{name}\"")));
+            lines.extend(files.iter().map(|path| format!("\\i '{}'", path.display())));
         }
         lines
     }
@@ -119,9 +142,9 @@ impl Preset {
         }
         let databases = self.databases.iter();
         lines.extend(databases.map(|name| format!("CREATE DATABASE IF NOT EXISTS `{name}`;")));
-        if !self.scripts.is_empty() {
-            lines.extend(self.databases.first().map(|name| format!("USE `{name}`;")));
-            lines.extend(self.scripts.iter().map(|path| format!("source {}", path.display())));
+        for (database, files) in self.files() {
+            lines.extend(database.map(|name| format!("USE `{name}`;")));
+            lines.extend(files.iter().map(|path| format!("source {}", path.display())));
         }
         lines
     }

@@ -76,11 +76,12 @@ pub(super) enum Role {
     Migration,
 }
 
-/// The absolute paths of a `build`.
+/// The absolute paths of a `build`, and its stage.
 #[derive(Clone)]
 pub(super) struct Build {
     pub(super) context: PathBuf,
     pub(super) dockerfile: PathBuf,
+    pub(super) target: Option<String>,
 }
 
 /// A service in the terms of a system file. Its commands, image, user and directory have placeholders for secrets.
@@ -94,6 +95,8 @@ pub(super) struct Service {
     pub(super) entrypoint: Option<Vec<String>>,
     pub(super) command: Option<Vec<String>>,
     pub(super) health_check: Option<Vec<String>>,
+    /// The command that fills its volumes once.
+    pub(super) setup: Option<Vec<String>>,
     /// The first TCP port, as a suggestion for `ready`.
     pub(super) port: Option<u16>,
     /// The first port on the developer's machine.
@@ -134,7 +137,8 @@ impl Service {
             let path = |directory, text| Base { directory, interpolator }.path(text);
             let context = path(context.directory, build["context"].as_str().unwrap_or("."));
             let dockerfile = path(&context, build["dockerfile"].as_str().unwrap_or("Dockerfile"));
-            Build { context, dockerfile }
+            let target = build["target"].as_str().map(|name| interpolator.reveal(name));
+            Build { context, dockerfile, target: target.filter(|name| !name.is_empty()) }
         });
         let is_built = build.is_some();
         let built_image = is_built.then(|| format!("{}-{name}", context.project));
@@ -179,7 +183,9 @@ impl Service {
     }
 
     pub(super) fn guess(&mut self, text: String) {
-        self.guesses.push(text);
+        if !self.guesses.contains(&text) {
+            self.guesses.push(text);
+        }
     }
 
     pub(super) fn omit(&mut self, key: &str, reason: &str) {

@@ -8,8 +8,10 @@ use serde_json::{Value, json};
 
 use super::super::names::HOSTS_MAX;
 use super::environment::{Environment, References};
+use super::git;
 use super::interpolation::{Interpolator, Scope};
 use super::keys::{Keys, NO_EQUIVALENT, Omission};
+use super::location::shown;
 use super::output::{Output, one_line};
 use super::preset::{Kind, Preset};
 use super::project::{self, Project};
@@ -83,6 +85,23 @@ impl System {
             name = format!("{wanted}{number}");
         }
         name
+    }
+
+    /// Adds a note once.
+    pub(super) fn note(&mut self, text: String) {
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
+
+    /// A system file cannot refer to the commands of a Procfile, a Dockerfile or a manifest.
+    pub(super) fn warn_if_ignored(&mut self, file: &Path) {
+        if file.is_file() && git::ignores(file) {
+            self.note(format!(
+                "Git ignores {}, but its commands may be copied. Check them for credentials.",
+                shown(file)
+            ));
+        }
     }
 
     pub(super) fn leave_out(&mut self, service: &str, reason: &str) {
@@ -363,7 +382,12 @@ fn refer(
         let names = Vec::from_iter(service.environment.guessed.clone()).join(", ");
         service.guess(format!("the value of {names}"));
     }
-    let commands = [&mut service.entrypoint, &mut service.command, &mut service.health_check];
+    let commands = [
+        &mut service.entrypoint,
+        &mut service.command,
+        &mut service.health_check,
+        &mut service.setup,
+    ];
     let mut texts: Vec<_> = commands.into_iter().flatten().flatten().collect();
     if matches!(service.runner, Runner::Image) {
         texts.push(&mut service.image);

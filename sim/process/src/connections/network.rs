@@ -168,8 +168,9 @@ impl Network {
 
     fn miss<'a>(&'a self, from: &'a Host, peer: SocketAddr) -> Option<Miss<'a>> {
         let port = peer.port();
-        let target = match peer.ip().to_canonical() {
-            address if address.is_loopback() || address.is_unspecified() => Target::Localhost,
+        let address = peer.ip().to_canonical();
+        let target = match address {
+            _ if address.is_loopback() || address.is_unspecified() => Target::Localhost,
             // Cloud SDKs probe a link-local address, and expect no answer elsewhere.
             IpAddr::V4(address) if address.is_link_local() => return None,
             // Programs resolve names only to IPv4, and try that too for a forwarded port.

@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 
 use super::super::interpolation::Interpolator;
 use super::super::service::{Role, Service};
+use super::command_line;
 use super::manifest::Manifest;
 use super::source_code::{self, SourceCode};
+use super::text::read_text;
 
 /// Enough for `backend` and `apps/api`.
 const DEPTH_MAX: usize = 2;
@@ -32,6 +34,8 @@ pub(super) struct Application {
     pub(super) manifest: Manifest,
     /// The files that describe it, for the report.
     pub(super) files: Vec<PathBuf>,
+    /// The directories of the project's other Node packages that it depends on.
+    libraries: Vec<PathBuf>,
     code: OnceCell<SourceCode>,
 }
 
@@ -40,7 +44,9 @@ impl Application {
     pub(super) fn find(root: &Path, notes: &mut Vec<String>) -> Result<Applications, String> {
         let mut all = Applications::new();
         for directory in source_code::directories(root, DEPTH_MAX) {
-            let manifest = match Manifest::read(&directory) {
+            let is_cargo_member =
+                all.values().any(|known| known.manifest.cargo.members.contains(&directory));
+            let manifest = match Manifest::read(&directory, is_cargo_member) {
                 Ok(manifest) => manifest,
                 Err(error) if directory == root => return Err(error),
                 Err(error) => {
@@ -49,7 +55,8 @@ impl Application {
                 }
             };
             let files = manifest.files.clone();
-            let application = Self { directory, manifest, files, code: OnceCell::new() };
+            let application =
+                Self { directory, manifest, files, libraries: Vec::new(), code: OnceCell::new() };
             if application.directory == root
                 || application.has_manifest()
                 || application.has_file("Procfile")
@@ -57,11 +64,41 @@ impl Application {
                 all.insert(application.directory.clone(), application);
             }
         }
+        link_libraries(&mut all);
         Ok(all)
     }
 
     pub(super) fn code(&self) -> &SourceCode {
-        self.code.get_or_init(|| SourceCode::search(&self.directory))
+        self.code.get_or_init(|| SourceCode::search(&self.directory, &self.libraries))
+    }
+
+    /// Whether its code or its framework reads a variable.
+    pub(super) fn reads(&self, variable: &str) -> bool {
+        let of_frameworks = [("FLASK_", "flask"), ("ROCKET_", "rocket"), ("APP_", "config")];
+        self.code().variables.contains(variable)
+            || of_frameworks
+                .iter()
+                .any(|(prefix, package)| variable.starts_with(prefix) && self.manifest.has(package))
+    }
+
+    pub(super) fn uses_sqlite(&self) -> bool {
+        self.manifest.first_of(&["sqlite", "sqlite3", "better-sqlite3", "aiosqlite"]).is_some()
+            || self.code().names_sqlite
+    }
+
+    /// The names of its directory, its packages and its Git remotes.
+    pub(super) fn names(&self) -> Vec<String> {
+        let mut names = self.manifest.names.clone();
+        names.extend(self.directory.file_name().map(|name| name.to_string_lossy().into()));
+        let settings = read_text(&self.directory.join(".git/config")).unwrap_or_default();
+        let remotes = settings.split('[').filter(|section| section.starts_with("remote "));
+        let urls =
+            remotes.flat_map(str::lines).filter_map(|line| line.trim().strip_prefix("url = "));
+        names.extend(
+            urls.filter_map(|url| url.trim_end_matches(".git").rsplit('/').next())
+                .map(String::from),
+        );
+        names
     }
 
     pub(super) fn has_file(&self, name: &str) -> bool {
@@ -72,14 +109,21 @@ impl Application {
         !self.manifest.files.is_empty()
     }
 
+    pub(super) fn has_interpreted_server(&self) -> bool {
+        self.manifest.first_of(&OTHER_SERVERS).or(self.manifest.first_of(&NODE_SERVERS)).is_some()
+            || self.has_file("manage.py")
+    }
+
     /// How surely it is the project's server, with 0 for the surest. `None` if nothing suggests a server.
     pub(super) fn server_rank(&self) -> Option<usize> {
         let has_any = |packages: &[&str]| self.manifest.first_of(packages).is_some();
         let signs = [
             self.has_file("Procfile"),
-            has_any(&OTHER_SERVERS) || has_any(&NODE_SERVERS) || self.has_file("manage.py"),
+            self.has_interpreted_server(),
+            self.manifest.cargo.has_server_crate(),
             has_any(&NODE_PAGE_SERVERS),
             self.manifest.script("start").is_some_and(|script| script.starts_with("node ")),
+            self.manifest.has_compiled_driver(),
         ];
         signs.iter().position(|is_shown| *is_shown)
     }
@@ -89,6 +133,35 @@ impl Application {
             self.manifest.has(tool) || self.manifest.node.dev_dependencies.contains_key(*tool)
         };
         self.server_rank().is_none() && BROWSER_TOOLS.iter().any(has)
+    }
+}
+
+/// Gives each Node package the dependencies and the code of those beside it that it depends on.
+fn link_libraries(all: &mut Applications) {
+    let mut by_name = BTreeMap::new();
+    for Application { directory, manifest, .. } in all.values() {
+        if let Some(name) = manifest.node.name.as_str() {
+            let dependencies: Vec<_> = manifest.node.dependencies.keys().cloned().collect();
+            by_name.insert(name.to_owned(), (directory.clone(), dependencies));
+        }
+    }
+    for application in all.values_mut() {
+        let mut waiting: Vec<_> = application.manifest.node.dependencies.keys().cloned().collect();
+        while let Some(name) = waiting.pop() {
+            if let Some((directory, dependencies)) = by_name.get(&name)
+                && !application.libraries.contains(directory)
+            {
+                application.libraries.push(directory.clone());
+                application.files.push(directory.join("package.json"));
+                // A front end that imports the types of a server is no server.
+                let is_server =
+                    |name: &str| NODE_SERVERS.contains(&name) || NODE_PAGE_SERVERS.contains(&name);
+                application
+                    .manifest
+                    .inherit(dependencies.iter().filter(|name| !is_server(name)).cloned());
+                waiting.extend(dependencies.iter().cloned());
+            }
+        }
     }
 }
 
@@ -122,6 +195,22 @@ impl Process {
         let mut names = application.code().variables.clone();
         names.extend(self.service.environment.values.keys().cloned());
         names.into_iter().collect()
+    }
+
+    pub(super) fn has_sqlite_url(&self, interpolator: &Interpolator) -> bool {
+        self.service
+            .environment
+            .values
+            .values()
+            .any(|value| interpolator.reveal(value).starts_with("sqlite:"))
+    }
+
+    /// Makes its line start its program directly.
+    pub(super) fn remove_launchers(&mut self, manifest: &Manifest) {
+        if command_line::needs_script_path(&self.line, manifest) {
+            self.service.environment.search_path.clone_from(&manifest.script_path);
+        }
+        self.line = command_line::direct(&self.line, manifest);
     }
 
     /// Gives a variable a guessed value.

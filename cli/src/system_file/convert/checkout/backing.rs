@@ -82,7 +82,15 @@ const BACKINGS: [Backing; 4] = [
         kind: Kind::Smtp,
         host: "mail",
         schemes: &["smtp", "smtps"],
-        packages: &["flask-mail", "fastapi-mail", "emails", "aiosmtplib", "nodemailer", "mail"],
+        packages: &[
+            "flask-mail",
+            "fastapi-mail",
+            "emails",
+            "aiosmtplib",
+            "nodemailer",
+            "mail",
+            "lettre",
+        ],
         prefixes: &["SMTP", "MAIL", "EMAIL", "MAILER"],
     },
 ];
@@ -134,7 +142,7 @@ impl Backing {
     fn sign_in_code(&self, application: &Application) -> Option<String> {
         let code = application.code();
         if let Some(package) = application.manifest.first_of(self.packages) {
-            Some(format!("the package {package}"))
+            Some(format!("the package {}", application.manifest.provider(package)))
         } else if code.prisma_provider == Some(self.schemes[0]) {
             Some("Prisma's schema".into())
         } else {
@@ -162,19 +170,18 @@ pub(super) fn add_presets(
         .map(|backing| (backing, backing.sign_in_variables(process, interpolator)))
         .collect();
     signs.extend(BACKINGS.iter().map(|backing| (backing, backing.sign_in_code(application))));
-    let has_sqlite_url = process
-        .service
-        .environment
-        .values
-        .values()
-        .any(|value| interpolator.reveal(value).starts_with("sqlite:"));
+    let has_sqlite_url = process.has_sqlite_url(interpolator);
     if process.role == Role::Migration && !application.has_manifest() && !has_sqlite_url {
         signs.push((&BACKINGS[0], Some("the Procfile's migration".into())));
     }
     let mut variables = process.service.environment.values.iter();
-    if variables.any(|(name, value)| {
-        is_engine_setting(name) && interpolator.reveal(value).contains("sqlite")
-    }) {
+    // A binary with both drivers chooses by its URL.
+    let is_sqlite_binary = has_sqlite_url && !application.manifest.cargo.binaries.is_empty();
+    if is_sqlite_binary
+        || variables.any(|(name, value)| {
+            is_engine_setting(name) && interpolator.reveal(value).contains("sqlite")
+        })
+    {
         signs.retain(|(backing, _)| !Preset::new(backing.kind).is_sql());
     }
     for (backing, sign) in signs {
@@ -226,6 +233,10 @@ pub(super) fn connect(
         let has_url = link.rewrite_urls(&names);
         if backing.kind != Kind::Smtp {
             link.add_urls(&names, has_group || has_url, application);
+        }
+        // Unlike other drivers, it demands TLS by default.
+        if backing.kind == Kind::Postgres && application.manifest.has("github.com/lib/pq") {
+            process.set("PGSSLMODE", "disable");
         }
     }
 }
@@ -312,7 +323,7 @@ impl Link<'_> {
             }
             Field::Database if self.preset.is_sql() => {
                 let database = old.unwrap_or_else(|| self.usual_database());
-                self.preset.add_database(&database, self.interpolator);
+                self.preset.use_database(&database, self.interpolator);
                 Some(database)
             }
             Field::Password if self.preset.is_sql() => {
@@ -369,7 +380,7 @@ impl Link<'_> {
             let user = self.name_in(hidden, &ValuePart::User).unwrap_or_else(|| self.usual_user());
             let database = path.get_or_insert_with(|| self.usual_database());
             self.preset.add_user(&decode(&user), PASSWORD, self.interpolator);
-            self.preset.add_database(&decode(database), self.interpolator);
+            self.preset.use_database(&decode(database), self.interpolator);
             login = format!("{user}:{PASSWORD}@");
         }
         let path = match path {
@@ -417,6 +428,12 @@ impl Link<'_> {
                 || is_sql && *name == PRISMA_DIRECT_URL
         };
         let mut names: Vec<_> = names.iter().map(String::as_str).filter(is_url).collect();
+        // Beside it, a name such as `POSTCODE_DATABASE_URL` may be that of a download.
+        if names.contains(&"DATABASE_URL") {
+            names.retain(|name| {
+                ["DATABASE_URL", PRISMA_DIRECT_URL].contains(name) || self.value(name).is_some()
+            });
+        }
         if names.is_empty() && !is_connected {
             names.push(if is_sql { "DATABASE_URL" } else { "REDIS_URL" });
         }
@@ -440,6 +457,8 @@ impl Link<'_> {
                 format!("{usual}+{driver}")
             }
             Some(driver @ ("mysql2" | "trilogy")) if manifest.has("rails") => driver.into(),
+            // Some crates know only the short form.
+            Some("postgres") if !manifest.cargo.binaries.is_empty() => "postgres".into(),
             _ => usual.into(),
         }
     }

@@ -17,7 +17,9 @@ const SCRIPT_DEPTH_MAX: usize = 4;
 static PORT_VARIABLE: LazyLock<Regex> = LazyLock::new(|| pattern(r"\$PORT\b|\$\{PORT(:?-\d+)?\}"));
 
 static PORT_OPTION: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(r#"(?:--port[ =]| -p ?|runserver |(?:0\.0\.0\.0|\[::\]|[ ='"]0?):)([0-9]{2,5})\b"#)
+    pattern(
+        r#"(?:--port[ =]| -p ?|runserver |(?:0\.0\.0\.0|\[::\]|[ ='"]|(?:-b|--bind|runserver)[ ='"]+0):)([0-9]{2,5})\b"#,
+    )
 });
 
 static LOOPBACK_OPTION: LazyLock<Regex> =
@@ -66,6 +68,11 @@ pub(super) fn join(words: &[String]) -> String {
     {
         return line.trim().into();
     }
+    quote(words)
+}
+
+/// Like [`join`], but the result is always one simple command.
+pub(super) fn quote(words: &[String]) -> String {
     // shlex refuses the NUL of a secret's placeholder.
     let quote = |word: &String| {
         let is_plain =
@@ -101,8 +108,17 @@ pub(super) fn chain(first: &str, second: &str) -> String {
     format!("(\n{first}\n) && {second}")
 }
 
-/// Splits `a && b` and `a; b`, but no line with both.
-pub(super) fn steps(line: &str) -> Vec<String> {
+/// The line that runs simple commands in the background of a server. If one fails, all stop, as with foreman.
+pub(super) fn beside(workers: &[String], server: &str) -> String {
+    let mut line = String::from("{ ");
+    for worker in workers {
+        line.extend([worker, " || kill -KILL $$ & "]);
+    }
+    line + &format!("exec {}; }}", quote(&words(server)))
+}
+
+/// The texts between the separators of any line.
+fn pieces(line: &str) -> Vec<String> {
     let mut steps = Vec::new();
     let mut start = 0;
     for separator in SEPARATOR.captures_iter(line).filter_map(|found| found.get(1)) {
@@ -111,6 +127,12 @@ pub(super) fn steps(line: &str) -> Vec<String> {
     }
     steps.push(line[start..].trim().into());
     steps.retain(|step| !step.is_empty());
+    steps
+}
+
+/// Splits `a && b` and `a; b`, but no line with both.
+pub(super) fn steps(line: &str) -> Vec<String> {
+    let steps = pieces(line);
     if separators(line).len() > 1 || steps.iter().any(|step| is_compound(step)) {
         vec![line.into()]
     } else {
@@ -123,15 +145,41 @@ pub(super) fn is_migration(step: &str) -> bool {
 }
 
 /// Whether a container's command suits the checkout: it has no path of the image, and does not wait for edits.
-pub(super) fn is_portable(line: &str) -> bool {
-    let is_of_image = |word: &str| {
-        (word.starts_with('/') || word.starts_with("../"))
-            && !["/bin/", "/usr/bin/", "/dev/", "/tmp/"].iter().any(|start| word.starts_with(start))
-    };
+pub(super) fn is_portable(line: &str, manifest: &Manifest) -> bool {
+    // Cargo's output may be anywhere.
+    let cargo = &manifest.cargo;
+    let line = cargo
+        .started_by(line)
+        .fold(line.to_owned(), |line, binary| line.replace(&cargo.program(binary), "_"));
     !line.is_empty()
         && !line.starts_with('-')
-        && !WATCHER.is_match(line)
-        && !line.split([' ', '=', '\'', '"']).any(is_of_image)
+        && !WATCHER.is_match(&line)
+        && !has_path_of_image(&line)
+}
+
+pub(super) fn has_path_of_image(text: &str) -> bool {
+    text.split([' ', '=', '\'', '"']).any(|word| {
+        (word.starts_with('/') || word.starts_with("../"))
+            && !["/bin/", "/usr/bin/", "/dev/", "/tmp/"].iter().any(|start| word.starts_with(start))
+    })
+}
+
+/// The words of each simple step, from its program on.
+pub(super) fn simple_commands(line: &str) -> Vec<Vec<String>> {
+    let is_prefix = |word: &String| word.contains('=') || word == "env" || word == "exec";
+    let steps = steps(line).into_iter().filter(|step| is_simple(step));
+    steps
+        .filter_map(|step| Some(shlex::split(&step)?.into_iter().skip_while(is_prefix).collect()))
+        .collect()
+}
+
+/// Whether a line has an npm script that may start the program of a package, once it runs without npm.
+pub(super) fn needs_script_path(line: &str, manifest: &Manifest) -> bool {
+    let expanded = without_launchers(line, manifest, 0);
+    expanded != without_launchers(line, manifest, SCRIPT_DEPTH_MAX)
+        && simple_commands(&expanded)
+            .iter()
+            .any(|words| words.first().is_none_or(|program| program != "node"))
 }
 
 /// Removes launchers and reloaders, which slow down each run and keep signals from the server.
@@ -171,18 +219,12 @@ fn without_launchers(line: &str, manifest: &Manifest, depth: usize) -> String {
         {
             return without_launchers(script, manifest, depth + 1);
         }
-        // npm puts the programs of packages on a script's PATH.
-        let program = words.iter().position(|word| !word.contains('=')).unwrap_or_default();
-        let is_global = [
-            "node", "npm", "npx", "yarn", "pnpm", "bun", "sh", "bash", "echo", "mkdir", "cp", "rm",
-            "sleep",
-        ]
-        .contains(&words[program]);
-        if depth == 0 || is_global || words[program].contains('/') {
-            return step.to_owned();
+        let (variables, command) =
+            words.split_at(words.iter().take_while(|word| word.contains('=')).count());
+        match manifest.cargo.direct(command) {
+            Some(binary) => [variables, &[binary.as_str()]].concat().join(" "),
+            None => step.to_owned(),
         }
-        let path = format!("node_modules/.bin/{}", words[program]);
-        [&words[..program], &[path.as_str()], &words[program + 1..]].concat().join(" ")
     };
     join_like(line, &steps(line).iter().map(convert).collect::<Vec<_>>())
 }
@@ -214,8 +256,11 @@ pub(super) fn on_all_addresses(line: &str) -> String {
     BARE_RUNSERVER.replace(&line, with_address).into()
 }
 
+/// The port of the server, which is the last command. An earlier one may wait for a database.
 pub(super) fn port(line: &str) -> Option<u16> {
-    PORT_OPTION.captures_iter(line).last()?[1].parse().ok()
+    let server =
+        pieces(line).into_iter().rfind(|piece| !["done", "fi", "wait", "}"].contains(&&**piece))?;
+    PORT_OPTION.captures_iter(&server).last()?[1].parse().ok()
 }
 
 pub(super) fn with_port(line: &str, port: u16) -> String {
@@ -278,6 +323,9 @@ mod tests {
     fn ports_and_migrations_are_told_from_similar_words() {
         assert_eq!(port("gunicorn a:app --bind 0.0.0.0:5000 -w 40"), Some(5000));
         assert_eq!(port("rq worker --url redis://cache:6379"), None);
+        assert_eq!(port("until pg_isready -p 5432; do sleep 1; done; python3 app.py"), None);
+        assert_eq!(port("puma -t 0:16 -p $PORT"), None);
+        assert_eq!(port("manage.py runserver 0:81"), Some(81));
         assert!(is_migration("npm run migration:run") && is_migration("bin/rails db:migrate"));
         assert!(!is_migration("gunicorn seedbank.wsgi") && !is_migration("node immigrate.js"));
     }

@@ -3,6 +3,7 @@
 use holdover::events::text::shell_word;
 
 use super::super::location::shown;
+use super::super::service::Role;
 use super::application::{Application, NODE_PAGE_SERVERS, NODE_SERVERS};
 use super::source_code;
 
@@ -32,7 +33,21 @@ fn manage(application: &Application, arguments: &str) -> Option<String> {
     is_django.then(|| format!("python3 {} {arguments}", shell_word(&path)))
 }
 
+pub(super) fn binaries(application: &Application, role: Role) -> impl Iterator<Item = Convention> {
+    let cargo = &application.manifest.cargo;
+    cargo.with_role(role).map(|binary| because("Cargo.toml", cargo.program(binary)))
+}
+
 pub(super) fn web(application: &Application) -> Option<Convention> {
+    let binary = binaries(application, Role::Web).next();
+    // Beside a Rust server, a script `start` serves its front end.
+    if application.manifest.cargo.has_server_crate() && !application.has_interpreted_server() {
+        return binary;
+    }
+    interpreted_server(application).or(binary)
+}
+
+fn interpreted_server(application: &Application) -> Option<Convention> {
     let manifest = &application.manifest;
     let code = application.code();
     // A single thread would hide races.
@@ -85,7 +100,10 @@ fn flask_object(application: &Application) -> Option<&str> {
 
 pub(super) fn port(application: &Application, line: &str) -> u16 {
     let has_any = |packages: &[&str]| application.manifest.first_of(packages).is_some();
-    if line.contains("flask run") {
+    let code = application.code();
+    if application.manifest.cargo.started_by(line).next().is_some() {
+        code.listener.as_ref().map(|listener| listener.port).or(code.port_setting).unwrap_or(8000)
+    } else if line.contains("flask run") {
         5000
     } else if has_any(&NODE_SERVERS) || has_any(&NODE_PAGE_SERVERS) || has_any(&["rails"]) {
         3000
@@ -113,6 +131,7 @@ pub(super) fn worker(application: &Application) -> Option<Convention> {
     let others = [
         ("rq", "rq worker"),
         ("sidekiq", "bundle exec sidekiq"),
+        ("solid-queue", "bin/jobs"),
         ("good-job", "bundle exec good_job start"),
         ("delayed-job-active-record", "bundle exec rake jobs:work"),
     ];
@@ -122,6 +141,9 @@ pub(super) fn worker(application: &Application) -> Option<Convention> {
 }
 
 pub(super) fn migration(application: &Application) -> Option<Convention> {
+    if let Some(binary) = binaries(application, Role::Migration).next() {
+        return Some(binary);
+    }
     if let Some(line) = manage(application, "migrate --noinput") {
         return Some(because("Django", line));
     }
@@ -130,6 +152,9 @@ pub(super) fn migration(application: &Application) -> Option<Convention> {
         && let Some(object) = flask_object(application)
     {
         return Some(because("Flask-Migrate", format!("flask --app '{object}' db upgrade")));
+    }
+    if application.manifest.has("rails") && application.has_file("db/migrate") {
+        return Some(because("Rails", "bundle exec rails db:prepare"));
     }
     let by_file = |files: &[(&str, &str)]| {
         files
@@ -161,13 +186,14 @@ pub(super) fn migration(application: &Application) -> Option<Convention> {
 
 /// The commands that the user runs first, because a simulation has no internet.
 pub(super) fn installation(application: &Application) -> Vec<String> {
+    application.manifest.installers.iter().map(|line| in_directory(application, line)).collect()
+}
+
+pub(super) fn in_directory(application: &Application, line: &str) -> String {
     let directory = shown(&application.directory);
-    let locate = |line: &String| {
-        if directory.is_empty() {
-            line.clone()
-        } else {
-            format!("(cd {} && {line})", shell_word(&directory))
-        }
-    };
-    application.manifest.installers.iter().map(locate).collect()
+    if directory.is_empty() {
+        line.into()
+    } else {
+        format!("(cd {} && {line})", shell_word(&directory))
+    }
 }

@@ -3,9 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use holdover_wire::field_name::split;
 use serde::Deserialize;
 
-use super::super::location::shown;
+use super::super::location::{relative, shown};
+use super::cargo_workspace::Workspace;
+use super::text::{parse_toml, read_text};
+
+/// Each database, with the words by which the crates, features and Go modules for it are named.
+const DRIVER_WORDS: [(&str, &[&str]); 4] = [
+    ("postgres", &["postgres", "postgresql", "pgx", "pq"]),
+    ("mysql", &["mysql"]),
+    ("redis", &["redis", "redigo", "fred", "sidekiq"]),
+    ("sqlite", &["sqlite", "sqlite3", "rusqlite"]),
+];
 
 /// The first of these that exists is read, with the files that it includes.
 const REQUIREMENTS: [&str; 5] = [
@@ -21,7 +32,14 @@ pub(super) struct Manifest {
     pub(super) files: Vec<PathBuf>,
     /// The packages of all languages, in lower case and with `-` for `_`. Those for development are left out.
     packages: BTreeSet<String>,
+    /// The crate or module that drives each database. The databases count as packages too.
+    drivers: BTreeMap<&'static str, String>,
+    /// Those of its own packages.
+    pub(super) names: Vec<String>,
     pub(super) node: PackageJson,
+    /// The directories that npm adds to a script's `PATH`.
+    pub(super) script_path: Vec<String>,
+    pub(super) cargo: Workspace,
     /// The commands that install the packages.
     pub(super) installers: Vec<String>,
 }
@@ -29,15 +47,17 @@ pub(super) struct Manifest {
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct PackageJson {
+    pub(super) name: serde_json::Value,
     pub(super) main: serde_json::Value,
     /// Some projects keep a list of comments here.
     scripts: BTreeMap<String, serde_json::Value>,
-    dependencies: BTreeMap<String, serde_json::Value>,
+    pub(super) dependencies: BTreeMap<String, serde_json::Value>,
     pub(super) dev_dependencies: BTreeMap<String, serde_json::Value>,
 }
 
 impl Manifest {
-    pub(super) fn read(directory: &Path) -> Result<Self, String> {
+    /// A member of a Cargo workspace is read with that workspace.
+    pub(super) fn read(directory: &Path, is_cargo_member: bool) -> Result<Self, String> {
         let mut manifest = Self::default();
         let has = |name: &str| directory.join(name).is_file();
         let mut python_installer = None;
@@ -68,13 +88,83 @@ impl Manifest {
                 .map_err(|error| format!("{}: {error}", shown(&path)))?;
             manifest.packages.extend(manifest.node.dependencies.keys().cloned());
             let tools = [("pnpm-lock.yaml", "pnpm"), ("yarn.lock", "yarn")];
-            let tool = tools.iter().find(|(lock, _)| has(lock)).map_or("npm", |(_, tool)| tool);
+            let root = node_root(directory);
+            let of_lock = tools.iter().find(|(lock, _)| has(lock) || root.join(lock).is_file());
+            let tool = of_lock.map_or("npm", |(_, tool)| tool);
+            manifest.script_path = [directory, root]
+                .map(|own| relative(&own.join("node_modules/.bin"), directory))
+                .into();
+            manifest.script_path.dedup();
+            let name = manifest.node.name.as_str().and_then(|name| name.rsplit('/').next());
+            manifest.names.extend(name.map(String::from));
             manifest.installers.push(format!("{tool} install"));
             if manifest.script("build").is_some() {
                 manifest.installers.push(format!("{tool} run build"));
             }
         }
+        // Nothing else tells how a Go program starts outside its image.
+        if has("go.mod") && has("Procfile") {
+            manifest.read_go_module(&directory.join("go.mod"))?;
+        }
+        if has("Cargo.toml") && !is_cargo_member {
+            manifest.read_cargo(directory)?;
+        }
         Ok(manifest)
+    }
+
+    fn read_go_module(&mut self, path: &Path) -> Result<(), String> {
+        for line in self.open(path)?.lines().filter(|line| !line.contains("// indirect")) {
+            match line.split_whitespace().collect::<Vec<_>>()[..] {
+                ["module", name, ..] => {
+                    self.names.extend(name.rsplit('/').next().map(String::from));
+                }
+                ["require", module, _, ..] | [module, _, ..] if module.contains('.') => {
+                    self.add_compiled(module, module);
+                }
+                _ => {}
+            }
+        }
+        self.installers.push("go build -o . ./...".into());
+        Ok(())
+    }
+
+    fn read_cargo(&mut self, directory: &Path) -> Result<(), String> {
+        self.cargo = Workspace::read(directory)?;
+        if !self.cargo.binaries.is_empty() {
+            self.files.push(directory.join("Cargo.toml"));
+        }
+        self.names.extend(self.cargo.binaries.iter().map(|binary| binary.package.clone()));
+        for (name, features) in self.cargo.crates() {
+            for label in features.iter().chain([&name]) {
+                self.add_compiled(&name, label);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a crate or module, and the database that `label` names.
+    fn add_compiled(&mut self, package: &str, label: &str) {
+        self.packages.insert(package.into());
+        for (database, words) in DRIVER_WORDS {
+            if split(label).iter().any(|word| words.contains(&word.as_str())) {
+                self.packages.insert(database.into());
+                self.drivers.entry(database).or_insert(package.into());
+            }
+        }
+    }
+
+    /// The name under which the manifest has a package.
+    pub(super) fn provider<'a>(&'a self, package: &'a str) -> &'a str {
+        self.drivers.get(package).map_or(package, String::as_str)
+    }
+
+    pub(super) fn has_compiled_driver(&self) -> bool {
+        !self.drivers.is_empty()
+    }
+
+    /// Adds the dependencies of a package of the same workspace.
+    pub(super) fn inherit(&mut self, packages: impl IntoIterator<Item = String>) {
+        self.packages.extend(packages);
     }
 
     pub(super) fn has(&self, package: &str) -> bool {
@@ -131,12 +221,10 @@ impl Manifest {
 
     /// Returns whether the file has dependencies, and not only the settings of tools.
     fn read_toml(&mut self, path: &Path) -> Result<bool, String> {
-        let text = read_text(path)?;
-        let tree: serde_json::Value = toml::from_str(&text).map_err(|error| {
-            let before = text.bytes().take(error.span().map_or(0, |span| span.start));
-            let line = before.filter(|byte| *byte == b'\n').count() + 1;
-            format!("{}:{line}: {}", shown(path), error.message())
-        })?;
+        let tree: serde_json::Value = parse_toml(path, &read_text(path)?)?;
+        let names = [&tree["project"]["name"], &tree["tool"]["poetry"]["name"]];
+        self.names
+            .extend(names.into_iter().filter_map(serde_json::Value::as_str).map(String::from));
         let listed = tree["project"]["dependencies"].as_array().into_iter().flatten();
         let mut requirements: Vec<_> = listed.filter_map(serde_json::Value::as_str).collect();
         for table in [&tree["tool"]["poetry"]["dependencies"], &tree["packages"]] {
@@ -154,12 +242,14 @@ impl Manifest {
     }
 }
 
-/// Reads a file with any line endings.
-pub(super) fn read_text(path: &Path) -> Result<String, String> {
-    if !path.is_file() {
-        return Err(format!("{}: expected a file", shown(path)));
-    }
-    let text =
-        crate::text_file::read_unicode(Path::new(&shown(path)), crate::text_file::BYTES_MAX)?;
-    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+/// The directory whose lock file and `node_modules` a package shares.
+fn node_root(directory: &Path) -> &Path {
+    let has_members = |above: &&Path| {
+        above.join("pnpm-workspace.yaml").is_file()
+            || read_text(&above.join("package.json"))
+                .ok()
+                .and_then(|text| serde_json::from_str::<serde_json::Value>(&text).ok())
+                .is_some_and(|package| package.get("workspaces").is_some())
+    };
+    directory.ancestors().find(has_members).unwrap_or(directory)
 }

@@ -5,19 +5,31 @@
 
 mod application;
 mod backing;
+mod cargo_project;
+mod cargo_workspace;
 mod command_line;
+mod containers;
 mod conventions;
+mod dockerfile;
+mod listening;
 mod manifest;
+mod missing_files;
 mod private_line;
 mod process_files;
 mod processes;
+mod rust_service;
 mod sdks;
+mod shared_file;
 mod source_code;
+mod sql_migrations;
+mod text;
 mod variables;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use url::Url;
 
 use super::interpolation::Interpolator;
 use super::known_image::{self, Fidelity};
@@ -73,6 +85,9 @@ pub(super) fn read(
             }
         }
     }
+    for application in applications.values() {
+        rust_service::complete(application, &mut processes, &mut system);
+    }
     system.label = Vec::from_iter(files).join(", ");
     let mut services = processes::finish(processes, &applications, &mut system, &interpolator);
     services.append(&mut system.services);
@@ -118,7 +133,10 @@ fn drop_unused_images(system: &mut System, interpolator: &Interpolator) {
         let names_it = |value: &String| {
             let value = interpolator.reveal(value);
             let port = other.port.map(|port| format!("localhost:{port}"));
-            value.split([':', '/', '@', ',']).any(|word| word == other.name)
+            // The user and the path of a URL name no host.
+            let url = Url::parse(&value).ok().filter(|_| !value.contains(','));
+            let hosts = url.as_ref().and_then(Url::host_str).unwrap_or(&value);
+            hosts.split([':', '/', '@', ',']).any(|word| word == other.name)
                 || port.is_some_and(|port| port != "localhost:80" && value.contains(&port))
         };
         user.dependencies.iter().any(|dependency| dependency.service == other.name)

@@ -1,10 +1,9 @@
-//! The commands in a Procfile, a Dockerfile and uWSGI's settings.
+//! The commands in a Procfile and in uWSGI's settings.
 
 use std::path::Path;
 
 use super::super::location::shown;
-use super::command_line;
-use super::manifest::read_text;
+use super::text::read_text;
 
 /// Returns each process's name and its line for the shell.
 pub(super) fn procfile(path: &Path) -> Result<Vec<(String, String)>, String> {
@@ -30,31 +29,6 @@ pub(super) fn procfile(path: &Path) -> Result<Vec<(String, String)>, String> {
         entries.push((name.into(), command.trim().into()));
     }
     Ok(entries)
-}
-
-/// The last command and port that a Dockerfile sets.
-#[derive(Default)]
-pub(super) struct Dockerfile {
-    pub(super) line: Option<String>,
-    pub(super) port: Option<u16>,
-}
-
-impl Dockerfile {
-    pub(super) fn parse(text: &str) -> Self {
-        let mut file = Self::default();
-        for line in text.replace("\\\n", " ").lines() {
-            let (instruction, rest) = line.trim().split_once([' ', '\t']).unwrap_or_default();
-            let rest = rest.trim();
-            if instruction.eq_ignore_ascii_case("CMD") {
-                let words = serde_json::from_str::<Vec<String>>(rest);
-                let line = words.map_or_else(|_| rest.into(), |words| command_line::join(&words));
-                file.line = Some(line).filter(|line| !line.contains('\0'));
-            } else if instruction.eq_ignore_ascii_case("EXPOSE") {
-                file.port = rest.split([' ', '/']).next().and_then(|port| port.parse().ok());
-            }
-        }
-        file
-    }
 }
 
 /// Returns the workers that uWSGI always starts beside its server.

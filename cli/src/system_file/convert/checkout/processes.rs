@@ -3,18 +3,17 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::super::git;
 use super::super::interpolation::Interpolator;
 use super::super::keys::Omission;
 use super::super::location::shown;
-use super::super::service::{Condition, Dependency, Local, Role, Runner, Service};
+use super::super::service::{Dependency, Local, Role, Runner, Service};
 use super::super::system::{SERVICES_MAX, System};
 use super::application::{Application, Applications, Process};
-use super::command_line;
 use super::conventions::{self, Convention};
-use super::manifest::read_text;
-use super::private_line;
-use super::process_files::{self, Dockerfile};
+use super::text::read_text;
+use super::{
+    command_line, containers, listening, missing_files, private_line, process_files, shared_file,
+};
 
 const UWSGI_FILES: [&str; 2] = ["uwsgi.ini", "docker/uwsgi.ini"];
 
@@ -33,23 +32,35 @@ pub(super) fn find(
         ))
     });
     let main = ranked.min().map_or(root, |(.., directory)| directory).to_owned();
-    let mut processes = of_compose(&main, applications, system, interpolator);
+    let mut processes =
+        containers::of_compose(&applications[&main], applications, system, interpolator);
+    if processes.is_empty() && !applications[&main].has_file("Procfile") {
+        processes.extend(containers::of_dockerfile(
+            &applications[&main],
+            applications,
+            system,
+            interpolator,
+        ));
+    }
     let application = applications.get_mut(&main).expect("the root is always listed");
     if application.has_file("Procfile") {
         application.files.push(main.join("Procfile"));
-        warn_if_ignored(&main.join("Procfile"), system);
+        system.warn_if_ignored(&main.join("Procfile"));
         apply_procfile(application, &mut processes, system)?;
     }
-    for process in processes.iter_mut().filter(|process| process.role != Role::Migration) {
-        process.line =
-            command_line::direct(&process.line, &applications[&process.directory].manifest);
+    for process in &mut processes {
+        let manifest = &applications[&process.directory].manifest;
+        // A migration runs once, so its launcher costs little. Cargo, however, would start a build.
+        if process.role != Role::Migration || !manifest.cargo.binaries.is_empty() {
+            process.remove_launchers(manifest);
+        }
     }
     for application in applications.values() {
         let is_used = processes.iter().any(|process| process.directory == application.directory);
         if is_used || application.directory == main && application.server_rank().is_some() {
             complete(application, &mut processes, system)?;
             for name in UWSGI_FILES.into_iter().chain(["package.json"]) {
-                warn_if_ignored(&application.directory.join(name), system);
+                system.warn_if_ignored(&application.directory.join(name));
             }
         } else if application.server_rank().is_some() {
             let reason =
@@ -60,97 +71,6 @@ pub(super) fn find(
         }
     }
     Ok(processes)
-}
-
-fn of_compose(
-    main: &Path,
-    applications: &Applications,
-    system: &mut System,
-    interpolator: &Interpolator,
-) -> Vec<Process> {
-    // A worker often names the image that the server builds.
-    let builds: BTreeMap<_, _> = system
-        .services
-        .iter()
-        .filter_map(|service| Some((interpolator.reveal(&service.image), service.build.clone()?)))
-        .collect();
-    let dependencies = system.services.iter().flat_map(|service| &service.dependencies);
-    let one_off: Vec<_> = dependencies
-        .filter(|dependency| dependency.condition == Condition::Completed)
-        .map(|dependency| dependency.service.clone())
-        .collect();
-    let mut processes = Vec::new();
-    for mut service in std::mem::take(&mut system.services) {
-        let build = service.build.as_ref().or(builds.get(&interpolator.reveal(&service.image)));
-        let application = build.and_then(|build| {
-            let own = [build.dockerfile.parent()?, &build.context].into_iter();
-            let candidates = own.chain(main.starts_with(&build.context).then_some(main));
-            candidates
-                .filter_map(|path| applications.get(path))
-                .find(|found| found.has_manifest() || found.has_file("Procfile"))
-        });
-        let (Runner::Image, Some(build), Some(application)) = (&service.runner, build, application)
-        else {
-            system.services.push(service);
-            continue;
-        };
-        if application.is_for_browser() {
-            system.leave_out(&service.name, "it builds or tests pages for a browser");
-            continue;
-        }
-        let dockerfile = Dockerfile::parse(&read_text(&build.dockerfile).unwrap_or_default());
-        if service.command.is_none() {
-            service.port = service.port.or(dockerfile.port);
-        }
-        let words = service.command.as_ref().or(service.entrypoint.as_ref());
-        let line = if let Some(words) = words {
-            private_line::join(words, &application.manifest, interpolator)
-        } else {
-            warn_if_ignored(&build.dockerfile, system);
-            dockerfile.line.unwrap_or_default()
-        };
-        let real = private_line::real(&line, interpolator);
-        if real.split([' ', '-']).any(|word| word == "flower") {
-            system.leave_out(&service.name, "it only monitors Celery");
-            continue;
-        }
-        let role = if one_off.contains(&service.name) {
-            Role::Migration
-        } else if service.port.or(command_line::port(&real)).is_some() {
-            Role::Web
-        } else if command_line::steps(&real)
-            .last()
-            .is_some_and(|step| command_line::is_migration(step))
-        {
-            Role::Migration
-        } else if words.is_none() && application.server_rank().is_some() {
-            Role::Web
-        } else {
-            Role::Worker
-        };
-        service.omissions.retain(|omission| omission.key == "env_file");
-        if service.command.is_some()
-            && service.entrypoint.as_ref().is_some_and(|words| !words.is_empty())
-        {
-            service.omit("entrypoint", "it belongs to the image");
-        }
-        let is_portable =
-            command_line::is_portable(&command_line::direct(&real, &application.manifest));
-        let line = if is_portable { line } else { String::new() };
-        processes.push(Process { service, role, directory: application.directory.clone(), line });
-    }
-    processes
-}
-
-/// A system file cannot refer to the commands of a Procfile, a Dockerfile or a manifest.
-fn warn_if_ignored(file: &Path, system: &mut System) {
-    let note = format!(
-        "Git ignores {}, but its commands may be copied. Check them for credentials.",
-        shown(file)
-    );
-    if file.is_file() && git::ignores(file) && !system.notes.contains(&note) {
-        system.notes.push(note);
-    }
 }
 
 /// A Procfile replaces the commands of its directory's services, which keep their variables. A worker is recognised by its
@@ -279,7 +199,8 @@ fn complete(
                 processes.push(sibling(&name, role, String::new(), application, processes));
                 processes.len() - 1
             });
-            processes[index].line = command_line::direct(&line, &application.manifest);
+            processes[index].line = line;
+            processes[index].remove_launchers(&application.manifest);
             processes[index].service.guess(format!("the command, from {sign}"));
         }
     }
@@ -300,10 +221,13 @@ fn workers(application: &Application, processes: &[Process]) -> Result<Vec<Conve
         && !processes.iter().any(|process| process.line.contains("uwsgi"))
     {
         let daemons = process_files::uwsgi_daemons(&read_text(&application.directory.join(name))?);
-        let portable = daemons.into_iter().filter(|line| command_line::is_portable(line));
+        let portable = daemons
+            .into_iter()
+            .filter(|line| command_line::is_portable(line, &application.manifest));
         workers
             .extend(portable.take(SERVICES_MAX).map(|line| Convention { line, sign: name.into() }));
     }
+    workers.extend(conventions::binaries(application, Role::Worker).take(SERVICES_MAX));
     if workers.is_empty() {
         workers.extend(conventions::worker(application));
     }
@@ -336,9 +260,8 @@ pub(super) fn finish(
             system.services.iter().filter(|service| matches!(service.runner, Runner::Image));
         images.any(|image| process.service.dependencies.iter().any(|own| own.service == image.name))
     };
-    if !system.presets().any(|(_, preset)| preset.is_sql()) && !processes.iter().any(awaits_image) {
-        migrate_on_server(&mut processes, system);
-    }
+    let has_database_server =
+        system.presets().any(|(_, preset)| preset.is_sql()) || processes.iter().any(awaits_image);
     if processes.iter().all(|process| process.role != Role::Worker) {
         system.notes.push(
             "Found no worker. If a separate process does background jobs, add a host for it."
@@ -346,17 +269,10 @@ pub(super) fn finish(
         );
     }
     processes.sort_by_key(|process| process.role);
-    let migrations = processes.iter().filter(|process| process.role == Role::Migration);
-    let migrations: Vec<_> = migrations.map(|process| process.service.name.clone()).collect();
-    let awaited_by_migration: Vec<_> =
-        (processes.iter().filter(|process| process.role == Role::Migration))
-            .flat_map(|process| process.service.dependencies.iter().map(|own| own.service.clone()))
-            .collect();
-    let mut services = Vec::new();
-    for mut process in processes {
+    for process in &mut processes {
         if process.role == Role::Web {
             let application = &applications[&process.directory];
-            choose_port(&mut process, application, interpolator);
+            listening::choose_port(process, application, interpolator);
             if private_line::needs_edit(&process.line, interpolator) {
                 system.notes.push(format!(
                     "The command of {} is private, so it is not adapted. Make it listen on 0.0.0.0, without a reloader.",
@@ -364,6 +280,19 @@ pub(super) fn finish(
                 ));
             }
         }
+        missing_files::mark(process, interpolator);
+    }
+    if !has_database_server {
+        shared_file::gather(&mut processes, applications, system, interpolator);
+    }
+    let migrations = processes.iter().filter(|process| process.role == Role::Migration);
+    let migrations: Vec<_> = migrations.map(|process| process.service.name.clone()).collect();
+    let awaited_by_migration: Vec<_> =
+        (processes.iter().filter(|process| process.role == Role::Migration))
+            .flat_map(|process| process.service.dependencies.iter().map(|own| own.service.clone()))
+            .collect();
+    let mut services = Vec::new();
+    for process in processes {
         let Process { mut service, role, directory, line } = process;
         let mut forwards = BTreeMap::new();
         for (name, preset) in system.presets() {
@@ -400,43 +329,4 @@ pub(super) fn finish(
         services.push(service);
     }
     services
-}
-
-/// Without a database server, the data is taken to be in a file, which only its own host sees.
-fn migrate_on_server(processes: &mut Vec<Process>, system: &mut System) {
-    let migrations: Vec<_> =
-        processes.extract_if(.., |process| process.role == Role::Migration).collect();
-    for migration in migrations.iter().rev() {
-        let own = processes.iter_mut().filter(|process| process.directory == migration.directory);
-        let Some(server) = own.min_by_key(|process| process.role) else {
-            system.leave_out(&migration.service.name, "no database server keeps its result");
-            continue;
-        };
-        server.line = command_line::chain(&migration.line, &server.line);
-        server.service.guess("its database is a file, so it migrates at each start".into());
-    }
-    if !migrations.is_empty() && processes.len() > 1 {
-        system.notes.push("Hosts cannot share a SQLite file. Add a database server, or start all processes on one host.".into());
-    }
-}
-
-fn choose_port(process: &mut Process, application: &Application, interpolator: &Interpolator) {
-    process.line = command_line::on_all_addresses(&process.line);
-    let names = ["PORT", "APP_PORT", "SERVER_PORT", "HTTP_PORT"];
-    let of_variable =
-        names.iter().find_map(|name| interpolator.copy(process.variable(name)?).parse().ok());
-    let of_command = private_line::port(&process.line, interpolator);
-    let stated = of_command.or(of_variable).or(process.service.port).filter(|port| *port != 0);
-    let port = stated.unwrap_or_else(|| {
-        conventions::port(application, &private_line::real(&process.line, interpolator))
-    });
-    let line = command_line::with_port(&process.line, port);
-    if stated.is_none() && line == process.line {
-        process.service.guess(format!("it listens on 0.0.0.0:{port}"));
-    }
-    if of_command.is_none() {
-        process.service.environment.values.insert("PORT".into(), port.to_string());
-    }
-    process.line = line;
-    process.service.port = Some(port);
 }

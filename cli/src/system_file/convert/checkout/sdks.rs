@@ -37,7 +37,7 @@ const SDKS: [Sdk; 10] = [
     Sdk {
         kind: Kind::Stripe,
         key_prefix: "sk_test_",
-        ..http("stripe", &["stripe", "dj-stripe"], &[])
+        ..http("stripe", &["stripe", "dj-stripe", "async-stripe"], &[])
     },
     Sdk {
         kind: Kind::Model,
@@ -51,6 +51,7 @@ const SDKS: [Sdk; 10] = [
                 "@ai-sdk/openai",
                 "@langchain/openai",
                 "ruby-openai",
+                "async-openai",
             ],
             &[],
         )
@@ -71,7 +72,7 @@ const SDKS: [Sdk; 10] = [
     },
     Sdk {
         idempotency_header: Some("Idempotency-Key"),
-        ..http("resend", &["resend"], &["api.resend.com"])
+        ..http("resend", &["resend", "resend-rs"], &["api.resend.com"])
     },
     http("postmark", &["postmark", "postmarker", "postmark-rails"], &["api.postmarkapp.com"]),
     http(
@@ -91,11 +92,11 @@ const SDKS: [Sdk; 10] = [
         ],
         &["slack.com", "hooks.slack.com"],
     ),
-    http("github", &["pygithub", "octokit", "@octokit/rest"], &["api.github.com"]),
+    http("github", &["pygithub", "octokit", "@octokit/rest", "octocrab"], &["api.github.com"]),
 ];
 
 /// The clients of servers that have neither a preset nor a stand-in.
-const OTHER_CLIENTS: [&str; 13] = [
+const OTHER_CLIENTS: [&str; 17] = [
     "pymongo",
     "mongoose",
     "mongodb",
@@ -105,6 +106,10 @@ const OTHER_CLIENTS: [&str; 13] = [
     "kafkajs",
     "confluent-kafka",
     "elasticsearch",
+    "lapin",
+    "rdkafka",
+    "async-nats",
+    "aws-sdk-sqs",
     "boto3",
     "aws-sdk-s3",
     "@aws-sdk/client-s3",
@@ -134,8 +139,8 @@ pub(super) fn connect(process: &mut Process, application: &Application, system: 
         OTHER_CLIENTS.into_iter().filter(|name| application.manifest.has(name)).collect();
     let note =
         format!("These packages may need a server that has no preset: {}", others.join(", "));
-    if !others.is_empty() && !system.notes.contains(&note) {
-        system.notes.push(note);
+    if !others.is_empty() {
+        system.note(note);
     }
 }
 

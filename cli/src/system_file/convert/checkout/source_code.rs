@@ -7,17 +7,19 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::manifest::read_text;
+use super::text::read_text;
 
 /// The search is breadth first, and settings are near the top.
 const FILES_MAX: usize = 2_000;
 const DIRECTORIES_MAX: usize = 2_000;
 
-const EXTENSIONS: [&str; 8] = ["py", "js", "mjs", "cjs", "ts", "rb", "yml", "prisma"];
+const EXTENSIONS: [&str; 12] =
+    ["py", "js", "mjs", "cjs", "ts", "rb", "rs", "go", "yml", "yaml", "toml", "prisma"];
 
-const SKIPPED_DIRECTORIES: [&str; 16] = [
+const SKIPPED_DIRECTORIES: [&str; 18] = [
     "__pycache__",
     "__tests__",
+    "benches",
     "build",
     "dist",
     "docs",
@@ -29,6 +31,7 @@ const SKIPPED_DIRECTORIES: [&str; 16] = [
     "public",
     "spec",
     "static",
+    "target",
     "test",
     "tests",
     "vendor",
@@ -39,15 +42,66 @@ static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r#"(?:(?:env|ENV|config)[a-zA-Z_.]*[(\[][ \n]*["']|env\.)([A-Z][A-Z0-9_]+)"#)
 });
 
+/// As in `env::var("A")`, `env_or("A", ..)`, clap's `env = "A"`, and Go's `LookupEnv("A")` and `env:"A"`.
+static COMPILED_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r#"(?-u)(?:(?:\bvar(?:_os)?|[eE]nv\w*)(?:::<\w+>)?\(\s*|\benv ?[=:] ?)"([A-Z][A-Z0-9_]+)"#,
+    )
+});
+
+/// With a bare `env`, clap names the variable after the field.
+static CLAP_FIELD: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"#\[(?:arg|clap)\((?:[^\]]*[ ,])?env[ \n]*[,)][^\]]*\][ \n]*(?:pub(?:\([a-z]+\))? )?([a-z0-9_]+):",
+    )
+});
+
+/// As in `"0.0.0.0:3000"`, `("localhost", 3000)` and `([127, 0, 0, 1], 3000)`.
+static LISTENER: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r#"(?:["\[](?:0[., ]+0[., ]+0[., ]+0|\[::\]|(127[., ]+0[., ]+0[., ]+1|localhost))["\]]?|UNSPECIFIED|(LOCALHOST))(?::|, ?)([0-9]{2,5})"#,
+    )
+});
+
+/// As in `port: 3000`, `const PORT: u16 = 3000` and `var("PORT").unwrap_or("3000")`.
+static PORT_SETTING: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r#"(?:^|[^a-zA-Z])(?:port|PORT)[ :="(][^\n]*?[ "(=]([0-9]{4,5})"#));
+
+/// Those of the servers that an application is a client of.
+const FOREIGN_PORTS: [u16; 11] = [25, 587, 1025, 2525, 3306, 4222, 5432, 5672, 6379, 9092, 27017];
+
+/// As in `SECRET_KEY = os.getenv("NOTES_SECRET_KEY")`.
+static SIGNING_KEY: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r#"(?m)(?:^|[ ."'])(?:SECRET_KEY|secret_key_base)["'\]]* *= *[a-zA-Z_.]+[(\[][ \n]*["']([A-Z][A-Z0-9_]+)"#,
+    )
+});
+
 /// As in `app = FastAPI(`, at the top level of a Python module.
 static OBJECT: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"(?m-u)^(\w+)(?:: \w+)? = (?:\w+\.)?(\w+)\(|^def (create_app)\("));
+
+/// By convention, it ends its file.
+static TEST_MODULE: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"(?-u)#\[cfg\(test\)\]\s*(?:pub )?mod \w+ \{"));
+
+/// How code applies its own migrations. The last is a part of a path, as in `include_str!`.
+const MIGRATORS: [&str; 5] =
+    ["migrate!(", "embed_migrations!(", "Migrator::", "run_pending_migrations", "/migrations"];
 
 pub(super) fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("the pattern is a valid constant")
 }
 
+/// An address in a Rust project on which its server seems to listen.
+pub(super) struct Listener {
+    pub(super) file: String,
+    pub(super) port: u16,
+    pub(super) is_loopback: bool,
+}
+
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the findings are independent")]
 pub(super) struct SourceCode {
     pub(super) variables: BTreeSet<String>,
     /// The first Python object that each callable makes, such as `app.main:app` for `FastAPI`.
@@ -58,22 +112,32 @@ pub(super) struct SourceCode {
     imports_from_src: bool,
     pub(super) needs_python_path: bool,
     pub(super) sends_mail: bool,
+    pub(super) names_sqlite: bool,
+    /// The variables from which a framework gets the key that signs its cookies.
+    pub(super) signing_keys: BTreeSet<String>,
+    /// Whether Rust code has its migrations compiled in.
+    pub(super) migrates_itself: bool,
+    pub(super) listener: Option<Listener>,
+    pub(super) port_setting: Option<u16>,
     /// The provider in Prisma's schema.
     pub(super) prisma_provider: Option<&'static str>,
 }
 
 impl SourceCode {
-    pub(super) fn search(directory: &Path) -> Self {
+    pub(super) fn search(directory: &Path, libraries: &[PathBuf]) -> Self {
         let has = |name| directory.join("src").join(name).exists();
         let mut found = Self {
             imports_from_src: has("manage.py") || has("") && !has("__init__.py") && !has("main.py"),
             ..Self::default()
         };
-        let files =
-            directories(directory, usize::MAX).into_iter().flat_map(|inner| entries(&inner));
         let is_source =
             |path: &PathBuf| EXTENSIONS.iter().any(|own| path.extension() == Some(own.as_ref()));
-        for path in files.filter(is_source).take(FILES_MAX) {
+        let sources = |top: &Path| {
+            let files = directories(top, usize::MAX).into_iter().flat_map(|inner| entries(&inner));
+            files.filter(is_source).take(FILES_MAX)
+        };
+        for path in sources(directory).chain(libraries.iter().flat_map(|library| sources(library)))
+        {
             // A huge or binary file is generated.
             if let Ok(text) = read_text(&path) {
                 found.add(&path.strip_prefix(directory).unwrap_or(&path).to_string_lossy(), &text);
@@ -87,6 +151,53 @@ impl SourceCode {
     }
 
     fn add(&mut self, path: &str, text: &str) {
+        match path.rsplit('.').next() {
+            Some("rs" | "go") => self.add_compiled(path, text),
+            Some("toml" | "yaml" | "yml") if !path.contains("compose") => {
+                self.add_addresses(path, text);
+            }
+            _ => {}
+        }
+        if !matches!(path.rsplit('.').next(), Some("rs" | "go" | "toml" | "yaml")) {
+            self.add_interpreted(path, text);
+        }
+    }
+
+    fn add_compiled(&mut self, path: &str, text: &str) {
+        // Tests often migrate a database of their own, and listen on loopback.
+        if path.split(['/', '_', '.']).any(|word| matches!(word, "test" | "tests" | "testing")) {
+            return;
+        }
+        let text = TEST_MODULE.split(text).next().unwrap_or_default();
+        let lines: Vec<_> =
+            text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+        let text = lines.join("\n");
+        self.variables
+            .extend(COMPILED_VARIABLE.captures_iter(&text).map(|found| found[1].to_owned()));
+        self.variables.extend(CLAP_FIELD.captures_iter(&text).map(|found| found[1].to_uppercase()));
+        self.migrates_itself |= MIGRATORS.iter().any(|call| text.contains(call));
+        self.add_addresses(path, &text);
+    }
+
+    fn add_addresses(&mut self, path: &str, text: &str) {
+        let own_port = |digits: &str| {
+            digits.parse().ok().filter(|port| *port != 0 && !FOREIGN_PORTS.contains(port))
+        };
+        if self.listener.is_none() {
+            self.listener = LISTENER.captures_iter(text).find_map(|found| {
+                let is_loopback = found.get(1).or(found.get(2)).is_some();
+                Some(Listener { file: path.into(), port: own_port(&found[3])?, is_loopback })
+            });
+        }
+        if self.port_setting.is_none() {
+            self.port_setting =
+                PORT_SETTING.captures_iter(text).find_map(|found| own_port(&found[1]));
+        }
+    }
+
+    fn add_interpreted(&mut self, path: &str, text: &str) {
+        self.names_sqlite |= text.contains("sqlite") || text.contains("Sqlite");
+        self.signing_keys.extend(SIGNING_KEY.captures_iter(text).map(|found| found[1].to_owned()));
         self.variables.extend(VARIABLE.captures_iter(text).map(|found| found[1].to_owned()));
         self.sends_mail |= ["smtplib", "django.core.mail", "ActionMailer::Base"]
             .iter()
@@ -139,6 +250,6 @@ pub(super) fn directories(root: &Path, depth_max: usize) -> Vec<PathBuf> {
     found
 }
 
-fn entries(directory: &Path) -> BTreeSet<PathBuf> {
+pub(super) fn entries(directory: &Path) -> BTreeSet<PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }

@@ -7,7 +7,7 @@ use super::super::dotenv;
 use super::super::interpolation::{Interpolator, Scope};
 use super::super::location::shown;
 use super::application::{Application, Process};
-use super::manifest::read_text;
+use super::text::read_text;
 
 /// Long enough for the frameworks that demand 32 or 50 characters.
 const SIGNING_KEY: &str = "holdover-dummy-key-0123456789-abcdefghijklmnopqrstuvwxyz";
@@ -70,6 +70,9 @@ pub(super) fn add_required(
             | "NEXTAUTH_SECRET"
                 if value.is_none() =>
             {
+                process.set(&name, SIGNING_KEY);
+            }
+            _ if value.is_none() && application.code().signing_keys.contains(&name) => {
                 process.set(&name, SIGNING_KEY);
             }
             "ALLOWED_HOSTS" if !value.is_some_and(|list| list.starts_with('[')) => {

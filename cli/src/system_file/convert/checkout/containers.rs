@@ -1,0 +1,238 @@
+//! Turns the containers of the project's own code into processes of the checkout.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use holdover_wire::field_name::split;
+
+use super::super::interpolation::Interpolator;
+use super::super::service::{Build, Condition, Role, Runner, Service};
+use super::super::system::System;
+use super::application::{Application, Applications, Process};
+use super::cargo_project::is_worker_name;
+use super::dockerfile::{self, Stage};
+use super::text::read_text;
+use super::{command_line, missing_files, private_line};
+
+/// What may follow the project's name in that of its image, as in `acme/notes-api` or `notes/server`.
+const IMAGE_SUFFIXES: [&str; 7] = ["", "api", "app", "backend", "server", "web", "worker"];
+
+/// Takes the services that are built from the checkout, or published from it, out of `system`.
+pub(super) fn of_compose(
+    main: &Application,
+    applications: &Applications,
+    system: &mut System,
+    interpolator: &Interpolator,
+) -> Vec<Process> {
+    // A worker often names the image that the server builds.
+    let builds: BTreeMap<_, _> = system
+        .services
+        .iter()
+        .filter_map(|service| Some((interpolator.reveal(&service.image), service.build.clone()?)))
+        .collect();
+    let dependencies = system.services.iter().flat_map(|service| &service.dependencies);
+    let one_off: Vec<_> = dependencies
+        .filter(|dependency| dependency.condition == Condition::Completed)
+        .map(|dependency| dependency.service.clone())
+        .collect();
+    let mut processes = Vec::new();
+    for mut service in std::mem::take(&mut system.services) {
+        let image = interpolator.reveal(&service.image);
+        let stated = service.build.as_ref().or(builds.get(&image)).cloned();
+        let is_published = stated.is_none() && is_image_of(&image, main, applications);
+        let build = if is_published { Some(usual_build(main, applications)) } else { stated };
+        let application = build.as_ref().and_then(|build| built_by(build, main, applications));
+        let application = if is_published { Some(main) } else { application };
+        let (Runner::Image, Some(build), Some(application)) = (&service.runner, build, application)
+        else {
+            system.services.push(service);
+            continue;
+        };
+        if application.is_for_browser() {
+            system.leave_out(&service.name, "it builds or tests pages for a browser");
+            continue;
+        }
+        if is_published {
+            service.guess(format!(
+                "the checkout replaces the image {}",
+                interpolator.shown(&service.image)
+            ));
+        }
+        let is_one_off = one_off.contains(&service.name);
+        processes.extend(convert(service, &build, is_one_off, application, system, interpolator));
+    }
+    processes
+}
+
+/// The server of a Cargo project's Dockerfile. No convention tells the arguments of a binary, such as `serve`.
+pub(super) fn of_dockerfile(
+    application: &Application,
+    applications: &Applications,
+    system: &mut System,
+    interpolator: &Interpolator,
+) -> Option<Process> {
+    let cargo = &application.manifest.cargo;
+    if !cargo.has_server_crate() || application.has_interpreted_server() {
+        return None;
+    }
+    let server = cargo.with_role(Role::Web).next()?;
+    let build = usual_build(application, applications);
+    let mut process =
+        convert(Service::named("web"), &build, false, application, system, interpolator)?;
+    let line = command_line::direct(&process.line, &application.manifest);
+    if !line.is_empty() && cargo.started_by(&line).all(|binary| binary.name != server.name) {
+        return None;
+    }
+    process.role = Role::Web;
+    process.service.name = system.reserve_name("web");
+    Some(process)
+}
+
+fn usual_build(application: &Application, applications: &Applications) -> Build {
+    let own = &application.directory;
+    let mut around = own.ancestors().filter(|above| applications.contains_key(*above));
+    let context = around.find(|above| above.join("Dockerfile").is_file()).unwrap_or(own);
+    Build { context: context.into(), dockerfile: context.join("Dockerfile"), target: None }
+}
+
+fn built_by<'a>(
+    build: &Build,
+    main: &Application,
+    applications: &'a Applications,
+) -> Option<&'a Application> {
+    let own = [build.dockerfile.parent()?, &build.context].into_iter();
+    let is_main_within = main.directory.starts_with(&build.context);
+    let at = |path: &Path| {
+        let owns =
+            |found: &&Application| found.manifest.cargo.members.iter().any(|member| member == path);
+        applications.get(path).or_else(|| applications.values().find(owns))
+    };
+    own.chain(is_main_within.then_some(&*main.directory))
+        .filter_map(at)
+        .find(|found| found.has_manifest() || found.has_file("Procfile"))
+}
+
+/// Whether an image has the name of the application, or of the project around it.
+fn is_image_of(image: &str, main: &Application, applications: &Applications) -> bool {
+    let plain = |name: &str| split(name).concat();
+    let mut segments = image.split('@').next().unwrap_or_default().rsplit('/');
+    let last = plain(segments.next().and_then(|last| last.split(':').next()).unwrap_or_default());
+    let with_owner = plain(segments.next().unwrap_or_default()) + &last;
+    let around = main.directory.ancestors().filter_map(|above| applications.get(above));
+    let names = around.flat_map(Application::names).map(|name| plain(&name));
+    // A directory `server` has nothing to do with the image `vaultwarden/server`.
+    let mut names = names.filter(|name| !IMAGE_SUFFIXES.contains(&&**name));
+    main.server_rank().is_some()
+        && names.any(|name| {
+            let mut suffixes =
+                [&last, &with_owner].into_iter().filter_map(|own| own.strip_prefix(&name));
+            suffixes.any(|suffix| IMAGE_SUFFIXES.contains(&suffix))
+        })
+}
+
+/// The process has an empty line if its command does not suit the checkout.
+fn convert(
+    mut service: Service,
+    build: &Build,
+    is_one_off: bool,
+    application: &Application,
+    system: &mut System,
+    interpolator: &Interpolator,
+) -> Option<Process> {
+    let stage =
+        Stage::parse(&read_text(&build.dockerfile).unwrap_or_default(), build.target.as_deref());
+    system.warn_if_ignored(&build.dockerfile);
+    service.omissions.retain(|omission| omission.key == "env_file");
+    let words = words(&mut service, &stage, application, interpolator);
+    let mut line = private_line::join(&words, &application.manifest, interpolator);
+    let real = private_line::real(&line, interpolator);
+    if real.split([' ', '-']).any(|word| word == "flower") {
+        system.leave_out(&service.name, "it only monitors Celery");
+        return None;
+    }
+    let role = if is_one_off {
+        Role::Migration
+    } else {
+        role(&service, build, &stage, &real, application)
+    };
+    if role == Role::Web && service.command.is_none() {
+        service.port = service.port.or(stage.port);
+    }
+    // The others configure the image's tools, as `BUNDLE_PATH` does.
+    for (name, value) in stage.variables {
+        let is_used = dockerfile::refers_to(&real, &name) || application.reads(&name);
+        if is_used && !command_line::has_path_of_image(&value) {
+            service.environment.values.entry(name).or_insert(value);
+        }
+    }
+    let direct = command_line::direct(&real, &application.manifest);
+    let is_replaceable = role == Role::Web && application.server_rank().is_some();
+    if !command_line::is_portable(&direct, &application.manifest)
+        || is_replaceable && missing_files::lacks_program_of_image(&direct, application)
+    {
+        line.clear();
+    }
+    Some(Process { service, role, directory: application.directory.clone(), line })
+}
+
+/// The entrypoint and the command, as Docker combines them.
+fn words(
+    service: &mut Service,
+    stage: &Stage,
+    application: &Application,
+    interpolator: &Interpolator,
+) -> Vec<String> {
+    let (mut entrypoint, command) = match (&service.entrypoint, &service.command) {
+        (Some(entrypoint), None) => return entrypoint.clone(),
+        (Some(entrypoint), Some(command)) => (&entrypoint[..], &command[..]),
+        (None, _) if stage.ignores_command => (&stage.entrypoint[..], &[][..]),
+        (None, command) => (&stage.entrypoint[..], &command.as_ref().unwrap_or(&stage.command)[..]),
+    };
+    let is_init = |word: &String| word.ends_with("tini") || word.ends_with("dumb-init");
+    if entrypoint.first().is_some_and(is_init) {
+        let option_count = entrypoint[1..].iter().take_while(|word| word.starts_with('-')).count();
+        entrypoint = &entrypoint[1 + option_count..];
+    }
+    // Such a script prepares the container, and then runs the command.
+    let is_wrapper = entrypoint.iter().map(|word| interpolator.reveal(word)).any(|word| {
+        word.contains("entrypoint") || Path::new(&word).extension() == Some("sh".as_ref())
+    });
+    let line = private_line::real(&command_line::join(entrypoint), interpolator);
+    let manifest = &application.manifest;
+    if entrypoint.is_empty()
+        || !is_wrapper
+            && command_line::is_portable(&command_line::direct(&line, manifest), manifest)
+    {
+        return [entrypoint, command].concat();
+    }
+    let command = command.to_vec();
+    service.omit("entrypoint", "it belongs to the image");
+    command
+}
+
+fn role(
+    service: &Service,
+    build: &Build,
+    stage: &Stage,
+    line: &str,
+    application: &Application,
+) -> Role {
+    // A worker's stage may inherit the server's port.
+    let mut names = [&service.name].into_iter().chain(&build.target);
+    let is_called_worker = names.any(|name| is_worker_name(name));
+    let runs_default = service.command.is_none() && service.entrypoint.is_none();
+    if service.port.or(command_line::port(line)).is_some() {
+        Role::Web
+    } else if command_line::steps(line).last().is_some_and(|step| command_line::is_migration(step))
+    {
+        Role::Migration
+    } else if is_called_worker {
+        Role::Worker
+    } else if service.command.is_none() && stage.port.is_some()
+        || runs_default && application.server_rank().is_some()
+    {
+        Role::Web
+    } else {
+        Role::Worker
+    }
+}
