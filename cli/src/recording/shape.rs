@@ -9,6 +9,9 @@ use regex::{Match, Regex};
 /// An untraced value of this length may open a door, as the token in a link does.
 const TOKEN_CHARS_MIN: usize = 20;
 
+/// Enough for an operator or an extension beside an id, such as `neq.` or `.jpeg`.
+const AFFIX_BYTES_MAX: usize = 5;
+
 /// That of the shortest login in Base64.
 const SCHEME_TOKEN_BYTES_MIN: usize = 4;
 
@@ -77,11 +80,13 @@ pub(super) fn is_generated(value: &str) -> bool {
             && value.split(|letter: char| !letter.is_ascii_alphanumeric()).any(is_random)
 }
 
-/// The only generated word of a longer value, as in `QRx7Kd+` and `eq.QRx7Kd`.
+/// The id in a value such as `QRx7Kd+` or `eq.QRx7Kd`. Any other remainder may be the secret half of a token.
 pub(super) fn inner_id(value: &str) -> Option<Match<'_>> {
-    let mut ids = WORD.find_iter(value).filter(|word| is_generated(word.as_str()));
-    let id = ids.next()?;
-    (id.len() < value.len() && ids.next().is_none()).then_some(id)
+    let id = WORD.find_iter(value).find(|word| is_generated(word.as_str()))?;
+    let rest = [&value[..id.start()], &value[id.end()..]].concat();
+    let is_affix = (1..=AFFIX_BYTES_MAX).contains(&rest.len())
+        && rest.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_punctuation());
+    is_affix.then_some(id)
 }
 
 /// Whether a value is one word with several numbers in it. A name such as `addressLine1` has at most one.

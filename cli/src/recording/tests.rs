@@ -314,6 +314,23 @@ fn a_known_id_with_a_suffix_comes_from_no_mail() {
 }
 
 #[test]
+fn a_token_that_contains_a_known_id_stays_secret() {
+    for half in ["correcthorsebatterystaple", "4711", "xQzK"] {
+        for token in [format!("{TOKEN}.{half}"), format!("{half}:{TOKEN}")] {
+            for request in [
+                entry(&format!("POST /share/{token}"), "", ""),
+                entry(&format!("POST /share?link={token}"), "", ""),
+                entry("POST /share", &json!({ "link": token }).to_string(), ""),
+            ] {
+                let order = entry("POST /orders", "{}", &json!({ "id": TOKEN }).to_string());
+                let all = assert_writes("", &[order, request], &["secret("]);
+                assert!(!all.contains(half), "{all}");
+            }
+        }
+    }
+}
+
+#[test]
 fn an_id_within_a_text_is_traced_or_listed() {
     for (id, text, expected) in [
         (TOKEN, r#"{ pay(id: "ID") }"#, r#"pay(id: \"{order_id}\")"#),
@@ -378,6 +395,9 @@ fn a_poll_accepts_the_recorded_statuses() {
             [read(200, new), read(200, done), read(304, "")],
             r#"poll("/a", until=("state", "done"))"#,
         ),
+        ([read(202, ""), read(503, ""), read(200, "")], r#"poll("/a", pending=[202])"#),
+        ([read(500, ""), read(502, ""), read(200, "")], r#"get("/a")"#),
+        ([read(202, ""), read(200, ""), read(500, "")], r#"get("/a", expect=500)"#),
         ([redirect, read(202, ""), read(200, "")], r#"follow("/a", pending=[202])"#),
     ] {
         assert_writes("", &entries, &[expected]);

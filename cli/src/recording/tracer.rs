@@ -420,6 +420,9 @@ impl<'a> Tracer<'a> {
     /// Traces the id in a value such as `QRx7Kd+`, and keeps the rest.
     fn around_id(&mut self, slot: Slot<'_>, value: &str) -> Option<Expression> {
         let id = shape::inner_id(value)?;
+        if shape::WORD.find_iter(value).any(|word| self.secrets.contains_key(word.as_str())) {
+            return None;
+        }
         let found = match self.known.get(id.as_str()) {
             Some(Expression::Text(_)) => return None,
             Some(variable) => variable.clone(),
