@@ -28,7 +28,40 @@ fn a_failed_start_leads_with_a_cause_from_before_the_last_lines() {
     ] {
         let report =
             run(&format!("hosts.web = {{ {keys} }}\nclients.app.command = ['sleep', '5']"), 1);
-        assert_has(&report, &format!("{lead} it printed \"KeyError: PORT\";"));
+        assert_has(&report, &format!("{lead} it printed \"KeyError: PORT\", and later \"30\";"));
+    }
+}
+
+#[test]
+fn a_cause_has_no_part_of_a_secret() {
+    // One secret spans the end of a shortened line, and one is on a joined line.
+    let script =
+        "printf 'Error: %0285d %s\\nError: bad key:\\n  %s\\n' 0 $API_TOKEN $API_TOKEN; exit 1";
+    let system = "hosts.web = { command = ['sh', 'web.sh'], env.API_TOKEN = 'Xk29qZt7Lw9pp', ready.port = 80 }
+        clients.app.command = ['sleep', '5']";
+    let report = output(project(system, &[("web.sh", script)]).path(), "run", 1);
+    assert_has(&report, "and later \"Error: bad key: <env:API_TOKEN>\"");
+    assert!(!report.contains("Xk29"), "{report}");
+}
+
+#[test]
+fn a_host_that_is_never_ready_is_told_where_it_listens() {
+    require_python!();
+    for (address, ready, needs_port, needs_binding) in [
+        ("('', 81)", "port = 80", true, false),
+        ("('127.0.0.1', 81)", "port = 80", true, true),
+        ("('127.0.0.1', 80)", "port = 80, http = '/'", false, true),
+        ("('', 80)", "port = 80, http = '/'", false, false),
+    ] {
+        let script =
+            format!("import socket, time; s = socket.create_server({address}); time.sleep(999)");
+        let system = format!(
+            "hosts.web = {{ command = ['python3', '-Sc', \"{script}\"], ready = {{ {ready} }} }}\n{}after = 'web'",
+            caller("web/80")
+        );
+        let report = run(&system, 1);
+        assert_eq!(report.contains("ready.port = 81"), needs_port, "{report}");
+        assert_eq!(report.contains("Make it listen on 0.0.0.0."), needs_binding, "{report}");
     }
 }
 
@@ -78,12 +111,26 @@ fn a_variable_reveals_the_service_and_keeps_its_password() {
         ("192.0.2.1/6379", "redis://:hunter2@192.0.2.1", "point URL at redis:6379."),
         ("localhost/5432", "postgres://ann:postgres@localhost", "service = \"postgres\""),
         ("relay/25", "smtp://ann:hunter2@relay", "If it means mail, point URL at mail"),
+        ("relay/26", "smtp://ann:hunter2@relay:26", "point URL at mail:25."),
+        ("db/6543", "postgres://ann:hunter2@db:6543/x", "Then point URL at db:5432."),
+        ("pay.example/8443", "https://pay.example:8443", "[\"pay.example\"] port = 8443"),
         ("mail/26", "smtp://ann:hunter2@mail:26", "Set this in its table: port = 26"),
     ] {
         let report =
             run(&format!("hosts.mail.service = 'smtp'\n{}env.URL = '{url}'", caller(address)), 1);
         assert_has(&report, expected);
         assert!(!report.contains("hunter2"), "{report}");
+    }
+}
+
+#[test]
+fn a_host_and_its_port_may_have_a_variable_each() {
+    for name in ["MAIL_HOST", "MAIL_SERVER", "MAIL_ADDRESS"] {
+        let system = format!(
+            "{}env = {{ {name} = 'localhost', MAIL_PORT = '587' }}",
+            caller("localhost/587")
+        );
+        assert_has(&run(&system, 1), &format!("point {name} at smtp:587"));
     }
 }
 

@@ -24,7 +24,7 @@ use holdover_logs::prose;
 
 use crate::affinity::Pin;
 use crate::cache::{BootCache, Station};
-use crate::connections::Configuration;
+use crate::connections::{Configuration, UnreadyPort};
 use crate::container::Container;
 use crate::events::EventReader;
 use crate::failure::{Failure, SEE_DOCTOR};
@@ -200,6 +200,9 @@ impl Guest for ProgramHost {
             self.exit(kernel, status);
         } else if ready_by_ns.is_some_and(|deadline_ns| deadline_ns <= kernel.clocks().monotonic_ns)
         {
+            if let Readiness::Port(port) | Readiness::Http(port, _) = self.program.readiness {
+                kernel.show(&UnreadyPort(port));
+            }
             let reason = format!(
                 "it did not {} within {:?} (the limit `startup`){}",
                 self.program.readiness,

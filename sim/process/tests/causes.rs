@@ -4,15 +4,18 @@
 mod cause;
 
 /// The lines to quote start with `>`.
-const OUTPUTS: [&str; 8] = [
-    "ERROR no cache\nTraceback (most recent call last):\n  File \"a.py\"\n    raise Unset\n>app.Unset: KEY\nbye",
+const OUTPUTS: [&str; 11] = [
+    "ERROR no cache\nTraceback (most recent call last):\n  File \"a.py\"\n    raise Unset\n>app.Unset: KEY\n>bye",
     "  throw new Error(text);\n\n>Error [ERR_X]: no module\n    at f (a.js:1) {\n  error: 1\n}\nNode.js v20",
     ">Error: no settings\n\nCaused by:\n    0: cannot read\n>    1: no file\n\nStack backtrace:\n   0: main",
     ">a.rb:1:in 'fetch': key not found (KeyError)\n\tfrom a.rb:1:in '<main>'",
-    ">panic: no port\n\ngoroutine 1 [running]:\nmain.main()",
+    ">panic: no port\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:1 +0x1\nexit status 2",
     ">sh: 1: serve: not found\nstopping\nsh: 1: serve: not found",
-    "0 [Note] starting\n>0 [ERROR] unknown variable 'x'\n>0 [ERROR] Aborting\n0 [Note] done",
+    "0 [Note] starting\n>0 [ERROR] unknown variable 'x'\n>0 [ERROR] Aborting\n>0 [Note] done",
     "starting\n>2026/01/01 PORT is required",
+    ">ImportError: optional uvloop, continuing\nloading\n>SECRET_KEY must be set",
+    ">ValidationError: 1 validation error for Settings\n>SECRET_KEY\n  Field required",
+    ">Error: no port\n    at f (a.js:1)\nNode.js v20\nnpm error code 1",
 ];
 
 #[test]

@@ -7,6 +7,7 @@ use holdover_engine::interface::Interface;
 use holdover_engine::world::UnknownName;
 
 use super::network::{Host, Kind, Miss, Network, Target};
+use super::readiness::only_on_localhost;
 use super::service::Service;
 use super::variables::Variable;
 
@@ -51,20 +52,32 @@ fn for_name(network: &Network, unknown: &UnknownName) -> String {
         None => Service::called(name),
     };
     // An outside API shares its port with unrelated servers.
-    let port = if unknown.is_outside() { None } else { port };
-    let remedy = if let Some(server) = declared(network, host, service, port) {
-        let setting = setting(&variables);
-        format!(
-            "If it means {0}, point {setting} at {0}, or add \"{name}\" to the `aliases` of {0}.",
-            server.name
-        )
+    let telling_port = if unknown.is_outside() { None } else { port };
+    let setting = setting(&variables);
+    let remedy = if let Some(server) = declared(network, host, service, telling_port) {
+        let ending = match service.zip(port) {
+            // An alias would lead to a closed port.
+            Some((service, port)) if !server.offers(port) => format!(":{}", service.ports[0]),
+            _ => format!(", or add \"{name}\" to the `aliases` of {}", server.name),
+        };
+        format!("If it means {0}, point {setting} at {0}{ending}.", server.name)
     } else if let Some(service) = service {
         let server = free_name(network, &unknown.stand_in_name());
-        let alias =
-            if server == *name { String::new() } else { format!("\n    aliases = [\"{name}\"]") };
-        table(&server, service) + &alias
+        let ending = if port.is_some_and(|port| !service.ports.contains(&port)) {
+            format!("\nThen point {setting} at {server}:{}.", service.ports[0])
+        } else if server == *name {
+            String::new()
+        } else {
+            format!("\n    aliases = [\"{name}\"]")
+        };
+        table(&server, service) + &ending
     } else {
-        return UnknownName::advice(std::slice::from_ref(unknown), Interface::SystemFile);
+        let mut text = UnknownName::advice(std::slice::from_ref(unknown), Interface::SystemFile);
+        // That advice ends with the table of a stand-in.
+        if unknown.is_outside() {
+            text.extend(variables.iter().find_map(|variable| port_line(variable.port?)));
+        }
+        return text;
     };
     format!("\n{host} looked up {name}, but no host has that name. {remedy}")
 }
@@ -97,8 +110,7 @@ fn redirection(network: &Network, miss: &Miss<'_>) -> String {
         (server, service.ports.contains(&port), context)
     } else {
         let server = free_name(network, &format!("port{port}-api"));
-        let further_port =
-            if matches!(port, 80 | 443) { String::new() } else { format!("\n    port = {port}") };
+        let further_port = port_line(port).unwrap_or_default();
         let context = format!(
             "Add a host with that server's `command` or, if it is an outside HTTP API, this table:\n    \
                  [hosts.{server}]\n    service = \"http\"{further_port}\nThen point"
@@ -123,7 +135,7 @@ fn closed_port(host: &Host, miss: &Miss<'_>) -> String {
     let name = &host.name;
     let port = miss.port;
     if host.loopback_ports.contains(&port) {
-        return format!("{name} listens only on its own localhost. Make it listen on 0.0.0.0.");
+        return only_on_localhost(host);
     }
     if host.ports.is_empty() {
         return format!(
@@ -167,6 +179,11 @@ fn table(server: &str, service: &Service) -> String {
         service.url(server),
         service.name
     )
+}
+
+/// The line that makes an HTTP stand-in listen on a port, if it needs one.
+fn port_line(port: u16) -> Option<String> {
+    (!matches!(port, 80 | 443)).then(|| format!("\n    port = {port}"))
 }
 
 fn free_name(network: &Network, wanted: &str) -> String {

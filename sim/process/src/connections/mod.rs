@@ -2,6 +2,7 @@
 
 mod advice;
 mod network;
+mod readiness;
 mod service;
 mod variables;
 
@@ -12,7 +13,7 @@ use holdover_engine::interface::Interface;
 use holdover_engine::world::{Sight, SightKind, UnknownName, Watches, World};
 
 use network::Network;
-pub(crate) use network::{Configuration, SocketUse};
+pub(crate) use network::{Configuration, SocketUse, UnreadyPort};
 
 /// Records where the programs of a world listen and connect.
 #[doc(hidden)]
@@ -40,13 +41,15 @@ impl ConnectionWatch {
         !network.unknown_names.is_empty() || network.misses().next().is_some()
     }
 
-    /// One paragraph for each of those, after a line break.
+    /// One paragraph for each of those, and for a host that is awaited on the wrong port. Each follows a line break.
     pub fn advice(&self, interface: Interface) -> String {
         let network = lock(&self.network);
-        match interface {
+        let unready = network.hosts.iter().find_map(|host| readiness::advice(host, interface));
+        let addresses = match interface {
             Interface::SystemFile => advice::of(&network, &self.secrets),
             Interface::Rust => UnknownName::advice(&network.unknown_names, interface),
-        }
+        };
+        unready.unwrap_or_default() + &addresses
     }
 }
 

@@ -23,6 +23,9 @@ pub(crate) enum SocketUse {
     Connects(SocketAddr),
 }
 
+/// Shown when a program has not become ready on this port in time.
+pub(crate) struct UnreadyPort(pub(crate) u16);
+
 /// Shown when a program starts.
 #[derive(Clone, Default)]
 pub(crate) struct Configuration {
@@ -50,6 +53,7 @@ pub(super) struct Host {
     pub(super) configuration: Configuration,
     pub(super) ports: BTreeSet<u16>,
     pub(super) loopback_ports: BTreeSet<u16>,
+    pub(super) unready_port: Option<u16>,
     peers: BTreeSet<SocketAddr>,
 }
 
@@ -125,6 +129,7 @@ impl Network {
                 configuration: Configuration::default(),
                 ports,
                 loopback_ports: BTreeSet::new(),
+                unready_port: None,
                 peers: BTreeSet::new(),
                 name,
             }
@@ -140,6 +145,10 @@ impl Network {
             && let Some(host) = own.next()
         {
             host.configuration.clone_from(configuration);
+        } else if let Some(UnreadyPort(port)) = what.downcast_ref::<UnreadyPort>()
+            && let Some(host) = own.next()
+        {
+            host.unready_port = Some(*port);
         } else if let Some(used) = what.downcast_ref::<SocketUse>()
             && let Some(host) = own.next()
         {
@@ -175,7 +184,7 @@ impl Network {
             IpAddr::V4(address) if address.is_link_local() => return None,
             // Programs resolve names only to IPv4, and try that too for a forwarded port.
             IpAddr::V6(_) => return None,
-            address @ IpAddr::V4(_) => {
+            IpAddr::V4(_) => {
                 let owner = self.hosts.iter().find(|host| host.address == address);
                 owner.map_or(Target::Unassigned(address), Target::Host)
             }

@@ -13,10 +13,9 @@ pub(super) struct Variable<'a> {
     pub(super) service: Option<&'static Service>,
 }
 
-/// Reads URLs, `HOST:PORT`, and a host in `X_HOST` with its port in `X_PORT`.
+/// Reads URLs, `HOST:PORT`, and a host in `X_HOST` or the like with its port in `X_PORT`.
 pub(super) fn addresses(environment: &BTreeMap<OsString, OsString>) -> Vec<Variable<'_>> {
-    let port_beside = |name: &str| -> Option<u16> {
-        let (prefix, _) = name.rsplit_once("HOST")?;
+    let port_beside = |prefix: &str| -> Option<u16> {
         environment.get(OsStr::new(&format!("{prefix}PORT")))?.to_str()?.parse().ok()
     };
     let variables = environment.iter().filter_map(|(name, value)| {
@@ -30,15 +29,25 @@ pub(super) fn addresses(environment: &BTreeMap<OsString, OsString>) -> Vec<Varia
         let service = Service::called(scheme);
         let (host, port) = match (address.rsplit_once(':'), scheme) {
             (Some((host, port)), _) => (host, port.parse().ok()),
-            (None, "") if name.contains("HOST") => (address, port_beside(name)),
             // A user or a database may have the name of its host.
-            (None, "") => return None,
+            (None, "") => (address, port_beside(host_prefix(name)?)),
             (None, "http") => (address, Some(80)),
             (None, "https") => (address, Some(443)),
             (None, _) => (address, service.map(|service| service.ports[0])),
         };
-        let service = service.or_else(|| Service::on_port(port?));
+        let mut service = service.or_else(|| Service::on_port(port?));
+        if scheme.is_empty() {
+            service = service.or_else(|| Service::called(host));
+        }
         Some(Variable { name, host, port, service })
     });
     variables.collect()
+}
+
+/// The `MAIL_` of `MAIL_HOSTNAME` or `MAIL_SERVER`, if the variable is named like a host.
+fn host_prefix(name: &str) -> Option<&str> {
+    if let Some((prefix, _)) = name.rsplit_once("HOST") {
+        return Some(prefix);
+    }
+    ["SERVER", "ADDRESS", "ADDR"].into_iter().find_map(|word| name.strip_suffix(word))
 }

@@ -2,7 +2,8 @@
 //!
 //! Neither the first nor the last error is always the cause. MariaDB ends with `[ERROR] Aborting`, and a
 //! Python application may turn a `KeyError` into a helpful message. So both are quoted. Logged errors before
-//! a crash are left out, because the program survived them.
+//! a crash are left out, because the program survived them. It may also have survived what looks like a crash, so
+//! its own last line follows the errors.
 
 use regex::RegexSet;
 
@@ -26,28 +27,48 @@ const LOGGED_ERRORS: [&str; 3] = [
     r#"(?i)level[":= ]+(error|fatal)"#,
 ];
 
+/// What runtimes and launchers print after the message of a crash.
+const CRASH_TRAILERS: [&str; 6] = [
+    // A frame, or the end of an error's fields.
+    r"^([ \t]|[[:punct:]]+$)",
+    r"^(Node\.js|Bun) v[0-9]",
+    "^(npm (ERR!|error|notice)|info Visit )",
+    // Rust.
+    "^(note: |[Ss]tack backtrace:)",
+    // Go, and the functions of its stack.
+    r"^(goroutine [0-9]|created by |exit status [0-9]|\[signal )",
+    r"^[^[:space:]]+\(.*\)$",
+];
+
 /// Quotes the errors among `lines`. The last line of a program that `has_ended` may be one without saying so.
+///
+/// The lines must be masked already, because a part of a secret would not be recognised.
 pub(super) fn describe(lines: &[&str], has_ended: bool) -> Option<String> {
     let lines: Vec<_> = lines.iter().copied().filter(|line| !line.trim().is_empty()).collect();
-    let mut errors = crashes(&lines);
-    let first_crash = errors.first().map(|(index, _)| *index);
+    let crashes = crashes(&lines);
     let logged = RegexSet::new(LOGGED_ERRORS).expect("the patterns are valid");
-    let after_crashes = errors.last().map_or(0, |(index, _)| index + 1);
-    for (index, line) in lines.iter().enumerate().skip(after_crashes) {
-        let is_in_stack = first_crash.is_some() && is_indented(line);
-        let is_last_word =
-            has_ended && first_crash.is_none() && errors.len() < 2 && index + 1 == lines.len();
-        if is_last_word || !is_in_stack && logged.is_match(line) {
-            errors.push((index, line.trim().into()));
+    let trailers = RegexSet::new(CRASH_TRAILERS).expect("the patterns are valid");
+    let after_crashes = crashes.last().map_or(0, |(index, _)| index + 1);
+    let mut errors: Vec<_> = crashes.iter().map(|(_, message)| message.as_str()).collect();
+    let mut last_line = None;
+    for line in &lines[after_crashes..] {
+        if !crashes.is_empty() && trailers.is_match(line) {
+            continue;
+        }
+        if logged.is_match(line) {
+            errors.push(line.trim());
+        }
+        if has_ended {
+            last_line = Some(line.trim());
         }
     }
-    let (_, first) = errors.first()?;
-    let (_, last) = errors.last()?;
-    Some(if first.contains(last.as_str()) {
-        format!("it printed \"{first}\"")
-    } else {
-        format!("it printed \"{first}\", and later \"{last}\"")
-    })
+    let mut quotes: Vec<&str> = Vec::new();
+    for text in [errors.first().copied(), errors.last().copied(), last_line].into_iter().flatten() {
+        if !quotes.iter().any(|earlier| earlier.contains(text)) {
+            quotes.push(text);
+        }
+    }
+    (!quotes.is_empty()).then(|| format!("it printed \"{}\"", quotes.join("\", and later \"")))
 }
 
 /// The message of each crash, after the index of its line.
