@@ -149,3 +149,39 @@ fn migrations_fill_the_database_that_the_server_uses() {
         assert_migrates("tokio-postgres = '1'", url, "psql -At $DATABASE_URL -c 'TABLE notes'");
     }
 }
+
+#[test]
+fn each_service_gets_its_binary_and_that_gets_its_database() {
+    let compose = "
+services:
+  payments: {build: ., ports: [81], command: serve --config /etc/a}
+  shop: {build: {context: ., args: {BIN: orders}}, ports: [82]}";
+    let files = [
+        ("compose.yaml", compose),
+        ("Dockerfile", "FROM debian\nENTRYPOINT [\"/app/server\"]"),
+        ("Cargo.toml", "[workspace]\nmembers = ['a', 'b']"),
+        ("a/Cargo.toml", &package("orders", "axum = '1'")),
+        ("a/src/main.rs", ""),
+        ("b/Cargo.toml", &package("payments", "axum = '1'\nredis = '1'")),
+        ("b/src/main.rs", ""),
+    ];
+    let expected = json!({
+        "/hosts/payments/command": ["target/debug/payments", "serve", "--config", "/etc/a"],
+        "/hosts/shop/command": ["target/debug/orders"],
+        "/hosts/redis/service": "redis",
+    });
+    assert_has(&assert_converts(&files, &expected), "has a path of the image");
+}
+
+#[test]
+fn a_tool_in_rust_changes_no_other_application() {
+    for manifest in [&package("importer", "mysql = '1'"), "[broken"] {
+        let files = [
+            ("Cargo.toml", manifest),
+            ("src/bin/migrate_old.rs", ""),
+            ("requirements.txt", "flask"),
+            ("app.py", "app = Flask()"),
+        ];
+        assert_converts(&files, &json!({ "/hosts/web/command/0": "flask", "/hosts/db": null }));
+    }
+}

@@ -379,9 +379,8 @@ fn workers_of_a_sqlite_file_join_their_server() {
     let rails =
         [("Gemfile", "gem 'rails'\ngem 'sqlite3'\ngem 'solid_queue'"), ("db/migrate/1_a.rb", "")];
     let all = assert_converts(&rails, &json!({ "/hosts/worker": null }));
-    assert_has(&all, "db:prepare && { bin/jobs || kill -KILL $$ & exec bundle exec rails server");
-    let settings =
-        "SECRET_KEY = os.getenv('NOTES_KEY')\nAWS_SECRET_KEY = os.getenv('AWS_SECRET_KEY')";
+    assert_has(&all, "db:prepare && { bin/jobs || ");
+    let settings = "SECRET_KEY = os.getenv('NOTES_KEY')\nAWS_SECRET_KEY = os.getenv('AWS_SECRET_KEY')\nHUEY = SqliteHuey()";
     let django =
         [("requirements.txt", "django\nhuey"), ("manage.py", ""), ("settings.py", settings)];
     let all = assert_converts(
@@ -395,7 +394,7 @@ fn workers_of_a_sqlite_file_join_their_server() {
 fn a_worker_beside_its_server_sees_its_files_and_cannot_fail_unnoticed() {
     require_python!();
     for (worker, code, expected) in
-        [("cat state && sleep 9999", 0, "| migrated"), ("cat other", 1, "No such file")]
+        [("cat state && sleep 9999", 0, "| migrated"), ("cat other", 1, "error: worker failed")]
     {
         let procfile =
             format!("web: python3 -S server.py\nworker: {worker}\nrelease: echo migrated > state");
@@ -404,4 +403,51 @@ fn a_worker_beside_its_server_sees_its_files_and_cannot_fail_unnoticed() {
         run(folder.path(), "init --from .", &[]);
         assert_has(&output(folder.path(), "run", code), expected);
     }
+}
+
+#[test]
+fn a_worker_beside_its_server_keeps_its_own_variables_private() {
+    require_python!();
+    let compose = "
+services:
+  web: {build: ., command: python3 -S server.py, ports: [80], environment: {DB: 'sqlite:a', ROLE: web}}
+  jobs: {build: ., command: sh jobs.sh, env_file: jobs.env, environment: {API_TOKEN: Xk29qZt7Lw9pp}}";
+    let folder = project(&[
+        ("compose.yaml", compose),
+        ("requirements.txt", "flask"),
+        ("server.py", SERVER),
+        ("jobs.env", "PASSWORD=ab'Zt7Lw9 ;c"),
+        ("jobs.sh", "echo \"${#PASSWORD} bytes, role '$ROLE'\" $API_TOKEN $PASSWORD"),
+    ]);
+    run(folder.path(), "init --from .", &[]);
+    let report = output(folder.path(), "run", 0);
+    assert_has(&report, "12 bytes, role ''");
+    assert!(!report.contains("Zt7Lw9"), "{report}");
+}
+
+#[test]
+fn only_a_use_of_sqlite_joins_a_worker_to_its_server() {
+    let compose = "services: {web: {build: ., ports: [80], depends_on: [queue], volumes: ['data:/data'], environment: {A: /data}}, queue: {image: rabbitmq}}";
+    for (code, worker) in [("import sqlite3", json!(null)), ("# It once had sqlite.", json!(["b"]))]
+    {
+        let files = [("compose.yaml", compose), ("Procfile", "web: a\nworker: b"), ("a.py", code)];
+        assert_converts(
+            &files,
+            &json!({ "/hosts/worker/command": worker, "/hosts/web/volumes": ["/data"] }),
+        );
+    }
+}
+
+#[test]
+fn a_dockerfile_has_only_defaults() {
+    let files = [
+        ("compose.yaml", "services: {web: {build: {context: ., args: [M=prod]}}}"),
+        (
+            "Dockerfile",
+            "ARG M=dev\nENV MODE=$M SIZE=1 API_TOKEN=a FILE=sqlite:////app/a\nCMD a $MODE $SIZE $API_TOKEN $FILE",
+        ),
+        ("requirements.txt", "flask"),
+        (".env", "SIZE=2"),
+    ];
+    assert_converts(&files, &json!({ "/hosts/web/env": { "MODE": "prod", "PORT": "8000" } }));
 }

@@ -86,9 +86,9 @@ pub(super) fn or_example(path: PathBuf) -> PathBuf {
 }
 
 pub(super) fn is_example(path: &Path) -> bool {
-    words(path)
-        .iter()
-        .any(|word| ["example", "sample", "template", "dist"].contains(&word.as_str()))
+    words(path).iter().any(|word| {
+        ["example", "sample", "template", "dist", "default", "defaults"].contains(&word.as_str())
+    })
 }
 
 fn words(path: &Path) -> Vec<String> {

@@ -21,6 +21,8 @@ pub(super) struct Environment {
     pub(super) files: Vec<PathBuf>,
     /// The variables whose values no file of the project states.
     pub(super) guessed: BTreeSet<String>,
+    /// Those of its Dockerfile, which apply unless another file has a value.
+    pub(super) defaults: BTreeMap<String, String>,
     /// The directories that come first in `PATH`.
     pub(super) search_path: Vec<String>,
 }
@@ -247,7 +249,7 @@ impl Referrer<'_> {
     }
 }
 
-fn identifier(name: &str) -> String {
+pub(super) fn identifier(name: &str) -> String {
     name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")
 }
 

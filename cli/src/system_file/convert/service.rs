@@ -77,11 +77,13 @@ pub(super) enum Role {
 }
 
 /// The absolute paths of a `build`, and its stage.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Build {
     pub(super) context: PathBuf,
     pub(super) dockerfile: PathBuf,
     pub(super) target: Option<String>,
+    /// With placeholders for secrets.
+    pub(super) arguments: BTreeMap<String, String>,
 }
 
 /// A service in the terms of a system file. Its commands, image, user and directory have placeholders for secrets.
@@ -138,7 +140,12 @@ impl Service {
             let context = path(context.directory, build["context"].as_str().unwrap_or("."));
             let dockerfile = path(&context, build["dockerfile"].as_str().unwrap_or("Dockerfile"));
             let target = build["target"].as_str().map(|name| interpolator.reveal(name));
-            Build { context, dockerfile, target: target.filter(|name| !name.is_empty()) }
+            Build {
+                context,
+                dockerfile,
+                target: target.filter(|name| !name.is_empty()),
+                arguments: build_arguments(&build["args"]),
+            }
         });
         let is_built = build.is_some();
         let built_image = is_built.then(|| format!("{}-{name}", context.project));
@@ -180,6 +187,10 @@ impl Service {
 
     pub(super) fn role(&self) -> Option<Role> {
         if let Runner::Checkout(local) = &self.runner { Some(local.role) } else { None }
+    }
+
+    pub(super) fn awaits(&self, service: &str) -> bool {
+        self.dependencies.iter().any(|dependency| dependency.service == service)
     }
 
     pub(super) fn guess(&mut self, text: String) {
@@ -380,6 +391,21 @@ impl Service {
         }
         Ok(())
     }
+}
+
+/// Reads a mapping, or a list of `NAME=VALUE`.
+fn build_arguments(arguments: &Value) -> BTreeMap<String, String> {
+    let listed = arguments
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|item| item.as_str()?.split_once('='));
+    let mapped = arguments
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter_map(|(name, value)| Some((&**name, value.as_str()?)));
+    listed.chain(mapped).map(|(name, value)| (name.into(), value.into())).collect()
 }
 
 /// Splits the secrets among `words` until they stand for the `real` words.

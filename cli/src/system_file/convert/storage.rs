@@ -9,6 +9,7 @@ use super::interpolation::Interpolator;
 use super::keys::{Keys, NO_EQUIVALENT, Omission};
 use super::location::shown;
 
+#[derive(Clone)]
 pub(super) struct Mount {
     /// The path of the Compose key.
     pub(super) key: String,

@@ -46,7 +46,7 @@ impl Application {
         for directory in source_code::directories(root, DEPTH_MAX) {
             let is_cargo_member =
                 all.values().any(|known| known.manifest.cargo.members.contains(&directory));
-            let manifest = match Manifest::read(&directory, is_cargo_member) {
+            let manifest = match Manifest::read(&directory, is_cargo_member, notes) {
                 Ok(manifest) => manifest,
                 Err(error) if directory == root => return Err(error),
                 Err(error) => {
@@ -76,9 +76,10 @@ impl Application {
     pub(super) fn reads(&self, variable: &str) -> bool {
         let of_frameworks = [("FLASK_", "flask"), ("ROCKET_", "rocket"), ("APP_", "config")];
         self.code().variables.contains(variable)
-            || of_frameworks
-                .iter()
-                .any(|(prefix, package)| variable.starts_with(prefix) && self.manifest.has(package))
+            || of_frameworks.iter().any(|(prefix, package)| {
+                variable.starts_with(prefix)
+                    && (self.manifest.has(package) || self.manifest.cargo.has_crate(package))
+            })
     }
 
     pub(super) fn uses_sqlite(&self) -> bool {
@@ -109,9 +110,16 @@ impl Application {
         !self.manifest.files.is_empty()
     }
 
-    pub(super) fn has_interpreted_server(&self) -> bool {
+    fn has_interpreted_server(&self) -> bool {
         self.manifest.first_of(&OTHER_SERVERS).or(self.manifest.first_of(&NODE_SERVERS)).is_some()
             || self.has_file("manage.py")
+    }
+
+    /// Whether its binaries are the application, and not its tools. A script `start` beside a Rust server serves its front end.
+    pub(super) fn is_rust_service(&self) -> bool {
+        let manifest = &self.manifest;
+        let is_only_rust = !manifest.cargo.binaries.is_empty() && manifest.files.len() == 1;
+        is_only_rust || manifest.cargo.has_server_crate() && !self.has_interpreted_server()
     }
 
     /// How surely it is the project's server, with 0 for the surest. `None` if nothing suggests a server.
@@ -123,7 +131,7 @@ impl Application {
             self.manifest.cargo.has_server_crate(),
             has_any(&NODE_PAGE_SERVERS),
             self.manifest.script("start").is_some_and(|script| script.starts_with("node ")),
-            self.manifest.has_compiled_driver(),
+            self.manifest.may_have_rust_server(),
         ];
         signs.iter().position(|is_shown| *is_shown)
     }

@@ -176,7 +176,7 @@ pub(super) fn add_presets(
     }
     let mut variables = process.service.environment.values.iter();
     // A binary with both drivers chooses by its URL.
-    let is_sqlite_binary = has_sqlite_url && !application.manifest.cargo.binaries.is_empty();
+    let is_sqlite_binary = has_sqlite_url && application.is_rust_service();
     if is_sqlite_binary
         || variables.any(|(name, value)| {
             is_engine_setting(name) && interpolator.reveal(value).contains("sqlite")
@@ -458,7 +458,7 @@ impl Link<'_> {
             }
             Some(driver @ ("mysql2" | "trilogy")) if manifest.has("rails") => driver.into(),
             // Some crates know only the short form.
-            Some("postgres") if !manifest.cargo.binaries.is_empty() => "postgres".into(),
+            Some("postgres") if application.is_rust_service() => "postgres".into(),
             _ => usual.into(),
         }
     }

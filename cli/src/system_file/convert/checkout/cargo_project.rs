@@ -6,13 +6,12 @@ use holdover::events::text::shell_word;
 use holdover_wire::field_name::split;
 
 use super::super::service::Role;
-use super::cargo_workspace::{Binary, Crates, Workspace};
+use super::cargo_workspace::{Binary, Workspace};
 
-const SERVER_CRATES: [&str; 14] = [
+const SERVER_CRATES: [&str; 13] = [
     "actix-web",
     "axum",
     "dropshot",
-    "hyper",
     "loco-rs",
     "ntex",
     "poem",
@@ -94,15 +93,12 @@ impl Workspace {
         self.binaries.iter().filter(move |binary| self.role(binary) == Some(role))
     }
 
-    /// The crates of the binaries that have a role. A tool may use another database.
-    pub(super) fn crates(&self) -> Crates {
-        let mut all = Crates::new();
-        for binary in self.binaries.iter().filter(|binary| self.role(binary).is_some()) {
-            for (name, features) in &binary.crates {
-                all.entry(name.clone()).or_default().extend(features.iter().cloned());
-            }
-        }
-        all
+    pub(super) fn binary(&self, name: &str) -> Option<&Binary> {
+        self.binaries.iter().find(|binary| binary.name == name)
+    }
+
+    pub(super) fn has_crate(&self, name: &str) -> bool {
+        self.binaries.iter().any(|binary| binary.crates.contains_key(name))
     }
 
     /// The path of a binary, as a word for the shell.
@@ -126,7 +122,7 @@ impl Workspace {
                 if !program.trim_start_matches("./").starts_with("target/") =>
             {
                 let name = program.rsplit('/').next()?;
-                (self.binaries.iter().find(|binary| binary.name == name)?, arguments)
+                (self.binary(name)?, arguments)
             }
             _ => return None,
         };
@@ -185,41 +181,5 @@ impl Workspace {
             }
         }
         commands
-    }
-
-    /// A warning for each client that trusts only the certificate authorities that are compiled into it.
-    pub(super) fn tls_warnings(&self) -> Vec<String> {
-        let crates = self.crates();
-        let warnings = crates.iter().filter_map(|(name, features)| {
-            let remedy = remedy_for_built_in_roots(name, features)?;
-            Some(format!(
-                "The crate {name} has built-in TLS roots, so it will refuse a stand-in's certificate. {remedy}."
-            ))
-        });
-        warnings.collect()
-    }
-}
-
-fn remedy_for_built_in_roots(name: &str, features: &BTreeSet<String>) -> Option<&'static str> {
-    let has = |part: &str| features.iter().any(|feature| feature.contains(part));
-    if has("native") || has("platform-verifier") {
-        return None;
-    }
-    let has_only_rustls = !has("default") && (has("rustls-tls") || has("webpki"));
-    match name {
-        "reqwest" if has_only_rustls && !has("manual-roots") => {
-            Some("Add its feature `rustls-tls-native-roots`")
-        }
-        "lettre" if has_only_rustls => Some("Add its feature `rustls-native-certs`"),
-        "ureq" if has("default") || has("tls") => Some(
-            "Add its feature `native-certs`, or in version 3 `platform-verifier` with `RootCerts::PlatformVerifier`",
-        ),
-        "webpki-roots" => {
-            Some("Also load the system's roots, with the crate `rustls-native-certs`")
-        }
-        // Presets are reached without TLS.
-        "sqlx" | "redis" => None,
-        _ if has("webpki") => Some("Choose its feature for native roots instead of `webpki`"),
-        _ => None,
     }
 }

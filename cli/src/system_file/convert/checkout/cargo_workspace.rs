@@ -93,18 +93,28 @@ fn is_member(directory: &Path, root: &Path, workspace: &cargo_toml::Workspace) -
         && !workspace.exclude.iter().any(matches)
 }
 
-fn target_directory(directory: &Path) -> PathBuf {
-    if let Some(path) = env::var_os("CARGO_TARGET_DIR").filter(|path| !path.is_empty()) {
-        return directory.join(path);
+/// A key of Cargo's `[build]` settings, after the directory from which a path in it starts.
+fn build_setting<'a>(directory: &'a Path, key: &str, variable: &str) -> Option<(&'a Path, String)> {
+    if let Some(value) = env::var(variable).ok().filter(|value| !value.is_empty()) {
+        return Some((directory, value));
     }
-    let configured = directory.ancestors().find_map(|above| {
+    directory.ancestors().find_map(|above| {
         let text = read_text(&above.join(".cargo/config.toml")).ok()?;
         let settings: serde_json::Value = toml::from_str(&text).ok()?;
-        Some(above.join(settings["build"]["target-dir"].as_str()?))
-    });
-    configured.unwrap_or_else(|| {
-        workspace_of(directory).map_or(directory, |(_, root)| root).join("target")
+        // A NUL would be taken for the placeholder of a secret.
+        Some((above, settings["build"][key].as_str().filter(|value| !value.contains('\0'))?.into()))
     })
+}
+
+fn target_directory(directory: &Path) -> PathBuf {
+    let mut path = match build_setting(directory, "target-dir", "CARGO_TARGET_DIR") {
+        Some((base, path)) => base.join(path),
+        None => workspace_of(directory).map_or(directory, |(_, root)| root).join("target"),
+    };
+    path.extend(
+        build_setting(directory, "target", "CARGO_BUILD_TARGET").map(|(_, platform)| platform),
+    );
+    path
 }
 
 fn binaries_of(directory: &Path) -> Result<Vec<Binary>, String> {

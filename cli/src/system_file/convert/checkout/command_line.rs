@@ -71,8 +71,7 @@ pub(super) fn join(words: &[String]) -> String {
     quote(words)
 }
 
-/// Like [`join`], but the result is always one simple command.
-pub(super) fn quote(words: &[String]) -> String {
+fn quote(words: &[String]) -> String {
     // shlex refuses the NUL of a secret's placeholder.
     let quote = |word: &String| {
         let is_plain =
@@ -108,13 +107,9 @@ pub(super) fn chain(first: &str, second: &str) -> String {
     format!("(\n{first}\n) && {second}")
 }
 
-/// The line that runs simple commands in the background of a server. If one fails, all stop, as with foreman.
-pub(super) fn beside(workers: &[String], server: &str) -> String {
-    let mut line = String::from("{ ");
-    for worker in workers {
-        line.extend([worker, " || kill -KILL $$ & "]);
-    }
-    line + &format!("exec {}; }}", quote(&words(server)))
+/// A line in the form that can follow `exec` or `env`.
+pub(super) fn as_one_command(line: &str) -> String {
+    quote(&words(line))
 }
 
 /// The texts between the separators of any line.
@@ -145,16 +140,11 @@ pub(super) fn is_migration(step: &str) -> bool {
 }
 
 /// Whether a container's command suits the checkout: it has no path of the image, and does not wait for edits.
-pub(super) fn is_portable(line: &str, manifest: &Manifest) -> bool {
-    // Cargo's output may be anywhere.
-    let cargo = &manifest.cargo;
-    let line = cargo
-        .started_by(line)
-        .fold(line.to_owned(), |line, binary| line.replace(&cargo.program(binary), "_"));
+pub(super) fn is_portable(line: &str) -> bool {
     !line.is_empty()
         && !line.starts_with('-')
-        && !WATCHER.is_match(&line)
-        && !has_path_of_image(&line)
+        && !WATCHER.is_match(line)
+        && !has_path_of_image(line)
 }
 
 pub(super) fn has_path_of_image(text: &str) -> bool {
@@ -256,11 +246,12 @@ pub(super) fn on_all_addresses(line: &str) -> String {
     BARE_RUNSERVER.replace(&line, with_address).into()
 }
 
-/// The port of the server, which is the last command. An earlier one may wait for a database.
+/// The port of the server, which is the last command or binds an address. Another one may wait for a database.
 pub(super) fn port(line: &str) -> Option<u16> {
     let server =
         pieces(line).into_iter().rfind(|piece| !["done", "fi", "wait", "}"].contains(&&**piece))?;
-    PORT_OPTION.captures_iter(&server).last()?[1].parse().ok()
+    let binding = || PORT_OPTION.captures_iter(line).find(|found| found[0].starts_with("0.0.0.0"));
+    PORT_OPTION.captures_iter(&server).last().or_else(binding)?[1].parse().ok()
 }
 
 pub(super) fn with_port(line: &str, port: u16) -> String {
@@ -324,6 +315,7 @@ mod tests {
         assert_eq!(port("gunicorn a:app --bind 0.0.0.0:5000 -w 40"), Some(5000));
         assert_eq!(port("rq worker --url redis://cache:6379"), None);
         assert_eq!(port("until pg_isready -p 5432; do sleep 1; done; python3 app.py"), None);
+        assert_eq!(port("gunicorn -b 0.0.0.0:81 a & sleep 2; python3 w.py"), Some(81));
         assert_eq!(port("puma -t 0:16 -p $PORT"), None);
         assert_eq!(port("manage.py runserver 0:81"), Some(81));
         assert!(is_migration("npm run migration:run") && is_migration("bin/rails db:migrate"));

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use holdover_wire::field_name::split;
+use holdover_wire::field_name::{may_name_credential, split};
 
 use super::super::interpolation::Interpolator;
+use super::super::location::shown;
 use super::super::service::{Build, Condition, Role, Runner, Service};
 use super::super::system::System;
 use super::application::{Application, Applications, Process};
 use super::cargo_project::is_worker_name;
+use super::cargo_workspace::Binary;
 use super::dockerfile::{self, Stage};
 use super::text::read_text;
 use super::{command_line, missing_files, private_line};
@@ -35,11 +37,23 @@ pub(super) fn of_compose(
         .filter(|dependency| dependency.condition == Condition::Completed)
         .map(|dependency| dependency.service.clone())
         .collect();
+    // A project may be named after a server that it uses.
+    let builders = system.services.iter().filter(|service| {
+        service
+            .build
+            .as_ref()
+            .and_then(|build| built_by(build, main, applications))
+            .is_some_and(|own| own.directory == main.directory)
+    });
+    let needed: Vec<_> =
+        builders.flat_map(|service| &service.dependencies).map(|own| own.service.clone()).collect();
     let mut processes = Vec::new();
     for mut service in std::mem::take(&mut system.services) {
         let image = interpolator.reveal(&service.image);
         let stated = service.build.as_ref().or(builds.get(&image)).cloned();
-        let is_published = stated.is_none() && is_image_of(&image, main, applications);
+        let is_published = stated.is_none()
+            && !needed.contains(&service.name)
+            && is_image_of(&image, main, applications);
         let build = if is_published { Some(usual_build(main, applications)) } else { stated };
         let application = build.as_ref().and_then(|build| built_by(build, main, applications));
         let application = if is_published { Some(main) } else { application };
@@ -72,7 +86,7 @@ pub(super) fn of_dockerfile(
     interpolator: &Interpolator,
 ) -> Option<Process> {
     let cargo = &application.manifest.cargo;
-    if !cargo.has_server_crate() || application.has_interpreted_server() {
+    if !application.is_rust_service() {
         return None;
     }
     let server = cargo.with_role(Role::Web).next()?;
@@ -92,7 +106,7 @@ fn usual_build(application: &Application, applications: &Applications) -> Build 
     let own = &application.directory;
     let mut around = own.ancestors().filter(|above| applications.contains_key(*above));
     let context = around.find(|above| above.join("Dockerfile").is_file()).unwrap_or(own);
-    Build { context: context.into(), dockerfile: context.join("Dockerfile"), target: None }
+    Build { context: context.into(), dockerfile: context.join("Dockerfile"), ..Build::default() }
 }
 
 fn built_by<'a>(
@@ -139,11 +153,19 @@ fn convert(
     system: &mut System,
     interpolator: &Interpolator,
 ) -> Option<Process> {
-    let stage =
-        Stage::parse(&read_text(&build.dockerfile).unwrap_or_default(), build.target.as_deref());
+    let text = read_text(&build.dockerfile).unwrap_or_default();
+    let stage = Stage::parse(&text, build);
+    if application.is_rust_service()
+        && (text.contains("--features") || text.contains("--all-features"))
+    {
+        service.guess(format!(
+            "the default features suffice, although {} names others",
+            shown(&build.dockerfile)
+        ));
+    }
     system.warn_if_ignored(&build.dockerfile);
     service.omissions.retain(|omission| omission.key == "env_file");
-    let words = words(&mut service, &stage, application, interpolator);
+    let words = words(&mut service, build, &stage, application, interpolator);
     let mut line = private_line::join(&words, &application.manifest, interpolator);
     let real = private_line::real(&line, interpolator);
     if real.split([' ', '-']).any(|word| word == "flower") {
@@ -159,18 +181,30 @@ fn convert(
         service.port = service.port.or(stage.port);
     }
     // The others configure the image's tools, as `BUNDLE_PATH` does.
-    for (name, value) in stage.variables {
-        let is_used = dockerfile::refers_to(&real, &name) || application.reads(&name);
-        if is_used && !command_line::has_path_of_image(&value) {
-            service.environment.values.entry(name).or_insert(value);
-        }
-    }
+    service.environment.defaults = stage.variables;
+    service.environment.defaults.retain(|name, value| {
+        (dockerfile::refers_to(&real, name) || application.reads(name) || value.contains("0.0.0.0"))
+            && !command_line::has_path_of_image(&value.replace("://", " "))
+            && !may_name_credential(name)
+    });
     let direct = command_line::direct(&real, &application.manifest);
+    let cargo = &application.manifest.cargo;
     let is_replaceable = role == Role::Web && application.server_rank().is_some();
-    if !command_line::is_portable(&direct, &application.manifest)
+    if let Some(binary) = cargo.started_by(&direct).next() {
+        // No convention could restore its arguments.
+        if command_line::has_path_of_image(&direct.replace(&cargo.program(binary), "")) {
+            service.guess(
+                "its command has a path of the image; correct it, or add it to `mounts`".into(),
+            );
+        }
+    } else if !command_line::is_portable(&direct)
         || is_replaceable && missing_files::lacks_program_of_image(&direct, application)
     {
         line.clear();
+        if let Some(binary) = named_binary(&service, build, application) {
+            service.guess("the command, from Cargo.toml".into());
+            line = cargo.program(binary);
+        }
     }
     Some(Process { service, role, directory: application.directory.clone(), line })
 }
@@ -178,6 +212,7 @@ fn convert(
 /// The entrypoint and the command, as Docker combines them.
 fn words(
     service: &mut Service,
+    build: &Build,
     stage: &Stage,
     application: &Application,
     interpolator: &Interpolator,
@@ -193,21 +228,61 @@ fn words(
         let option_count = entrypoint[1..].iter().take_while(|word| word.starts_with('-')).count();
         entrypoint = &entrypoint[1 + option_count..];
     }
-    // Such a script prepares the container, and then runs the command.
+    // Such a program prepares the container, and then runs the command.
     let is_wrapper = entrypoint.iter().map(|word| interpolator.reveal(word)).any(|word| {
-        word.contains("entrypoint") || Path::new(&word).extension() == Some("sh".as_ref())
+        word == "--"
+            || word.contains("entrypoint")
+            || Path::new(&word).extension() == Some("sh".as_ref())
     });
-    let line = private_line::real(&command_line::join(entrypoint), interpolator);
-    let manifest = &application.manifest;
-    if entrypoint.is_empty()
-        || !is_wrapper
-            && command_line::is_portable(&command_line::direct(&line, manifest), manifest)
-    {
-        return [entrypoint, command].concat();
-    }
+    let mut all = [entrypoint, command].concat();
+    let has_entrypoint = !entrypoint.is_empty();
+    let is_portable = command_line::is_portable(&private_line::real(
+        &command_line::join(entrypoint),
+        interpolator,
+    ));
     let command = command.to_vec();
-    service.omit("entrypoint", "it belongs to the image");
-    command
+    if !is_wrapper
+        && let Some(program) = all.first_mut()
+        && let Some(binary) =
+            copied_binary(&interpolator.reveal(program), service, build, application)
+    {
+        *program = binary;
+    } else if has_entrypoint && (is_wrapper || !is_portable) {
+        service.omit("entrypoint", "it belongs to the image");
+        return command;
+    }
+    all
+}
+
+/// The binary that a service, its stage or an argument of its build names.
+fn named_binary<'a>(
+    service: &Service,
+    build: &Build,
+    application: &'a Application,
+) -> Option<&'a Binary> {
+    let mut names = build.arguments.values().chain(&build.target).chain([&service.name]);
+    names.find_map(|name| application.manifest.cargo.binary(name))
+}
+
+/// The name of the binary that an image has at `path`, perhaps under another name, as in `/app/server`.
+fn copied_binary(
+    path: &str,
+    service: &mut Service,
+    build: &Build,
+    application: &Application,
+) -> Option<String> {
+    let cargo = &application.manifest.cargo;
+    let (_, file) = path.rsplit_once('/')?;
+    if cargo.binary(file).is_some() {
+        return Some(file.into());
+    }
+    let is_script = file.contains('.') || file.contains("entrypoint");
+    if !application.is_rust_service() || is_script || application.directory.join(path).is_file() {
+        return None;
+    }
+    let binary = named_binary(service, build, application).or(cargo.with_role(Role::Web).next())?;
+    service.guess(format!("the image's program is the binary {}", binary.name));
+    Some(binary.name.clone())
 }
 
 fn role(

@@ -35,19 +35,14 @@ fn manage(application: &Application, arguments: &str) -> Option<String> {
 
 pub(super) fn binaries(application: &Application, role: Role) -> impl Iterator<Item = Convention> {
     let cargo = &application.manifest.cargo;
-    cargo.with_role(role).map(|binary| because("Cargo.toml", cargo.program(binary)))
+    let own = application.is_rust_service().then(|| cargo.with_role(role));
+    own.into_iter().flatten().map(|binary| because("Cargo.toml", cargo.program(binary)))
 }
 
 pub(super) fn web(application: &Application) -> Option<Convention> {
-    let binary = binaries(application, Role::Web).next();
-    // Beside a Rust server, a script `start` serves its front end.
-    if application.manifest.cargo.has_server_crate() && !application.has_interpreted_server() {
-        return binary;
+    if let Some(binary) = binaries(application, Role::Web).next() {
+        return Some(binary);
     }
-    interpreted_server(application).or(binary)
-}
-
-fn interpreted_server(application: &Application) -> Option<Convention> {
     let manifest = &application.manifest;
     let code = application.code();
     // A single thread would hide races.

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
+use super::super::service::Build;
 use super::source_code::pattern;
 
 /// Variables that repeat each other could otherwise grow exponentially.
@@ -26,8 +27,8 @@ pub(super) struct Stage {
 }
 
 impl Stage {
-    /// Returns the stage `target`, or else the last. A missing one starts nothing.
-    pub(super) fn parse(text: &str, target: Option<&str>) -> Self {
+    /// Returns the build's target, or else the last. A missing one starts nothing.
+    pub(super) fn parse(text: &str, build: &Build) -> Self {
         let lines = text.lines().map(str::trim_end);
         let lines: Vec<_> = lines.filter(|line| !line.trim_start().starts_with('#')).collect();
         let mut earlier: Vec<Self> = Vec::new();
@@ -69,12 +70,15 @@ impl Stage {
                     let ports = stage.expand(rest, &arguments).unwrap_or_default();
                     stage.port = ports.split([' ', '/']).next().and_then(|port| port.parse().ok());
                 }
-                "ARG" => arguments.extend(stage.assignments(rest, &arguments)),
+                "ARG" => {
+                    arguments.extend(stage.assignments(rest, &arguments));
+                    arguments.extend(build.arguments.clone());
+                }
                 "ENV" => stage.variables.extend(stage.assignments(rest, &arguments)),
                 _ => {}
             }
         }
-        match target {
+        match build.target.as_deref() {
             Some(name) if !stage.is_named(name) => {
                 earlier.into_iter().find(|known| known.is_named(name)).unwrap_or_default()
             }
@@ -140,14 +144,21 @@ mod tests {
 
     #[test]
     fn a_stage_inherits_only_from_its_base() {
-        let text = "ARG N=80\nFROM python AS Base\nENV A=1 \\\n# b\n B=\"$N x\" C=$PATH\nCMD [\"a\"]\n\
+        let text = "ARG N=1\nFROM python AS Base\nENV A=1 \\\n# b\n B=\"$N x\" C=$PATH\nCMD [\"a\"]\n\
                     FROM base AS web\nENV PORT ${N}\nEXPOSE $PORT/tcp\n\
                     FROM base AS tool\nENTRYPOINT [\"b\"]\nFROM nginx";
-        let web = Stage::parse(text, Some("web"));
+        let parse = |target: Option<&str>| {
+            let arguments = BTreeMap::from([("N".into(), "80".into())]);
+            Stage::parse(
+                text,
+                &Build { target: target.map(String::from), arguments, ..Build::default() },
+            )
+        };
+        let web = parse(Some("web"));
         assert_eq!((web.command, web.port), (vec!["a".into()], Some(80)));
         assert_eq!(web.variables.values().collect::<Vec<_>>(), ["1", "80 x", "80"]);
         for target in [Some("tool"), Some("missing"), None] {
-            let stage = Stage::parse(text, target);
+            let stage = parse(target);
             assert_eq!((stage.command, stage.port), (Vec::new(), None));
         }
     }

@@ -57,7 +57,11 @@ pub(super) struct PackageJson {
 
 impl Manifest {
     /// A member of a Cargo workspace is read with that workspace.
-    pub(super) fn read(directory: &Path, is_cargo_member: bool) -> Result<Self, String> {
+    pub(super) fn read(
+        directory: &Path,
+        is_cargo_member: bool,
+        notes: &mut Vec<String>,
+    ) -> Result<Self, String> {
         let mut manifest = Self::default();
         let has = |name: &str| directory.join(name).is_file();
         let mut python_installer = None;
@@ -106,8 +110,14 @@ impl Manifest {
         if has("go.mod") && has("Procfile") {
             manifest.read_go_module(&directory.join("go.mod"))?;
         }
-        if has("Cargo.toml") && !is_cargo_member {
-            manifest.read_cargo(directory)?;
+        if has("Cargo.toml")
+            && !is_cargo_member
+            && let Err(error) = manifest.read_cargo(directory)
+        {
+            if manifest.files.is_empty() && !has("Procfile") {
+                return Err(error);
+            }
+            notes.push(format!("Not read: {error}"));
         }
         Ok(manifest)
     }
@@ -134,22 +144,26 @@ impl Manifest {
             self.files.push(directory.join("Cargo.toml"));
         }
         self.names.extend(self.cargo.binaries.iter().map(|binary| binary.package.clone()));
-        for (name, features) in self.cargo.crates() {
+        Ok(())
+    }
+
+    /// Adds the crates of the binaries that a line starts. Another binary may use another database.
+    pub(super) fn add_crates_of(&mut self, line: &str) {
+        let crates: Vec<_> =
+            self.cargo.started_by(line).flat_map(|binary| binary.crates.clone()).collect();
+        for (name, features) in crates {
             for label in features.iter().chain([&name]) {
                 self.add_compiled(&name, label);
             }
         }
-        Ok(())
     }
 
     /// Adds a crate or module, and the database that `label` names.
     fn add_compiled(&mut self, package: &str, label: &str) {
         self.packages.insert(package.into());
-        for (database, words) in DRIVER_WORDS {
-            if split(label).iter().any(|word| words.contains(&word.as_str())) {
-                self.packages.insert(database.into());
-                self.drivers.entry(database).or_insert(package.into());
-            }
+        if let Some(database) = database_of(label) {
+            self.packages.insert(database.into());
+            self.drivers.entry(database).or_insert(package.into());
         }
     }
 
@@ -158,8 +172,11 @@ impl Manifest {
         self.drivers.get(package).map_or(package, String::as_str)
     }
 
-    pub(super) fn has_compiled_driver(&self) -> bool {
-        !self.drivers.is_empty()
+    /// Whether a binary has a crate that servers have, but tools too.
+    pub(super) fn may_have_rust_server(&self) -> bool {
+        let crates = self.cargo.binaries.iter().flat_map(|binary| &binary.crates);
+        let mut labels = crates.flat_map(|(name, features)| features.iter().chain([name]));
+        labels.any(|label| label == "hyper" || database_of(label).is_some())
     }
 
     /// Adds the dependencies of a package of the same workspace.
@@ -240,6 +257,14 @@ impl Manifest {
         }
         Ok(true)
     }
+}
+
+fn database_of(label: &str) -> Option<&'static str> {
+    let own = split(label);
+    let driver = DRIVER_WORDS
+        .iter()
+        .find(|(_, words)| own.iter().any(|word| words.contains(&word.as_str())));
+    driver.map(|(database, _)| *database)
 }
 
 /// The directory whose lock file and `node_modules` a package shares.

@@ -17,10 +17,7 @@ const OUTPUTS: [&str; 3] = ["node_modules", "target", ".venv"];
 
 /// Whether a container's command starts a program that its image has put into the working directory.
 pub(super) fn lacks_program_of_image(line: &str, application: &Application) -> bool {
-    let is_built = |path: &str| {
-        path.split('/').any(|part| OUTPUTS.contains(&part))
-            || application.manifest.cargo.started_by(path).next().is_some()
-    };
+    let is_built = |path: &str| path.split('/').any(|part| OUTPUTS.contains(&part));
     command_line::simple_commands(line).iter().any(|words| {
         let path = match &words[..] {
             [shell, script, ..]

@@ -62,6 +62,11 @@ pub(super) fn read(
     if processes.iter().all(|process| process.role == Role::Migration) {
         return Ok(None);
     }
+    for process in &processes {
+        if let Some(application) = applications.get_mut(&process.directory) {
+            application.manifest.add_crates_of(&process.line);
+        }
+    }
     let mut files: BTreeSet<_> = compose_files.iter().map(|file| shown(file)).collect();
     for process in &mut processes {
         variables::add_dotenv(process, &root, &mut interpolator)?;
@@ -139,8 +144,7 @@ fn drop_unused_images(system: &mut System, interpolator: &Interpolator) {
             hosts.split([':', '/', '@', ',']).any(|word| word == other.name)
                 || port.is_some_and(|port| port != "localhost:80" && value.contains(&port))
         };
-        user.dependencies.iter().any(|dependency| dependency.service == other.name)
-            || user.environment.values.values().any(names_it)
+        user.awaits(&other.name) || user.environment.values.values().any(names_it)
     };
     while let Some(index) =
         unused.iter().position(|other| kept.iter().any(|user| uses(user, other)))

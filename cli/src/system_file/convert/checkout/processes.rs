@@ -5,10 +5,11 @@ use std::path::Path;
 
 use super::super::interpolation::Interpolator;
 use super::super::keys::Omission;
-use super::super::location::shown;
+use super::super::location::{relative, shown};
 use super::super::service::{Dependency, Local, Role, Runner, Service};
 use super::super::system::{SERVICES_MAX, System};
 use super::application::{Application, Applications, Process};
+use super::cargo_project::is_worker_name;
 use super::conventions::{self, Convention};
 use super::text::read_text;
 use super::{
@@ -65,9 +66,10 @@ pub(super) fn find(
         } else if application.server_rank().is_some() {
             let reason =
                 "it may be a further server, but neither a Procfile nor Compose starts it".into();
-            system
-                .omissions
-                .push(Omission { key: format!("{}/", shown(&application.directory)), reason });
+            system.omissions.push(Omission {
+                key: format!("{}/", relative(&application.directory, root)),
+                reason,
+            });
         }
     }
     Ok(processes)
@@ -114,6 +116,7 @@ fn apply_procfile(
         if let Some(old) = old {
             process.service.environment = old.service.environment.clone();
             process.service.replicas = old.service.replicas;
+            process.service.mounts.clone_from(&old.service.mounts);
         }
         if let Some(server) = replaced.iter().find(|old| old.role == Role::Web && role == Role::Web)
         {
@@ -221,9 +224,7 @@ fn workers(application: &Application, processes: &[Process]) -> Result<Vec<Conve
         && !processes.iter().any(|process| process.line.contains("uwsgi"))
     {
         let daemons = process_files::uwsgi_daemons(&read_text(&application.directory.join(name))?);
-        let portable = daemons
-            .into_iter()
-            .filter(|line| command_line::is_portable(line, &application.manifest));
+        let portable = daemons.into_iter().filter(|line| command_line::is_portable(line));
         workers
             .extend(portable.take(SERVICES_MAX).map(|line| Convention { line, sign: name.into() }));
     }
@@ -255,14 +256,12 @@ pub(super) fn finish(
     system: &mut System,
     interpolator: &Interpolator,
 ) -> Vec<Service> {
-    let awaits_image = |process: &Process| {
-        let mut images =
-            system.services.iter().filter(|service| matches!(service.runner, Runner::Image));
-        images.any(|image| process.service.dependencies.iter().any(|own| own.service == image.name))
-    };
-    let has_database_server =
-        system.presets().any(|(_, preset)| preset.is_sql()) || processes.iter().any(awaits_image);
-    if processes.iter().all(|process| process.role != Role::Worker) {
+    if processes.iter().all(|process| process.role != Role::Worker)
+        && !system
+            .services
+            .iter()
+            .any(|service| service.build.is_some() && is_worker_name(&service.name))
+    {
         system.notes.push(
             "Found no worker. If a separate process does background jobs, add a host for it."
                 .into(),
@@ -282,9 +281,7 @@ pub(super) fn finish(
         }
         missing_files::mark(process, interpolator);
     }
-    if !has_database_server {
-        shared_file::gather(&mut processes, applications, system, interpolator);
-    }
+    shared_file::gather(&mut processes, applications, system, interpolator);
     let migrations = processes.iter().filter(|process| process.role == Role::Migration);
     let migrations: Vec<_> = migrations.map(|process| process.service.name.clone()).collect();
     let awaited_by_migration: Vec<_> =

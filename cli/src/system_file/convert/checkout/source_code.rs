@@ -59,13 +59,13 @@ static CLAP_FIELD: LazyLock<Regex> = LazyLock::new(|| {
 /// As in `"0.0.0.0:3000"`, `("localhost", 3000)` and `([127, 0, 0, 1], 3000)`.
 static LISTENER: LazyLock<Regex> = LazyLock::new(|| {
     pattern(
-        r#"(?:["\[](?:0[., ]+0[., ]+0[., ]+0|\[::\]|(127[., ]+0[., ]+0[., ]+1|localhost))["\]]?|UNSPECIFIED|(LOCALHOST))(?::|, ?)([0-9]{2,5})"#,
+        r#"(?:["\[](?:0[., ]+0[., ]+0[., ]+0|\[::\]|(127[., ]+0[., ]+0[., ]+1|localhost))["\]]?|UNSPECIFIED|(LOCALHOST))(?:\.into\(\))?\)?(?::|, ?)([0-9_]{2,6})"#,
     )
 });
 
 /// As in `port: 3000`, `const PORT: u16 = 3000` and `var("PORT").unwrap_or("3000")`.
 static PORT_SETTING: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r#"(?:^|[^a-zA-Z])(?:port|PORT)[ :="(][^\n]*?[ "(=]([0-9]{4,5})"#));
+    LazyLock::new(|| pattern(r#"(?:^|[^a-zA-Z])(?:port|PORT)[ :="(][^\n]*?[ "(=]([0-9_]{4,6})"#));
 
 /// Those of the servers that an application is a client of.
 const FOREIGN_PORTS: [u16; 11] = [25, 587, 1025, 2525, 3306, 4222, 5432, 5672, 6379, 9092, 27017];
@@ -85,9 +85,17 @@ static OBJECT: LazyLock<Regex> =
 static TEST_MODULE: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"(?-u)#\[cfg\(test\)\]\s*(?:pub )?mod \w+ \{"));
 
-/// How code applies its own migrations. The last is a part of a path, as in `include_str!`.
-const MIGRATORS: [&str; 5] =
-    ["migrate!(", "embed_migrations!(", "Migrator::", "run_pending_migrations", "/migrations"];
+/// How Rust code applies its own migrations.
+static MIGRATOR: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"(?:migrate|embed_migrations)!\(|Migrator::|run_pending_migrations|include_(?:str|dir)!\([^)]*migrations",
+    )
+});
+
+/// An import, an engine or a URL, but not the word in a comment.
+static SQLITE: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r#"(?:import |backends\.|node:|bun:|adapter: |["'])sqlite|Sqlite(?:Huey|Database)"#)
+});
 
 pub(super) fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("the pattern is a valid constant")
@@ -115,8 +123,8 @@ pub(super) struct SourceCode {
     pub(super) names_sqlite: bool,
     /// The variables from which a framework gets the key that signs its cookies.
     pub(super) signing_keys: BTreeSet<String>,
-    /// Whether Rust code has its migrations compiled in.
-    pub(super) migrates_itself: bool,
+    /// The Rust file that applies the migrations.
+    pub(super) migrator: Option<String>,
     pub(super) listener: Option<Listener>,
     pub(super) port_setting: Option<u16>,
     /// The provider in Prisma's schema.
@@ -175,13 +183,19 @@ impl SourceCode {
         self.variables
             .extend(COMPILED_VARIABLE.captures_iter(&text).map(|found| found[1].to_owned()));
         self.variables.extend(CLAP_FIELD.captures_iter(&text).map(|found| found[1].to_uppercase()));
-        self.migrates_itself |= MIGRATORS.iter().any(|call| text.contains(call));
+        if MIGRATOR.is_match(&text) {
+            self.migrator.get_or_insert(path.into());
+        }
         self.add_addresses(path, &text);
     }
 
     fn add_addresses(&mut self, path: &str, text: &str) {
         let own_port = |digits: &str| {
-            digits.parse().ok().filter(|port| *port != 0 && !FOREIGN_PORTS.contains(port))
+            digits
+                .replace('_', "")
+                .parse()
+                .ok()
+                .filter(|port| *port != 0 && !FOREIGN_PORTS.contains(port))
         };
         if self.listener.is_none() {
             self.listener = LISTENER.captures_iter(text).find_map(|found| {
@@ -196,7 +210,7 @@ impl SourceCode {
     }
 
     fn add_interpreted(&mut self, path: &str, text: &str) {
-        self.names_sqlite |= text.contains("sqlite") || text.contains("Sqlite");
+        self.names_sqlite |= SQLITE.is_match(text);
         self.signing_keys.extend(SIGNING_KEY.captures_iter(text).map(|found| found[1].to_owned()));
         self.variables.extend(VARIABLE.captures_iter(text).map(|found| found[1].to_owned()));
         self.sends_mail |= ["smtplib", "django.core.mail", "ActionMailer::Base"]

@@ -12,7 +12,7 @@ use super::text::read_text;
 /// Long enough for the frameworks that demand 32 or 50 characters.
 const SIGNING_KEY: &str = "holdover-dummy-key-0123456789-abcdefghijklmnopqrstuvwxyz";
 
-/// Adds the variables of `.env`, or of its example, below those that Compose gives.
+/// Adds the variables of `.env`, or of its example, below those that Compose gives, and then those of the Dockerfile.
 pub(super) fn add_dotenv(
     process: &mut Process,
     root: &Path,
@@ -41,6 +41,11 @@ pub(super) fn add_dotenv(
     if let Some(example) = environment.files.iter().find(|path| dotenv::is_example(path)) {
         let guess = format!("{} has usable settings", shown(example));
         process.service.guess(guess);
+    }
+    for (name, value) in std::mem::take(&mut process.service.environment.defaults) {
+        if !process.service.environment.values.contains_key(&name) {
+            process.set(&name, &value);
+        }
     }
     Ok(())
 }
