@@ -11,7 +11,7 @@ use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
 use crate::rules::stoppage::{Ending, Stoppage};
-use crate::rules::{copies, retries, state};
+use crate::rules::{copies, retries, rows, state};
 use crate::text::response_status;
 
 /// The seed of a reference.
@@ -41,6 +41,9 @@ pub enum Reference<'a> {
     Until { plain: &'a Arc<History>, denied: &'a [usize] },
     /// The shared reference, with its rows at about the run's present time.
     Prolonged,
+    /// The reference `plain` at about the run's present time. It exists only if `plain` lacks a part of the workload,
+    /// and has no retry.
+    Aged { plain: &'a Arc<History> },
     /// It has the calls of all the time that the run may reach, including skipped time.
     Lasting,
     /// The contenders of the run's race in sequence, from the one with the index `first`, and `shift_ns` later.
@@ -100,6 +103,25 @@ pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Op
 pub(super) fn end_alike(history: &History, other: &History, baseline: &Baseline) -> bool {
     retries::ends_as(history, other, baseline)
         && state::differences(history, other, baseline).is_empty()
+}
+
+/// Whether a run ends exactly as `plain` does once time has changed it.
+///
+/// A test that stops halfway may leave a reservation, which then expires. The whole workload never shows that.
+pub(super) fn has_only_aged(
+    run: &History,
+    plain: &Arc<History>,
+    references: &dyn References,
+) -> bool {
+    let baseline = &references.baseline();
+    references.get(Reference::Aged { plain }).is_some_and(|aged| {
+        let rows_read = [plain, &aged]
+            .map(|reference| rows::differing_tables(run, reference, baseline).is_some());
+        rows_read[0] == rows_read[1]
+            && aged.state.is_some() == plain.state.is_some()
+            && !end_alike(run, plain, baseline)
+            && end_alike(run, &aged, baseline)
+    })
 }
 
 /// Whether the latest retries of the run's `requests` must count once. `twice` is the reference `once` with those retries.

@@ -18,7 +18,7 @@ use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{Reference, References, Seed, count_once};
+use super::references::{Reference, References, Seed, count_once, has_only_aged};
 use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
@@ -243,6 +243,9 @@ impl Comparison<'_> {
             .flat_map(|[one, other]| retries::differing_tables(one, other, baseline));
         let mut tables: BTreeSet<_> = changed.map(|table| table.id()).collect();
         if look.moment != Moment::Early && !tables.is_empty() {
+            if has_only_aged(run, once, references) {
+                return settled;
+            }
             tables = &tables - &rows::drifting_tables(references).unwrap_or_default();
         }
         let comparison =

@@ -118,6 +118,10 @@ impl RowReferences {
         Some(tables)
     }
 
+    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<History>> {
+        [&self.most].into_iter().chain(&self.least)
+    }
+
     /// The reference from which a violation's rows differ.
     pub(super) fn behind(&self, violation: &RowViolation) -> (&Arc<History>, Compared) {
         match &self.least {

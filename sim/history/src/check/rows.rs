@@ -10,7 +10,9 @@ use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place, ReadRows};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{Reference, References, Seed, cancellation, stoppage, without};
+use super::references::{
+    Reference, References, Seed, cancellation, has_only_aged, stoppage, without,
+};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::alignment::Alignment;
@@ -94,6 +96,11 @@ impl Rows {
             let drifting = &drifting_tables(references).unwrap_or_default() & &tables;
             tables = &tables - &drifting;
             remarks.extend(drifting.into_iter().map(Remark::DriftingTable));
+            if !tables.is_empty()
+                && compared.all().any(|plain| has_only_aged(run, plain, references))
+            {
+                tables.clear();
+            }
         }
         let mut judgement = judge(run, &compared, &tables, references)?;
         if !look.moment.follows_skip() {

@@ -206,7 +206,10 @@ impl References for Literal {
 
     fn get(&self, reference: Reference<'_>) -> Option<Arc<History>> {
         let other = self.other.as_ref().and_then(|other| other(reference));
-        other.unwrap_or_else(|| self.baseline.runs.first().cloned())
+        other.unwrap_or_else(|| match reference {
+            Reference::Aged { plain } => Some(Arc::clone(plain)),
+            _ => self.baseline.runs.first().cloned(),
+        })
     }
 
     fn stops_without(&self, _: &History, _: &[usize]) -> bool {

@@ -131,6 +131,19 @@ fn a_cache_may_be_stale_until_the_deadline() {
 }
 
 #[test]
+fn a_job_that_a_stopped_test_has_left_may_time_out() {
+    let [running, queued, lost] =
+        ["GET /a=130", "GET /a=100", "GET /a=70"].map(|read| deposit(read, 1));
+    let is_aged = |reference: Reference<'_>| matches!(reference, Reference::Aged { .. });
+    for (run, expected) in [(&queued, ""), (&lost, "fails: same-data")] {
+        assert_eq!(
+            judged(&Literal::new(&running, &[run]).with_reference(is_aged, Some(&queued))),
+            expected
+        );
+    }
+}
+
+#[test]
 fn a_value_that_varies_hides_no_other() {
     let read = |code: &str, cents: u32| {
         deposit(&format!(r#"GET /a={{"code":"{code}","cents":{cents}}}"#), 1)

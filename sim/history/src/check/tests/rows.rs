@@ -57,6 +57,18 @@ fn a_table_that_time_changes_is_left_out_and_named() {
 }
 
 #[test]
+fn a_part_of_the_workload_may_age_but_only_as_its_reference_does() {
+    let is_aged = |reference: Reference<'_>| matches!(reference, Reference::Aged { .. });
+    for (aged, expected) in [
+        (grants("credits", 2), ""),
+        (grants("credits", 3), "fails: same-data"),
+        (Arc::default(), "fails: same-data"),
+    ] {
+        assert_eq!(judge(&doubled("credits").with_reference(is_aged, Some(&aged))), expected);
+    }
+}
+
+#[test]
 fn rows_that_can_no_longer_be_read_are_not_judged() {
     let run = Literal::new(&grants("credits", 1), &[&grants("credits", 2), &Arc::default()]);
     assert_eq!(judge(&run), "unjudged: work-finishes, unjudged: same-data");
