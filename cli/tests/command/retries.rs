@@ -7,6 +7,7 @@ use std::fs;
 use holdover::trace::{Fate, Trace};
 use tempfile::TempDir;
 
+use super::light_http::write_script;
 use super::lost_work::{assert_output, assert_run};
 use super::{folder, holdover, json};
 
@@ -50,6 +51,23 @@ fn a_retry_shows_a_debit_without_its_credit() {
     assert_run(bank("transfer", "", ["", ""]).path(), NO_LIMITS, 1, &parts);
     assert_run(bank("transfer", "atomic", ["", ""]).path(), NO_LIMITS, 0, &["HOLDS"]);
     assert_run(bank("transfer", "", ["", "retry-failed = false"]).path(), NO_LIMITS, 0, &[]);
+}
+
+#[test]
+fn a_hold_may_expire_before_the_retry_that_needs_it() {
+    require_python!();
+    for (bug, verdict) in [("", "HOLDS"), ("leaks", "QUESTION")] {
+        let folder = folder();
+        let file = format!(
+            "name = 'seats'
+             hosts.web = {{ command = ['python3', '-S', 'seats.py', 'serve', '{bug}'], ready.port = 80 }}
+             clients.tests = {{ command = ['python3', '-S', 'seats.py', 'buy'], after = 'web', may-fail = true }}"
+        );
+        fs::write(folder.path().join("holdover.toml"), file).unwrap();
+        write_script(folder.path(), "seats.py", include_str!("retries/seats.py"));
+        let fault = "kill web, restart after 100s before POST /payments";
+        assert_run(folder.path(), fault, 0, &[verdict]);
+    }
 }
 
 #[test]

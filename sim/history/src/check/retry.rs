@@ -243,7 +243,10 @@ impl Comparison<'_> {
             .flat_map(|[one, other]| retries::differing_tables(one, other, baseline));
         let mut tables: BTreeSet<_> = changed.map(|table| table.id()).collect();
         if look.moment != Moment::Early && !tables.is_empty() {
-            if has_only_aged(run, once, references) {
+            // What the request needs may have expired before its retry.
+            if has_only_aged(run, once, references)
+                || !answer.owes_work(counts_once) && has_only_aged(run, least, references)
+            {
                 return settled;
             }
             tables = &tables - &rows::drifting_tables(references).unwrap_or_default();

@@ -6,7 +6,7 @@ use super::anomaly::{Compared, Retried};
 use super::look::Look;
 use super::not_judged::NotJudged;
 use super::race::Race;
-use super::references::{Reference, References, Seed, count_once};
+use super::references::{Reference, References, Seed, count_once, has_only_aged};
 use super::retry;
 use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
@@ -184,8 +184,8 @@ impl StateReferences {
         let least = least()?;
         let late = with_state(retried.late(&least).ok())?;
         let answer = retried.answer(&latest, &twice, &late);
-        let is_owed = answer == Answer::Accepted || answer == Answer::AlreadyDone && counts_once;
-        if is_right(&late) || !is_owed && is_right(&least) {
+        let has_done_nothing = || is_right(&least) || has_only_aged(run, &least, references);
+        if is_right(&late) || !answer.owes_work(counts_once) && has_done_nothing() {
             return Ok(None);
         }
         if answer == Answer::Unusable {

@@ -149,6 +149,11 @@ pub enum Answer {
 }
 
 impl Answer {
+    /// Whether it tells the client that the request's work is done.
+    pub(crate) fn owes_work(self, counts_once: bool) -> bool {
+        self == Self::Accepted || self == Self::AlreadyDone && counts_once
+    }
+
     /// `first` is the request in a reference, `duplicate` its copy after the workload, and `late` its only sending then.
     pub fn of(
         retry: &Operation,
