@@ -6,7 +6,7 @@ use std::time::Duration;
 use holdover_history::rows::RacingTables;
 use holdover_history::rules::cleanup::Cleanup;
 
-use crate::fault::{Fault, PlannedFault, Trigger};
+use crate::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger};
 use crate::plan::Plan;
 use crate::random::Seed;
 use crate::run::is_inspector;
@@ -19,6 +19,9 @@ pub(super) const WAIT: Duration = Duration::from_secs(60);
 
 /// Denials can be injected for this long after the last request of the whole workload.
 pub(super) const DENIAL_MARGIN_US: u64 = 60_000_000;
+
+/// Runs of about the same age share a reference.
+const AGE_STEP_S: u64 = 32;
 
 /// Different waits reveal values that keep changing, such as a heartbeat.
 const WAIT_STEP: Duration = Duration::from_millis(1_300);
@@ -148,6 +151,22 @@ impl ReferencePlan {
     ) -> Self {
         let plan = Plan { faults: Vec::new(), ..plan.clone() };
         Self::exact(plan, wait, timetable)
+    }
+
+    /// The same run until just before `now`, if it only lacks some requests. An older one could excuse a loss.
+    pub(super) fn aged(self, now: Duration) -> Option<Self> {
+        let has_copy = self.denials.iter().any(|denial| {
+            denial
+                .fault
+                .as_proxy()
+                .is_some_and(|fault| fault.kind == ProxyFaultKind::DuplicateRequest)
+        });
+        let is_cut_short = self.timetable.is_some() || self.cleanup.is_some();
+        if self.denials.is_empty() || has_copy || !self.retries.is_empty() || is_cut_short {
+            return None;
+        }
+        let until = Duration::from_secs(now.as_secs() / AGE_STEP_S * AGE_STEP_S);
+        Some(Self { until, has_outputs: false, ..self })
     }
 
     /// Adds faults on the clients' links. The workload's last request is at `last_request_ns`.

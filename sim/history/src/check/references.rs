@@ -1,17 +1,21 @@
 //! The fault-free runs for which a check may ask.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::anomaly::{Excuse, Stopped};
+use super::look::Moment;
+use super::outcome::Remark;
 use crate::alignment::Bound;
 use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
 use crate::rules::stoppage::{Ending, Stoppage};
 use crate::rules::{copies, retries, rows, state};
+use crate::state::{Coverage, Omission, PRESENCE};
 use crate::text::response_status;
 
 /// The seed of a reference.
@@ -41,8 +45,8 @@ pub enum Reference<'a> {
     Until { plain: &'a Arc<History>, denied: &'a [usize] },
     /// The shared reference, with its rows at about the run's present time.
     Prolonged,
-    /// The reference `plain` at about the run's present time. It exists only if `plain` lacks a part of the workload,
-    /// and has no retry.
+    /// The reference `plain` just before the run's present time. It exists only if `plain` lacks a part of the workload,
+    /// and has no retry, copy or clean-up.
     Aged { plain: &'a Arc<History> },
     /// It has the calls of all the time that the run may reach, including skipped time.
     Lasting,
@@ -105,23 +109,41 @@ pub(super) fn end_alike(history: &History, other: &History, baseline: &Baseline)
         && state::differences(history, other, baseline).is_empty()
 }
 
-/// Whether a run ends exactly as `plain` does once time has changed it.
+/// If a run ends exactly as `plain` does once time has changed it, returns the remarks that name what has changed.
 ///
 /// A test that stops halfway may leave a reservation, which then expires. The whole workload never shows that.
-pub(super) fn has_only_aged(
+/// A reservation that was wrongly released earlier looks the same by then, so that data counts as not compared.
+pub(super) fn ageing(
     run: &History,
     plain: &Arc<History>,
+    moment: Moment,
     references: &dyn References,
-) -> bool {
+) -> Option<Vec<Remark>> {
     let baseline = &references.baseline();
-    references.get(Reference::Aged { plain }).is_some_and(|aged| {
-        let rows_read = [plain, &aged]
-            .map(|reference| rows::differing_tables(run, reference, baseline).is_some());
-        rows_read[0] == rows_read[1]
-            && aged.state.is_some() == plain.state.is_some()
-            && !end_alike(run, plain, baseline)
-            && end_alike(run, &aged, baseline)
-    })
+    if moment != Moment::Deadline || end_alike(run, plain, baseline) {
+        return None;
+    }
+    let aged = references.get(Reference::Aged { plain })?;
+    // What that reference could not read equals anything, so it must show each difference itself.
+    let tables =
+        |history: &History| rows::differing_tables(history, plain, baseline).unwrap_or_default();
+    let collections = |history: &History| -> BTreeSet<_> {
+        state::differences(history, plain, baseline)
+            .into_iter()
+            .map(|difference| difference.id)
+            .collect()
+    };
+    let is_explained =
+        tables(run).is_subset(&tables(&aged)) && collections(run).is_subset(&collections(&aged));
+    if !is_explained || !end_alike(run, &aged, baseline) {
+        return None;
+    }
+    let of_state = collections(run)
+        .into_iter()
+        .map(|id| Remark::OmittedInRun(Coverage::of(&id, PRESENCE, Some(Omission::Drifts))));
+    let remarks: Vec<_> =
+        tables(run).into_iter().map(Remark::DriftingTable).chain(of_state).collect();
+    (!remarks.is_empty()).then_some(remarks)
 }
 
 /// Whether the latest retries of the run's `requests` must count once. `twice` is the reference `once` with those retries.

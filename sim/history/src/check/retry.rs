@@ -18,7 +18,7 @@ use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{Reference, References, Seed, count_once, has_only_aged};
+use super::references::{Reference, References, Seed, ageing, count_once};
 use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
@@ -244,10 +244,12 @@ impl Comparison<'_> {
         let mut tables: BTreeSet<_> = changed.map(|table| table.id()).collect();
         if look.moment != Moment::Early && !tables.is_empty() {
             // What the request needs may have expired before its retry.
-            if has_only_aged(run, once, references)
-                || !answer.owes_work(counts_once) && has_only_aged(run, least, references)
+            let mut allowed =
+                [once].into_iter().chain((!answer.owes_work(counts_once)).then_some(least));
+            if let Some(remarks) =
+                allowed.find_map(|plain| ageing(run, plain, look.moment, references))
             {
-                return settled;
+                return Ok(Outcome { remarks, is_settled: true, ..Outcome::default() });
             }
             tables = &tables - &rows::drifting_tables(references).unwrap_or_default();
         }

@@ -10,9 +10,7 @@ use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place, ReadRows};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{
-    Reference, References, Seed, cancellation, has_only_aged, stoppage, without,
-};
+use super::references::{Reference, References, Seed, ageing, cancellation, stoppage, without};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::alignment::Alignment;
@@ -97,8 +95,10 @@ impl Rows {
             tables = &tables - &drifting;
             remarks.extend(drifting.into_iter().map(Remark::DriftingTable));
             if !tables.is_empty()
-                && compared.all().any(|plain| has_only_aged(run, plain, references))
+                && let Some(aged) =
+                    compared.all().find_map(|plain| ageing(run, plain, look.moment, references))
             {
+                remarks.extend(aged);
                 tables.clear();
             }
         }

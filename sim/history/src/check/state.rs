@@ -10,7 +10,7 @@ use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::race::Race;
-use super::references::{Reference, References, Seed, has_only_aged, without};
+use super::references::{Reference, References, Seed, ageing, without};
 use super::retry;
 use super::rule::DefaultRule;
 use super::state_references::StateReferences;
@@ -122,14 +122,17 @@ impl FinalState {
             None => StateReferences::of(run, look.seed, references)?
                 .or_else(|| StateReferences::beside_failure(run, look, references)),
         };
-        let chosen = chosen.filter(|chosen| {
-            let mut all = chosen.all.iter().map(|(plain, _)| plain).chain(&chosen.least);
-            look.moment == Moment::Early || !all.any(|plain| has_only_aged(run, plain, references))
-        });
         let Some(chosen) = chosen else {
             self.suspects = Some(BTreeSet::new());
             return Ok(Vec::new());
         };
+        let allowed = chosen.all.iter().map(|(plain, _)| plain);
+        let mut allowed = allowed.chain(&chosen.least).chain(&chosen.undone);
+        if let Some(aged) = allowed.find_map(|plain| ageing(run, plain, look.moment, references)) {
+            remarks.extend(aged);
+            self.suspects = Some(BTreeSet::new());
+            return Ok(Vec::new());
+        }
         let mut suspects = BTreeSet::new();
         let mut results = Vec::new();
         for (reference, compared) in &chosen.all {

@@ -6,7 +6,7 @@ use super::anomaly::{Compared, Retried};
 use super::look::Look;
 use super::not_judged::NotJudged;
 use super::race::Race;
-use super::references::{Reference, References, Seed, count_once, has_only_aged};
+use super::references::{Reference, References, Seed, count_once};
 use super::retry;
 use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
@@ -23,6 +23,8 @@ pub(super) struct StateReferences {
     pub(super) all: Vec<(Arc<History>, Compared)>,
     /// The reference without a failed request that was not sent again.
     pub(super) least: Option<Arc<History>>,
+    /// That without a request whose retry was refused.
+    pub(super) undone: Option<Arc<History>>,
     pub(super) retry: Option<Arc<Retried>>,
     pub(super) counts_once: bool,
     /// The most that a difference from these can weigh.
@@ -42,7 +44,14 @@ fn with_state(reference: Option<Arc<History>>) -> Result<Arc<History>, NotJudged
 
 impl StateReferences {
     fn among(all: Vec<(Arc<History>, Compared)>) -> Self {
-        Self { all, least: None, retry: None, counts_once: false, weight_max: Weight::Failure }
+        Self {
+            all,
+            least: None,
+            undone: None,
+            retry: None,
+            counts_once: false,
+            weight_max: Weight::Failure,
+        }
     }
 
     pub(super) fn of_race(run: &History, race: &Race, references: &dyn References) -> Choice {
@@ -184,8 +193,8 @@ impl StateReferences {
         let least = least()?;
         let late = with_state(retried.late(&least).ok())?;
         let answer = retried.answer(&latest, &twice, &late);
-        let has_done_nothing = || is_right(&least) || has_only_aged(run, &least, references);
-        if is_right(&late) || !answer.owes_work(counts_once) && has_done_nothing() {
+        let undone = (!answer.owes_work(counts_once)).then(|| Arc::clone(&least));
+        if is_right(&late) || undone.as_deref().is_some_and(is_right) {
             return Ok(None);
         }
         if answer == Answer::Unusable {
@@ -205,6 +214,6 @@ impl StateReferences {
         // A lock may last for longer than the user waits.
         let weight_max =
             if answer == Answer::Conflict { Weight::Question } else { Weight::Failure };
-        Ok(Some(Self { all, least: None, retry, counts_once, weight_max }))
+        Ok(Some(Self { all, least: None, undone, retry, counts_once, weight_max }))
     }
 }

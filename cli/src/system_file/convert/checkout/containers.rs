@@ -19,6 +19,9 @@ use super::{command_line, missing_files, private_line};
 /// What may follow the project's name in that of its image, as in `acme/notes-api` or `notes/server`.
 const IMAGE_SUFFIXES: [&str; 7] = ["", "api", "app", "backend", "server", "web", "worker"];
 
+/// The programs that an image of a Rust service may have beside its binary.
+const TOOLS: [&str; 8] = ["ash", "bash", "cargo", "diesel", "env", "sea-orm-cli", "sh", "sqlx"];
+
 /// Takes the services that are built from the checkout, or published from it, out of `system`.
 pub(super) fn of_compose(
     main: &Application,
@@ -276,8 +279,8 @@ fn copied_binary(
     if cargo.binary(file).is_some() {
         return Some(file.into());
     }
-    let is_script = file.contains('.') || file.contains("entrypoint");
-    if !application.is_rust_service() || is_script || application.directory.join(path).is_file() {
+    let is_other = file.contains('.') || file.contains("entrypoint") || TOOLS.contains(&file);
+    if !application.is_rust_service() || is_other || application.directory.join(path).is_file() {
         return None;
     }
     let binary = named_binary(service, build, application).or(cargo.with_role(Role::Web).next())?;

@@ -294,17 +294,8 @@ impl<'a, 'b> View<'a, 'b> {
                 let until = self.length(world.now());
                 references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })
             }
-            Reference::Aged { plain } => {
-                let recipe = self.made(plain).recipe;
-                if recipe.denials.is_empty()
-                    || !recipe.retries.is_empty()
-                    || recipe.timetable.is_some()
-                {
-                    return None;
-                }
-                let until = self.length(world.now());
-                references.make(ReferencePlan { until, has_outputs: false, ..recipe })
-            }
+            Reference::Aged { plain } => references
+                .make(self.made(plain).recipe.aged(world.now().min(self.length(world.now())))?),
             Reference::Lasting if policy.looks_ahead => {
                 return (self.lasting_history)(system, plan, &references.pulse);
             }
