@@ -46,7 +46,9 @@ impl Exchange {
 
     /// Whether the browser repeated this read until its response changed.
     pub(super) fn is_poll(&self) -> bool {
-        self.method == "GET" && (self.awaited.is_some() || !self.pending.is_empty())
+        let awaits_status =
+            !self.pending.is_empty() && self.status.is_none_or(|status| status < 500);
+        self.method == "GET" && (self.awaited.is_some() || awaits_status)
     }
 
     pub(super) fn is_write(&self) -> bool {

@@ -73,11 +73,9 @@ pub(super) fn select(mut all: Vec<Exchange>, wanted: Option<&Url>) -> Result<Sel
             exchange.polled_s = last.polled_s + gap_s;
             let status = exchange.expected_status();
             let earlier = last.pending.iter().copied().chain(last.expected_status());
-            // A server's error is neither progress to tolerate nor a result to wait for.
-            if status.is_none_or(|status| status < 500) {
-                exchange.pending =
-                    earlier.filter(|other| *other < 500 && Some(*other) != status).collect();
-            }
+            // A server's error is no progress to tolerate.
+            exchange.pending =
+                earlier.filter(|other| *other < 500 && Some(*other) != status).collect();
             exchange.awaited = changed_state(&last, &exchange);
             // The result of a job may lack the field that showed its progress.
             if exchange.awaited.is_none() && last.expected_status() == status {

@@ -56,17 +56,17 @@ fn a_retry_shows_a_debit_without_its_credit() {
 #[test]
 fn a_hold_may_expire_before_the_retry_that_needs_it() {
     require_python!();
-    for (bug, verdict) in [("", "HOLDS"), ("leaks", "QUESTION")] {
+    for (bug, code, verdict) in [("", 0, "HOLDS"), ("leaks", 1, "FAILS")] {
         let folder = folder();
         let file = format!(
             "name = 'seats'
-             hosts.web = {{ command = ['python3', '-S', 'seats.py', 'serve', '{bug}'], ready.port = 80 }}
+             hosts.web = {{ command = ['python3', '-S', 'seats.py', 'serve', '{bug}'], ready.port = 80, same-data = true }}
              clients.tests = {{ command = ['python3', '-S', 'seats.py', 'buy'], after = 'web', may-fail = true }}"
         );
         fs::write(folder.path().join("holdover.toml"), file).unwrap();
         write_script(folder.path(), "seats.py", include_str!("retries/seats.py"));
         let fault = "kill web, restart after 100s before POST /payments";
-        assert_run(folder.path(), fault, 0, &[verdict]);
+        assert_run(folder.path(), fault, code, &[verdict]);
     }
 }
 

@@ -9,6 +9,7 @@
 //!
 //! Nothing here performs I/O. The harness implements [`Run`], [`References`] and [`Settings`].
 
+mod ageing;
 mod anomaly;
 mod cleanup;
 mod drawn_amounts;

@@ -1,21 +1,17 @@
 //! The fault-free runs for which a check may ask.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::anomaly::{Excuse, Stopped};
-use super::look::Moment;
-use super::outcome::Remark;
 use crate::alignment::Bound;
 use crate::baseline::Baseline;
 use crate::comparison;
 use crate::history::History;
 use crate::rules::stoppage::{Ending, Stoppage};
-use crate::rules::{copies, retries, rows, state};
-use crate::state::{Coverage, Omission, PRESENCE};
+use crate::rules::{copies, retries, state};
 use crate::text::response_status;
 
 /// The seed of a reference.
@@ -107,43 +103,6 @@ pub(super) fn cancellation(stopped: &Stopped, references: &dyn References) -> Op
 pub(super) fn end_alike(history: &History, other: &History, baseline: &Baseline) -> bool {
     retries::ends_as(history, other, baseline)
         && state::differences(history, other, baseline).is_empty()
-}
-
-/// If a run ends exactly as `plain` does once time has changed it, returns the remarks that name what has changed.
-///
-/// A test that stops halfway may leave a reservation, which then expires. The whole workload never shows that.
-/// A reservation that was wrongly released earlier looks the same by then, so that data counts as not compared.
-pub(super) fn ageing(
-    run: &History,
-    plain: &Arc<History>,
-    moment: Moment,
-    references: &dyn References,
-) -> Option<Vec<Remark>> {
-    let baseline = &references.baseline();
-    if moment != Moment::Deadline || end_alike(run, plain, baseline) {
-        return None;
-    }
-    let aged = references.get(Reference::Aged { plain })?;
-    // What that reference could not read equals anything, so it must show each difference itself.
-    let tables =
-        |history: &History| rows::differing_tables(history, plain, baseline).unwrap_or_default();
-    let collections = |history: &History| -> BTreeSet<_> {
-        state::differences(history, plain, baseline)
-            .into_iter()
-            .map(|difference| difference.id)
-            .collect()
-    };
-    let is_explained =
-        tables(run).is_subset(&tables(&aged)) && collections(run).is_subset(&collections(&aged));
-    if !is_explained || !end_alike(run, &aged, baseline) {
-        return None;
-    }
-    let of_state = collections(run)
-        .into_iter()
-        .map(|id| Remark::OmittedInRun(Coverage::of(&id, PRESENCE, Some(Omission::Drifts))));
-    let remarks: Vec<_> =
-        tables(run).into_iter().map(Remark::DriftingTable).chain(of_state).collect();
-    (!remarks.is_empty()).then_some(remarks)
 }
 
 /// Whether the latest retries of the run's `requests` must count once. `twice` is the reference `once` with those retries.

@@ -14,11 +14,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::ageing::ageing;
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Retried};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{Reference, References, Seed, ageing, count_once};
+use super::references::{Reference, References, Seed, count_once};
 use super::retry_references::RetryReferences;
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;

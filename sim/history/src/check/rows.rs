@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::ageing::ageing;
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse, Stopped};
 use super::look::{Check, Look, Moment, Place, ReadRows};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
-use super::references::{Reference, References, Seed, ageing, cancellation, stoppage, without};
+use super::references::{Reference, References, Seed, cancellation, stoppage, without};
 use super::row_references::RowReferences;
 use super::rule::DefaultRule;
 use crate::alignment::Alignment;

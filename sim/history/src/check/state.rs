@@ -5,12 +5,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::ageing::ageing;
 use super::anomaly::{Anomaly, Compared, Evidence, Excuse};
 use super::look::{Check, Look, Moment, Place, SHORT_WAIT};
 use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::race::Race;
-use super::references::{Reference, References, Seed, ageing, without};
+use super::references::{Reference, References, Seed, without};
 use super::retry;
 use super::rule::DefaultRule;
 use super::state_references::StateReferences;
