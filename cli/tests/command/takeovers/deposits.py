@@ -65,6 +65,8 @@ def inbox():
 
 
 def notify(account):
+    if "anonymously" in MODE:
+        account = os.urandom(8).hex()
     headers = {"Content-Type": "application/json", "Idempotency-Key": f"notice-to-{account}"}
     light_http.request("inbox", "POST", "/notices", json.dumps({"account": account}), headers)
 

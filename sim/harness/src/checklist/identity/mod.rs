@@ -83,12 +83,11 @@ pub(crate) fn results(
         bases.extend(runs.quiet("the workload", work)?);
     }
     let views: Vec<_> = bases.iter().map(View::of).collect();
-    let may_be_stored = bases.iter().all(|base| base.lacks_certain_attempt());
     if views.iter().all(|view| view.dispatches.is_empty()) {
-        let mut rows = if may_be_stored {
+        let mut rows = if bases.iter().all(|base| base.attempts.is_empty()) {
             stored::results(runs, &views)
         } else {
-            vec![RowResult::unexercised(NO_CAUSE); ROWS.len()]
+            with_stored_failures(vec![RowResult::unexercised(NO_CAUSE); ROWS.len()], runs, &views)
         };
         if let Some(collision) = views.iter().find_map(View::collision) {
             rows[0] = collision;
@@ -128,20 +127,29 @@ pub(crate) fn results(
     let or = |result: Option<RowResult>, advice| {
         result.unwrap_or_else(|| bases[0].lacks("the requests of this row", advice).into())
     };
-    let mut rows = vec![
+    let rows = vec![
         or(RowResult::any(different), NO_RIVALS),
         or(RowResult::any(identical), NO_COPY),
         or(RowResult::any(changed), NO_CHANGE),
         or(RowResult::all(crashes), NO_CAUSE),
     ];
-    if may_be_stored {
-        for (row, failure) in refutations(runs, |runs| vec![stored::results(runs, &views)]) {
+    Ok(with_stored_failures(rows, runs, &views))
+}
+
+/// Beside a presumed destination, the system's own database can fail a row, but cannot pass one.
+fn with_stored_failures(
+    mut rows: Vec<RowResult>,
+    runs: &mut Runs<'_>,
+    views: &[View<'_>],
+) -> Vec<RowResult> {
+    if views.iter().all(|view| view.trial.lacks_certain_attempt()) {
+        for (row, failure) in refutations(runs, |runs| vec![stored::results(runs, views)]) {
             if rows[row].status != Status::Fail {
                 rows[row] = failure;
             }
         }
     }
-    Ok(rows)
+    rows
 }
 
 /// Whether two requests have the same value in a field such as `payment_id`, by which a server may tell a retry.
