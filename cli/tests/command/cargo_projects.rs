@@ -44,7 +44,7 @@ fn a_package_gives_its_binaries_and_its_servers() {
     for part in [
         "next: SQLX_OFFLINE=true cargo build\n",
         "Not carried over: target/debug/export",
-        "docs/rust/guide.md",
+        "docs/start/rust-service.md",
     ] {
         assert_has(&all, part);
     }
@@ -96,6 +96,28 @@ fn cargo_run_is_replaced_by_its_binary() {
         "/hosts/old/command": ["./target/release/b"],
     });
     assert_has(&assert_converts(&files, &expected), "next: cargo build --release");
+}
+
+#[test]
+fn a_binary_does_not_replace_a_script_of_its_name() {
+    let files = [
+        ("Cargo.toml", &*package("worker", "")),
+        ("src/main.rs", ""),
+        ("requirements.txt", "flask"),
+        ("Procfile", "web: flask run\nworker: bin/worker"),
+        ("bin/worker", "#!/bin/sh"),
+    ];
+    assert_converts(&files, &json!({ "/hosts/worker/command": ["bin/worker"] }));
+}
+
+#[test]
+fn the_address_in_a_dockerfile_gives_the_port() {
+    let files = [
+        ("Cargo.toml", &*package("shop", "axum = '0.8'")),
+        ("src/main.rs", "env::var(\"BIND_ADDR\")"),
+        ("Dockerfile", "FROM debian\nENV BIND_ADDR=0.0.0.0:9000\nCMD [\"shop\"]"),
+    ];
+    assert_converts(&files, &json!({ "/hosts/web/ready/port": 9000 }));
 }
 
 #[test]

@@ -97,6 +97,23 @@ impl Workspace {
         self.binaries.iter().find(|binary| binary.name == name)
     }
 
+    /// The binary that an image has at `path`, unless the project has a file of its own there.
+    pub(super) fn binary_at(&self, path: &str) -> Option<&Binary> {
+        if self.has_own_file(path) {
+            return None;
+        }
+        self.binary(path.rsplit('/').next()?)
+    }
+
+    /// Whether `path` ends with that of a file which Cargo has not built, as `/app/bin/worker` does with `bin/worker`.
+    pub(super) fn has_own_file(&self, path: &str) -> bool {
+        let Some(root) = self.members.first() else { return false };
+        let parts: Vec<_> = path.split('/').filter(|part| !part.is_empty()).collect();
+        path.contains('/')
+            && !parts.contains(&"target")
+            && (0..parts.len()).any(|start| root.join(parts[start..].join("/")).is_file())
+    }
+
     pub(super) fn has_crate(&self, name: &str) -> bool {
         self.binaries.iter().any(|binary| binary.crates.contains_key(name))
     }
@@ -121,8 +138,7 @@ impl Workspace {
             [program, arguments @ ..]
                 if !program.trim_start_matches("./").starts_with("target/") =>
             {
-                let name = program.rsplit('/').next()?;
-                (self.binary(name)?, arguments)
+                (self.binary_at(program)?, arguments)
             }
             _ => return None,
         };

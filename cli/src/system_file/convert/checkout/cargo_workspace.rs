@@ -30,7 +30,7 @@ pub(super) struct Binary {
 #[derive(Default)]
 pub(super) struct Workspace {
     pub(super) binaries: Vec<Binary>,
-    /// The directories of its packages.
+    /// The directory that was read, and then those of its other packages.
     pub(super) members: Vec<PathBuf>,
     /// Where `cargo build` puts the binaries, from the directory that was read.
     pub(super) output: String,

@@ -263,6 +263,9 @@ fn named_binary<'a>(
     build: &Build,
     application: &'a Application,
 ) -> Option<&'a Binary> {
+    if !application.is_rust_service() {
+        return None;
+    }
     let mut names = build.arguments.values().chain(&build.target).chain([&service.name]);
     names.find_map(|name| application.manifest.cargo.binary(name))
 }
@@ -276,11 +279,12 @@ fn copied_binary(
 ) -> Option<String> {
     let cargo = &application.manifest.cargo;
     let (_, file) = path.rsplit_once('/')?;
-    if cargo.binary(file).is_some() {
+    if cargo.binary_at(path).is_some() {
         return Some(file.into());
     }
     let is_other = file.contains('.') || file.contains("entrypoint") || TOOLS.contains(&file);
-    if !application.is_rust_service() || is_other || application.directory.join(path).is_file() {
+    let is_present = application.directory.join(path).is_file() || cargo.has_own_file(path);
+    if !application.is_rust_service() || is_other || is_present {
         return None;
     }
     let binary = named_binary(service, build, application).or(cargo.with_role(Role::Web).next())?;

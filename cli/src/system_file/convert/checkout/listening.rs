@@ -47,6 +47,14 @@ pub(super) fn choose_port(
     process.service.port = Some(port);
 }
 
+fn is_loopback(address: &str) -> bool {
+    address.starts_with("127.") || address.starts_with("localhost")
+}
+
+fn is_own_address(address: &str) -> bool {
+    is_loopback(address) || address.starts_with(ANY_ADDRESS) || address.starts_with("[::]")
+}
+
 /// The variables that may tell a Rust server where to listen. Its frameworks have no option for that.
 fn address_variables(process: &Process, application: &Application) -> Vec<String> {
     let project = application.names().join("-").to_uppercase();
@@ -59,7 +67,9 @@ fn address_variables(process: &Process, application: &Application) -> Vec<String
         name.rsplit('_').next().is_some_and(|last| ADDRESS_WORDS.contains(&last))
             && name.split('_').all(is_known)
             // `REDIS_HOST` in a project `redis-shop` already leads to its preset.
-            && (name == "HOST" || !process.service.environment.guessed.contains(name))
+            && (name == "HOST"
+                || !process.service.environment.guessed.contains(name)
+                || process.variable(name).is_some_and(is_own_address))
     };
     let mut names = process.variable_names(application);
     names.extend(application.manifest.has("rocket").then(|| "ROCKET_ADDRESS".into()));
@@ -77,9 +87,7 @@ fn listen_everywhere(
     let in_code = application.code().listener.as_ref();
     for name in variables {
         let has_port = match process.revealed(name, interpolator) {
-            Some(value) if value.starts_with("127.") || value.starts_with("localhost") => {
-                value.contains(':')
-            }
+            Some(value) if is_loopback(&value) => value.contains(':'),
             Some(_) => continue,
             None if in_code.is_some_and(|listener| !listener.is_loopback) => continue,
             None => in_code.is_some() && !name.ends_with("HOST") && name != "ROCKET_ADDRESS",

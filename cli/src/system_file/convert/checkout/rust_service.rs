@@ -8,7 +8,7 @@ use super::super::system::System;
 use super::application::{Application, Process};
 use super::{conventions, sql_migrations};
 
-const GUIDE: &str = "To simulate Rust code inside `cargo test`, which is faster than running its binary, see docs/rust/guide.md in holdover's repository.";
+const GUIDE: &str = "To simulate Rust code inside `cargo test`, which is faster than running its binary, see docs/start/rust-service.md in holdover's repository.";
 
 pub(super) fn complete(application: &Application, processes: &mut [Process], system: &mut System) {
     let cargo = &application.manifest.cargo;
