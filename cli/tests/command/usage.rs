@@ -57,6 +57,21 @@ fn help_starts_with_the_first_steps_and_groups_the_options() {
 }
 
 #[test]
+fn help_lists_every_command_that_has_a_manual_page() {
+    let folder = folder();
+    let help = text(&holdover(folder.path(), &["--help"]).stdout);
+    holdover(folder.path(), &["man"]);
+    let pages = fs::read_dir(folder.path().join("man")).unwrap();
+    let pages: Vec<_> =
+        pages.map(|page| page.unwrap().file_name().into_string().unwrap()).collect();
+    assert!(pages.len() > COMMANDS.len(), "{pages:?}");
+    for page in pages.iter().filter_map(|page| page.strip_prefix("holdover-")) {
+        let command = page.trim_end_matches(".1");
+        assert!(help.contains(&format!("\n  {command} ")), "no {command} in {help}");
+    }
+}
+
+#[test]
 fn a_typo_gets_a_suggestion() {
     let folder = folder();
     fs::write(folder.path().join("ours.toml"), "").unwrap();

@@ -27,17 +27,10 @@ use holdover_cli::output::Loudness;
 use holdover_cli::system_file::command as system_file;
 use holdover_cli::{EXIT_CODES, Problem, VERSION, Verdict, interrupt, manual, progress, say};
 
-/// Deterministic simulation testing and model checking for leases and idempotency.
-///
-/// Finds two kinds of bug: a stale worker that still writes, and a receipt that maps to two
-/// intents.
-///
-/// To test unmodified programs in any language under injected faults, start with `init`, then use
-/// `run`, `sweep` and `replay`. Use `mcp` to test an MCP server; `check`, `ablate` and `repair` to
-/// analyse a design; and `audit` to check production logs.
+/// Finds stale writes and repeated effects by running your programs under simulated faults.
 #[derive(Parser)]
 #[command(name = "holdover", version = VERSION, max_term_width = 100)]
-#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(help_template = OVERVIEW, after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 struct Arguments {
     #[command(flatten)]
     loudness: Loudness,
@@ -45,20 +38,49 @@ struct Arguments {
     command: Command,
 }
 
+/// clap cannot group subcommands, and hiding the rare ones would drop their completions and manual pages.
+const OVERVIEW: &str = "\
+{about}
+
+{usage-heading} {usage}
+
+Commands:
+  init         Write holdover.toml, the system file that lists your programs
+  run          Run them once, and show their output
+  sweep        Run them many times under faults, and report what breaks
+  replay       Repeat a saved failure exactly
+
+More tests:
+  mcp          Test an MCP server whose tools agents retry
+  accept       Run a release checklist for takeovers or operation ids
+  audit        Check production logs
+
+Model checking:
+  design       Write a design, which describes your leases and retries
+  check        Search a design for a counterexample
+  repair       Find the smallest changes that make a design safe
+  ablate       Show what breaks without each safeguard of a design
+  rollout      Check the change from one design to another
+  zoo          Check every built-in design
+
+Utilities:
+  doctor       Check whether this machine can run programs
+  sites        List where a sweep injects faults, and what it costs
+  merge        Combine the results of a sweep on several machines
+  situations   List the coverage goals that a sweep can require
+  completions  Print a shell completion script
+  man          Write a manual page for each command
+  help         Print the options of a command
+
+Options:
+{options}{after-help}";
+
 const EXAMPLES: &str = "\
 Examples:
-  holdover init                           write a system file to start from
-  holdover run holdover.toml              run your own programs once, and show their output
-  holdover sweep holdover.toml            test your own programs under faults
-  holdover sites holdover.toml            list where a sweep injects faults, and its cost
-  holdover mcp -- python3 server.py       test an MCP server under faults
-  holdover check highest-seen             find a design's shortest counterexample
-  holdover repair ours.toml               find the smallest change that makes a design safe
-  holdover rollout old.toml new.toml      find the safe orders for deploying a change
-  holdover sweep --design ours.toml       simulate 1,000 runs under faults
-  holdover replay seeds/FILE.toml         reproduce a saved failure
-  holdover accept --markdown > packet.md  write the release checklist
-  holdover audit receipts/                check production logs";
+  holdover init --from .                  start from the project in this directory
+  holdover run                            check that it works without faults
+  holdover sweep --depth quick            try the likeliest faults
+  holdover replay seeds/FILE.toml         repeat a failure, or check its fix";
 
 #[derive(Subcommand)]
 enum Command {
