@@ -4,7 +4,7 @@
 //! `sites`, `situations`, `completions` and `man`:
 //!
 //! ```no_run
-//! # fn shop() -> holdover::system::Closure { holdover::system("shop", |_| ()) }
+//! # fn shop() -> holdover::system::SystemBuilder { holdover::system("shop", |_| ()) }
 //! fn main() -> std::process::ExitCode {
 //!     holdover_cli::main(shop())
 //! }

@@ -1,16 +1,22 @@
 //! Deterministic simulation testing for systems that replace workers and retry requests.
 //!
-//! holdover runs your async code on a simulated network, clock and disk. It injects crashes, freezes,
-//! partitions and other faults across thousands of runs, and checks your invariants after every
-//! event. A failing run is shrunk to a minimal plan that replays exactly.
+//! holdover runs your async code many times on a simulated network, clock and disk. Each run has
+//! other *faults*, such as a crash or a lost response, and a failing run replays exactly.
+//!
+//! Most tests need only the [`prelude`], and three steps:
+//!
+//! 1. Describe your servers and clients with [`system()`].
+//! 2. Call [`sweep`](system::SystemBuilder::sweep) on the [`SystemBuilder`](system::SystemBuilder) that it returns.
+//! 3. Run the sweep with [`assert_holds`](sweep::Sweep::assert_holds), which panics with a report of any failure.
 //!
 //! ```should_panic
 //! use std::time::Duration;
 //!
 //! use holdover::net::UdpSocket;
+//! use holdover::prelude::*;
 //! use holdover::time::timeout;
 //!
-//! holdover::system("greeting", |world| {
+//! system("greeting", |world| {
 //!     world.host("server", || async {
 //!         let socket = UdpSocket::bind("0.0.0.0:80").await.unwrap();
 //!         let (_, client) = socket.recv_from(&mut [0; 8]).await.unwrap();
@@ -34,26 +40,23 @@
 //!
 //! | To | Use |
 //! | --- | --- |
-//! | Describe the system | [`system()`], or the [`System`](system::System) trait for generated workloads |
 //! | Add servers and clients | [`World::host`](world::World::host), [`World::client`](world::World::client) |
-//! | Record an event | [`emit`] |
-//! | State an invariant | [`Rule`](rule::Rule) and [`holds`](rule::holds), or [`ensure!`] inside a host |
-//! | Check leases and operation ids | [`Invariants`](rule::Invariants), over the [built-in events](events::event) |
-//! | Limit the fault model | [`Environment`](system::Environment), [`FaultKind`](fault::FaultKind) |
-//! | Add a failpoint | [`point()`] |
-//! | Set a coverage goal | [`situation!`], [`Sweep::require`](sweep::Sweep::require) |
-//! | Run the test | [`Sweep::assert_holds`](sweep::Sweep::assert_holds), or [`assert_finds`](sweep::Sweep::assert_finds) for a known bug |
+//! | Add a real database, whose data is checked automatically | `World::program`, with `Postgres` or `Redis` |
+//! | Test work that outlasts its request | [`SystemBuilder::background_jobs`](system::SystemBuilder::background_jobs) |
+//! | Check a property of your own | [`ensure!`] inside a host, or a [`Rule`](rule::Rule) over the events that hosts [`emit`] |
+//! | Exclude some faults | [`Environment`](system::Environment) |
 //! | Keep failures as regression tests | [`Sweep::corpus`](sweep::Sweep::corpus) |
+//! | Gate a merge | [`Sweep::depth`](sweep::Sweep::depth), [`Sweep::strict`](sweep::Sweep::strict) |
 //!
 //! # Running your code
 //!
 //! On Linux, link [`holdover-unchanged`](https://docs.rs/holdover-unchanged) into the test to run
 //! unmodified code. On any platform, import [`net`] for `tokio::net`, [`fs`] for `std::fs`, and
 //! optionally [`time`] for `tokio::time`. [`world`] lists the sources of nondeterminism that the
-//! simulator controls.
+//! simulator controls. Build with `--cfg tokio_unstable`, which makes `tokio::select!` repeatable.
 //!
 //! By default all hosts share one process, so a `static` is shared between them and survives a
-//! simulated crash. On Linux, [`isolated`](system::Closure::isolated) gives each host its own process,
+//! simulated crash. On Linux, [`isolated`](system::SystemBuilder::isolated) gives each host its own process,
 //! and runs unmodified code without another crate.
 //!
 //! # Running programs
@@ -62,7 +65,11 @@
 //! or Redis server. Pass a `holdover::process::Program` to `World::program`. To test programs without
 //! writing Rust, describe them in a system file, which `holdover init` creates.
 //!
-//! # Building tools
+//! # Going further
+//!
+//! The [`System`](system::System) trait generates workloads, [`point()`] adds a failpoint, and
+//! [`situation!`] sets a coverage goal. [`Invariants`](rule::Invariants) checks leases and operation
+//! ids over the [built-in events](events::event).
 //!
 //! More modules are exported here, as `holdover::run` and so on, with the same stability.
 //! Most tests do not need them, so they are documented in the crates that define them:

@@ -16,9 +16,10 @@
 //! shop.rule(cheap).sweep().runs(10).assert_holds();
 //! ```
 
-// A name that another glob import also has is ambiguous, so common ones such as `Database`, `Event`,
-// `Program` and `Route` stay out.
+// A name that another glob import also has is ambiguous, so common ones that the guides do not need,
+// such as `Event`, `Program` and `Route`, stay out.
 pub use crate::accept::Checklist;
+pub use crate::database::Database;
 pub use crate::emit;
 pub use crate::events::design::guarantee::{FencedFrom, Guarantee};
 pub use crate::fault::FaultKind;
@@ -31,10 +32,11 @@ pub use crate::model::design::Design;
 ))]
 pub use crate::process::{Postgres, Redis};
 pub use crate::random::Seed;
-pub use crate::rule::{Invariants, Rule, Rules, holds};
+pub use crate::rule::{Invariants, KnownFailure, Rule, Rules, holds};
 pub use crate::situation::Situation;
+pub use crate::stand_in::StandIn;
 pub use crate::sweep::Sweep;
-pub use crate::system::{Closure, Environment, System, system};
-pub use crate::world::{HostOptions, Sight, World};
+pub use crate::system::{Closure, Depth, Environment, System, SystemBuilder, system};
+pub use crate::world::{HostOptions, RestartPolicy, Sight, World};
 pub use crate::{ensure, point, situation};
 pub use proptest::strategy::{Just, Strategy};

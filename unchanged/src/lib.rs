@@ -9,8 +9,8 @@
 //! tokio-postgres and `SQLite` are among those tested.
 //!
 //! The crate needs x86-64 Linux with glibc. Elsewhere it fails every run that has an in-process host. All hosts share
-//! one process, including its statics. `docs/reference/limitations.md` lists the consequences and
-//! the unsupported calls.
+//! one process, including its statics. `docs/reference/limitations.md` lists the consequences, and
+//! `docs/reference/system-calls.md` the unsupported calls.
 //!
 //! # Interposition
 //!

@@ -12,7 +12,7 @@ use example_box_office::customer::buy;
 use example_box_office::office::{Form, serve};
 use holdover::prelude::*;
 use holdover::sweep::{Corpus, Replayed};
-use holdover::system::Closure;
+use holdover::system::SystemBuilder;
 use holdover::world::fail_stop;
 use holdover_unchanged as _; // Simulates sockets, files, clocks and threads.
 use serde::Serialize;
@@ -56,7 +56,7 @@ fn each_buyer_gets_a_separate_seat() {
     .assert_holds();
 }
 
-fn theatre(form: Form) -> Closure {
+fn theatre(form: Form) -> SystemBuilder {
     holdover::system("theatre", move |world| {
         world.host("office", move || office(form));
         for name in ["anna", "ben", "carla"] {

@@ -18,15 +18,15 @@ use holdover::report::terminal;
 use holdover::sweep::{Agreement, ObservedDesign};
 use relay::{Bug, Config};
 
-fn relay(bug: Bug, receipts: bool) -> Closure {
+fn relay(bug: Bug, receipts: bool) -> SystemBuilder {
     system::relay(Config { bug, receipts, ..Config::default() }).destination("destination")
 }
 
-fn observe(system: Closure) -> ObservedDesign {
+fn observe(system: SystemBuilder) -> ObservedDesign {
     system.without_core_faults().sweep().run_experiments(&[], &[], &|_| ()).unwrap().0
 }
 
-fn failure_of(system: Closure) -> String {
+fn failure_of(system: SystemBuilder) -> String {
     let sweep = system.sweep().runs(4);
     *catch_unwind(AssertUnwindSafe(|| sweep.assert_holds())).unwrap_err().downcast().unwrap()
 }

@@ -23,7 +23,7 @@ fn config(bug: Bug) -> Config {
     Config { bug, ..Config::default() }
 }
 
-fn designed(config: Config) -> Closure {
+fn designed(config: Config) -> SystemBuilder {
     system::relay(config).conforms_to("design.toml")
 }
 
@@ -35,7 +35,7 @@ fn conformance() -> Conformance {
     Conformance::load("design.toml").unwrap()
 }
 
-fn run(system: Closure, faults: &[&str]) -> Run {
+fn run(system: SystemBuilder, faults: &[&str]) -> Run {
     let plan = format!("system = 'relay'\nplan.faults = {faults:?}");
     let plan = SavedPlan::from_toml("plan", &plan).unwrap();
     let run = holdover::sweep::replay(&system.into(), plan).unwrap().run;
@@ -62,7 +62,7 @@ fn receipts() -> Vec<Event> {
 }
 
 /// A system whose server logs one of these receipts each second, and does not resume after a crash.
-fn logging(receipts: Vec<Event>) -> Closure {
+fn logging(receipts: Vec<Event>) -> SystemBuilder {
     holdover::system("relay", move |world| {
         let pending = std::sync::Mutex::new(receipts.clone());
         world.host("server", move || {
@@ -238,7 +238,7 @@ fn each_distinct_failure_is_reported_in_full() {
 }
 
 /// A server that awaits each commit before it logs it, and a client that retries, or takes an error for a success.
-fn awaited_commits(retries: bool) -> Closure {
+fn awaited_commits(retries: bool) -> SystemBuilder {
     let all = receipts();
     let of_kind = |kind| all.iter().filter(move |event| event.kind() == kind).cloned();
     let effects: Vec<_> = of_kind(EventKind::EffectCommitted).take(2).map(Some).collect();

@@ -22,7 +22,7 @@ const BUGS: [(Bug, &str); 5] = [
     (Bug::NewIdOnRetry, "claim-before-dispatch"),
 ];
 
-fn first_broken_rule(system: Closure, runs: u64) -> Option<String> {
+fn first_broken_rule(system: SystemBuilder, runs: u64) -> Option<String> {
     Some(system.sweep().runs(runs).first_failure()?.finding.class().into())
 }
 
@@ -138,7 +138,7 @@ fn a_wrong_destination_is_reported() {
     assert!(notes.contains("the destination worker accepted no write"), "{notes}");
 }
 
-fn programs(bug: &'static str) -> Closure {
+fn programs(bug: &'static str) -> SystemBuilder {
     let system = holdover::system("relay", move |world| {
         let program = |role| {
             Program::new(env!("CARGO_BIN_EXE_relay")).arg(role).env("BUG", bug).env("RECEIPTS", "1")
@@ -157,7 +157,7 @@ fn programs(bug: &'static str) -> Closure {
 }
 
 /// The rule that these faults break, in a run in which `worker-1` takes the first two jobs.
-fn verdict(system: Closure, faults: &[&str]) -> Option<String> {
+fn verdict(system: SystemBuilder, faults: &[&str]) -> Option<String> {
     let faults = [&["freeze worker-2 for 3s at 500ms"], faults].concat();
     let text = format!("system = 'relay'\n[plan]\nfaults = {faults:?}");
     let system = AnySystem::from(system);

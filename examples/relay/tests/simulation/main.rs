@@ -10,7 +10,7 @@ use holdover::prelude::*;
 use holdover_unchanged as _; // Sockets, files, clocks and threads are now simulated.
 use relay::{Bug, Config, adapter, agent, authority, destination, worker};
 
-fn relay() -> Closure {
+fn relay() -> SystemBuilder {
     let config = Config { bug: Bug::from_env(), ..Config::default() };
     let guarantee = Guarantee { expiry: false, revocation: false, ..Guarantee::default() };
     holdover::system("relay", move |world| {

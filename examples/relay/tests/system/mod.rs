@@ -5,7 +5,7 @@ use holdover_unchanged as _; // Simulates sockets, files, clocks and threads.
 use relay::{Config, adapter, agent, authority, destination, worker};
 
 /// Every host in the test's process, each with its own simulated disk.
-pub(crate) fn relay(config: Config) -> Closure {
+pub(crate) fn relay(config: Config) -> SystemBuilder {
     let system = holdover::system("relay", move |world| {
         world.try_host("adapter", move || adapter::run(config, "/state.db"));
         world.try_host("authority", move || authority::run(config, "/state.db"));

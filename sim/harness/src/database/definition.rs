@@ -21,7 +21,7 @@ pub(crate) enum Engine {
 
 /// A host whose committed rows, keys or files are compared with those of fault-free runs.
 ///
-/// Add it with [`Closure::database`](crate::system::Closure::database) or
+/// Add it with [`SystemBuilder::database`](crate::system::SystemBuilder::database) or
 /// [`System::databases`](crate::system::System::databases). The name `db` also stands for `db-1`, `db-2` and so on.
 #[derive(Clone, Debug)]
 #[must_use]

@@ -30,7 +30,7 @@ use crate::world::Record;
 /// A sweep first stages takeovers, restarts, lost responses and repeated requests. It fails if these contradict a
 /// setting, and lists the settings that they cannot tell. The receipts of each run, if any, must fit the design too.
 ///
-/// A [closure](crate::system::Closure::conforms_to) adds it with one call. An implementor of
+/// A [builder](crate::system::SystemBuilder::conforms_to) adds it with one call. An implementor of
 /// [`System`](crate::system::System) loads it once, and returns a clone among its rules. A sweep
 /// fails if neither an experiment nor a receipt has checked the rule.
 ///

@@ -29,7 +29,7 @@ enum Server {
 /// A host that takes the place of an outside HTTP API on port 80, or of a mail server.
 ///
 /// It never crashes or loses data, and no proxy duplicates a request to it. Add it with
-/// [`Closure::stand_in`](crate::system::Closure::stand_in) or
+/// [`SystemBuilder::stand_in`](crate::system::SystemBuilder::stand_in) or
 /// [`System::stand_ins`](crate::system::System::stand_ins).
 #[derive(Clone)]
 #[must_use]

@@ -98,7 +98,7 @@ use crate::random::Seed;
 use crate::run::{Activity, Finding, Run, run_with_activity, watchdog};
 use crate::search::{self, CoreSize, FirstRun, Guide, Mix, Profile, Search, Survey, Swarm};
 use crate::situation::{Lookout, Situation};
-use crate::system::{AnySystem, Closure};
+use crate::system::{AnySystem, SystemBuilder};
 use crate::test_output::TestProgress;
 use crate::world::{World, machine};
 
@@ -543,7 +543,7 @@ impl fmt::Debug for Sweep {
     }
 }
 
-impl Closure {
+impl SystemBuilder {
     /// Creates a [`Sweep`] of this system.
     ///
     /// # Panics

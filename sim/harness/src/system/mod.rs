@@ -35,9 +35,9 @@
 
 mod any;
 pub(crate) mod boots;
+mod builder;
 pub(crate) mod calibrations;
 pub(crate) mod chores;
-mod closure;
 pub(crate) mod design_verdict;
 mod environment;
 pub(crate) mod horizon;
@@ -66,7 +66,10 @@ use serde::de::DeserializeOwned;
 pub use any::{AnySystem, Safeguard};
 #[doc(hidden)]
 pub use boots::Boots;
-pub use closure::{Closure, system};
+/// The earlier name of [`SystemBuilder`].
+#[doc(no_inline)]
+pub use builder::SystemBuilder as Closure;
+pub use builder::{SystemBuilder, system};
 pub use environment::{Environment, Promise};
 #[doc(hidden)]
 pub use memo::Memo;
@@ -162,22 +165,22 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// The hosts whose rows must end as they do without faults. Each brings its rules. A preset is among them even if
-    /// it is not listed. See [`Closure::database`].
+    /// it is not listed. See [`SystemBuilder::database`].
     fn databases(&self, _work: &Self::Work) -> Vec<Database> {
         Vec::new()
     }
 
-    /// The hosts whose accepted writes are the result of the system's work. See [`Closure::destination`].
+    /// The hosts whose accepted writes are the result of the system's work. See [`SystemBuilder::destination`].
     fn destinations(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// Whether a sweep starts with the core faults of decoded requests. See [`Closure::without_core_faults`].
+    /// Whether a sweep starts with the core faults of decoded requests. See [`SystemBuilder::without_core_faults`].
     fn has_core_faults(&self) -> bool {
         true
     }
 
-    /// Whether runs without programs also look for late retries. See [`Closure::look_ahead`].
+    /// Whether runs without programs also look for late retries. See [`SystemBuilder::look_ahead`].
     fn looks_ahead(&self) -> bool {
         false
     }
@@ -322,7 +325,7 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Runs each host in a process of its own. See [`Closure::isolated`].
+    /// Runs each host in a process of its own. See [`SystemBuilder::isolated`].
     ///
     /// Register the event types that rules read with [`World::event`], in [`build`](Self::build).
     fn isolated(self) -> AnySystem

@@ -1,4 +1,4 @@
-//! The known differences from Linux, which the comparison avoids. `docs/reference/limitations.md`
+//! The known differences from Linux, which the comparison avoids. `docs/reference/system-calls.md`
 //! lists them too.
 
 use super::run::{Setting, Slot};

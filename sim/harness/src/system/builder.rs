@@ -24,8 +24,8 @@ use crate::world::World;
 /// let failure = shop.sweep().runs(1).first_failure().unwrap();
 /// assert_eq!(failure.finding.class(), "cheap");
 /// ```
-pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) -> Closure {
-    Closure {
+pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) -> SystemBuilder {
+    SystemBuilder {
         name: name.into(),
         preparations: Vec::new(),
         build: Arc::new(build),
@@ -47,9 +47,11 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
 type Build = Arc<dyn Fn(&mut World) + Send + Sync>;
 type MakeRules = Arc<dyn Fn() -> Rules + Send + Sync>;
 
-/// A system defined by a closure. Created by [`system`].
+/// A system under test, with methods that add rules and settings to it.
+///
+/// Create it with [`system`], and test it with [`sweep`](Self::sweep). `Closure` is another name for this type.
 #[derive(Clone)]
-pub struct Closure {
+pub struct SystemBuilder {
     name: String,
     preparations: Vec<fn(&mut World)>,
     build: Build,
@@ -67,7 +69,7 @@ pub struct Closure {
     looks_ahead: bool,
 }
 
-impl Closure {
+impl SystemBuilder {
     /// Adds a rule. The closure is called for each run, so every run starts with fresh state.
     ///
     /// ```
@@ -220,7 +222,7 @@ impl Closure {
     }
 }
 
-impl System for Closure {
+impl System for SystemBuilder {
     type Work = ();
 
     fn name(&self) -> String {
