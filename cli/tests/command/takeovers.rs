@@ -64,6 +64,15 @@ fn a_sweep_starts_with_a_takeover_whose_plan_replays() {
 }
 
 #[test]
+fn a_receipt_that_shows_no_write_does_not_replace_takeovers() {
+    require_python!();
+    let sweep = ["sweep", "--seeds", "2", "-j1", "--no-shrink"];
+    let unfenced = renders("logs-approval gives-up unfenced-finish", "20");
+    assert_output(unfenced.path(), &sweep, 1, &["FAILED no-stale-effect"]);
+    assert_output(renders("logs-approval gives-up", "20").path(), &sweep, 0, &["no failure"]);
+}
+
+#[test]
 fn a_fenced_worker_is_a_witness_at_both_moments() {
     require_python!();
     let folder = renders("gives-up", "20");

@@ -96,6 +96,9 @@ def work():
     while True:
         try:
             if claim := post("web", "/claim")[1]:
+                if "logs-approval" in MODE:
+                    receipt = {"event": "approval-granted", "approval_id": "a-1", "intent_hash": "render"}
+                    print(json.dumps(receipt), flush=True)
                 attempt(claim)
         except OSError as error:
             print(error, flush=True)

@@ -1,4 +1,4 @@
-//! Real servers beside in-process hosts, as the guide adds them.
+//! Real servers beside in-process hosts.
 
 use holdover::prelude::*;
 use relay::{Config, authority, destination};

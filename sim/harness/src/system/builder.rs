@@ -155,7 +155,7 @@ impl SystemBuilder {
     /// Names a host that your workers write to, or the role of several, such as `store` for `store-1`.
     ///
     /// The writes that it accepts are then the effects at which a sweep injects its first faults, the takeover
-    /// included. This adds no rule.
+    /// included. A replaced worker that changes anything there breaks `no-stale-effect`.
     #[must_use]
     pub fn destination(mut self, host: &str) -> Self {
         self.destinations.push(host.into());

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use holdover_events::event::EventKind;
+use holdover_events::invariant::InvariantId;
 use holdover_history::check::NotJudged;
 use holdover_history::takeover::{Jobs, Stall, Succession};
 
@@ -11,6 +13,7 @@ use super::{are_judged, is_destination, rehearsal, scene};
 use crate::fault::{PlannedFault, Successor};
 use crate::plan::Plan;
 use crate::policy::Policy;
+use crate::rule::AS_DESIGNED;
 use crate::run::references::{Made, References};
 use crate::run::staged::{loss, stall_fault};
 use crate::system::AnySystem;
@@ -32,6 +35,15 @@ pub(crate) struct Candidate {
     pub(crate) leads: bool,
 }
 
+/// Whether the system logs its effects, and a rule looks for stale ones among them. That rule names any other receipt
+/// that it lacks.
+fn is_judged_by_receipts(system: &AnySystem, plan: &Plan, scene: &Made) -> bool {
+    let mut receipts = scene.observation.records.iter().filter_map(|record| record.event.known());
+    let has_rule = |rule| system.rules(&plan.work).unwrap_or_default().can_break(rule);
+    receipts.any(|receipt| receipt.kind() == EventKind::EffectCommitted)
+        && (has_rule(InvariantId::NoStaleEffect.as_str()) || has_rule(AS_DESIGNED))
+}
+
 /// The takeovers of a fault-free plan, most promising first. Each of its first `jobs_max` kinds of job costs a rehearsal.
 pub(crate) fn candidates(
     system: &AnySystem,
@@ -43,8 +55,7 @@ pub(crate) fn candidates(
     let references = References::new(system, plan, policy, Arc::default());
     let scene = if are_judged(system, plan) { scene(&references) } else { None };
     let Some(scene) = scene else { return Vec::new() };
-    // The built-in invariants judge a system that logs receipts.
-    if scene.observation.records.iter().any(|record| record.event.known().is_some()) {
+    if is_judged_by_receipts(system, plan, &scene) {
         return Vec::new();
     }
     let jobs = Jobs::of(&scene.history);
