@@ -15,8 +15,13 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-# A command exits with 1 if the page shows one of these in its output.
-FAILURE = re.compile(r"took effect|same verdict")
+# A command fails if the page shows one of these in its output.
+FAILURE = re.compile(r"FAILED|took effect|same verdict")
+SAVED_PLAN = re.compile(r"HOLDOVER_REPLAY=(\S+)")
+
+
+def listings(page: str, language: str) -> list[str]:
+    return [text for kind, text in BLOCK.findall(page) if kind == language]
 
 
 def normalized(text: str) -> str:
@@ -24,18 +29,21 @@ def normalized(text: str) -> str:
     return re.sub(r"\d+", "0", " ".join(text.split()))
 
 
-def run(directory: Path, command: str, shown: str) -> None:
+def run(directory: Path, command: str, shown: str) -> str:
     print("$", command, flush=True)
+    is_rust_test = "cargo test" in command
     result = subprocess.run(
         ["bash", "-c", command],
         cwd=directory,
         env=os.environ | {"COLUMNS": "100"},
         stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT if is_rust_test else None,
         text=True,
         check=False,
     )
     print(result.stdout, flush=True)
-    expected_status = 1 if FAILURE.search(shown) else 0
+    failure_status = 101 if is_rust_test else 1
+    expected_status = failure_status if FAILURE.search(shown) else 0
     if result.returncode != expected_status:
         sys.exit(f"`{command}` exited with {result.returncode}; expected {expected_status}")
     rest = normalized(result.stdout)
@@ -43,6 +51,7 @@ def run(directory: Path, command: str, shown: str) -> None:
         _, found, rest = rest.partition(normalized(part))
         if not found:
             sys.exit(f"`{command}` did not print:\n{part}")
+    return result.stdout
 
 
 def patch(file: Path, diff: str) -> None:
@@ -55,19 +64,22 @@ def patch(file: Path, diff: str) -> None:
 
 
 def follow(page: str, directory: Path) -> None:
+    plan = ""
     for block in BLOCK.finditer(page):
         language, text = block.groups()
         if language == "console":
             for step in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
                 command, _, shown = step.partition("\n")
-                run(directory, command, shown)
+                printed = run(directory, command.replace("=PLAN", f"={plan}"), shown)
+                if saved := SAVED_PLAN.search(printed):
+                    plan = saved[1]
         elif language == "diff":
             # The sentence before a diff ends with the name of its file.
             patch(directory / page[: block.start()].split("`")[-2], text)
 
 
 def add_first_rule(page: str, directory: Path) -> None:
-    tables = next(text for language, text in BLOCK.findall(page) if language == "toml")
+    tables = listings(page, "toml")[0]
     system = directory / "holdover.toml"
     system.write_text(f"{system.read_text()}\n{tables}")
     run(directory, "holdover run", "rule every-order-is-charged: holds")

@@ -104,12 +104,10 @@ fn listings<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
 fn the_readme_and_the_tutorial_quote_the_shop() {
     let (readme, tutorial) = (read("README.md"), read("docs/start/tutorial.md"));
     let shop = |file| read(&format!("examples/programs/shop/{file}"));
-    for page in [&readme, &tutorial] {
-        assert_eq!(listings(page, "toml")[0], shop("holdover.toml"));
-    }
+    assert_eq!(listings(&tutorial, "toml")[0], shop("holdover.toml"));
     let python = listings(&tutorial, "python");
     assert!(shop("worker.py").contains(python[0]) && shop("test_orders.py").contains(python[1]));
-    assert!(tutorial.contains(listings(&readme, "console")[1]));
+    assert!(tutorial.contains(listings(&readme, "console").last().unwrap()));
 }
 
 /// The tests of `examples/relay` check the rest of the page.

@@ -1,4 +1,4 @@
-//! The test that the README and docs/start/rust-service.md quote. `BUG` selects a bug.
+//! The test that docs/start/rust-service.md quotes. `BUG` selects a bug.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -6,6 +6,7 @@ mod customer;
 mod pages;
 #[path = "../../../relay/tests/simulation/quotes.rs"]
 mod quotes;
+mod readme;
 
 use holdover::prelude::*;
 use holdover_unchanged as _; // Sockets, files, clocks and threads are now simulated.

@@ -8,15 +8,15 @@ const GUIDE: &str = "../../docs/start/rust-service.md";
 #[test]
 fn the_listings_are_from_the_example() {
     let sources = ["src/api.rs", "src/worker.rs", "tests/takeover/main.rs"].map(read);
-    for page in [README, GUIDE] {
-        assert_listings(page, "rust", &sources);
-        assert_listings(page, "sql", &sources);
-    }
+    assert_listings(GUIDE, "rust", &sources);
+    assert_listings(GUIDE, "sql", &sources);
 }
 
 #[test]
-fn the_readme_has_the_first_report_of_the_guide() {
-    assert_eq!(listings(README, "console")[0], listings(GUIDE, "console")[0]);
+fn the_readme_has_the_whole_of_its_example() {
+    let source = read("tests/takeover/readme.rs");
+    let lines = source.lines().skip(2).filter(|line| !line.starts_with("#[should_panic"));
+    assert_eq!(Vec::from_iter(lines), Vec::from_iter(listings(README, "rust")[0].lines()));
 }
 
 #[test]
