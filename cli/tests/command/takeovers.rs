@@ -283,8 +283,8 @@ fn a_keyed_request_to_another_service_does_not_hide_the_database() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn the_database_passes_no_row_for_a_service_whose_requests_have_no_known_cause() {
-    assert_deposits("identity", "notifies anonymously", "----");
-    assert_deposits("identity", "notifies anonymously ignores-payload", "--F-");
+    assert_deposits("identity", "notifies-at-boot", "----");
+    assert_deposits("identity", "notifies-at-boot ignores-payload", "--F-");
 }
 
 #[test]

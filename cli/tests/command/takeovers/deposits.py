@@ -65,13 +65,14 @@ def inbox():
 
 
 def notify(account):
-    if "anonymously" in MODE:
-        account = os.urandom(8).hex()
     headers = {"Content-Type": "application/json", "Idempotency-Key": f"notice-to-{account}"}
     light_http.request("inbox", "POST", "/notices", json.dumps({"account": account}), headers)
 
 
 def work():
+    if "notifies-at-boot" in MODE:
+        time.sleep(1)
+        notify("ann")
     while True:
         time.sleep(4)
         try:
@@ -84,6 +85,8 @@ def work():
 
 
 def deposit(account, cents):
+    if "notifies-at-boot" in MODE:
+        time.sleep(2)
     body = json.dumps({"account": account, "cents": int(cents)})
     headers = {"Content-Type": "application/json", "Idempotency-Key": f"deposit-of-{account}"}
     assert light_http.request("web", "POST", "/deposits", body, headers).status == 202

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use holdover::prelude::*;
+use holdover_unchanged as _; // Sockets, files, clocks and threads are now simulated.
 use tokio::time::{sleep, timeout};
-use tokio_postgres::{Error, NoTls, connect};
+use tokio_postgres::{Client, Error, NoTls, types::Type};
 
-/// Two jobs are queued. They set a spending limit to 900, and then to 200.
 const SCHEMA: &str = "
     CREATE TABLE limits (account text PRIMARY KEY, cents int);
-    CREATE TABLE jobs (id int PRIMARY KEY, cents int, done bool, leased_until timestamptz);
-    INSERT INTO limits VALUES ('acme', 100);
-    INSERT INTO jobs VALUES (1, 900, false, 'epoch'), (2, 200, false, 'epoch');";
+    CREATE TABLE jobs (id int PRIMARY KEY, cents int, done bool DEFAULT false,
+                       leased_until timestamptz DEFAULT now());
+    INSERT INTO limits VALUES ('acme', 100);";
 
 /// Takes the oldest job for 30 seconds. After that, another worker may take it.
 const CLAIM: &str = "
@@ -19,31 +19,48 @@ const CLAIM: &str = "
     WHERE id = (SELECT min(id) FROM jobs WHERE NOT done) AND leased_until < now()
     RETURNING id";
 
-async fn work() -> Result<(), Error> {
-    let (db, connection) = connect("postgres://postgres@db/postgres", NoTls).await?;
+async fn connect() -> Result<Client, Error> {
+    let (db, connection) = tokio_postgres::connect("host=db user=postgres", NoTls).await?;
     tokio::spawn(connection);
-    while let Some(job) = db.query_opt(CLAIM, &[]).await? {
+    Ok(db)
+}
+
+async fn work() -> Result<(), Error> {
+    let db = connect().await?;
+    while let Some(job) = db.query_typed_opt(CLAIM, &[]).await? {
         let id: i32 = job.get("id");
-        db.execute("UPDATE limits SET cents = jobs.cents FROM jobs WHERE id = $1", &[&id]).await?;
-        db.execute("UPDATE jobs SET done = true WHERE id = $1", &[&id]).await?;
+        let write = "UPDATE limits SET cents = jobs.cents FROM jobs WHERE id = $1";
+        db.query_typed(write, &[(&id, Type::INT4)]).await?;
+        let finish = "UPDATE jobs SET done = true WHERE id = $1";
+        db.query_typed(finish, &[(&id, Type::INT4)]).await?;
     }
     Ok(())
 }
 
 async fn worker() {
     loop {
-        let _ = timeout(Duration::from_secs(5), work()).await;
         sleep(Duration::from_secs(10)).await;
+        let _ = timeout(Duration::from_secs(5), work()).await;
+    }
+}
+
+/// Asks for a spending limit of 900, and then for one of 200.
+async fn customer() {
+    let queue = "INSERT INTO jobs VALUES (1, 900), (2, 200) ON CONFLICT DO NOTHING";
+    let send = async || connect().await?.batch_execute(queue).await;
+    while !matches!(timeout(Duration::from_secs(5), send()).await, Ok(Ok(()))) {
+        sleep(Duration::from_secs(1)).await;
     }
 }
 
 #[test]
-#[should_panic(expected = "no-stale-effect")]
+#[should_panic(expected = "FAILED no-stale-effect")]
 fn workers_can_be_replaced() {
     let system = holdover::system("limits", |world| {
         world.program("db", Postgres::new().init_sql(SCHEMA));
         world.host("worker-1", worker);
         world.host("worker-2", worker);
+        world.client("customer", customer);
     });
-    system.isolated().background_jobs().sweep().runs(20).assert_holds();
+    system.background_jobs().sweep().runs(20).assert_holds();
 }
