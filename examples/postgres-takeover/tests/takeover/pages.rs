@@ -16,7 +16,7 @@ fn the_listings_are_from_the_example() {
 fn the_readme_has_the_whole_of_its_example() {
     let source = read("tests/takeover/readme.rs");
     let lines = source.lines().skip(2).filter(|line| !line.starts_with("#[should_panic"));
-    assert_eq!(Vec::from_iter(lines), Vec::from_iter(listings(README, "rust")[0].lines()));
+    assert_eq!(lines.collect::<Vec<_>>().join("\n"), listings(README, "rust")[0].trim_end());
 }
 
 #[test]
