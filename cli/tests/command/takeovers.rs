@@ -64,12 +64,36 @@ fn a_sweep_starts_with_a_takeover_whose_plan_replays() {
 }
 
 #[test]
-fn a_receipt_that_shows_no_write_does_not_replace_takeovers() {
+fn a_receipt_alone_does_not_replace_takeovers() {
     require_python!();
     let sweep = ["sweep", "--seeds", "2", "-j1", "--no-shrink"];
-    let unfenced = renders("logs-approval gives-up unfenced-finish", "20");
-    assert_output(unfenced.path(), &sweep, 1, &["FAILED no-stale-effect"]);
-    assert_output(renders("logs-approval gives-up", "20").path(), &sweep, 0, &["no failure"]);
+    for receipt in ["logs-approval", "logs-effect"] {
+        let unfenced = renders(&format!("{receipt} gives-up unfenced-finish"), "20");
+        assert_output(unfenced.path(), &sweep, 1, &["FAILED no-stale-effect", "never resumes"]);
+        let fenced = renders(&format!("{receipt} gives-up"), "20");
+        assert_output(fenced.path(), &sweep, 0, &["no failure"]);
+    }
+}
+
+#[test]
+fn a_stated_guarantee_limits_the_moments_of_takeovers() {
+    require_python!();
+    let sweep = ["sweep", "--seeds", "4", "-j1", "--no-shrink", "--fail-fast"];
+    // Only the second bug shows after the successor's first write.
+    for (bug, fenced_from, expiry, status) in [
+        ("edge highest-seen", "first-write", false, 0),
+        ("edge highest-seen", "first-write", true, 1),
+        ("gives-up unfenced-finish", "first-write", false, 1),
+        ("gives-up unfenced-finish", "never", false, 0),
+    ] {
+        let folder = renders(bug, "20");
+        let path = folder.path().join("holdover.toml");
+        let hosts = fs::read_to_string(&path).unwrap();
+        let guarantee = format!("fenced-from = '{fenced_from}'\nexpiry = {expiry}");
+        fs::write(&path, format!("{hosts}\n[guarantee]\n{guarantee}")).unwrap();
+        let part = if status == 0 { "no failure" } else { "FAILED no-stale-effect" };
+        assert_output(folder.path(), &sweep, status, &[part]);
+    }
 }
 
 #[test]

@@ -51,6 +51,9 @@ def queue():
         if not is_holder.fetchone()[0] and f"unfenced-{path[1:]}" not in MODE:
             return 409, {}
         if path == "/finish":
+            if "logs-effect" in MODE:
+                receipt = {"event": "effect-committed", "resource": f"job-{job}", "epoch": attempt}
+                print(json.dumps(receipt), flush=True)
             db.execute("UPDATE jobs SET state = 'done', result = ? WHERE id = ?", [result, job])
         elif path == "/release":
             db.execute("UPDATE jobs SET state = 'queued' WHERE id = ? AND state = 'running'", [job])

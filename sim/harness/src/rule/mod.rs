@@ -404,7 +404,6 @@ impl Rules {
         self.0.iter().flat_map(|judge| judge.claims()).collect()
     }
 
-    #[cfg(feature = "model")]
     pub(crate) fn guarantee(&self) -> Option<Guarantee> {
         self.0.iter().find_map(|judge| judge.guarantee())
     }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use holdover_events::design::guarantee::{FencedFrom, Guarantee};
 use holdover_events::event::EventKind;
 use holdover_events::invariant::InvariantId;
 use holdover_history::check::NotJudged;
@@ -13,7 +14,7 @@ use super::{are_judged, is_destination, rehearsal, scene};
 use crate::fault::{PlannedFault, Successor};
 use crate::plan::Plan;
 use crate::policy::Policy;
-use crate::rule::AS_DESIGNED;
+use crate::rule::{AS_DESIGNED, Rules};
 use crate::run::references::{Made, References};
 use crate::run::staged::{loss, stall_fault};
 use crate::system::AnySystem;
@@ -35,13 +36,27 @@ pub(crate) struct Candidate {
     pub(crate) leads: bool,
 }
 
-/// Whether the system logs its effects, and a rule looks for stale ones among them. That rule names any other receipt
-/// that it lacks.
-fn is_judged_by_receipts(system: &AnySystem, plan: &Plan, scene: &Made) -> bool {
+/// Whether the system logs its effects, and the user has stated what they must satisfy. That rule names any other receipt
+/// that it lacks. A log line alone must not remove an experiment.
+fn is_judged_by_receipts(rules: &mut Rules, scene: &Made) -> bool {
     let mut receipts = scene.observation.records.iter().filter_map(|record| record.event.known());
-    let has_rule = |rule| system.rules(&plan.work).unwrap_or_default().can_break(rule);
-    receipts.any(|receipt| receipt.kind() == EventKind::EffectCommitted)
-        && (has_rule(InvariantId::NoStaleEffect.as_str()) || has_rule(AS_DESIGNED))
+    if !receipts.any(|receipt| receipt.kind() == EventKind::EffectCommitted) {
+        return false;
+    }
+    rules.can_break(AS_DESIGNED)
+        || (rules.guarantee().is_some() && rules.can_break(InvariantId::NoStaleEffect.as_str()))
+}
+
+/// The moments at which a stated guarantee forbids a late write. The worker's lease has expired at both.
+fn promised_moments(guarantee: Option<Guarantee>) -> &'static [Successor] {
+    let Some(guarantee) = guarantee.filter(|guarantee| !guarantee.expiry) else {
+        return &Successor::ALL;
+    };
+    match guarantee.fenced_from {
+        FencedFrom::Grant | FencedFrom::Ready => &Successor::ALL,
+        FencedFrom::FirstWrite => &[Successor::Finished],
+        FencedFrom::Never => &[],
+    }
 }
 
 /// The takeovers of a fault-free plan, most promising first. Each of its first `jobs_max` kinds of job costs a rehearsal.
@@ -51,11 +66,14 @@ pub(crate) fn candidates(
     policy: Policy,
     jobs_max: usize,
 ) -> Vec<Candidate> {
+    let mut rules = system.rules(&plan.work).unwrap_or_default();
+    let moments = promised_moments(rules.guarantee());
+    let Some(&first_moment) = moments.first() else { return Vec::new() };
     let system = &system.recording_calls();
     let references = References::new(system, plan, policy, Arc::default());
     let scene = if are_judged(system, plan) { scene(&references) } else { None };
     let Some(scene) = scene else { return Vec::new() };
-    if is_judged_by_receipts(system, plan, &scene) {
+    if is_judged_by_receipts(&mut rules, &scene) {
         return Vec::new();
     }
     let jobs = Jobs::of(&scene.history);
@@ -92,7 +110,7 @@ pub(crate) fn candidates(
             Err(NotJudged::Unclaimed | NotJudged::ExcludedStall) => continue,
             // One run says why nothing was staged.
             Err(_) => {
-                all.extend(candidate(&scene, stalls[0], Successor::Working, false));
+                all.extend(candidate(&scene, stalls[0], first_moment, false));
                 continue;
             }
         }
@@ -109,7 +127,7 @@ pub(crate) fn candidates(
         for (place, stall) in stalls.into_iter().enumerate() {
             let leads = place < LEADING_STEPS;
             all.extend(
-                Successor::ALL.into_iter().filter_map(|one| candidate(&scene, stall, one, leads)),
+                moments.iter().filter_map(|moment| candidate(&scene, stall, *moment, leads)),
             );
         }
         // The handler of an error often records it without a fence. A worker that is not frozen would get there at once.
