@@ -111,6 +111,21 @@ fn a_binary_does_not_replace_a_script_of_its_name() {
 }
 
 #[test]
+fn an_image_runs_its_installed_binary_or_the_script_that_it_names() {
+    for (program, expected) in
+        [("/usr/local/bin/shop", "target/debug/shop"), ("/app/bin/shop", "./bin/shop")]
+    {
+        let files = [
+            ("Cargo.toml", &*package("shop", "axum = '0.8'")),
+            ("src/main.rs", ""),
+            ("bin/shop", "#!/bin/sh"),
+            ("Dockerfile", &format!("FROM debian\nCMD [\"{program}\", \"serve\"]")),
+        ];
+        assert_converts(&files, &json!({ "/hosts/web/command": [expected, "serve"] }));
+    }
+}
+
+#[test]
 fn the_address_in_a_dockerfile_gives_the_port() {
     let files = [
         ("Cargo.toml", &*package("shop", "axum = '0.8'")),

@@ -56,6 +56,9 @@ impl Binary {
     }
 }
 
+const SYSTEM_DIRECTORIES: [&str; 4] =
+    ["/bin/", "/usr/bin/", "/usr/local/bin/", "/usr/local/cargo/"];
+
 impl Workspace {
     pub(super) fn has_server_crate(&self) -> bool {
         self.binaries.iter().any(Binary::has_server_crate)
@@ -99,19 +102,23 @@ impl Workspace {
 
     /// The binary that an image has at `path`, unless the project has a file of its own there.
     pub(super) fn binary_at(&self, path: &str) -> Option<&Binary> {
-        if self.has_own_file(path) {
+        if self.own_file(path).is_some() {
             return None;
         }
         self.binary(path.rsplit('/').next()?)
     }
 
-    /// Whether `path` ends with that of a file which Cargo has not built, as `/app/bin/worker` does with `bin/worker`.
-    pub(super) fn has_own_file(&self, path: &str) -> bool {
-        let Some(root) = self.members.first() else { return false };
+    /// The project's file at `path`, unless Cargo has built it. For `/app/bin/worker`, that may be `bin/worker`.
+    pub(super) fn own_file(&self, path: &str) -> Option<String> {
+        let root = self.members.first()?;
         let parts: Vec<_> = path.split('/').filter(|part| !part.is_empty()).collect();
-        path.contains('/')
-            && !parts.contains(&"target")
-            && (0..parts.len()).any(|start| root.join(parts[start..].join("/")).is_file())
+        // An image installs its binary there, whatever the checkout has in its own `bin`.
+        let is_installed = SYSTEM_DIRECTORIES.iter().any(|start| path.starts_with(start));
+        if !path.contains('/') || is_installed || parts.contains(&"target") {
+            return None;
+        }
+        let mut endings = (0..parts.len()).map(|start| parts[start..].join("/"));
+        endings.find(|ending| root.join(ending).is_file())
     }
 
     pub(super) fn has_crate(&self, name: &str) -> bool {

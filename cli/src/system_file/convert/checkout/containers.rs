@@ -246,10 +246,10 @@ fn words(
     let command = command.to_vec();
     if !is_wrapper
         && let Some(program) = all.first_mut()
-        && let Some(binary) =
-            copied_binary(&interpolator.reveal(program), service, build, application)
+        && let Some(copied) =
+            copied_program(&interpolator.reveal(program), service, build, application)
     {
-        *program = binary;
+        *program = copied;
     } else if has_entrypoint && (is_wrapper || !is_portable) {
         service.omit("entrypoint", "it belongs to the image");
         return command;
@@ -270,8 +270,8 @@ fn named_binary<'a>(
     names.find_map(|name| application.manifest.cargo.binary(name))
 }
 
-/// The name of the binary that an image has at `path`, perhaps under another name, as in `/app/server`.
-fn copied_binary(
+/// The binary or script that an image has at `path`. A binary may have another name there, as in `/app/server`.
+fn copied_program(
     path: &str,
     service: &mut Service,
     build: &Build,
@@ -282,8 +282,11 @@ fn copied_binary(
     if cargo.binary_at(path).is_some() {
         return Some(file.into());
     }
+    if let Some(own) = cargo.own_file(path) {
+        return path.starts_with('/').then(|| format!("./{own}"));
+    }
     let is_other = file.contains('.') || file.contains("entrypoint") || TOOLS.contains(&file);
-    let is_present = application.directory.join(path).is_file() || cargo.has_own_file(path);
+    let is_present = application.directory.join(path).is_file();
     if !application.is_rust_service() || is_other || is_present {
         return None;
     }
