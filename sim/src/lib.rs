@@ -1,7 +1,7 @@
 //! Deterministic simulation testing for systems that replace workers and retry requests.
 //!
 //! holdover runs your async code many times on a simulated network, clock and disk. Each run has
-//! other *faults*, such as a crash or a lost response, and a failing run replays exactly.
+//! different *faults*, such as a crash or a lost response, and a failing run replays exactly.
 //!
 //! Most tests need only the [`prelude`], and three steps:
 //!

@@ -36,7 +36,9 @@ pub use crate::rule::{Invariants, KnownFailure, Rule, Rules, holds};
 pub use crate::situation::Situation;
 pub use crate::stand_in::StandIn;
 pub use crate::sweep::Sweep;
-pub use crate::system::{Closure, Depth, Environment, System, SystemBuilder, system};
+#[doc(no_inline)]
+pub use crate::system::Closure;
+pub use crate::system::{Depth, Environment, System, SystemBuilder, system};
 pub use crate::world::{HostOptions, RestartPolicy, Sight, World};
 pub use crate::{ensure, point, situation};
 pub use proptest::strategy::{Just, Strategy};
