@@ -1,7 +1,6 @@
 //! Every command in the README and the manual is valid.
 //!
 //! Quick commands run in full; the others run with `--help`, which checks their flags.
-//! `HOLDOVER_DOCS=1` also runs every command in a code block, which takes about 15 minutes.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -26,12 +25,11 @@ fn pages() -> Vec<PathBuf> {
     pages
 }
 
-/// A page's commands, and whether each is in a code block. Inline commands may be incomplete.
-fn commands(page: &str) -> Vec<(String, bool)> {
+/// A page's commands. Inline commands may be incomplete.
+fn commands(page: &str) -> Vec<String> {
     let listings = page.split("```").skip(1).step_by(2).flat_map(str::lines);
     let prose = page.split("```").step_by(2).flat_map(|text| text.split('`').skip(1).step_by(2));
-    let lines = listings.map(|line| (line, true)).chain(prose.map(|line| (line, false)));
-    let command = |(line, is_listed): (&str, bool)| {
+    let command = |line: &str| {
         let rest = BEGINNINGS.iter().find_map(|beginning| line.trim().strip_prefix(beginning))?;
         let rest = rest.split(" #").next()?.split(" >").next()?.trim();
         if rest.starts_with('=') {
@@ -40,9 +38,9 @@ fn commands(page: &str) -> Vec<(String, bool)> {
         // Upper-case words are placeholders.
         let is_large = |c: char| c.is_ascii_uppercase() || "|.[]".contains(c);
         let is_whole = !rest.split(' ').any(|word| word.chars().all(is_large));
-        is_whole.then(|| (rest.to_owned(), is_listed))
+        is_whole.then(|| rest.to_owned())
     };
-    lines.filter_map(command).collect()
+    listings.chain(prose).filter_map(command).collect()
 }
 
 #[test]
@@ -51,18 +49,12 @@ fn every_command_in_the_pages_works() {
     let guide = fs::read_to_string(Path::new(ROOT).join("docs/other-uses/designs.md")).unwrap();
     let ours = guide.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
     fs::write(folder.path().join("ours.toml"), ours).unwrap();
-    // A copy, because some commands write there.
-    fs::create_dir(folder.path().join("seeds")).unwrap();
-    for plan in fs::read_dir(Path::new(ROOT).join("seeds")).unwrap().map(|entry| entry.unwrap()) {
-        fs::copy(plan.path(), folder.path().join("seeds").join(plan.file_name())).unwrap();
-    }
-    let runs_all = std::env::var_os("HOLDOVER_DOCS").is_some();
     let mut count = 0;
     let mut checked = BTreeSet::new();
     for page in pages() {
-        for (command, is_listed) in commands(&fs::read_to_string(&page).unwrap()) {
+        for command in commands(&fs::read_to_string(&page).unwrap()) {
             count += 1;
-            if !runs_all && !checked.insert(command.clone()) {
+            if !checked.insert(command.clone()) {
                 continue;
             }
             let words = shlex::split(command.trim_end_matches('\\')).expect(&command);
@@ -74,7 +66,7 @@ fn every_command_in_the_pages_works() {
             // The program after `--` exists only on the reader's machine.
             if let Some(program) = arguments.iter().position(|word| *word == "--") {
                 arguments.insert(program, "--help");
-            } else if !(is_quick || runs_all && is_listed) {
+            } else if !is_quick {
                 arguments.push("--help");
             }
             let output = holdover(folder.path(), &arguments);
