@@ -119,6 +119,7 @@ fn an_image_runs_its_installed_binary_or_the_script_that_it_names() {
             ("Cargo.toml", &*package("shop", "axum = '0.8'")),
             ("src/main.rs", ""),
             ("bin/shop", "#!/bin/sh"),
+            ("compose.yaml", "services:\n  web:\n    build: .\n    ports: [\"8000:8000\"]"),
             ("Dockerfile", &format!("FROM debian\nCMD [\"{program}\", \"serve\"]")),
         ];
         assert_converts(&files, &json!({ "/hosts/web/command": [expected, "serve"] }));
