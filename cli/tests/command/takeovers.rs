@@ -39,6 +39,13 @@ fn renders(mode: &str, lease_s: &str) -> TempDir {
     folder
 }
 
+fn state_guarantee(folder: &TempDir, fenced_from: &str, expiry: bool) {
+    let path = folder.path().join("holdover.toml");
+    let hosts = fs::read_to_string(&path).unwrap();
+    let guarantee = format!("fenced-from = '{fenced_from}'\nexpiry = {expiry}");
+    fs::write(path, format!("{hosts}\n[guarantee]\n{guarantee}")).unwrap();
+}
+
 fn stall(link: &str, progress: &str, route: &str) -> String {
     format!("stall {link} until a successor has {progress} the job before POST {route}")
 }
@@ -71,8 +78,18 @@ fn a_receipt_alone_does_not_replace_takeovers() {
         let unfenced = renders(&format!("{receipt} gives-up unfenced-finish"), "20");
         assert_output(unfenced.path(), &sweep, 1, &["FAILED no-stale-effect", "never resumes"]);
         let fenced = renders(&format!("{receipt} gives-up"), "20");
-        assert_output(fenced.path(), &sweep, 0, &["no failure"]);
+        let report = assert_output(fenced.path(), &sweep, 0, &["no failure"]);
+        assert!(!report.contains("NOT CHECKED: no-stale-effect"), "{report}");
     }
+}
+
+#[test]
+fn a_guarantee_with_receipts_does_not_replace_takeovers() {
+    require_python!();
+    let folder = renders("logs-effect gives-up unfenced-finish", "20");
+    state_guarantee(&folder, "first-write", false);
+    let sweep = ["sweep", "--seeds", "2", "-j1", "--no-shrink"];
+    assert_output(folder.path(), &sweep, 1, &["FAILED no-stale-effect", "never resumes"]);
 }
 
 #[test]
@@ -87,10 +104,7 @@ fn a_stated_guarantee_limits_the_moments_of_takeovers() {
         ("gives-up unfenced-finish", "never", false, 0),
     ] {
         let folder = renders(bug, "20");
-        let path = folder.path().join("holdover.toml");
-        let hosts = fs::read_to_string(&path).unwrap();
-        let guarantee = format!("fenced-from = '{fenced_from}'\nexpiry = {expiry}");
-        fs::write(&path, format!("{hosts}\n[guarantee]\n{guarantee}")).unwrap();
+        state_guarantee(&folder, fenced_from, expiry);
         let part = if status == 0 { "no failure" } else { "FAILED no-stale-effect" };
         assert_output(folder.path(), &sweep, status, &[part]);
     }

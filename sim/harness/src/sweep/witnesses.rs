@@ -12,7 +12,10 @@ impl Results {
 
     /// The reason why a rule over receipts has no witness, if so.
     pub(crate) fn witness_gap(&self, rule: &str) -> Option<Gap<'_>> {
-        self.witnesses()?.gap(rule)
+        let witnesses = self.witnesses()?;
+        // A staged takeover is a witness too, unless the user has claimed more than it shows.
+        let is_staged = witnesses.presumes_fence(rule) && self.judged_runs(rule).unwrap_or(0) > 0;
+        witnesses.gap(rule).filter(|gap| gap.is_defect() || !is_staged)
     }
 
     /// The rules that a defect of their receipts keeps from failing.

@@ -172,6 +172,14 @@ impl Witnesses {
         self.met.contains(&EFFECTS) || self.met.contains(&TAKEOVERS)
     }
 
+    /// Whether a rule needs a logged takeover only because the [default guarantee](Claim::unstated) has a fence.
+    pub(crate) fn presumes_fence(&self, rule: &str) -> bool {
+        self.claims.get(rule).is_some_and(|claim| {
+            claim.fence.is_none()
+                && claim.needs.iter().any(|need| matches!(need, Need::Takeover(_)))
+        })
+    }
+
     pub(crate) fn near_misses(&self) -> impl Iterator<Item = &NearMiss> {
         let misspellings = if self.has_similar_resources { &[][..] } else { &self.misspellings };
         self.near_misses.difference(&self.repetitions).chain(misspellings)

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use holdover_events::design::guarantee::{FencedFrom, Guarantee};
 use holdover_events::event::EventKind;
-use holdover_events::invariant::InvariantId;
 use holdover_history::check::NotJudged;
 use holdover_history::takeover::{Jobs, Stall, Succession};
 
@@ -36,15 +35,12 @@ pub(crate) struct Candidate {
     pub(crate) leads: bool,
 }
 
-/// Whether the system logs its effects, and the user has stated what they must satisfy. That rule names any other receipt
-/// that it lacks. A log line alone must not remove an experiment.
-fn is_judged_by_receipts(rules: &mut Rules, scene: &Made) -> bool {
+/// Whether the system logs its effects, and must conform to a design. The experiments before its sweep have then staged
+/// the takeovers already. Receipts alone replace none, because another kind of job may log nothing.
+fn is_judged_by_design(rules: &mut Rules, scene: &Made) -> bool {
     let mut receipts = scene.observation.records.iter().filter_map(|record| record.event.known());
-    if !receipts.any(|receipt| receipt.kind() == EventKind::EffectCommitted) {
-        return false;
-    }
-    rules.can_break(AS_DESIGNED)
-        || (rules.guarantee().is_some() && rules.can_break(InvariantId::NoStaleEffect.as_str()))
+    receipts.any(|receipt| receipt.kind() == EventKind::EffectCommitted)
+        && rules.can_break(AS_DESIGNED)
 }
 
 /// The moments at which a stated guarantee forbids a late write. The worker's lease has expired at both.
@@ -73,7 +69,7 @@ pub(crate) fn candidates(
     let references = References::new(system, plan, policy, Arc::default());
     let scene = if are_judged(system, plan) { scene(&references) } else { None };
     let Some(scene) = scene else { return Vec::new() };
-    if is_judged_by_receipts(&mut rules, &scene) {
+    if is_judged_by_design(&mut rules, &scene) {
         return Vec::new();
     }
     let jobs = Jobs::of(&scene.history);
