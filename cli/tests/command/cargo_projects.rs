@@ -137,6 +137,16 @@ fn the_address_in_a_dockerfile_gives_the_port() {
 }
 
 #[test]
+fn the_address_of_a_dependency_does_not_give_the_port() {
+    let files = [
+        ("Cargo.toml", &*package("redis-shop", "axum = '0.8'\nredis = '1'")),
+        ("src/main.rs", "env::var(\"REDIS_ADDR\")"),
+        ("Dockerfile", "FROM debian\nENV REDIS_ADDR=127.0.0.1:6379\nCMD [\"redis-shop\"]"),
+    ];
+    assert_converts(&files, &json!({ "/hosts/web/ready/port": 8000 }));
+}
+
+#[test]
 fn only_built_in_roots_get_a_warning() {
     for (features, is_warned) in [
         ("'rustls-tls'", true),

@@ -51,8 +51,12 @@ fn is_loopback(address: &str) -> bool {
     address.starts_with("127.") || address.starts_with("localhost")
 }
 
-fn is_own_address(address: &str) -> bool {
-    is_loopback(address) || address.starts_with(ANY_ADDRESS) || address.starts_with("[::]")
+/// Whether a variable has an address to listen on. `REDIS_ADDR=127.0.0.1:6379` is one to connect to.
+fn is_own_address(name: &str, address: &str) -> bool {
+    let is_generic = |word| ADDRESS_WORDS.contains(&word) || SERVER_WORDS.contains(&word);
+    address.starts_with(ANY_ADDRESS)
+        || address.starts_with("[::]")
+        || (is_loopback(address) && name.split('_').all(is_generic))
 }
 
 /// The variables that may tell a Rust server where to listen. Its frameworks have no option for that.
@@ -69,7 +73,7 @@ fn address_variables(process: &Process, application: &Application) -> Vec<String
             // `REDIS_HOST` in a project `redis-shop` already leads to its preset.
             && (name == "HOST"
                 || !process.service.environment.guessed.contains(name)
-                || process.variable(name).is_some_and(is_own_address))
+                || process.variable(name).is_some_and(|address| is_own_address(name, address)))
     };
     let mut names = process.variable_names(application);
     names.extend(application.manifest.has("rocket").then(|| "ROCKET_ADDRESS".into()));
