@@ -62,7 +62,7 @@ def follow_guide(source: str) -> None:
     test = crate / "tests/takeover"
     test.mkdir()
     shutil.copy(EXAMPLE / "tests/takeover/customer.rs", test)
-    (test / "main.rs").write_text("mod customer;\n" + listings(page, "rust")[1])
+    (test / "main.rs").write_text(listings(page, "rust")[1])
     follow(page, crate)
     add_merge_gate(test / "main.rs")
     run(crate, "cargo test sweep", "PARTIAL limits: no failure")

@@ -2,11 +2,12 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
-mod customer;
 mod pages;
 #[path = "../../../relay/tests/simulation/quotes.rs"]
 mod quotes;
 mod readme;
+
+mod customer;
 
 use holdover::prelude::*;
 use holdover_unchanged as _; // Sockets, files, clocks and threads are now simulated.
