@@ -43,6 +43,9 @@ def queue():
     def handle(path, video=None, job=None, attempt=None, result=None):
         if path == "/jobs":
             db.execute("INSERT INTO jobs (video) VALUES (?)", [video])
+            if "logs-effect" in MODE:
+                receipt = {"operation_id": video, "resource": video, "worker": "web", "epoch": 1}
+                print(json.dumps({"event": "effect-committed", **receipt}), flush=True)
             return 201, {}
         if path == "/claim":
             rows = db.execute(CLAIM, [time.time() + LEASE_S, time.time()]).fetchall()
@@ -51,9 +54,6 @@ def queue():
         if not is_holder.fetchone()[0] and f"unfenced-{path[1:]}" not in MODE:
             return 409, {}
         if path == "/finish":
-            if "logs-effect" in MODE:
-                receipt = {"event": "effect-committed", "resource": f"job-{job}", "epoch": attempt}
-                print(json.dumps(receipt), flush=True)
             db.execute("UPDATE jobs SET state = 'done', result = ? WHERE id = ?", [result, job])
         elif path == "/release":
             db.execute("UPDATE jobs SET state = 'queued' WHERE id = ? AND state = 'running'", [job])
