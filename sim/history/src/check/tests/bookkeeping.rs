@@ -64,6 +64,26 @@ fn a_number_that_a_claim_doubles_is_a_back_off_only_if_its_delay_grows_with_it()
 }
 
 #[test]
+fn a_lease_that_is_left_to_expire_is_no_doubled_amount() {
+    for (held, expected) in [
+        ("1767225630", "asks: same-data"),
+        ("1767225630000", "asks: same-data"),
+        ("900", "fails: same-data"),
+    ] {
+        let leases = |values: &[&str]| {
+            let versions: Vec<_> =
+                values.iter().map(|value| format!("leases: name until, ann {value}")).collect();
+            with_versions(&versions, |script| {
+                script.request("POST /refresh ann", Works, |_| "");
+                script.wait(90);
+            })
+        };
+        let own = leases(&["0", held, "0", held]);
+        assert_eq!(judged(&leases(&["0", held, "0"]), &own), expected, "{held}");
+    }
+}
+
+#[test]
 fn an_id_that_starts_again_after_a_restart_is_no_lost_work() {
     let cleared = &[", ann 1", "", ", ann 1"][..];
     for (column, body, rows, expected) in [
