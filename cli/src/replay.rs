@@ -121,7 +121,7 @@ pub fn run(
         announce(target);
         let system = system(target, &saved).map_err(|error| error.in_file(file))?;
         let watch = Watch::telling();
-        watch.tell("replaying the plan, and nearby runs if it holds".into());
+        watch.tell("replaying the plan; if it passes, similar plans are tried too".into());
         let shown = replay(&system, saved).map_err(|error| error.in_file(file))?;
         (system, shown, Some(Path::new(target)))
     };

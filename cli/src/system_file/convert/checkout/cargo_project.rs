@@ -101,7 +101,7 @@ impl Workspace {
     }
 
     /// The binary that an image has at `path`, unless the project has a file of its own there.
-    pub(super) fn binary_at(&self, path: &str) -> Option<&Binary> {
+    fn binary_at(&self, path: &str) -> Option<&Binary> {
         if self.own_file(path).is_some() {
             return None;
         }

@@ -279,11 +279,11 @@ fn copied_program(
 ) -> Option<String> {
     let cargo = &application.manifest.cargo;
     let (_, file) = path.rsplit_once('/')?;
-    if cargo.binary_at(path).is_some() {
-        return Some(file.into());
-    }
     if let Some(own) = cargo.own_file(path) {
         return path.starts_with('/').then(|| format!("./{own}"));
+    }
+    if cargo.binary(file).is_some() {
+        return Some(file.into());
     }
     let is_other = file.contains('.') || file.contains("entrypoint") || TOOLS.contains(&file);
     let is_present = application.directory.join(path).is_file();

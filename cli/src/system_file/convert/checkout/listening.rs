@@ -51,9 +51,13 @@ fn is_loopback(address: &str) -> bool {
     address.starts_with("127.") || address.starts_with("localhost")
 }
 
+/// Whether a word of a variable's name could be that of any server.
+fn is_generic(word: &str) -> bool {
+    ADDRESS_WORDS.contains(&word) || SERVER_WORDS.contains(&word)
+}
+
 /// Whether a variable has an address to listen on. `REDIS_ADDR=127.0.0.1:6379` is one to connect to.
 fn is_own_address(name: &str, address: &str) -> bool {
-    let is_generic = |word| ADDRESS_WORDS.contains(&word) || SERVER_WORDS.contains(&word);
     address.starts_with(ANY_ADDRESS)
         || address.starts_with("[::]")
         || (is_loopback(address) && name.split('_').all(is_generic))
@@ -63,11 +67,7 @@ fn is_own_address(name: &str, address: &str) -> bool {
 fn address_variables(process: &Process, application: &Application) -> Vec<String> {
     let project = application.names().join("-").to_uppercase();
     let is_address = |name: &String| {
-        let is_known = |word| {
-            ADDRESS_WORDS.contains(&word)
-                || SERVER_WORDS.contains(&word)
-                || project.split(['-', '_']).any(|own| own == word)
-        };
+        let is_known = |word| is_generic(word) || project.split(['-', '_']).any(|own| own == word);
         name.rsplit('_').next().is_some_and(|last| ADDRESS_WORDS.contains(&last))
             && name.split('_').all(is_known)
             // `REDIS_HOST` in a project `redis-shop` already leads to its preset.
