@@ -9,6 +9,7 @@ use axum::{
     routing::{get, post},
 };
 use holdover::database::Database;
+use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use rusqlite::OptionalExtension;
 use serde_json::{Value, json};
@@ -138,11 +139,30 @@ fn proof() {
     prove_in_words(system, NAME, &["freeze worker-1 for 40s at 2s"]);
 }
 
+/// No job logs a receipt, so the invariants see no late write.
+fn with_invariants(fixed: bool) -> Closure {
+    system(fixed, false).rule(|| Invariants::claiming(Guarantee::default()))
+}
+
+#[test]
+fn a_takeover_is_judged_beside_invariants() {
+    let finding = |fixed| {
+        let fault = "stall worker-1 -> queue until a successor has finished the job before POST /jobs/extend";
+        let plan = format!("system = '{NAME}'\nplan.faults = ['{fault}']");
+        let plan = SavedPlan::from_toml("plan", &plan).unwrap();
+        holdover::sweep::replay(&with_invariants(fixed).into(), plan).unwrap().run.finding
+    };
+    assert_eq!(finding(false).unwrap().class(), "no-stale-effect");
+    assert_eq!(finding(true), None);
+}
+
 #[test]
 #[ignore = "slow: a sweep"]
 fn sweep_bug() {
-    let failure = system(false, false).sweep().runs(100).first_failure().unwrap();
-    assert_eq!(failure.finding.class(), "no-stale-effect");
+    for system in [system(false, false), with_invariants(false)] {
+        let failure = system.sweep().runs(100).first_failure().unwrap();
+        assert_eq!(failure.finding.class(), "no-stale-effect");
+    }
 }
 
 #[test]

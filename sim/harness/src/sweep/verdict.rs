@@ -411,8 +411,11 @@ impl Results {
         self.questions().iter().any(|open| open.question.rule == rule)
     }
 
-    /// The number of runs with faults that a rule could judge, if it compares them with references.
+    /// The number of runs with faults that a rule could judge, if it compares them with references and no receipts decide it.
     pub(crate) fn judged_runs(&self, rule: &str) -> Option<u64> {
+        if self.is_witnessed_by_receipts(rule) {
+            return None;
+        }
         self.counts.situations.activity()?.judged_runs.get(rule).copied()
     }
 

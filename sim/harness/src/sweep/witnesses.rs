@@ -10,6 +10,10 @@ impl Results {
         Some(&self.counts.situations.activity()?.witnesses)
     }
 
+    pub(super) fn is_witnessed_by_receipts(&self, rule: &str) -> bool {
+        self.witnesses().is_some_and(|witnesses| witnesses.is_checked(rule))
+    }
+
     /// The reason why a rule over receipts has no witness, if so.
     pub(crate) fn witness_gap(&self, rule: &str) -> Option<Gap<'_>> {
         let witnesses = self.witnesses()?;

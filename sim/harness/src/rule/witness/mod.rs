@@ -185,6 +185,11 @@ impl Witnesses {
         self.near_misses.difference(&self.repetitions).chain(misspellings)
     }
 
+    /// Whether a rule reads receipts, and has its witness.
+    pub(crate) fn is_checked(&self, rule: &str) -> bool {
+        self.claims.contains_key(rule) && self.gap(rule).is_none()
+    }
+
     /// The reason why a rule has no witness, if so.
     pub(crate) fn gap(&self, rule: &str) -> Option<Gap<'_>> {
         let claim = self.claims.get(rule)?;

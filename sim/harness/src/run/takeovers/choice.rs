@@ -67,7 +67,7 @@ pub(crate) fn candidates(
     let Some(&first_moment) = moments.first() else { return Vec::new() };
     let system = &system.recording_calls();
     let references = References::new(system, plan, policy, Arc::default());
-    let scene = if are_judged(system, plan) { scene(&references) } else { None };
+    let scene = if are_judged(system, plan, &rules) { scene(&references) } else { None };
     let Some(scene) = scene else { return Vec::new() };
     if is_judged_by_design(&mut rules, &scene) {
         return Vec::new();

@@ -25,6 +25,7 @@ use crate::database::Database;
 use crate::fault::{ProxyFaultKind, Successor};
 use crate::plan::Plan;
 use crate::policy::Policy;
+use crate::rule::Rules;
 use crate::system::AnySystem;
 use crate::system::references::Rehearsal;
 use crate::wire::{is_named, site_role};
@@ -47,13 +48,15 @@ struct Staging {
     successor: Successor,
 }
 
-/// Whether holdover could see a late write, and no rule over receipts judges those instead.
-fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
+/// Whether holdover could see a late write, and the user has not written a rule of the same name. The built-in invariant
+/// does not replace takeovers, because it misses the writes that are not logged.
+fn are_judged(system: &AnySystem, plan: &Plan, rules: &Rules) -> bool {
     let has_data = system.stores(&plan.work).iter().any(Database::is_read)
         || system.stand_ins().iter().any(|stand_in| stand_in.has_rule(DefaultRule::EffectOnce))
         || !system.destinations().is_empty();
-    let demands = system.rules(&plan.work).unwrap_or_default().demands();
-    has_data && demands.iter().all(|own| own.name != DefaultRule::NoStaleEffect.name())
+    let name = DefaultRule::NoStaleEffect.name();
+    let is_invariant = rules.claims().iter().any(|(rule, _)| *rule == name);
+    has_data && (is_invariant || rules.demands().iter().all(|own| own.name != name))
 }
 
 fn scene(references: &References<'_>) -> Option<Made> {
@@ -128,7 +131,7 @@ impl Staging {
         if !is_takeover(plan) {
             return Err(NotJudged::OtherFault);
         }
-        if !are_judged(system, plan) {
+        if !are_judged(system, plan, &system.rules(&plan.work).unwrap_or_default()) {
             return Err(NotJudged::NoComparedData);
         }
         let scene = scene(references).ok_or(NotJudged::NoFaultFreeRun)?;
