@@ -42,6 +42,8 @@ pub struct Observed {
     pub stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
     /// Whether a client has failed, so that it may not have submitted all of its work.
     pub has_failed_client: bool,
+    /// The Unix time at which the run starts.
+    pub start_unix_ns: u64,
     /// The duration of the run.
     pub end_ns: u64,
 }
@@ -85,6 +87,7 @@ pub struct History {
     pub(crate) syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
     stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
     pub(crate) has_failed_client: bool,
+    pub(crate) start_unix_ns: u64,
     pub(crate) end_ns: u64,
     pub(crate) derived: Derived,
 }
@@ -115,6 +118,7 @@ impl History {
             syncs_ns,
             stops_ns,
             has_failed_client,
+            start_unix_ns,
             end_ns,
         } = observed;
         let substitutes = settle_copies(&mut operations);
@@ -161,6 +165,7 @@ impl History {
             syncs_ns,
             stops_ns,
             has_failed_client,
+            start_unix_ns,
             end_ns,
             derived: Derived::default(),
         }

@@ -38,6 +38,12 @@ impl World {
         self.core.borrow_mut().settings.start_unix_ns = nanoseconds(since_1970);
     }
 
+    /// The [start time](Self::set_start_time).
+    #[doc(hidden)]
+    pub fn start_unix_ns(&self) -> u64 {
+        self.core.borrow().settings.start_unix_ns
+    }
+
     /// Adds a host.
     ///
     /// `boot` creates its main task, at the start and after each crash. Spawned tasks keep running

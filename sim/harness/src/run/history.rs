@@ -119,6 +119,7 @@ pub(super) fn of(
         syncs_ns: sights.syncs_ns.clone(),
         stops_ns: sights.stops_ns.clone(),
         has_failed_client: world.has_failed_client(),
+        start_unix_ns: world.start_unix_ns(),
         end_ns: nanoseconds(world.now()),
     })
 }

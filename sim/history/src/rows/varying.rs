@@ -16,7 +16,7 @@ const DRIFT_HOURS_MAX: i64 = 48;
 /// The day of a written time, or of a Unix time from 2001 on in seconds or milliseconds.
 pub(crate) fn day_of(value: &str) -> Option<Date> {
     let unix = || {
-        value.parse::<f64>().ok()?;
+        value.parse::<f64>().ok().filter(|number| *number > 0.0)?;
         let digits = value.split('.').next().filter(|digits| matches!(digits.len(), 10 | 13))?;
         let time = Timestamp::from_second(digits[..10].parse().ok()?).ok()?;
         Some(Offset::UTC.to_datetime(time).date())

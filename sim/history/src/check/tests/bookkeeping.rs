@@ -13,6 +13,7 @@ use crate::{History, Host, HostKind};
 fn with_versions(versions: &[String], write: impl FnOnce(&mut Script)) -> Arc<History> {
     let writer = Host { name: "web".into(), role: "web".into(), kind: HostKind::Server };
     let mut history = run(&[versions.last().unwrap()], write);
+    history.start_unix_ns = 1_767_225_600_000_000_000;
     let mut before = Vec::new();
     for (step, version) in (1..).zip(versions) {
         let after = vec![crate::testing::table(version)];
@@ -63,23 +64,49 @@ fn a_number_that_a_claim_doubles_is_a_back_off_only_if_its_delay_grows_with_it()
     }
 }
 
+/// The verdicts on a row that ends `held`, where the reference sets and frees it. In the first run, it is set again after
+/// 40 s. In the second, it is never freed.
+fn left_held(free: &str, held: &str) -> [String; 2] {
+    let history = |rows: &[&str]| {
+        let versions: Vec<_> =
+            rows.iter().map(|row| format!("seats: id holder due, 1 {row}")).collect();
+        with_versions(&versions, |script| {
+            script.wait(15);
+            script.request("POST /seats ann", Works, |_| "");
+            script.wait(90);
+        })
+    };
+    let usual = history(&[free, held, free]);
+    [&[free, held, free, held][..], &[free, held]].map(|rows| judged(&usual, &history(rows)))
+}
+
 #[test]
-fn a_lease_that_is_left_to_expire_is_no_doubled_amount() {
-    for (held, expected) in [
-        ("1767225630", "asks: same-data"),
-        ("1767225630000", "asks: same-data"),
-        ("900", "fails: same-data"),
+fn a_lease_that_is_left_to_expire_raises_a_question() {
+    for (free, held) in [
+        ("ann 0", "ann 1767225650"),
+        ("ann 0.0", "ann 1767225650000"),
+        ("ann -1", "ann 1767225650.5"),
+        ("NULL NULL", "ann 1767225650"),
+        ("NULL NULL", "ann 2026-01-01T00:00:50Z"),
+        ("NULL 1767225600", "ann 1767225650"),
     ] {
-        let leases = |values: &[&str]| {
-            let versions: Vec<_> =
-                values.iter().map(|value| format!("leases: name until, ann {value}")).collect();
-            with_versions(&versions, |script| {
-                script.request("POST /refresh ann", Works, |_| "");
-                script.wait(90);
-            })
-        };
-        let own = leases(&["0", held, "0", held]);
-        assert_eq!(judged(&leases(&["0", held, "0"]), &own), expected, "{held}");
+        assert_eq!(left_held(free, held), ["asks: same-data", "asks: work-finishes"], "{free}");
+    }
+}
+
+#[test]
+fn a_row_without_a_deadline_or_with_more_than_a_lease_fails() {
+    for (free, held) in [
+        ("ann 0", "ann 900"),
+        ("ann 0", "ann 1800000000"),
+        ("ann 0", "ann -900000000"),
+        // The time of its first write.
+        ("NULL NULL", "ann 1767225620"),
+        ("sold NULL", "held 1767225650"),
+        ("0 NULL", "5 1767225650"),
+        ("ann 1767225600", "ann 1767225650"),
+    ] {
+        assert_eq!(left_held(free, held), ["fails: same-data", "fails: work-finishes"], "{held}");
     }
 }
 

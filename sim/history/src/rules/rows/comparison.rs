@@ -8,7 +8,7 @@ use super::claims::Claims;
 use super::given_up::Marks;
 use super::uncovered::Suspects;
 use super::values::{self, Reading};
-use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, overlap, token};
+use super::{Bounds, Judgement, RowBreach, RowViolation, differing_tables, lease, overlap, token};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::HostKind;
@@ -190,10 +190,12 @@ impl<'a> Comparison<'a, '_> {
             let is_own = |write: &RowWrite| {
                 kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write))
             };
-            let write = lacking.iter().copied().find(|write| is_own(write))?;
+            let writes: Vec<_> = lacking.iter().copied().filter(|write| is_own(write)).collect();
+            let write = *writes.first()?;
             // A row that was not cleaned up is often harmless.
             let is_minor = table.rows.iter().all(|row| row.usual.is_none())
-                || is_annotation(table, tables, reference);
+                || is_annotation(table, tables, reference)
+                || lease::lacks_only_releases(table, &writes, self.run);
             Some((is_minor, write, table))
         });
         let Some((is_minor, write, table)) =
@@ -247,6 +249,7 @@ impl<'a> Comparison<'a, '_> {
             let mut stopped = table.clone();
             stopped.rows.retain(|row| row.own.is_none() || row.columns.iter().any(is_unset));
             let is_doubtful = is_annotation(table, tables, reference)
+                || lease::lacks_only_releases(table, &writes, self.run)
                 || self.has_skipped(write, &stopped, reference);
             all.push(RowViolation {
                 breach: RowBreach::Bystander,
@@ -505,6 +508,7 @@ impl<'a> Comparison<'a, '_> {
                 self.claims.include(write)
                     && super::back_off::may_be_back_off(write, row, column, sent, [run, most])
             },
+            is_lease: &|row, column| lease::is_held_in(row, column, table, run),
             further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
             is_resent: &|row| self.is_resent(row, table, repeated),
             is_annotation: is_annotation(table, all, most),

@@ -17,6 +17,7 @@ pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
 pub mod given_up;
+mod lease;
 mod overlap;
 mod renumbered;
 mod revoked;

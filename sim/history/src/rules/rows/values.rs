@@ -3,7 +3,6 @@
 use holdover_standin::words;
 
 use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
-use crate::rows::varying::day_of;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, has_grown_by};
 use crate::text::Words;
 
@@ -24,6 +23,8 @@ pub(super) struct Evidence<'a> {
     pub(super) may_count: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
     /// Whether it may be a [back-off](super::back_off) instead.
     pub(super) may_back_off: &'a dyn Fn(&RowWrite, &RowDifference, &str) -> bool,
+    /// Whether a column of a row belongs to a [lease](super::lease) that only the run still has.
+    pub(super) is_lease: &'a dyn Fn(&RowDifference, &str) -> bool,
     /// If the reference's value is a [token](super::token), how many more the run may have used up.
     pub(super) further_tokens: &'a dyn Fn(&RowWrite, &str) -> Option<usize>,
     /// Whether an extra row has the values of a request that a client has repeated.
@@ -187,16 +188,18 @@ fn read_value(
         write.assigns(column) || write.is_indirect() || is_time && write.call.is_none()
     };
     if let Some(write) = evidence.repeated.iter().copied().find(may_set) {
-        let may_count_attempts = |(own, usual)| {
-            let tokens = (evidence.further_tokens)(write, usual);
-            has_grown_by(own, usual, evidence.steps_max.max(tokens.unwrap_or(0)))
-                && (!row.differs_in_number(column)
-                    || evidence.is_queue
-                    || tokens.is_some()
-                    || (evidence.may_count)(write, row, column))
+        let may_be_bookkeeping = match own.zip(usual) {
+            _ if (evidence.is_lease)(row, column) => true,
+            Some((own, usual)) => {
+                let tokens = (evidence.further_tokens)(write, usual);
+                has_grown_by(own, usual, evidence.steps_max.max(tokens.unwrap_or(0)))
+                    && (!row.differs_in_number(column)
+                        || evidence.is_queue
+                        || tokens.is_some()
+                        || (evidence.may_count)(write, row, column))
+            }
+            None => is_time,
         };
-        let may_be_bookkeeping =
-            is_time_in_one_run([own, usual]) || own.zip(usual).is_some_and(may_count_attempts);
         if may_be_id || may_be_bookkeeping || (evidence.may_back_off)(write, row, column) {
             Reading::MayBeRepeated
         } else {
@@ -218,15 +221,6 @@ fn read_value(
         Reading::Reordered
     } else {
         Reading::Unexplained
-    }
-}
-
-/// Whether one value is a time and the other is unset, as when only one run has released a lease. A column of Unix times
-/// often has 0 in place of `NULL`.
-fn is_time_in_one_run(values: [Option<&str>; 2]) -> bool {
-    match values.map(|value| value.filter(|value| *value != "0")) {
-        [Some(time), None] | [None, Some(time)] => day_of(time).is_some(),
-        [Some(_), Some(_)] | [None, None] => false,
     }
 }
 
