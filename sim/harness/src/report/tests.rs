@@ -6,7 +6,9 @@ use holdover_history::rules::Doubt;
 
 use super::case::{self, Came};
 use super::html;
+use crate::evidence::Secrets;
 use crate::interface::Interface;
+use crate::rule::witness::{Claim, Witnesses};
 use crate::run::Activity;
 use crate::search::{BlindSpot, CoreSize, ListedSite, Mix, Shard};
 use crate::stand_in::facts::Fact;
@@ -15,6 +17,7 @@ use crate::sweep::results::Ending;
 use crate::sweep::verdict::Verdict;
 use crate::sweep::{Results, Tally};
 use crate::system::Depth;
+use crate::world::ReceiptSites;
 
 /// A sweep that has tried the first of two core faults, which is at an effect, and then `others`.
 fn sweep(depth: Option<Depth>, others: &[u64], fact: Option<Fact>) -> Results {
@@ -160,6 +163,20 @@ fn an_open_point_fails_only_a_strict_sweep() {
         let reason = format!(", but a strict sweep does not pass with {point}. Next: ");
         assert!(last_line(&results).contains(&reason), "{}", last_line(&results));
     }
+}
+
+#[test]
+fn unjudged_takeovers_do_not_fail_a_selected_invariant() {
+    let rule = "no-stale-effect";
+    let mut activity = Activity::default();
+    let claims = vec![(rule, Claim::default())];
+    activity.witnesses = Witnesses::of(claims, &[], &ReceiptSites::default(), &Secrets::default());
+    activity.judged_runs.insert(rule.into(), 0);
+    let mut results = at_effects(None);
+    results.definition.required_rules = vec![vec![rule.into()]];
+    results.counts.situations.add_activity(activity);
+    assert_eq!(passes(&results), [true; 3]);
+    assert_eq!(passes(&strict(results)), [false; 3]);
 }
 
 #[test]

@@ -297,15 +297,19 @@ impl Results {
         }
         // A single run is not expected to have a takeover, or whatever else a witness needs.
         let is_sweep = self.planned_runs > 0;
-        let is_unchecked = |rule: &String| {
-            self.silence(rule).is_some() || is_sweep && self.witness_gap(rule).is_some()
+        let is_silent = |rule: &str| {
+            // The user has required the invariant. Unjudged takeovers share its name, but only withhold `HOLDS`.
+            let judged_runs = self.judged_runs(rule).filter(|_| !self.reads_receipts(rule));
+            self.silence_after(rule, judged_runs).is_some()
         };
+        let is_unchecked =
+            |rule: &String| is_silent(rule) || is_sweep && self.witness_gap(rule).is_some();
         let groups = self.definition.required_rules.iter();
         let unchecked = groups.filter(|group| group.iter().all(is_unchecked)).flatten();
         let mut rules = if is_sweep { self.blind_rules() } else { Vec::new() };
         for rule in unchecked.map(String::as_str) {
-            let is_waived = self.witness_gap(rule).is_some_and(Gap::is_tolerated)
-                && self.silence(rule).is_none();
+            let is_waived =
+                self.witness_gap(rule).is_some_and(Gap::is_tolerated) && !is_silent(rule);
             if !is_waived && !rules.contains(&rule) {
                 rules.push(rule);
             }
@@ -411,11 +415,8 @@ impl Results {
         self.questions().iter().any(|open| open.question.rule == rule)
     }
 
-    /// The number of runs with faults that a rule could judge, if it compares them with references and no receipts decide it.
+    /// The number of runs with faults that a rule could judge, if it compares them with references.
     pub(crate) fn judged_runs(&self, rule: &str) -> Option<u64> {
-        if self.is_witnessed_by_receipts(rule) {
-            return None;
-        }
         self.counts.situations.activity()?.judged_runs.get(rule).copied()
     }
 
@@ -480,6 +481,10 @@ impl Results {
 
     /// The reason why a rule has received nothing that it could judge, if so.
     pub(crate) fn silence(&self, rule: &str) -> Option<String> {
+        self.silence_after(rule, self.judged_runs(rule))
+    }
+
+    fn silence_after(&self, rule: &str, judged_runs: Option<u64>) -> Option<String> {
         if let Some((term, printed)) = self.misspelling(rule) {
             let allow = self.definition.interface.name_of(Setting::AllowAbsent);
             return Some(format!(
@@ -490,7 +495,7 @@ impl Results {
         let own = subscriptions.filter(|(event, _)| is_subscription_of(event, rule));
         let has_event = own.map(|(_, was_received)| *was_received).max();
         let (tolerated, aborted) = self.client_failures();
-        let judged = self.judged_runs(rule).unwrap_or(0);
+        let judged = judged_runs.unwrap_or(0);
         let covers_every_fault = |runs: u64| runs >= self.counts.runs_with_faults.max(1);
         if covers_every_fault(aborted) {
             Some("a client's failure ended its runs early".into())
@@ -501,7 +506,7 @@ impl Results {
             Some("a client failed in every run with a fault, so no result was comparable".into())
         } else if self.counts.subscriptions.get(&comparable_output(rule)) == Some(&false) {
             Some("its command had no stable output to compare".into())
-        } else if self.judged_runs(rule) == Some(0) {
+        } else if judged_runs == Some(0) {
             Some("no run with a fault could be compared with a reference".into())
         } else if let Some(default) = self.inapplicable_rules().find(|one| one.name() == rule) {
             Some(self.inapplicable_reason(default).into())

@@ -10,8 +10,8 @@ impl Results {
         Some(&self.counts.situations.activity()?.witnesses)
     }
 
-    pub(super) fn is_witnessed_by_receipts(&self, rule: &str) -> bool {
-        self.witnesses().is_some_and(|witnesses| witnesses.is_checked(rule))
+    pub(super) fn reads_receipts(&self, rule: &str) -> bool {
+        self.witnesses().is_some_and(|witnesses| witnesses.has_claim(rule))
     }
 
     /// The reason why a rule over receipts has no witness, if so.

@@ -185,9 +185,8 @@ impl Witnesses {
         self.near_misses.difference(&self.repetitions).chain(misspellings)
     }
 
-    /// Whether a rule reads receipts, and has its witness.
-    pub(crate) fn is_checked(&self, rule: &str) -> bool {
-        self.claims.contains_key(rule) && self.gap(rule).is_none()
+    pub(crate) fn has_claim(&self, rule: &str) -> bool {
+        self.claims.contains_key(rule)
     }
 
     /// The reason why a rule has no witness, if so.

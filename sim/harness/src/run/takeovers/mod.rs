@@ -55,8 +55,9 @@ fn are_judged(system: &AnySystem, plan: &Plan, rules: &Rules) -> bool {
         || system.stand_ins().iter().any(|stand_in| stand_in.has_rule(DefaultRule::EffectOnce))
         || !system.destinations().is_empty();
     let name = DefaultRule::NoStaleEffect.name();
-    let is_invariant = rules.claims().iter().any(|(rule, _)| *rule == name);
-    has_data && (is_invariant || rules.demands().iter().all(|own| own.name != name))
+    let rule_count = rules.demands().iter().filter(|rule| rule.name == name).count();
+    let invariant_count = rules.claims().iter().filter(|(rule, _)| *rule == name).count();
+    has_data && rule_count <= invariant_count
 }
 
 fn scene(references: &References<'_>) -> Option<Made> {

@@ -69,7 +69,7 @@ fn a_number_that_a_claim_doubles_is_a_back_off_only_if_its_delay_grows_with_it()
 fn left_held(free: &str, held: &str) -> [String; 2] {
     let history = |rows: &[&str]| {
         let versions: Vec<_> =
-            rows.iter().map(|row| format!("seats: id holder due, 1 {row}")).collect();
+            rows.iter().map(|row| format!("seats: id holder due cents, 1 {row}")).collect();
         with_versions(&versions, |script| {
             script.wait(15);
             script.request("POST /seats ann", Works, |_| "");
@@ -83,30 +83,35 @@ fn left_held(free: &str, held: &str) -> [String; 2] {
 #[test]
 fn a_lease_that_is_left_to_expire_raises_a_question() {
     for (free, held) in [
-        ("ann 0", "ann 1767225650"),
-        ("ann 0.0", "ann 1767225650000"),
-        ("ann -1", "ann 1767225650.5"),
-        ("NULL NULL", "ann 1767225650"),
-        ("NULL NULL", "ann 2026-01-01T00:00:50Z"),
-        ("NULL 1767225600", "ann 1767225650"),
+        ("ann 0 0", "ann 1767225650 0"),
+        ("ann 0.0 0", "ann 1767225650000 0"),
+        ("ann -1 0", "ann 1767225650.5 0"),
+        ("0 0 0", "7 1767225650 0"),
+        ("NULL NULL 0", "ann 1767225650 0"),
+        ("NULL NULL 0", "ann 2026-01-01T00:00:50Z 0"),
+        ("NULL 1767225600 0", "ann 1767225650 0"),
     ] {
-        assert_eq!(left_held(free, held), ["asks: same-data", "asks: work-finishes"], "{free}");
+        let expected = ["asks: same-data", "asks: work-finishes"];
+        assert_eq!(left_held(free, held), expected, "{free}, {held}");
     }
 }
 
 #[test]
 fn a_row_without_a_deadline_or_with_more_than_a_lease_fails() {
     for (free, held) in [
-        ("ann 0", "ann 900"),
-        ("ann 0", "ann 1800000000"),
-        ("ann 0", "ann -900000000"),
+        ("ann 0 0", "ann 900 0"),
+        ("ann 0 0", "ann 1800000000 0"),
+        ("ann 0 0", "ann -900000000 0"),
         // The time of its first write.
-        ("NULL NULL", "ann 1767225620"),
-        ("sold NULL", "held 1767225650"),
-        ("0 NULL", "5 1767225650"),
-        ("ann 1767225600", "ann 1767225650"),
+        ("NULL NULL 0", "ann 1767225620 0"),
+        ("sold NULL 0", "held 1767225650 0"),
+        ("ann NULL 0", "ann 1767225650 5"),
+        ("ann NULL NULL", "ann 1767225650 5"),
+        ("ann 1767225600 0", "ann 1767225650 0"),
+        ("NULL 2026-01-01T00:00:50Z 0", "ann 2026-01-01T00:00:50Z 0"),
     ] {
-        assert_eq!(left_held(free, held), ["fails: same-data", "fails: work-finishes"], "{held}");
+        let expected = ["fails: same-data", "fails: work-finishes"];
+        assert_eq!(left_held(free, held), expected, "{free}, {held}");
     }
 }
 

@@ -1,10 +1,12 @@
 //! Recognises a lease that was left to expire, where the reference has released it.
 //!
-//! A lease is a deadline in a row, with whatever one write sets along with it. A time is a deadline if it lay ahead when
-//! it was written, which tells `locked_until` from `deleted_at`. Nothing shows that the service enforces the deadline, so
-//! such a row raises a question.
+//! A lease is a deadline in a row, and a holder that is set or cleared along with it. A time is a deadline if it lay ahead
+//! when it was written, which tells `locked_until` from `deleted_at`. Nothing shows that the service enforces the deadline,
+//! so such a row raises a question.
 
 use std::ops::RangeInclusive;
+
+use holdover_standin::words;
 
 use super::times::unix_ms;
 use crate::history::History;
@@ -12,6 +14,9 @@ use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 
 /// A timestamp may be rounded up, and `work-finishes` waits at most a day.
 const TERM_MS: RangeInclusive<i64> = 1_000..=86_400_000;
+
+/// A number may be an amount, unless its column has one of these words or is named like an id.
+const HOLDER_WORDS: &str = "holder owner by";
 
 /// Whether a column differs only because the `run` still has a lease in this row.
 pub(super) fn is_held_in(
@@ -22,22 +27,22 @@ pub(super) fn is_held_in(
 ) -> bool {
     let is_cleared = |name: &str| row.usual.is_some() && is_blank(row.values_of(name)[1]);
     row.own.iter().flatten().any(|(deadline, value)| {
-        let Some(value) = value else { return false };
+        let deadline = deadline.name.as_str();
+        let grants = grants(deadline, value.as_deref().unwrap_or_default(), table, run);
+        if grants.is_empty() {
+            return false;
+        }
         let is_holder = |name: &str| {
-            let grants =
-                |write: &RowWrite| write.assigns(name) && may_set(write, &deadline.name, value);
-            // A number beside the deadline may be an amount.
             is_cleared(name)
-                && !row.differs_in_number(name)
-                && kinds::writes_to(run, table).any(grants)
+                && !may_be_amount(row, name)
+                && (is_cleared(deadline) || grants.iter().any(|grant| grant.assigns(name)))
         };
-        let is_part = if deadline.name == column {
+        if deadline == column {
             // A release may clear only the holder.
             is_cleared(column) || row.columns.iter().any(|other| is_holder(other))
         } else {
             is_holder(column)
-        };
-        is_part && is_deadline(&deadline.name, value, table, run)
+        }
     })
 }
 
@@ -48,11 +53,15 @@ pub(super) fn lacks_only_releases(
     run: &History,
 ) -> bool {
     table.rows.iter().all(|row| {
-        let is_held = |column: &String| is_held_in(row, column, table, run);
         let is_owed = |column: &&String| {
-            let values = row.values_of(column).map(Option::unwrap_or_default);
-            lacking.iter().any(|write| values.iter().any(|value| may_set(write, column, value)))
+            // The write to a file does not list its dates.
+            let is_date =
+                row.values_of(column).into_iter().flatten().any(|value| date_of(value).is_some());
+            lacking.iter().any(|write| {
+                write.assigns(column) || write.is_indirect() || is_date && write.call.is_none()
+            })
         };
+        let is_held = |column: &String| is_held_in(row, column, table, run);
         row.columns.iter().any(is_held) && row.columns.iter().filter(is_owed).all(is_held)
     })
 }
@@ -64,13 +73,20 @@ fn is_blank(value: Option<&str>) -> bool {
     })
 }
 
-/// The write to a file does not list its dates.
-fn may_set(write: &RowWrite, column: &str, value: &str) -> bool {
-    write.assigns(column) || write.is_indirect() || write.call.is_none() && date_of(value).is_some()
+fn may_be_amount(row: &RowDifference, column: &str) -> bool {
+    row.values_of(column)[0].is_some_and(|value| value.parse::<f64>().is_ok())
+        && !row.may_have_id_in(column)
+        && !words::has_any(column, HOLDER_WORDS)
 }
 
-fn is_deadline(column: &str, value: &str, table: &TableDifference, run: &History) -> bool {
-    let Some(time_ms) = unix_ms(value) else { return false };
+/// The writes that may have set a column to this value as a deadline. There are none if it is no deadline.
+fn grants<'a>(
+    column: &str,
+    value: &str,
+    table: &TableDifference,
+    run: &'a History,
+) -> Vec<&'a RowWrite> {
+    let Some(time_ms) = unix_ms(value) else { return Vec::new() };
     let term_ms = |write: &RowWrite| {
         let written_ms = run.start_unix_ns.saturating_add(write.at_ns) / 1_000_000;
         time_ms.saturating_sub_unsigned(written_ms)
@@ -83,12 +99,13 @@ fn is_deadline(column: &str, value: &str, table: &TableDifference, run: &History
                 && cell.column.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(column))
         })
     };
-    if let Some(write) = kinds::writes_to(run, table).find(has_value) {
-        return TERM_MS.contains(&term_ms(write));
+    let mut writes = Vec::from_iter(kinds::writes_to(run, table).find(has_value));
+    if writes.is_empty() {
+        // The server has computed it.
+        let sets = |write: &&RowWrite| write.assigns(column) || write.is_indirect();
+        writes.extend(kinds::writes_to(run, table).filter(sets));
     }
-    // The server has computed it, for any of these.
-    let writes = kinds::writes_to(run, table).filter(|write| may_set(write, column, value));
-    let terms_ms: Vec<_> = writes.map(term_ms).collect();
-    terms_ms.iter().all(|term_ms| term_ms.abs() >= *TERM_MS.start())
-        && terms_ms.iter().any(|term_ms| TERM_MS.contains(term_ms))
+    let is_timestamp = writes.iter().any(|write| term_ms(write).abs() < *TERM_MS.start());
+    writes.retain(|write| !is_timestamp && TERM_MS.contains(&term_ms(write)));
+    writes
 }
