@@ -417,6 +417,10 @@ impl Results {
 
     /// The number of runs with faults that a rule could judge, if it compares them with references.
     pub(crate) fn judged_runs(&self, rule: &str) -> Option<u64> {
+        // An unjudged takeover is then only noted, as it is beside one that was judged.
+        if self.is_witnessed_invariant(rule) {
+            return None;
+        }
         self.counts.situations.activity()?.judged_runs.get(rule).copied()
     }
 

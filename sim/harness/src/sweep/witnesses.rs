@@ -14,6 +14,12 @@ impl Results {
         self.witnesses().is_some_and(|witnesses| witnesses.has_claim(rule))
     }
 
+    /// Whether the user has declared this rule over receipts, and it has its witness.
+    pub(super) fn is_witnessed_invariant(&self, rule: &str) -> bool {
+        self.definition.rules.iter().any(|(name, _)| name == rule)
+            && self.witnesses().is_some_and(|all| all.has_claim(rule) && all.gap(rule).is_none())
+    }
+
     /// The reason why a rule over receipts has no witness, if so.
     pub(crate) fn witness_gap(&self, rule: &str) -> Option<Gap<'_>> {
         let witnesses = self.witnesses()?;
