@@ -192,6 +192,11 @@ impl History {
         self.derived.cells.get_or_init(|| cells::decode(&self.operations))
     }
 
+    /// The values of a write to a file, or of its statement.
+    pub(crate) fn cells_of<'a>(&'a self, write: &'a RowWrite) -> Option<&'a Cells> {
+        write.cells.as_ref().or_else(|| self.cells()[write.call?].as_ref())
+    }
+
     /// The indices of the commands that were carried out, and may have changed a key of Redis.
     pub(crate) fn writers_of_key(&self, key: &str) -> &[usize] {
         let all = self.derived.key_writers.get_or_init(|| {

@@ -9,13 +9,12 @@ use axum::{
     routing::{get, post},
 };
 use holdover::database::Database;
-use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use rusqlite::OptionalExtension;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::support::{call, insist, open, prove_in_words, reply, serve, sweep};
+use crate::support::{broken_rule, call, insist, open, prove_in_words, reply, serve, sweep};
 
 const NAME: &str = "refused-renewal-is-ignored";
 const JOBS: &str = "CREATE TABLE IF NOT EXISTS jobs (id INTEGER PRIMARY KEY, text TEXT UNIQUE, status TEXT DEFAULT 'pending', attempt INTEGER DEFAULT 0, visible_at REAL DEFAULT 0)";
@@ -146,14 +145,13 @@ fn with_invariants(fixed: bool) -> Closure {
 
 #[test]
 fn a_takeover_is_judged_beside_invariants() {
-    let finding = |fixed| {
-        let fault = "stall worker-1 -> queue until a successor has finished the job before POST /jobs/extend";
-        let plan = format!("system = '{NAME}'\nplan.faults = ['{fault}']");
-        let plan = SavedPlan::from_toml("plan", &plan).unwrap();
-        holdover::sweep::replay(&with_invariants(fixed).into(), plan).unwrap().run.finding
-    };
-    assert_eq!(finding(false).unwrap().class(), "no-stale-effect");
-    assert_eq!(finding(true), None);
+    let faults =
+        ["stall worker-1 -> queue until a successor has finished the job before POST /jobs/extend"];
+    assert_eq!(
+        broken_rule(with_invariants(false), NAME, &faults).as_deref(),
+        Some("no-stale-effect")
+    );
+    assert_eq!(broken_rule(with_invariants(true), NAME, &faults), None);
 }
 
 #[test]

@@ -11,7 +11,6 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, put};
 use axum::{Json, Router};
-use holdover::plan::SavedPlan;
 use holdover::prelude::{Closure, Rule, holds};
 use reqwest::{Client, RequestBuilder};
 use rusqlite::{Connection, params};
@@ -20,6 +19,8 @@ use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio::time::sleep;
+
+use crate::support::broken_rule;
 
 type Reply<T> = Result<Json<T>, StatusCode>;
 
@@ -210,23 +211,15 @@ fn system(fixed: bool, with_proof: bool) -> Closure {
     })
 }
 
-fn broken_rule(system: Closure, faults: &[&str]) -> Option<String> {
-    let plan = format!("system = '{NAME}'\nplan.faults = {faults:?}");
-    let plan = SavedPlan::from_toml("plan", &plan).unwrap();
-    let run = holdover::sweep::replay(&system.into(), plan).unwrap().run;
-    assert_eq!(run.faults_fired.len(), faults.len());
-    run.finding.map(|finding| finding.class().to_owned())
-}
-
 #[test]
 fn proof() {
     let faults = ["hold a request daemon -> runner for 5s at PUT /runs/{id}"];
     for with_proof in [true, false] {
-        assert_eq!(broken_rule(system(false, with_proof), &[]), None);
-        assert_eq!(broken_rule(system(true, with_proof), &[]), None);
+        assert_eq!(broken_rule(system(false, with_proof), NAME, &[]), None);
+        assert_eq!(broken_rule(system(true, with_proof), NAME, &[]), None);
     }
-    assert_eq!(broken_rule(system(false, true), &faults).as_deref(), Some("proof"));
-    assert_eq!(broken_rule(system(true, true), &faults), None);
+    assert_eq!(broken_rule(system(false, true), NAME, &faults).as_deref(), Some("proof"));
+    assert_eq!(broken_rule(system(true, true), NAME, &faults), None);
 }
 
 #[test]

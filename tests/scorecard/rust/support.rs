@@ -47,19 +47,20 @@ pub(crate) async fn insist(url: &str, body: Option<&Value>) -> Value {
     }
 }
 
+/// The rule that these faults break in the system called `name`. Each of them must be injected.
+pub(crate) fn broken_rule(system: Closure, name: &str, faults: &[&str]) -> Option<String> {
+    let text = format!("system = '{name}'\nplan.faults = {faults:?}");
+    let plan = holdover::plan::SavedPlan::from_toml("proof", &text).unwrap();
+    let run = holdover::sweep::replay(&system.into(), plan).unwrap().run;
+    assert_eq!(run.faults_fired.len(), faults.len());
+    run.finding.map(|finding| finding.class().to_owned())
+}
+
 /// Asserts that these faults break the rule `proof` of the bug, and no rule of the fix.
 pub(crate) fn prove_in_words(system: fn(bool, bool) -> Closure, name: &str, faults: &[&str]) {
-    let finding = |fixed, faults: &[&str]| {
-        let text = format!("system = '{name}'\nplan.faults = {faults:?}");
-        let plan = holdover::plan::SavedPlan::from_toml("proof", &text).unwrap();
-        let run = holdover::sweep::replay(&system(fixed, true).into(), plan).unwrap().run;
-        assert_eq!(run.faults_fired.len(), faults.len());
-        run.finding
-    };
-    assert_eq!(finding(false, &[]), None);
-    let bug = finding(false, faults).expect("the faults cause the bug");
-    assert_eq!(bug.class(), "proof", "{bug:?}");
-    assert_eq!(finding(true, faults), None);
+    assert_eq!(broken_rule(system(false, true), name, &[]), None);
+    assert_eq!(broken_rule(system(false, true), name, faults).as_deref(), Some("proof"));
+    assert_eq!(broken_rule(system(true, true), name, faults), None);
 }
 
 /// Sweeps the fix. With `BUG` set, it sweeps the bug instead, to show its report.

@@ -128,3 +128,14 @@ pub(crate) fn writes_to<'a, 'b>(
         if has_direct_write { is_direct(write) } else { write.store == table.role }
     })
 }
+
+/// Those of some `writes` of a run that are among its [writes to a table](writes_to).
+pub(crate) fn select_writes_to<'a>(
+    run: &History,
+    table: &TableDifference,
+    writes: &[&'a RowWrite],
+) -> Vec<&'a RowWrite> {
+    let is_to_table =
+        |write: &&RowWrite| writes_to(run, table).any(|own| std::ptr::eq(own, *write));
+    writes.iter().copied().filter(is_to_table).collect()
+}

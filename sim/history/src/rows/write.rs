@@ -43,6 +43,16 @@ impl RowWrite {
         self.access.fields.iter().any(|field| field.eq_ignore_ascii_case(column))
     }
 
+    /// Whether it assigns this column, or may do so indirectly.
+    pub(crate) fn may_assign(&self, column: &str) -> bool {
+        self.assigns(column) || self.is_indirect()
+    }
+
+    /// Whether it may account for a difference in this column. The write to a file does not list its times.
+    pub(crate) fn may_change(&self, column: &str, is_time: bool) -> bool {
+        self.may_assign(column) || is_time && self.call.is_none()
+    }
+
     /// Whether it may set a column that another write sets.
     pub(crate) fn overwrites(&self, other: &Self) -> bool {
         self.shares_table(other) && other.access.fields.iter().any(|field| self.assigns(field))

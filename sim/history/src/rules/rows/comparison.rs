@@ -187,10 +187,7 @@ impl<'a> Comparison<'a, '_> {
     ) {
         let reference = self.bounds.least.unwrap_or(self.bounds.most);
         let causes = tables.iter().filter_map(|table| {
-            let is_own = |write: &RowWrite| {
-                kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, write))
-            };
-            let writes: Vec<_> = lacking.iter().copied().filter(|write| is_own(write)).collect();
+            let writes = kinds::select_writes_to(reference, table, &lacking);
             let write = *writes.first()?;
             // A row that was not cleaned up is often harmless.
             let is_minor = table.rows.iter().all(|row| row.usual.is_none())
@@ -238,14 +235,9 @@ impl<'a> Comparison<'a, '_> {
         let reference = self.bounds.least.unwrap_or(self.bounds.most);
         let mut all = Vec::new();
         for table in tables {
-            let mut writes = lacking.to_vec();
-            writes.retain(|write| {
-                kinds::writes_to(reference, table).any(|own| std::ptr::eq(own, *write))
-            });
+            let writes = kinds::select_writes_to(reference, table, lacking);
             let Some(&write) = writes.first() else { continue };
-            let is_unset = |column: &String| {
-                writes.iter().any(|write| write.is_indirect() || write.assigns(column))
-            };
+            let is_unset = |column: &String| writes.iter().any(|write| write.may_assign(column));
             let mut stopped = table.clone();
             stopped.rows.retain(|row| row.own.is_none() || row.columns.iter().any(is_unset));
             let is_doubtful = is_annotation(table, tables, reference)
@@ -508,7 +500,7 @@ impl<'a> Comparison<'a, '_> {
                 self.claims.include(write)
                     && super::back_off::may_be_back_off(write, row, column, sent, [run, most])
             },
-            is_lease: &|row, column| lease::is_held_in(row, column, table, run),
+            is_lease: &|row, column| lease::held_columns(row, table, run).contains(column),
             further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
             is_resent: &|row| self.is_resent(row, table, repeated),
             is_annotation: is_annotation(table, all, most),

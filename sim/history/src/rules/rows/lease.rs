@@ -4,6 +4,7 @@
 //! when it was written, which tells `locked_until` from `deleted_at`. Nothing shows that the service enforces the deadline,
 //! so such a row raises a question.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use holdover_standin::words;
@@ -18,32 +19,33 @@ const TERM_MS: RangeInclusive<i64> = 1_000..=86_400_000;
 /// A number may be an amount, unless its column has one of these words or is named like an id.
 const HOLDER_WORDS: &str = "holder owner by";
 
-/// Whether a column differs only because the `run` still has a lease in this row.
-pub(super) fn is_held_in(
-    row: &RowDifference,
-    column: &str,
+/// The columns that may differ only because the `run` still has a lease in this row.
+pub(super) fn held_columns<'a>(
+    row: &'a RowDifference,
     table: &TableDifference,
     run: &History,
-) -> bool {
+) -> BTreeSet<&'a str> {
     let is_cleared = |name: &str| row.usual.is_some() && is_blank(row.values_of(name)[1]);
-    row.own.iter().flatten().any(|(deadline, value)| {
-        let deadline = deadline.name.as_str();
+    let mut held = BTreeSet::new();
+    for (column, value) in row.own.iter().flatten() {
+        let deadline = column.name.as_str();
         let grants = grants(deadline, value.as_deref().unwrap_or_default(), table, run);
         if grants.is_empty() {
-            return false;
+            continue;
         }
-        let is_holder = |name: &str| {
+        let is_holder = |name: &&str| {
             is_cleared(name)
                 && !may_be_amount(row, name)
                 && (is_cleared(deadline) || grants.iter().any(|grant| grant.assigns(name)))
         };
-        if deadline == column {
-            // A release may clear only the holder.
-            is_cleared(column) || row.columns.iter().any(|other| is_holder(other))
-        } else {
-            is_holder(column)
+        let holders: Vec<_> = row.columns.iter().map(String::as_str).filter(is_holder).collect();
+        // A release may clear only the holder.
+        if is_cleared(deadline) || !holders.is_empty() {
+            held.insert(deadline);
         }
-    })
+        held.extend(holders);
+    }
+    held
 }
 
 /// Whether the `lacking` writes to a table would only have released leases.
@@ -54,14 +56,12 @@ pub(super) fn lacks_only_releases(
 ) -> bool {
     table.rows.iter().all(|row| {
         let is_owed = |column: &&String| {
-            // The write to a file does not list its dates.
             let is_date =
                 row.values_of(column).into_iter().flatten().any(|value| date_of(value).is_some());
-            lacking.iter().any(|write| {
-                write.assigns(column) || write.is_indirect() || is_date && write.call.is_none()
-            })
+            lacking.iter().any(|write| write.may_change(column, is_date))
         };
-        let is_held = |column: &String| is_held_in(row, column, table, run);
+        let held = held_columns(row, table, run);
+        let is_held = |column: &String| held.contains(column.as_str());
         row.columns.iter().any(is_held) && row.columns.iter().filter(is_owed).all(is_held)
     })
 }
@@ -92,7 +92,7 @@ fn grants<'a>(
         time_ms.saturating_sub_unsigned(written_ms)
     };
     let has_value = |write: &&RowWrite| {
-        let cells = write.call.map_or(write.cells.as_ref(), |call| run.cells()[call].as_ref());
+        let cells = run.cells_of(write);
         let mut written = cells.into_iter().flat_map(|cells| cells.written.iter().flatten());
         written.any(|cell| {
             cell.value == value
@@ -102,8 +102,7 @@ fn grants<'a>(
     let mut writes = Vec::from_iter(kinds::writes_to(run, table).find(has_value));
     if writes.is_empty() {
         // The server has computed it.
-        let sets = |write: &&RowWrite| write.assigns(column) || write.is_indirect();
-        writes.extend(kinds::writes_to(run, table).filter(sets));
+        writes.extend(kinds::writes_to(run, table).filter(|write| write.may_assign(column)));
     }
     let is_timestamp = writes.iter().any(|write| term_ms(write).abs() < *TERM_MS.start());
     writes.retain(|write| !is_timestamp && TERM_MS.contains(&term_ms(write)));

@@ -28,8 +28,7 @@ pub(super) fn rows(table: &TableDifference, run: &History) -> Option<TableDiffer
 
 /// Whether an update names a row by its whole key, and sets this value.
 fn sets(write: &RowWrite, row: &RowDifference, value: &Cell, run: &History) -> bool {
-    let cells = write.cells.as_ref().or_else(|| run.cells()[write.call?].as_ref());
-    let Some(cells) = cells else { return false };
+    let Some(cells) = run.cells_of(write) else { return false };
     let mut key = row.own.iter().flatten().filter(|(column, _)| column.is_key).peekable();
     write.access.change == Change::Set
         && value.column.as_ref().is_some_and(|column| write.assigns(column))

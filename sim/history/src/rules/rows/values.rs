@@ -182,14 +182,9 @@ fn read_value(
     evidence: &Evidence<'_>,
 ) -> Reading {
     let may_be_id = row.may_have_id_in(column);
-    // The write to a file does not list its times.
     let is_time = own.or(usual).and_then(date_of).is_some();
-    let may_set = |write: &&RowWrite| {
-        write.assigns(column) || write.is_indirect() || is_time && write.call.is_none()
-    };
-    if let Some(write) = evidence.repeated.iter().copied().find(may_set) {
+    if let Some(write) = evidence.repeated.iter().find(|write| write.may_change(column, is_time)) {
         let may_be_bookkeeping = match own.zip(usual) {
-            _ if (evidence.is_lease)(row, column) => true,
             Some((own, usual)) => {
                 let tokens = (evidence.further_tokens)(write, usual);
                 has_grown_by(own, usual, evidence.steps_max.max(tokens.unwrap_or(0)))
@@ -200,7 +195,11 @@ fn read_value(
             }
             None => is_time,
         };
-        if may_be_id || may_be_bookkeeping || (evidence.may_back_off)(write, row, column) {
+        if may_be_id
+            || may_be_bookkeeping
+            || (evidence.is_lease)(row, column)
+            || (evidence.may_back_off)(write, row, column)
+        {
             Reading::MayBeRepeated
         } else {
             Reading::Repeated
