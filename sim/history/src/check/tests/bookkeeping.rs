@@ -64,20 +64,22 @@ fn a_number_that_a_claim_doubles_is_a_back_off_only_if_its_delay_grows_with_it()
     }
 }
 
+/// A history in which a row has these values in turn.
+fn seat(rows: &[&str]) -> Arc<History> {
+    let versions: Vec<_> =
+        rows.iter().map(|row| format!("seats: id holder due cents, 1 {row}")).collect();
+    with_versions(&versions, |script| {
+        script.wait(15);
+        script.request("POST /seats ann", Works, |_| "");
+        script.wait(90);
+    })
+}
+
 /// The verdicts on a row that ends `held`, where the reference sets and frees it. In the first run, it is set again after
 /// 40 s. In the second, it is never freed.
 fn left_held(free: &str, held: &str) -> [String; 2] {
-    let history = |rows: &[&str]| {
-        let versions: Vec<_> =
-            rows.iter().map(|row| format!("seats: id holder due cents, 1 {row}")).collect();
-        with_versions(&versions, |script| {
-            script.wait(15);
-            script.request("POST /seats ann", Works, |_| "");
-            script.wait(90);
-        })
-    };
-    let usual = history(&[free, held, free]);
-    [&[free, held, free, held][..], &[free, held]].map(|rows| judged(&usual, &history(rows)))
+    let usual = seat(&[free, held, free]);
+    [&[free, held, free, held][..], &[free, held]].map(|rows| judged(&usual, &seat(rows)))
 }
 
 #[test]
@@ -90,10 +92,69 @@ fn a_lease_that_is_left_to_expire_raises_a_question() {
         ("NULL NULL 0", "ann 1767225650 0"),
         ("NULL NULL 0", "ann 2026-01-01T00:00:50Z 0"),
         ("NULL 1767225600 0", "ann 1767225650 0"),
+        ("NULL NULL 0", "ann 1767225650 1"),
+        ("NULL NULL f", "ann 1767225650 t"),
+        // The time of the claim.
+        ("NULL NULL NULL", "ann 1767225650 1767225620"),
+        ("NULL NULL NULL", "ann 2026-01-01T00:00:50Z 2026-01-01T00:00:20Z"),
     ] {
         let expected = ["asks: same-data", "asks: work-finishes"];
         assert_eq!(left_held(free, held), expected, "{free}, {held}");
     }
+}
+
+#[test]
+fn a_release_that_also_clears_an_older_value_must_not_be_lost() {
+    for value in ["visa", "$12.50", "1", "2026-02-01T00:00:00Z"] {
+        for due in ["1767225650", "2026-01-01T00:00:50Z"] {
+            let rows =
+                [&format!("NULL NULL {value}"), &format!("ann {due} {value}"), "NULL NULL NULL"];
+            assert_eq!(judged(&seat(&rows), &seat(&rows[..2])), "fails: work-finishes", "{rows:?}");
+        }
+    }
+    let rows = ["1250 NULL 0", "1250 1767225650 0", "0 NULL 0"];
+    assert_eq!(judged(&seat(&rows), &seat(&rows[..2])), "fails: work-finishes");
+}
+
+#[test]
+fn a_renewed_lease_keeps_its_holder() {
+    let rows = ["NULL NULL 0", "ann 1767225650 0", "ann 1767225660 0", "NULL NULL 0"];
+    assert_eq!(judged(&seat(&rows), &seat(&rows[..3])), "asks: work-finishes");
+}
+
+#[test]
+fn a_lease_may_have_a_deadline_that_the_server_computes() {
+    // Seat 2 is claimed and released first. The release of seat 1 is lost, and its `note` is older than its claim.
+    let verdict = |note: &str| {
+        let history = |table: &str, releases: usize| {
+            let mut history = run(&[&format!("seats: id holder due note, {table}")], |script| {
+                script.request("POST /seats ann", Works, |script| {
+                    for (id, holder) in [(2, "bob"), (1, "ann")] {
+                        script.sql(
+                            "web",
+                            &format!("UPDATE seats SET holder, due | id={id} {holder}"),
+                            1,
+                        );
+                        if id == 2 || releases == 2 {
+                            script.sql(
+                                "web",
+                                &format!("UPDATE seats SET holder, due, note | id={id}"),
+                                1,
+                            );
+                        }
+                    }
+                    ""
+                });
+                script.wait(90);
+            });
+            history.start_unix_ns = 1_767_225_600_000_000_000;
+            Arc::new(history)
+        };
+        let held = format!("1 ann 2026-01-01T00:00:30Z {note}, 2 NULL NULL NULL");
+        judged(&history("1 NULL NULL NULL, 2 NULL NULL NULL", 2), &history(&held, 1))
+    };
+    assert_eq!(verdict("NULL"), "asks: work-finishes");
+    assert_eq!(verdict("visa"), "fails: work-finishes");
 }
 
 #[test]
