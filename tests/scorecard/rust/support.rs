@@ -52,7 +52,10 @@ pub(crate) fn broken_rule(system: Closure, name: &str, faults: &[&str]) -> Optio
     let text = format!("system = '{name}'\nplan.faults = {faults:?}");
     let plan = holdover::plan::SavedPlan::from_toml("proof", &text).unwrap();
     let run = holdover::sweep::replay(&system.into(), plan).unwrap().run;
-    assert_eq!(run.faults_fired.len(), faults.len());
+    // A takeover adds faults of its own, after those of the plan.
+    let indices = run.faults_fired.iter().filter_map(|fired| fired.plan_index);
+    let injected = indices.filter(|index| *index < faults.len()).count();
+    assert_eq!(injected, faults.len(), "{:?}", run.faults_fired);
     run.finding.map(|finding| finding.class().to_owned())
 }
 
