@@ -7,8 +7,9 @@ use std::sync::{Arc, OnceLock};
 use holdover_wire::{Boundary, Cells, ResponseClass};
 
 use crate::cause::flow::{self, Cause, Step};
+use crate::clocks::WallClocks;
 use crate::compensation::mark_cancelled;
-use crate::operation::{HostKind, Kind, Operation};
+use crate::operation::{Host, HostKind, Kind, Operation};
 use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
 use crate::rows::cells;
@@ -44,6 +45,8 @@ pub struct Observed {
     pub has_failed_client: bool,
     /// The Unix time at which the run starts.
     pub start_unix_ns: u64,
+    /// The faults of the hosts' wall clocks.
+    pub clocks: WallClocks,
     /// The duration of the run.
     pub end_ns: u64,
 }
@@ -88,6 +91,7 @@ pub struct History {
     stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
     pub(crate) has_failed_client: bool,
     pub(crate) start_unix_ns: u64,
+    pub(crate) clocks: WallClocks,
     pub(crate) end_ns: u64,
     pub(crate) derived: Derived,
 }
@@ -119,6 +123,7 @@ impl History {
             stops_ns,
             has_failed_client,
             start_unix_ns,
+            clocks,
             end_ns,
         } = observed;
         let substitutes = settle_copies(&mut operations);
@@ -166,6 +171,7 @@ impl History {
             stops_ns,
             has_failed_client,
             start_unix_ns,
+            clocks,
             end_ns,
             derived: Derived::default(),
         }
@@ -190,6 +196,12 @@ impl History {
     /// The values of each operation that is an SQL call.
     pub(crate) fn cells(&self) -> &[Option<Cells>] {
         self.derived.cells.get_or_init(|| cells::decode(&self.operations))
+    }
+
+    /// The Unix time that a host's wall clock shows at some moment of the run.
+    pub(crate) fn unix_ms_on(&self, host: &Host, at_ns: u64) -> i64 {
+        let true_ms = (self.start_unix_ns.saturating_add(at_ns) / 1_000_000).cast_signed();
+        true_ms.saturating_add(self.clocks.offset_ms(&host.name, at_ns))
     }
 
     /// The values of a write to a file, or of its statement.

@@ -12,6 +12,7 @@ mod baseline;
 pub mod cause;
 #[doc(hidden)]
 pub mod check;
+mod clocks;
 #[doc(hidden)]
 pub mod comparison;
 mod compensation;
@@ -44,6 +45,7 @@ mod workload;
 pub use self::{
     alignment::{Alignment, Bound},
     baseline::Baseline,
+    clocks::WallClocks,
     history::{History, Observed},
     operation::{Delivery, Host, HostKind, Kind, Operation, Reply, Store},
     outside::{OutsideWrite, Sending},

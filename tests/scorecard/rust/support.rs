@@ -6,6 +6,8 @@ use std::time::Duration;
 use anyhow::Result;
 use axum::{Json, Router, http::StatusCode};
 use holdover::prelude::Closure;
+use holdover::run::is_staging;
+use holdover::sweep::Shown;
 use rusqlite::Connection;
 use serde_json::Value;
 use tokio::net::TcpListener;
@@ -51,10 +53,8 @@ pub(crate) async fn insist(url: &str, body: Option<&Value>) -> Value {
 pub(crate) fn broken_rule(system: Closure, name: &str, faults: &[&str]) -> Option<String> {
     let text = format!("system = '{name}'\nplan.faults = {faults:?}");
     let plan = holdover::plan::SavedPlan::from_toml("proof", &text).unwrap();
-    let run = holdover::sweep::replay(&system.into(), plan).unwrap().run;
-    // A takeover adds faults of its own, after those of the plan.
-    let indices = run.faults_fired.iter().filter_map(|fired| fired.plan_index);
-    let injected = indices.filter(|index| *index < faults.len()).count();
+    let Shown { saved, run, .. } = holdover::sweep::replay(&system.into(), plan).unwrap();
+    let injected = run.faults_fired.iter().filter(|fired| !is_staging(&saved.plan, fired)).count();
     assert_eq!(injected, faults.len(), "{:?}", run.faults_fired);
     run.finding.map(|finding| finding.class().to_owned())
 }

@@ -8,11 +8,13 @@ use std::sync::Arc;
 use holdover_history::rows::RowWrite;
 use holdover_history::{
     Delivery, History, Host, HostKind, Kind, Observed, Operation, OutsideWrite, Reply, Store,
+    WallClocks,
 };
 use holdover_standin::{Answered, Write};
 use holdover_wire::{Access, Change};
 
 use super::is_inspector;
+use crate::fault::Fault;
 use crate::stand_in::StandIn;
 use crate::stand_in::deliveries::Deliveries;
 use crate::stand_in::sender::call_index;
@@ -29,14 +31,21 @@ pub(super) struct Sights {
     threads: PacketThreads,
     syncs_ns: BTreeMap<Arc<str>, Vec<u64>>,
     stops_ns: BTreeMap<Arc<str>, Vec<u64>>,
+    clocks: WallClocks,
 }
 
 impl Sights {
     pub(super) fn watch(world: &mut World) -> Rc<RefCell<Self>> {
         let sights = Rc::<RefCell<Self>>::default();
         let own = Rc::clone(&sights);
-        let kinds =
-            Watches::of(&[SightKind::Shown, SightKind::Leaves, SightKind::Syncs, SightKind::Down]);
+        let kinds = Watches::of(&[
+            SightKind::Shown,
+            SightKind::Leaves,
+            SightKind::Syncs,
+            SightKind::Down,
+            SightKind::Struck,
+            SightKind::Ended,
+        ]);
         world.watch_only(kinds, move |sight| own.borrow_mut().add(sight));
         sights
     }
@@ -59,6 +68,15 @@ impl Sights {
             }
             Sight::Down { at_ns, host } => {
                 self.stops_ns.entry(host.into()).or_default().push(at_ns);
+            }
+            Sight::Struck { at_ns, fault: Fault::ClockStep { host, by_us } } => {
+                self.clocks.step(host, at_ns, *by_us);
+            }
+            Sight::Struck { at_ns, fault: Fault::ClockDrift { host, ppm, .. } } => {
+                self.clocks.change_rate(host, at_ns, i64::from(*ppm));
+            }
+            Sight::Ended { at_ns, fault: Fault::ClockDrift { host, ppm, .. } } => {
+                self.clocks.change_rate(host, at_ns, -i64::from(*ppm));
             }
             _ => {}
         }
@@ -120,6 +138,7 @@ pub(super) fn of(
         stops_ns: sights.stops_ns.clone(),
         has_failed_client: world.has_failed_client(),
         start_unix_ns: world.start_unix_ns(),
+        clocks: sights.clocks.clone(),
         end_ns: nanoseconds(world.now()),
     })
 }

@@ -56,6 +56,8 @@ use std::time::Duration;
 pub(crate) use activity::Activity;
 pub use finding::Finding;
 use serde_json::Value;
+#[doc(hidden)]
+pub use staged::is_staging;
 
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;

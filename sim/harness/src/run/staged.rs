@@ -44,7 +44,7 @@ pub(crate) fn is_race(plan: &Plan) -> bool {
 }
 
 /// Whether a fault is only the means of a race or a takeover. Reports leave it out.
-pub(crate) fn is_staging(plan: &Plan, fired: &FiredFault) -> bool {
+pub fn is_staging(plan: &Plan, fired: &FiredFault) -> bool {
     (is_race(plan) || is_takeover(plan))
         && fired.plan_index.is_some_and(|index| index >= plan.faults.len())
 }

@@ -33,6 +33,8 @@ pub struct RowWrite {
     pub(crate) names: Words,
     /// For a write to a file: the row's key or else its old values as conditions, and the whole new row.
     pub(crate) cells: Option<Cells>,
+    /// For a write to a file: the columns whose times it has changed, which its access omits.
+    changed_times: Vec<String>,
     /// The writer's thread, if that is known.
     pub(crate) thread: Option<u64>,
 }
@@ -46,6 +48,11 @@ impl RowWrite {
     /// Whether it assigns this column, or may do so indirectly.
     pub(crate) fn may_assign(&self, column: &str) -> bool {
         self.assigns(column) || self.is_indirect()
+    }
+
+    /// Whether it [may assign](Self::may_assign) this column, or has changed its time in a file.
+    pub(crate) fn may_set(&self, column: &str) -> bool {
+        self.may_assign(column) || self.changed_times.iter().any(|time| time == column)
     }
 
     /// Whether it may account for a difference in this column. The write to a file does not list its times.
@@ -104,6 +111,7 @@ pub(crate) fn statements(
             shape: request.shape.clone(),
             names,
             cells: None,
+            changed_times: Vec::new(),
             thread: call.thread,
         });
     }
@@ -126,7 +134,12 @@ pub fn changes(
             continue;
         }
         let mut removed = surplus(earlier, &table.rows, |row| *row);
-        let mut add = |verb: &str, change, fields: Vec<String>, values: Vec<&String>, cells| {
+        let mut add = |verb: &str,
+                       change,
+                       fields: Vec<String>,
+                       values: Vec<&String>,
+                       cells,
+                       changed_times| {
             let access = Access {
                 store: Arc::clone(&table.role),
                 collection: table.path.clone(),
@@ -146,6 +159,7 @@ pub fn changes(
                 access: access.into(),
                 names: tokens.filter(|word| is_name(word)).map(String::from).collect(),
                 cells: Some(cells),
+                changed_times,
                 thread,
             });
         };
@@ -155,15 +169,32 @@ pub fn changes(
                 let values = table.columns.iter().zip(row).zip(removed.remove(place));
                 let changed = values.filter(|((_, new), old)| new != old);
                 // Whether a time changes depends on the timing.
-                let changed = changed.filter(|((column, new), _)| {
-                    !column.is_time && new.as_deref().and_then(date_of).is_none()
+                let (times, changed): (Vec<_>, Vec<_>) = changed.partition(|((column, new), _)| {
+                    column.is_time || new.as_deref().and_then(date_of).is_some()
                 });
-                let (columns, values): (Vec<_>, Vec<_>) =
-                    changed.map(|((column, new), _)| (column.name.clone(), new)).unzip();
-                add("UPDATE", Change::Set, columns, values.into_iter().flatten().collect(), cells);
+                let times = times.iter().map(|((column, _), _)| column.name.clone()).collect();
+                let (columns, values): (Vec<_>, Vec<_>) = changed
+                    .into_iter()
+                    .map(|((column, new), _)| (column.name.clone(), new))
+                    .unzip();
+                add(
+                    "UPDATE",
+                    Change::Set,
+                    columns,
+                    values.into_iter().flatten().collect(),
+                    cells,
+                    times,
+                );
             } else {
                 let cells = row_cells(table, None, Some(row));
-                add("INSERT", Change::Add, Vec::new(), row.iter().flatten().collect(), cells);
+                add(
+                    "INSERT",
+                    Change::Add,
+                    Vec::new(),
+                    row.iter().flatten().collect(),
+                    cells,
+                    Vec::new(),
+                );
             }
         }
         for row in removed {
@@ -173,6 +204,7 @@ pub fn changes(
                 Vec::new(),
                 Vec::new(),
                 row_cells(table, Some(row), None),
+                Vec::new(),
             );
         }
     }

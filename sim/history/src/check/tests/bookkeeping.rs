@@ -97,6 +97,9 @@ fn a_lease_that_is_left_to_expire_raises_a_question() {
         // The time of the claim.
         ("NULL NULL NULL", "ann 1767225650 1767225620"),
         ("NULL NULL NULL", "ann 2026-01-01T00:00:50Z 2026-01-01T00:00:20Z"),
+        // The worker reads the time once for several claims.
+        ("NULL NULL NULL", "ann 1767225650 1767225615"),
+        ("NULL NULL NULL", "ann 2026-01-01T00:00:50Z 2026-01-01T00:00:15Z"),
     ] {
         let expected = ["asks: same-data", "asks: work-finishes"];
         assert_eq!(left_held(free, held), expected, "{free}, {held}");
@@ -114,6 +117,63 @@ fn a_release_that_also_clears_an_older_value_must_not_be_lost() {
     }
     let rows = ["1250 NULL 0", "1250 1767225650 0", "0 NULL 0"];
     assert_eq!(judged(&seat(&rows), &seat(&rows[..2])), "fails: work-finishes");
+}
+
+#[test]
+fn a_release_of_a_lease_must_not_lose_a_value_that_was_written_with_another_deadline() {
+    let verdict = |card: &str| {
+        let order = |rows: &[String]| {
+            let versions: Vec<_> = rows
+                .iter()
+                .map(|row| format!("orders: id card quote holder due, 1 {row}"))
+                .collect();
+            with_versions(&versions, |script| {
+                script.request("POST /orders ann", Works, |_| "");
+                script.wait(90);
+            })
+        };
+        let rows = [
+            format!("{card} 1767229200 NULL NULL"),
+            format!("{card} 1767229200 ann 1767225650"),
+            "NULL 1767229200 NULL NULL".to_owned(),
+        ];
+        judged(&order(&rows), &order(&rows[..2]))
+    };
+    assert_eq!(verdict("visa"), "fails: work-finishes");
+    assert_eq!(verdict("NULL"), "asks: work-finishes");
+}
+
+#[test]
+fn a_value_that_is_cleared_only_once_its_time_has_come_is_no_lease() {
+    // It is set at 20 s, and cleared at 30 s.
+    for (due, expected) in [
+        ("1767225625", "fails: work-finishes"),
+        ("1767225630", "fails: work-finishes"),
+        ("2026-01-01T00:00:25Z", "fails: work-finishes"),
+        ("1767225631", "asks: work-finishes"),
+        ("2026-01-01T00:00:31Z", "asks: work-finishes"),
+    ] {
+        for kept in [due, "NULL"] {
+            let rows = ["NULL NULL 0", &format!("NULL {due} 1"), &format!("NULL {kept} 0")];
+            assert_eq!(judged(&seat(&rows), &seat(&rows[..2])), expected, "{rows:?}");
+        }
+    }
+}
+
+#[test]
+fn a_deadline_lies_ahead_by_the_clock_of_its_writer() {
+    // The claim is at 20 s.
+    for (host, step_s, held, expected) in [
+        ("web", 5, "ann 1767225625 0", "fails: work-finishes"),
+        ("web", 5, "ann 1767225655 0", "asks: work-finishes"),
+        ("web", -15, "ann 1767225619 1767225605", "asks: work-finishes"),
+        ("other", -15, "ann 1767225619 0", "fails: work-finishes"),
+    ] {
+        let usual = seat(&["NULL NULL 0", "ann 1767225650 0", "NULL NULL 0"]);
+        let mut own = seat(&["NULL NULL 0", held]);
+        Arc::get_mut(&mut own).unwrap().clocks.step(host, 0, step_s * 1_000_000);
+        assert_eq!(judged(&usual, &own), expected, "{host} {step_s} {held}");
+    }
 }
 
 #[test]

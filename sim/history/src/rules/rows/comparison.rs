@@ -192,7 +192,7 @@ impl<'a> Comparison<'a, '_> {
             // A row that was not cleaned up is often harmless.
             let is_minor = table.rows.iter().all(|row| row.usual.is_none())
                 || is_annotation(table, tables, reference)
-                || lease::lacks_only_releases(table, &writes, self.run);
+                || lease::lacks_only_releases(table, &writes, [self.run, reference]);
             Some((is_minor, write, table))
         });
         let Some((is_minor, write, table)) =
@@ -241,7 +241,7 @@ impl<'a> Comparison<'a, '_> {
             let mut stopped = table.clone();
             stopped.rows.retain(|row| row.own.is_none() || row.columns.iter().any(is_unset));
             let is_doubtful = is_annotation(table, tables, reference)
-                || lease::lacks_only_releases(table, &writes, self.run)
+                || lease::lacks_only_releases(table, &writes, [self.run, reference])
                 || self.has_skipped(write, &stopped, reference);
             all.push(RowViolation {
                 breach: RowBreach::Bystander,
@@ -500,7 +500,7 @@ impl<'a> Comparison<'a, '_> {
                 self.claims.include(write)
                     && super::back_off::may_be_back_off(write, row, column, sent, [run, most])
             },
-            is_lease: &|row, column| lease::held_columns(row, table, run).contains(column),
+            is_lease: &|row, column| lease::held_columns(row, table, [run, most]).contains(column),
             further_tokens: &|write, usual| token::further_requests(usual, write, run, most),
             is_resent: &|row| self.is_resent(row, table, repeated),
             is_annotation: is_annotation(table, all, most),

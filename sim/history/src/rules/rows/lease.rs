@@ -1,8 +1,9 @@
 //! Recognises a lease that was left to expire, where the reference has released it.
 //!
 //! A lease is a deadline in a row, and the values that were written along with it, such as its holder. A time is a deadline
-//! if it lay ahead when it was written, which tells `locked_until` from `deleted_at`. Nothing shows that the service enforces
-//! the deadline, so such a row raises a question.
+//! if it lay ahead when it was written, which tells `locked_until` from `deleted_at`. A release comes before the deadline,
+//! which tells it from work that was scheduled for that time. Nothing shows that the service enforces the deadline, so such
+//! a row raises a question.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -12,7 +13,8 @@ use holdover_wire::{Cell, Change};
 
 use super::times::unix_ms;
 use crate::history::History;
-use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
+use crate::operation::Host;
+use crate::rows::{Fields, RowDifference, RowWrite, TableDifference, date_of, kinds};
 
 /// A timestamp may be rounded up, and `work-finishes` waits at most a day.
 const TERM_MS: RangeInclusive<i64> = 1_000..=86_400_000;
@@ -24,20 +26,26 @@ const HOLDER_WORDS: &str = "holder owner by";
 pub(super) fn held_columns<'a>(
     row: &'a RowDifference,
     table: &TableDifference,
-    run: &History,
+    [run, reference]: [&History; 2],
 ) -> BTreeSet<&'a str> {
-    let origins = Origins::new(row, table, run);
-    let is_cleared = |name: &str| row.usual.is_some() && is_blank(row.values_of(name)[1]);
+    let (Some(own_fields), Some(usual_fields)) = (&row.own, &row.usual) else {
+        return BTreeSet::new();
+    };
+    let own = Origins::new(own_fields, table, run);
+    let usual = Origins::new(usual_fields, table, reference);
+    let is_cleared = |name: &str| is_blank(usual.value(name));
+    let columns = own_fields.iter().map(|(column, _)| column.name.as_str());
+    let mut deadlines: Vec<_> = columns.filter(|name| own.is_deadline(name)).collect();
+    // A release may clear only the holder. If it clears a deadline, the row's other deadlines belong to something else.
+    if deadlines.iter().any(|name| is_cleared(name)) {
+        deadlines.retain(|name| is_cleared(name));
+    }
     let mut held = BTreeSet::new();
-    for (column, _) in row.own.iter().flatten() {
-        let deadline = column.name.as_str();
-        if !origins.is_deadline(deadline) {
-            continue;
-        }
-        let is_holder = |name: &&str| is_cleared(name) && origins.is_claimed(name, deadline);
+    for deadline in deadlines {
+        let is_released = |name: &str| is_cleared(name) && !usual.clears_when_due(name, deadline);
+        let is_holder = |name: &&str| is_released(name) && own.is_claimed(name, deadline);
         let holders: Vec<_> = row.columns.iter().map(String::as_str).filter(is_holder).collect();
-        // A release may clear only the holder.
-        if is_cleared(deadline) || !holders.is_empty() {
+        if is_released(deadline) || !holders.is_empty() {
             held.insert(deadline);
         }
         held.extend(holders);
@@ -49,7 +57,7 @@ pub(super) fn held_columns<'a>(
 pub(super) fn lacks_only_releases(
     table: &TableDifference,
     lacking: &[&RowWrite],
-    run: &History,
+    sides: [&History; 2],
 ) -> bool {
     table.rows.iter().all(|row| {
         let is_owed = |column: &&String| {
@@ -57,7 +65,7 @@ pub(super) fn lacks_only_releases(
                 row.values_of(column).into_iter().flatten().any(|value| date_of(value).is_some());
             lacking.iter().any(|write| write.may_change(column, is_date))
         };
-        let held = held_columns(row, table, run);
+        let held = held_columns(row, table, sides);
         let is_held = |column: &String| held.contains(column.as_str());
         row.columns.iter().any(is_held) && row.columns.iter().filter(is_owed).all(is_held)
     })
@@ -73,17 +81,17 @@ fn is_blank(value: Option<&str>) -> bool {
 
 /// Tells which writes of a run have given a row its final values.
 struct Origins<'a> {
-    row: &'a RowDifference,
+    fields: &'a Fields,
     /// The writes to the row's table, apart from those that name the key of another row.
     writes: Vec<&'a RowWrite>,
     run: &'a History,
 }
 
 impl<'a> Origins<'a> {
-    fn new(row: &'a RowDifference, table: &TableDifference, run: &'a History) -> Self {
+    fn new(fields: &'a Fields, table: &TableDifference, run: &'a History) -> Self {
         let names_other_row = |write: &RowWrite| {
             let conditions = run.cells_of(write).map_or(&[][..], |cells| &cells.conditions);
-            let mut key = row.own.iter().flatten().filter(|(column, _)| column.is_key);
+            let mut key = fields.iter().filter(|(column, _)| column.is_key);
             key.any(|(column, value)| {
                 let own = Cell::new(Some(&column.name), value.as_deref().unwrap_or_default());
                 conditions.iter().any(|cell| cell.column == own.column)
@@ -91,51 +99,83 @@ impl<'a> Origins<'a> {
             })
         };
         let writes = kinds::writes_to(run, table).filter(|write| !names_other_row(write));
-        Self { row, writes: writes.collect(), run }
+        Self { fields, writes: writes.collect(), run }
+    }
+
+    fn value(&self, name: &str) -> Option<&'a str> {
+        self.fields.iter().find(|(column, _)| column.name == name)?.1.as_deref()
     }
 
     /// Whether the value of a column lay ahead when it was written.
     fn is_deadline(&self, column: &str) -> bool {
-        let Some(value) = self.row.values_of(column)[0] else { return false };
+        let Some(value) = self.value(column) else { return false };
         if unix_ms(value).is_none() {
             return false;
         }
         if let Some(write) = self.first_write_of(column, value) {
-            return self.lies_ahead(value, write);
+            return self.lies_ahead(value, write, &write.writer);
         }
-        !self.assignments(column).any(|write| self.is_time_of(value, write))
-            && self.assignments(column).any(|write| self.lies_ahead(value, write))
+        let is_time_of = |write| {
+            let term_ms = self.term_ms(value, write, self.server(write));
+            term_ms.is_some_and(|term_ms| term_ms.abs() < *TERM_MS.start())
+        };
+        !self.assignments(column).any(is_time_of)
+            && self
+                .assignments(column)
+                .any(|write| self.lies_ahead(value, write, self.server(write)))
     }
 
     /// Whether the value of a column is no amount, and was written along with a deadline. That may have been renewed since.
     fn is_claimed(&self, column: &str, deadline: &str) -> bool {
-        let Some(value) = self.row.values_of(column)[0] else { return false };
+        let Some(value) = self.value(column) else { return false };
         let origin = self.first_write_of(column, value);
         let Some(write) = origin.or_else(|| self.assignments(column).last()) else { return false };
-        if !self.is_time_of(value, write) {
-            // The write to a file lists its whole row, and that may be older than the run.
-            let is_set = write.access.change == Change::Add || write.may_assign(column);
-            if !is_set || self.may_be_amount(column, value) {
-                return false;
-            }
+        // The write to a file lists its whole row, and that may be older than the run.
+        let is_set = |name: &str| write.access.change == Change::Add || write.may_set(name);
+        if !is_set(column) || self.may_be_amount(column, value) {
+            return false;
         }
         match self.written(write, deadline).next() {
-            Some(time) => {
-                let is_new = self
-                    .first_write_of(deadline, time)
-                    .is_some_and(|first| std::ptr::eq(first, write));
-                (is_new || write.assigns(deadline)) && self.lies_ahead(time, write)
-            }
-            None => write.may_assign(deadline),
+            Some(time) => is_set(deadline) && self.lies_ahead(time, write, &write.writer),
+            None => write.may_set(deadline),
         }
     }
 
+    /// Whether a column is cleared, but only ever once a deadline has passed.
+    fn clears_when_due(&self, column: &str, deadline: &str) -> bool {
+        let clears = |write: &RowWrite| {
+            write.may_set(column) && self.written(write, column).all(|value| is_blank(Some(value)))
+        };
+        let is_due = |index: usize| {
+            let write = self.writes[index];
+            let time = self.value_before(index, deadline);
+            time.and_then(|time| self.term_ms(time, write, &write.writer))
+                .is_some_and(|term_ms| term_ms <= 0)
+        };
+        let mut indices =
+            (0..self.writes.len()).filter(|index| clears(self.writes[*index])).peekable();
+        indices.peek().is_some() && indices.all(is_due)
+    }
+
+    /// The value that a column had before one of the writes, if that is known.
+    fn value_before(&self, index: usize, column: &str) -> Option<&str> {
+        let (earlier, later) = self.writes.split_at(index);
+        if !later.iter().any(|write| write.may_set(column)) {
+            return self.value(column);
+        }
+        let has_column = |write: &&&RowWrite| {
+            write.may_set(column) || self.written(write, column).next().is_some()
+        };
+        self.written(earlier.iter().rfind(has_column)?, column).next()
+    }
+
     /// SQLite and MySQL store `true` as 1.
-    fn may_be_amount(&self, column: &str, value: &str) -> bool {
+    fn may_be_amount(&self, name: &str, value: &str) -> bool {
         value.parse::<f64>().is_ok()
             && value != "1"
-            && !self.row.may_have_id_in(column)
-            && !words::has_any(column, HOLDER_WORDS)
+            && unix_ms(value).is_none()
+            && !self.fields.iter().any(|(column, _)| column.name == name && column.may_refer())
+            && !words::has_any(name, HOLDER_WORDS)
     }
 
     /// There is none if the server has computed the value, or if it is older than the run.
@@ -146,7 +186,7 @@ impl<'a> Origins<'a> {
 
     /// The writes that may have computed the value of a column.
     fn assignments(&self, column: &str) -> impl Iterator<Item = &RowWrite> {
-        self.writes.iter().copied().filter(move |write| write.may_assign(column))
+        self.writes.iter().copied().filter(move |write| write.may_set(column))
     }
 
     /// The values that a write gives to a column.
@@ -160,16 +200,18 @@ impl<'a> Origins<'a> {
             .map(|cell| cell.value.as_str())
     }
 
-    fn lies_ahead(&self, time: &str, write: &RowWrite) -> bool {
-        self.term_ms(time, write).is_some_and(|term_ms| TERM_MS.contains(&term_ms))
+    /// The host that computes the values which a write does not spell out.
+    fn server<'b>(&'b self, write: &'b RowWrite) -> &'b Host {
+        let peer = write.call.and_then(|call| self.run.operations[call].peer.as_ref());
+        peer.unwrap_or(&write.writer)
     }
 
-    fn is_time_of(&self, time: &str, write: &RowWrite) -> bool {
-        self.term_ms(time, write).is_some_and(|term_ms| term_ms.abs() < *TERM_MS.start())
+    fn lies_ahead(&self, time: &str, write: &RowWrite, host: &Host) -> bool {
+        self.term_ms(time, write, host).is_some_and(|term_ms| TERM_MS.contains(&term_ms))
     }
 
-    fn term_ms(&self, time: &str, write: &RowWrite) -> Option<i64> {
-        let written_ms = self.run.start_unix_ns.saturating_add(write.at_ns) / 1_000_000;
-        Some(unix_ms(time)?.saturating_sub_unsigned(written_ms))
+    /// How far a time lies after a write, by the clock of one host.
+    fn term_ms(&self, time: &str, write: &RowWrite, host: &Host) -> Option<i64> {
+        Some(unix_ms(time)?.saturating_sub(self.run.unix_ms_on(host, write.at_ns)))
     }
 }
