@@ -218,6 +218,39 @@ fn a_lease_may_have_a_deadline_that_the_server_computes() {
 }
 
 #[test]
+fn a_deadline_in_a_statement_is_judged_by_each_clock_that_may_have_given_it() {
+    let verdict = |claim: &str, due: &str, (host, step_s): (&str, i64)| {
+        let history = |row: &str, is_released: bool| {
+            let mut history = run(&[&format!("seats: id due, 1 {row}")], |script| {
+                script.request("POST /seats ann", Works, |script| {
+                    script.sql("web", &format!("UPDATE seats SET due | id=1 {claim}"), 1);
+                    if is_released {
+                        script.sql("web", "UPDATE seats SET due, note | id=1", 1);
+                    }
+                    ""
+                });
+                script.wait(90);
+            });
+            history.start_unix_ns = 1_767_225_600_000_000_000;
+            history
+        };
+        let mut own = history(due, false);
+        own.clocks.step(host, 0, step_s * 1_000_000);
+        judged(&history("NULL", true).into(), &own.into())
+    };
+    let asks = "asks: work-finishes";
+    // The server prints the time in another form than the writer has sent.
+    let sent = "due=2026-01-01T00:00:30+00:00";
+    assert_eq!(verdict(sent, "2026-01-01T00:00:30Z", ("db", 120)), asks);
+    assert_eq!(verdict(sent, "2026-01-01T00:00:30Z", ("web", 30)), "fails: work-finishes");
+    // It is computed, or sent in binary.
+    for host in ["web", "db"] {
+        assert_eq!(verdict("", "2026-01-01T00:00:30Z", (host, 30)), asks, "{host}");
+        assert_eq!(verdict("", "2025-12-31T23:58:30Z", (host, -120)), asks, "{host}");
+    }
+}
+
+#[test]
 fn a_row_without_a_deadline_or_with_more_than_a_lease_fails() {
     for (free, held) in [
         ("ann 0 0", "ann 900 0"),
@@ -228,6 +261,8 @@ fn a_row_without_a_deadline_or_with_more_than_a_lease_fails() {
         ("sold NULL 0", "held 1767225650 0"),
         ("ann NULL 0", "ann 1767225650 5"),
         ("ann NULL NULL", "ann 1767225650 5"),
+        // 1 GiB, which is a Unix time in 2004.
+        ("NULL NULL 0", "ann 1767225650 1073741824"),
         ("ann 1767225600 0", "ann 1767225650 0"),
         ("NULL 2026-01-01T00:00:50Z 0", "ann 2026-01-01T00:00:50Z 0"),
     ] {

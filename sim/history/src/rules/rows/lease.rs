@@ -113,16 +113,18 @@ impl<'a> Origins<'a> {
             return false;
         }
         if let Some(write) = self.first_write_of(column, value) {
-            return self.lies_ahead(value, write, &write.writer);
+            return self.lies_ahead(value, write);
         }
-        let is_time_of = |write| {
-            let term_ms = self.term_ms(value, write, self.server(write));
-            term_ms.is_some_and(|term_ms| term_ms.abs() < *TERM_MS.start())
-        };
-        !self.assignments(column).any(is_time_of)
-            && self
-                .assignments(column)
-                .any(|write| self.lies_ahead(value, write, self.server(write)))
+        // The server may have computed it, or the writer has sent it in a form that is not decoded. Either clock may apply.
+        [false, true].into_iter().any(|is_computed| {
+            let terms_ms = self.assignments(column).filter_map(|write| {
+                let is_sent = !is_computed || self.written(write, column).next().is_some();
+                self.term_ms(value, write, if is_sent { &write.writer } else { self.server(write) })
+            });
+            let terms_ms: Vec<_> = terms_ms.collect();
+            terms_ms.iter().all(|term_ms| term_ms.abs() >= *TERM_MS.start())
+                && terms_ms.iter().any(|term_ms| TERM_MS.contains(term_ms))
+        })
     }
 
     /// Whether the value of a column is no amount, and was written along with a deadline. That may have been renewed since.
@@ -132,11 +134,11 @@ impl<'a> Origins<'a> {
         let Some(write) = origin.or_else(|| self.assignments(column).last()) else { return false };
         // The write to a file lists its whole row, and that may be older than the run.
         let is_set = |name: &str| write.access.change == Change::Add || write.may_set(name);
-        if !is_set(column) || self.may_be_amount(column, value) {
+        if !is_set(column) || self.may_be_amount(column, value, write) {
             return false;
         }
         match self.written(write, deadline).next() {
-            Some(time) => is_set(deadline) && self.lies_ahead(time, write, &write.writer),
+            Some(time) => is_set(deadline) && self.lies_ahead(time, write),
             None => write.may_set(deadline),
         }
     }
@@ -169,16 +171,17 @@ impl<'a> Origins<'a> {
         self.written(earlier.iter().rfind(has_column)?, column).next()
     }
 
-    /// SQLite and MySQL store `true` as 1.
-    fn may_be_amount(&self, name: &str, value: &str) -> bool {
+    /// SQLite and MySQL store `true` as 1. A large amount reads as a Unix time, but hardly as one near its write.
+    fn may_be_amount(&self, name: &str, value: &str, write: &RowWrite) -> bool {
+        let term_ms = self.term_ms(value, write, &write.writer);
         value.parse::<f64>().is_ok()
             && value != "1"
-            && unix_ms(value).is_none()
+            && term_ms.is_none_or(|term_ms| term_ms.abs() > *TERM_MS.end())
             && !self.fields.iter().any(|(column, _)| column.name == name && column.may_refer())
             && !words::has_any(name, HOLDER_WORDS)
     }
 
-    /// There is none if the server has computed the value, or if it is older than the run.
+    /// There is none if the server has computed the value or prints it differently, or if it is older than the run.
     fn first_write_of(&self, column: &str, value: &str) -> Option<&RowWrite> {
         let has_value = |write: &&RowWrite| self.written(write, column).any(|own| own == value);
         self.writes.iter().copied().find(has_value)
@@ -206,8 +209,8 @@ impl<'a> Origins<'a> {
         peer.unwrap_or(&write.writer)
     }
 
-    fn lies_ahead(&self, time: &str, write: &RowWrite, host: &Host) -> bool {
-        self.term_ms(time, write, host).is_some_and(|term_ms| TERM_MS.contains(&term_ms))
+    fn lies_ahead(&self, time: &str, write: &RowWrite) -> bool {
+        self.term_ms(time, write, &write.writer).is_some_and(|term_ms| TERM_MS.contains(&term_ms))
     }
 
     /// How far a time lies after a write, by the clock of one host.
