@@ -71,9 +71,8 @@ impl Attempts<'_> {
         let Some(&first) = attempt.steps.iter().find(|call| self.call(**call).writes) else {
             return false;
         };
-        let listed = self.messages.returned_words(attempt.call);
         let [first_job, own_job] =
-            [first, step].map(|call| &self.messages.sent_words(call) & &listed);
+            [first, step].map(|call| self.messages.passed_on(attempt.call, call));
         let is_other_job = !first_job.is_subset(&own_job) && !own_job.is_subset(&first_job);
         is_other_job && self.is_same_request(step, self, first)
     }

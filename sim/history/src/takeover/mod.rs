@@ -6,7 +6,7 @@
 //! | Question | Module |
 //! | --- | --- |
 //! | Before which steps can a worker stall? | [`jobs`] |
-//! | Has another attempt claimed the same work, and where can it be held? | [`succession`] |
+//! | Has another attempt claimed the same work, and where can it be held? | [`succession`], and [`listed`] if a poll lists several jobs |
 //! | What has the old attempt changed? | [`late`], from two [`snapshot`]s |
 //! | Does that change the result? | [`result`], from a run in which it never resumes |
 //!
@@ -14,6 +14,7 @@
 
 mod jobs;
 mod late;
+mod listed;
 mod result;
 mod snapshot;
 mod succession;

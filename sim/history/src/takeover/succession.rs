@@ -3,7 +3,8 @@
 //! A later attempt is the successor if it reaches the stalled step or a later one, and one of these holds:
 //!
 //! * It has the *same work*. Each fault-free attempt has words that no other has, such as `job=7`, and the later attempt
-//!   shares more of those with the stalled one than with any other.
+//!   shares more of those with the stalled one than with any other. Of the jobs that a poll has only
+//!   [listed](super::listed), it must have got one that the stalled attempt holds.
 //! * It has the *same lock*, which may guard other work by then. The stalled attempt was granted a request that has since
 //!   been refused to another, and the later attempt is granted that request too.
 //! * Its host has become the *leader* in the place of the stalled one.
@@ -13,6 +14,7 @@
 use holdover_wire::ResponseClass;
 
 use super::jobs::{Attempts, Jobs, Stall};
+use super::listed::ListedJobs;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::Operation;
@@ -69,6 +71,13 @@ pub(super) struct Rivals<'a> {
     pub(super) run: &'a Attempts<'a>,
 }
 
+/// What tells the stalled job from the others.
+pub(super) struct Work {
+    /// For each fault-free attempt, its claim and the words that no other has.
+    own_words: Vec<(usize, NamedWords)>,
+    listed: Option<ListedJobs>,
+}
+
 impl Jobs<'_> {
     /// `is_destination` takes the name of a host.
     pub fn successor(
@@ -82,8 +91,11 @@ impl Jobs<'_> {
         let stalled_ns = self.usual.call(stall.step).at_ns;
         let own = self.attempt(stall);
         let remaining: Vec<_> = own.steps.iter().filter(|step| **step >= stall.step).collect();
-        let words = rivals.own_words();
-        for claim in run.claims.iter().filter(|claim| run.call(claim.call).end_ns() > stalled_ns) {
+        let work = rivals.work();
+        let later = run.claims.iter().filter(|claim| run.call(claim.call).end_ns() > stalled_ns);
+        for attempt in later {
+            let part = rivals.held_part(attempt, &work);
+            let claim = part.as_ref().unwrap_or(attempt);
             let Some(step) = remaining.iter().find_map(|usual| rivals.alike(claim, **usual)) else {
                 continue;
             };
@@ -91,7 +103,7 @@ impl Jobs<'_> {
             let has_lock = |lease| rivals.takes_lock(claim, lease);
             let is_successor = match self.election(stall) {
                 Some(election) => rivals.grant(election, step).is_some(),
-                None => rivals.is_same_work(claim, step, &words) || lease.is_some_and(has_lock),
+                None => rivals.is_same_work(claim, step, &work) || lease.is_some_and(has_lock),
             };
             if !is_successor {
                 continue;
@@ -132,8 +144,18 @@ impl Rivals<'_> {
         claim.calls().find(|call| Target::of(self.run.call(*call)) == target)
     }
 
-    /// For each fault-free attempt, its claim and the words that no other has.
-    pub(super) fn own_words(&self) -> Vec<(usize, NamedWords)> {
+    pub(super) fn work(&self) -> Work {
+        Work { own_words: self.own_words(), listed: ListedJobs::at(self.jobs, self.stall) }
+    }
+
+    fn held_part(&self, attempt: &Claim, work: &Work) -> Option<Claim> {
+        match &work.listed {
+            Some(listed) => listed.held_part(self, attempt),
+            None => Some(attempt.clone()),
+        }
+    }
+
+    fn own_words(&self) -> Vec<(usize, NamedWords)> {
         let usual = &self.jobs.usual;
         let all: Vec<_> = usual.claims.iter().map(|one| words_of(usual, one, usize::MAX)).collect();
         let mut seen = NamedWords::new();
@@ -155,12 +177,11 @@ impl Rivals<'_> {
     }
 
     /// Whether an attempt is at the stalled job, by what it has said up to the request of its `step`.
-    pub(super) fn is_same_work(
-        &self,
-        claim: &Claim,
-        step: usize,
-        own: &[(usize, NamedWords)],
-    ) -> bool {
+    pub(super) fn is_same_work(&self, claim: &Claim, step: usize, work: &Work) -> bool {
+        if self.held_part(claim, work).is_none() {
+            return false;
+        }
+        let own = &work.own_words;
         if own.len() == 1 {
             return true;
         }

@@ -77,6 +77,60 @@ fn only_an_attempt_at_the_same_job_is_a_successor() {
 }
 
 #[test]
+fn of_listed_jobs_only_one_that_the_stalled_attempt_has_asked_for_has_a_successor() {
+    let list = |script: &mut Script, worker: &str, jobs: &str| {
+        script.sql(worker, "SELECT jobs", usize::from(!jobs.is_empty()));
+        script.returns(jobs);
+    };
+    // The first job has the same number as the flag.
+    let ask = |script: &mut Script, worker: &str, job: u8, rows: usize| {
+        script.sql(worker, &format!("UPDATE jobs SET claimed = ? | claimed=1 id={job}"), rows);
+    };
+    let idle = |script: &mut Script| {
+        for _ in 0..6 {
+            script.wait(5);
+            list(script, "b", "");
+        }
+    };
+    let usual = run(&[], |script| {
+        list(script, "a", "id=1 id=2");
+        for job in [1, 2] {
+            ask(script, "a", job, 1);
+            finish(script, "a", job, 1);
+        }
+        idle(script);
+    });
+    let jobs = Jobs::of(&usual);
+    let stall = jobs.stalls()[0][1];
+    let held_step = |polls: &[&[(u8, usize)]]| {
+        let stalled = run(&[], |script| {
+            list(script, "a", "id=1 id=2");
+            ask(script, "a", 1, 1);
+            for requests in polls {
+                idle(script);
+                let listed: Vec<_> = requests.iter().map(|(job, _)| format!("id={job}")).collect();
+                list(script, "b", &listed.join(" "));
+                for (job, rows) in *requests {
+                    ask(script, "b", *job, *rows);
+                    if *rows == 1 {
+                        finish(script, "b", *job, 1);
+                    }
+                }
+            }
+        });
+        match jobs.successor(stall, &stalled, &|_| false) {
+            Rehearsed::Succession(succession) => Some(succession.step.sent[0].to_vec()),
+            Rehearsed::Unclaimed | Rehearsed::Nothing => None,
+        }
+    };
+    let first_job = Some(format!("{FINISH} | id=1").into_bytes());
+    assert_eq!(held_step(&[&[(2, 1)]]), None);
+    assert_eq!(held_step(&[&[(1, 0), (2, 1)], &[(1, 0)]]), None);
+    assert_eq!(held_step(&[&[(2, 1)], &[(1, 1)]]), first_job);
+    assert_eq!(held_step(&[&[(2, 1), (1, 1)]]), first_job);
+}
+
+#[test]
 fn a_lock_has_a_successor_even_if_it_guards_other_work() {
     let work = |script: &mut Script, worker: &str, task: &str, lock: &str| {
         script.command(worker, "LLEN tasks", 1);

@@ -92,6 +92,27 @@ impl<'a> Messages<'a> {
             .collect()
     }
 
+    /// The words that a call sends, each named only by its column, if it has one.
+    pub(crate) fn sent_by_column(&self, call: usize) -> NamedWords {
+        let rename = |name: &str, value: Value| Value { name: name.into(), ..value };
+        let Some(cells) = &self.cells[call] else {
+            return self.sent(call).into_iter().map(|value| rename("", value)).collect();
+        };
+        let values = cells.written.iter().flatten().chain(&cells.conditions).flat_map(|cell| {
+            let column = cell.column.as_deref().unwrap_or_default();
+            self.of_text(&cell.value).into_iter().map(move |value| rename(column, value))
+        });
+        values.take(WORDS_MAX).collect()
+    }
+
+    /// Those of them that an earlier call has returned. The column tells `id = 1` from `claimed = 1`.
+    pub(crate) fn passed_on(&self, earlier: usize, call: usize) -> NamedWords {
+        let returned = self.returned_words(earlier);
+        let mut words = self.sent_by_column(call);
+        words.retain(|word| returned.contains(&word.text));
+        words
+    }
+
     fn sent(&self, call: usize) -> Vec<Value> {
         match &self.cells[call] {
             Some(cells) => self.of_rows(cells.written.iter().chain([&cells.conditions])),
