@@ -20,6 +20,16 @@ const PAIRED_ROWS_MAX: usize = 200;
 /// The columns of a row, each with its value as it was read.
 pub type Fields = Vec<(Column, Option<String>)>;
 
+/// The value of a column, unless it is `NULL` or the row lacks it.
+pub(crate) fn value_in<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+    fields.iter().find(|(column, _)| column.name == name)?.1.as_deref()
+}
+
+/// Whether a column is named like an id, and so may have that of something which is not in any table.
+pub(crate) fn may_have_id_in(fields: &Fields, name: &str) -> bool {
+    fields.iter().any(|(column, _)| column.name == name && column.may_refer())
+}
+
 /// One row that differs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RowDifference {
@@ -80,17 +90,14 @@ impl RowDifference {
         self.values_of(name).into_iter().all(is_number)
     }
 
-    /// Whether a column is named like an id, and so may have that of something which is not in any table.
+    /// Whether a column of the run's row may have an id.
     pub(crate) fn may_have_id_in(&self, name: &str) -> bool {
-        self.own.iter().flatten().any(|(column, _)| column.name == name && column.may_refer())
+        self.own.as_ref().is_some_and(|fields| may_have_id_in(fields, name))
     }
 
     /// The value of a column in the run and in the reference.
     pub fn values_of(&self, name: &str) -> [Option<&str>; 2] {
-        [&self.own, &self.usual].map(|fields| {
-            let mut fields = fields.iter().flatten();
-            fields.find(|(column, _)| column.name == name)?.1.as_deref()
-        })
+        [&self.own, &self.usual].map(|fields| value_in(fields.as_ref()?, name))
     }
 
     /// Those values without their varying leaves, if they are JSON documents that have some and still differ.

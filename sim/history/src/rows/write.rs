@@ -55,7 +55,7 @@ impl RowWrite {
         self.may_assign(column) || self.changed_times.iter().any(|time| time == column)
     }
 
-    /// Whether it may account for a difference in this column. The write to a file does not list its times.
+    /// Whether it may account for a difference in this column. The access of a write to a file omits its times.
     pub(crate) fn may_change(&self, column: &str, is_time: bool) -> bool {
         self.may_assign(column) || is_time && self.call.is_none()
     }

@@ -14,7 +14,9 @@ use holdover_wire::{Cell, Change};
 use super::times::unix_ms;
 use crate::history::History;
 use crate::operation::Host;
-use crate::rows::{Fields, RowDifference, RowWrite, TableDifference, date_of, kinds};
+use crate::rows::{
+    Fields, RowDifference, RowWrite, TableDifference, date_of, kinds, may_have_id_in, value_in,
+};
 
 /// A timestamp may be rounded up, and `work-finishes` waits at most a day.
 const TERM_MS: RangeInclusive<i64> = 1_000..=86_400_000;
@@ -32,10 +34,13 @@ pub(super) fn held_columns<'a>(
         return BTreeSet::new();
     };
     let own = Origins::new(own_fields, table, run);
-    let usual = Origins::new(usual_fields, table, reference);
-    let is_cleared = |name: &str| is_blank(usual.value(name));
     let columns = own_fields.iter().map(|(column, _)| column.name.as_str());
     let mut deadlines: Vec<_> = columns.filter(|name| own.is_deadline(name)).collect();
+    if deadlines.is_empty() {
+        return BTreeSet::new();
+    }
+    let usual = Origins::new(usual_fields, table, reference);
+    let is_cleared = |name: &str| is_blank(usual.value(name));
     // A release may clear only the holder. If it clears a deadline, the row's other deadlines belong to something else.
     if deadlines.iter().any(|name| is_cleared(name)) {
         deadlines.retain(|name| is_cleared(name));
@@ -103,7 +108,7 @@ impl<'a> Origins<'a> {
     }
 
     fn value(&self, name: &str) -> Option<&'a str> {
-        self.fields.iter().find(|(column, _)| column.name == name)?.1.as_deref()
+        value_in(self.fields, name)
     }
 
     /// Whether the value of a column lay ahead when it was written.
@@ -177,7 +182,7 @@ impl<'a> Origins<'a> {
         value.parse::<f64>().is_ok()
             && value != "1"
             && term_ms.is_none_or(|term_ms| term_ms.abs() > *TERM_MS.end())
-            && !self.fields.iter().any(|(column, _)| column.name == name && column.may_refer())
+            && !may_have_id_in(self.fields, name)
             && !words::has_any(name, HOLDER_WORDS)
     }
 
