@@ -114,14 +114,22 @@ impl Watch {
             let pace = Arc::clone(&pace);
             let thread = thread::spawn(move || {
                 let mut pause = REPORT_AFTER;
+                let mut previous = String::new();
                 while ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                     pause = REPORT_EVERY;
                     // A search that has just started has no status yet.
                     let pace = *lock(&pace);
                     let line = line(&bar, &pace);
-                    if !line.is_empty() {
+                    if line.is_empty() {
+                        continue;
+                    }
+                    if line == previous {
+                        let elapsed_s = bar.elapsed().as_secs();
+                        crate::output::verbatim(&format!("{line} ({elapsed_s} s)\n"));
+                    } else {
                         crate::output::verbatim(&format!("{line}\n"));
                     }
+                    previous = line;
                 }
             });
             Some(Reporter { lifeline, thread })
