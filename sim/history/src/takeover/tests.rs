@@ -86,10 +86,10 @@ fn of_listed_jobs_only_one_that_the_stalled_attempt_has_asked_for_has_a_successo
     let ask = |script: &mut Script, worker: &str, job: u8, rows: usize| {
         script.sql(worker, &format!("UPDATE jobs SET claimed = ? | claimed=1 id={job}"), rows);
     };
-    let idle = |script: &mut Script| {
-        for _ in 0..6 {
+    let idle = |script: &mut Script, workers: &[&str]| {
+        for worker in workers.repeat(6) {
             script.wait(5);
-            list(script, "b", "");
+            list(script, worker, "");
         }
     };
     let usual = run(&[], |script| {
@@ -98,7 +98,7 @@ fn of_listed_jobs_only_one_that_the_stalled_attempt_has_asked_for_has_a_successo
             ask(script, "a", job, 1);
             finish(script, "a", job, 1);
         }
-        idle(script);
+        idle(script, &["a", "b"]);
     });
     let jobs = Jobs::of(&usual);
     let stall = jobs.stalls()[0][1];
@@ -107,7 +107,7 @@ fn of_listed_jobs_only_one_that_the_stalled_attempt_has_asked_for_has_a_successo
             list(script, "a", "id=1 id=2");
             ask(script, "a", 1, 1);
             for requests in polls {
-                idle(script);
+                idle(script, &["b"]);
                 let listed: Vec<_> = requests.iter().map(|(job, _)| format!("id={job}")).collect();
                 list(script, "b", &listed.join(" "));
                 for (job, rows) in *requests {
