@@ -1,62 +1,75 @@
 //! The jobs that a poll has only listed.
 //!
-//! Its attempt asks for them one by one. It holds those that it has asked for, and whoever takes another replaces nobody.
+//! Its attempt asks for them one by one. Another attempt that gets a job which this one has yet to ask for replaces nobody.
+//! A grant may differ from the fault-free one, as by a count of attempts, so a request also counts as granted if a write
+//! follows it before the next request does.
 
-use super::jobs::{Jobs, Stall};
+use super::jobs::{Attempts, Jobs, Stall};
 use super::succession::Rivals;
 use crate::work::claims::Claim;
 use crate::work::messages::NamedWords;
 
 /// The list of a stalled attempt.
 pub(super) struct ListedJobs {
-    /// The write that has asked for its first job, in the fault-free run.
+    /// Its latest request for a job, which the fault-free run has granted.
     request: usize,
-    /// The words that only the jobs have which it has asked for.
+    /// The words that only the requests up to the stall have, the stalled step included.
     held: NamedWords,
-    /// Those of the jobs that it has yet to ask for.
-    free: NamedWords,
 }
 
 impl ListedJobs {
-    /// `None` unless the list has both kinds of job at the stall.
+    /// `None` unless the attempt works on one job of a list at the stall, and would ask for another later.
     pub(super) fn at(jobs: &Jobs<'_>, stall: Stall) -> Option<Self> {
-        if !jobs.has_write_after_request(stall) {
+        let usual = &jobs.usual;
+        let attempt = jobs.attempt(stall);
+        let steps = attempt.steps.iter().copied();
+        let first = steps.clone().find(|step| usual.call(*step).writes)?;
+        let is_request = |step: usize| step == first || usual.asks_for_next_job(step);
+        let (earlier, later): (Vec<_>, Vec<_>) =
+            steps.filter(|step| is_request(*step)).partition(|step| *step <= stall.step);
+        let request = *earlier.last()?;
+        if later.is_empty() || !writes_after(usual, attempt, request, is_request) {
             return None;
         }
-        let usual = &jobs.usual;
-        let steps = jobs.attempt(stall).steps.iter().copied();
-        let request = steps.clone().find(|step| usual.call(*step).writes)?;
-        let requests = steps.filter(|step| *step == request || usual.asks_for_next_job(*step));
-        let mut earlier = NamedWords::new();
-        let mut later = NamedWords::new();
-        for step in requests {
-            let side = if step <= stall.step { &mut earlier } else { &mut later };
-            side.extend(usual.messages.passed_on(stall.claim, step));
-        }
-        let held = &earlier - &later;
-        let free = &later - &earlier;
-        (!held.is_empty() && !free.is_empty()).then_some(Self { request, held, free })
+        let [earlier_words, later_words] = [earlier, later].map(|requests| -> NamedWords {
+            requests.iter().flat_map(|step| usual.messages.passed_on(stall.claim, *step)).collect()
+        });
+        let held = &earlier_words - &later_words;
+        (!held.is_empty()).then_some(Self { request, held })
     }
 
-    /// A later attempt without its work on the list before it is granted a held job. `None` if it asks and gets none.
+    /// Removes from a later attempt the jobs that it asks for before it gets a held one. Returns `None` if it asks for
+    /// some, but gets no held one.
     pub(super) fn held_part(&self, rivals: &Rivals<'_>, attempt: &Claim) -> Option<Claim> {
-        let run = rivals.run;
-        let writes_for = |step: usize, jobs: &NamedWords| {
-            run.call(step).writes && !run.messages.sent_by_column(step).is_disjoint(jobs)
-        };
-        let is_granted = |step: usize| {
-            if run.is_same_request(step, &rivals.jobs.usual, self.request) {
+        let Rivals { jobs, run, .. } = rivals;
+        let is_request = |step: usize| run.is_same_request(step, &jobs.usual, self.request);
+        let takes_over = |step: usize| {
+            let call = run.call(step);
+            let is_granted = if is_request(step) {
                 rivals.is_granted(step, self.request)
+                    || writes_after(run, attempt, step, is_request)
             } else {
-                !run.call(step).is_idle
-            }
+                // No fault-free run shows a write that only recovers jobs.
+                call.writes && !call.is_idle && jobs.habits.of(call).is_none()
+            };
+            is_granted && !run.messages.sent_by_column(step).is_disjoint(&self.held)
         };
-        let asks = |step: &usize| writes_for(*step, &self.held) || writes_for(*step, &self.free);
-        let takes_over = |step: &usize| writes_for(*step, &self.held) && is_granted(*step);
         let mut part = attempt.clone();
-        if let Some(first) = attempt.steps.iter().position(asks) {
-            part.steps.drain(first..attempt.steps.iter().position(takes_over)?);
+        if let Some(first) = attempt.steps.iter().position(|step| is_request(*step)) {
+            let takeover = attempt.steps.iter().position(|step| takes_over(*step))?;
+            part.steps.drain(first.min(takeover)..takeover);
         }
         Some(part)
     }
+}
+
+/// Whether an attempt writes between one request for a job and the next.
+fn writes_after(
+    run: &Attempts<'_>,
+    attempt: &Claim,
+    request: usize,
+    is_request: impl Fn(usize) -> bool,
+) -> bool {
+    let later = attempt.steps.iter().copied().filter(|step| *step > request);
+    later.take_while(|step| !is_request(*step)).any(|step| run.call(step).is_write())
 }

@@ -72,7 +72,7 @@ pub(super) struct Rivals<'a> {
 }
 
 /// What tells the stalled job from the others.
-pub(super) struct Work {
+pub(super) struct JobIdentity {
     /// For each fault-free attempt, its claim and the words that no other has.
     own_words: Vec<(usize, NamedWords)>,
     listed: Option<ListedJobs>,
@@ -91,10 +91,11 @@ impl Jobs<'_> {
         let stalled_ns = self.usual.call(stall.step).at_ns;
         let own = self.attempt(stall);
         let remaining: Vec<_> = own.steps.iter().filter(|step| **step >= stall.step).collect();
-        let work = rivals.work();
+        let job = rivals.job_identity();
         let later = run.claims.iter().filter(|claim| run.call(claim.call).end_ns() > stalled_ns);
         for attempt in later {
-            let part = rivals.held_part(attempt, &work);
+            let part = rivals.held_part(attempt, &job);
+            // An attempt at other jobs may still have the same lock, or be the new leader.
             let claim = part.as_ref().unwrap_or(attempt);
             let Some(step) = remaining.iter().find_map(|usual| rivals.alike(claim, **usual)) else {
                 continue;
@@ -103,7 +104,7 @@ impl Jobs<'_> {
             let has_lock = |lease| rivals.takes_lock(claim, lease);
             let is_successor = match self.election(stall) {
                 Some(election) => rivals.grant(election, step).is_some(),
-                None => rivals.is_same_work(claim, step, &work) || lease.is_some_and(has_lock),
+                None => rivals.is_same_work(claim, step, &job) || lease.is_some_and(has_lock),
             };
             if !is_successor {
                 continue;
@@ -144,12 +145,12 @@ impl Rivals<'_> {
         claim.calls().find(|call| Target::of(self.run.call(*call)) == target)
     }
 
-    pub(super) fn work(&self) -> Work {
-        Work { own_words: self.own_words(), listed: ListedJobs::at(self.jobs, self.stall) }
+    pub(super) fn job_identity(&self) -> JobIdentity {
+        JobIdentity { own_words: self.own_words(), listed: ListedJobs::at(self.jobs, self.stall) }
     }
 
-    fn held_part(&self, attempt: &Claim, work: &Work) -> Option<Claim> {
-        match &work.listed {
+    fn held_part(&self, attempt: &Claim, job: &JobIdentity) -> Option<Claim> {
+        match &job.listed {
             Some(listed) => listed.held_part(self, attempt),
             None => Some(attempt.clone()),
         }
@@ -177,11 +178,11 @@ impl Rivals<'_> {
     }
 
     /// Whether an attempt is at the stalled job, by what it has said up to the request of its `step`.
-    pub(super) fn is_same_work(&self, claim: &Claim, step: usize, work: &Work) -> bool {
-        if self.held_part(claim, work).is_none() {
+    pub(super) fn is_same_work(&self, claim: &Claim, step: usize, job: &JobIdentity) -> bool {
+        if self.held_part(claim, job).is_none() {
             return false;
         }
-        let own = &work.own_words;
+        let own = &job.own_words;
         if own.len() == 1 {
             return true;
         }

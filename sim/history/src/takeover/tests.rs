@@ -76,58 +76,76 @@ fn only_an_attempt_at_the_same_job_is_a_successor() {
     assert_eq!(found.hold_ns / 1_000_000_000, 8, "one poll, and the time to react");
 }
 
-#[test]
-fn of_listed_jobs_only_one_that_the_stalled_attempt_has_asked_for_has_a_successor() {
-    let list = |script: &mut Script, worker: &str, jobs: &str| {
-        script.sql(worker, "SELECT jobs", usize::from(!jobs.is_empty()));
-        script.returns(jobs);
-    };
-    // The first job has the same number as the flag.
-    let ask = |script: &mut Script, worker: &str, job: u8, rows: usize| {
-        script.sql(worker, &format!("UPDATE jobs SET claimed = ? | claimed=1 id={job}"), rows);
-    };
+/// A poll that lists jobs, each with the answer to the request for it. An empty answer refuses the job.
+type Listing<'a> = &'a [(u8, &'a str)];
+
+/// Asks for each job of a list, and finishes those that it gets, unless it stalls before that.
+fn work_through(script: &mut Script, worker: &str, listing: Listing<'_>, stalls: bool) {
+    let ids: Vec<_> = listing.iter().map(|(job, _)| format!("id={job}")).collect();
+    script.sql(worker, "SELECT jobs", listing.len());
+    script.returns(&ids.join(" "));
+    for (job, answer) in listing {
+        // The flag and the row of totals have the number of the first job.
+        let request = format!("UPDATE jobs SET claimed = ? | claimed=1 id={job}");
+        script.sql(worker, &request, usize::from(!answer.is_empty()));
+        script.returns(answer);
+        if answer.is_empty() {
+            continue;
+        }
+        if stalls {
+            return;
+        }
+        finish(script, worker, *job, 1);
+        script.sql(worker, "UPDATE totals | id=1", 1);
+    }
+}
+
+/// `a` stalls before it finishes a job of its list, and `b` makes the later polls. Returns the step at which `b` is held.
+fn successor_in_list(own: Listing<'_>, later: &[Listing<'_>]) -> Option<String> {
     let idle = |script: &mut Script, workers: &[&str]| {
         for worker in workers.repeat(6) {
             script.wait(5);
-            list(script, worker, "");
+            work_through(script, worker, &[], false);
         }
     };
     let usual = run(&[], |script| {
-        list(script, "a", "id=1 id=2");
-        for job in [1, 2] {
-            ask(script, "a", job, 1);
-            finish(script, "a", job, 1);
-        }
+        work_through(script, "a", own, false);
         idle(script, &["a", "b"]);
     });
-    let jobs = Jobs::of(&usual);
-    let stall = jobs.stalls()[0][1];
-    let held_step = |polls: &[&[(u8, usize)]]| {
-        let stalled = run(&[], |script| {
-            list(script, "a", "id=1 id=2");
-            ask(script, "a", 1, 1);
-            for requests in polls {
-                idle(script, &["b"]);
-                let listed: Vec<_> = requests.iter().map(|(job, _)| format!("id={job}")).collect();
-                list(script, "b", &listed.join(" "));
-                for (job, rows) in *requests {
-                    ask(script, "b", *job, *rows);
-                    if *rows == 1 {
-                        finish(script, "b", *job, 1);
-                    }
-                }
-            }
-        });
-        match jobs.successor(stall, &stalled, &|_| false) {
-            Rehearsed::Succession(succession) => Some(succession.step.sent[0].to_vec()),
-            Rehearsed::Unclaimed | Rehearsed::Nothing => None,
+    let stalled = run(&[], |script| {
+        work_through(script, "a", own, true);
+        for listing in later {
+            idle(script, &["b"]);
+            work_through(script, "b", listing, false);
         }
+    });
+    let jobs = Jobs::of(&usual);
+    let Rehearsed::Succession(found) = jobs.successor(jobs.stalls()[0][1], &stalled, &|_| false)
+    else {
+        return None;
     };
-    let first_job = Some(format!("{FINISH} | id=1").into_bytes());
-    assert_eq!(held_step(&[&[(2, 1)]]), None);
-    assert_eq!(held_step(&[&[(1, 0), (2, 1)], &[(1, 0)]]), None);
-    assert_eq!(held_step(&[&[(2, 1)], &[(1, 1)]]), first_job);
-    assert_eq!(held_step(&[&[(2, 1), (1, 1)]]), first_job);
+    Some(String::from_utf8_lossy(&found.step.sent[0]).into_owned())
+}
+
+#[test]
+fn a_worker_that_gets_another_job_of_a_list_is_no_successor() {
+    let own = &[(1, "attempt=0"), (2, "attempt=0")];
+    assert_eq!(successor_in_list(own, &[&[(2, "attempt=0")]]), None);
+    assert_eq!(successor_in_list(own, &[&[(1, ""), (2, "attempt=0")], &[(1, "")]]), None);
+}
+
+#[test]
+fn the_successor_of_a_listed_job_is_held_at_that_job() {
+    let step_of = |job: u8| Some(format!("{FINISH} | id={job}"));
+    let own = &[(1, "attempt=0"), (2, "attempt=0")];
+    assert_eq!(successor_in_list(own, &[&[(2, "attempt=0")], &[(1, "attempt=0")]]), step_of(1));
+    assert_eq!(successor_in_list(own, &[&[(2, "attempt=0"), (1, "attempt=1")]]), step_of(1));
+    // A replica has got the first job.
+    let own = &[(1, ""), (2, "attempt=0"), (3, "attempt=0")];
+    assert_eq!(
+        successor_in_list(own, &[&[(2, ""), (3, "attempt=0")], &[(2, "attempt=1")]]),
+        step_of(2)
+    );
 }
 
 #[test]

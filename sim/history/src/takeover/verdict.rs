@@ -318,7 +318,7 @@ impl Judge<'_> {
         let Succession { first_claim, step: held, .. } = self.succession;
         let held_ns = self.scenes.resumed_ns..self.scenes.released_ns?;
         let lease = Target::of(jobs.usual.call(*first_claim));
-        let work = self.rivals.work();
+        let job = self.rivals.job_identity();
         let third = run.claims.iter().find_map(|attempt| {
             let call = attempt.calls().find(|call| {
                 let own = run.call(*call);
@@ -329,7 +329,7 @@ impl Judge<'_> {
             let is_same = if jobs.habits.is_election(run.call(call)) {
                 held.host.name != run.call(call).host.name
             } else if *first_claim == stall.claim {
-                self.rivals.is_same_work(attempt, usize::MAX, &work)
+                self.rivals.is_same_work(attempt, usize::MAX, &job)
             } else {
                 self.rivals.names_lock(call, *first_claim)
             };

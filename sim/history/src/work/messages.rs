@@ -105,7 +105,7 @@ impl<'a> Messages<'a> {
         values.take(WORDS_MAX).collect()
     }
 
-    /// Those of them that an earlier call has returned. The column tells `id = 1` from `claimed = 1`.
+    /// The words that a call sends and an earlier one has returned. The column tells `id = 1` from `claimed = 1`.
     pub(crate) fn passed_on(&self, earlier: usize, call: usize) -> NamedWords {
         let returned = self.returned_words(earlier);
         let mut words = self.sent_by_column(call);
