@@ -71,11 +71,19 @@ impl Attempts<'_> {
         let Some(&first) = attempt.steps.iter().find(|call| self.call(**call).writes) else {
             return false;
         };
-        let [first_job, own_job] =
-            [first, step].map(|call| self.messages.passed_on(attempt.call, call));
-        let is_other_job = !first_job.is_subset(&own_job) && !own_job.is_subset(&first_job);
+        let listed = self.messages.returned_words(attempt.call);
+        let words = [first, step].map(|call| &self.messages.sent_words(call) & &listed);
+        // Only its column tells `id = 1` from `claimed = 1`, but a write may have another name for that.
+        let rows = self.messages.returned_by_column(attempt.call);
+        let cells = [first, step].map(|call| &self.messages.sent_by_column(call) & &rows);
+        let is_other_job = each_has_its_own(&words) || each_has_its_own(&cells);
         is_other_job && self.is_same_request(step, self, first)
     }
+}
+
+/// Whether each set has an item that the other lacks.
+fn each_has_its_own<T: Ord>([first, second]: &[BTreeSet<T>; 2]) -> bool {
+    !first.is_subset(second) && !second.is_subset(first)
 }
 
 /// A fault-free run, in which each job has one attempt.

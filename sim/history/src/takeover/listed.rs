@@ -1,6 +1,6 @@
 //! The jobs that a poll has only listed.
 //!
-//! Its attempt asks for them one by one. Another attempt that gets a job which this one has yet to ask for replaces nobody.
+//! Its attempt asks for them one by one. A successor must get one that the stalled attempt has already asked for.
 //! A grant may differ from the fault-free one, as by a count of attempts, so a request also counts as granted if a write
 //! follows it before the next request does.
 
@@ -13,7 +13,7 @@ use crate::work::messages::NamedWords;
 pub(super) struct ListedJobs {
     /// Its latest request for a job, which the fault-free run has granted.
     request: usize,
-    /// The words that only the requests up to the stall have, the stalled step included.
+    /// The words of the list that only the requests up to the stall have, the stalled step included.
     held: NamedWords,
 }
 
@@ -32,9 +32,11 @@ impl ListedJobs {
             return None;
         }
         let [earlier_words, later_words] = [earlier, later].map(|requests| -> NamedWords {
-            requests.iter().flat_map(|step| usual.messages.passed_on(stall.claim, *step)).collect()
+            requests.iter().flat_map(|step| usual.messages.sent_by_column(*step)).collect()
         });
-        let held = &earlier_words - &later_words;
+        let listed = usual.messages.returned_words(stall.claim);
+        let mut held = &earlier_words - &later_words;
+        held.retain(|word| listed.contains(&word.text));
         (!held.is_empty()).then_some(Self { request, held })
     }
 

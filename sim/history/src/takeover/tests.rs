@@ -149,6 +149,23 @@ fn the_successor_of_a_listed_job_is_held_at_that_job() {
 }
 
 #[test]
+fn a_status_with_the_number_of_a_listed_job_asks_for_none() {
+    let usual = run(&[], |script| {
+        script.sql("a", "SELECT jobs", 2);
+        script.returns("id=1 id=2");
+        for (job, status) in [(1, 1), (1, 2), (2, 1)] {
+            script.sql("a", &format!("UPDATE jobs SET status = ? | status={status} id={job}"), 1);
+        }
+        for _ in 0..6 {
+            script.wait(5);
+            work_through(script, "a", &[], false);
+        }
+    });
+    let jobs = Jobs::of(&usual);
+    assert_eq!([1, 2, 3].map(|step| jobs.usual.asks_for_next_job(step)), [false, false, true]);
+}
+
+#[test]
 fn a_lock_has_a_successor_even_if_it_guards_other_work() {
     let work = |script: &mut Script, worker: &str, task: &str, lock: &str| {
         script.command(worker, "LLEN tasks", 1);

@@ -42,6 +42,12 @@ pub(crate) struct Value {
     pub(crate) text: String,
 }
 
+impl Value {
+    fn renamed(self, name: &str) -> Self {
+        Self { name: name.into(), ..self }
+    }
+}
+
 pub(crate) type NamedWords = BTreeSet<Value>;
 
 pub(crate) struct Messages<'a> {
@@ -94,23 +100,23 @@ impl<'a> Messages<'a> {
 
     /// The words that a call sends, each named only by its column, if it has one.
     pub(crate) fn sent_by_column(&self, call: usize) -> NamedWords {
-        let rename = |name: &str, value: Value| Value { name: name.into(), ..value };
-        let Some(cells) = &self.cells[call] else {
-            return self.sent(call).into_iter().map(|value| rename("", value)).collect();
-        };
-        let values = cells.written.iter().flatten().chain(&cells.conditions).flat_map(|cell| {
-            let column = cell.column.as_deref().unwrap_or_default();
-            self.of_text(&cell.value).into_iter().map(move |value| rename(column, value))
-        });
-        values.take(WORDS_MAX).collect()
+        match &self.cells[call] {
+            Some(cells) => self.by_column(cells.written.iter().flatten().chain(&cells.conditions)),
+            None => self.sent(call).into_iter().map(|value| value.renamed("")).collect(),
+        }
     }
 
-    /// The words that a call sends and an earlier one has returned. The column tells `id = 1` from `claimed = 1`.
-    pub(crate) fn passed_on(&self, earlier: usize, call: usize) -> NamedWords {
-        let returned = self.returned_words(earlier);
-        let mut words = self.sent_by_column(call);
-        words.retain(|word| returned.contains(&word.text));
-        words
+    /// The words of the rows that a call returns, each named only by its column.
+    pub(crate) fn returned_by_column(&self, call: usize) -> NamedWords {
+        self.by_column(self.cells[call].iter().flat_map(|cells| cells.returned.iter().flatten()))
+    }
+
+    fn by_column<'b>(&self, cells: impl Iterator<Item = &'b Cell>) -> NamedWords {
+        let values = cells.flat_map(|cell| {
+            let column = cell.column.as_deref().unwrap_or_default();
+            self.of_text(&cell.value).into_iter().map(move |value| value.renamed(column))
+        });
+        values.take(WORDS_MAX).collect()
     }
 
     fn sent(&self, call: usize) -> Vec<Value> {
