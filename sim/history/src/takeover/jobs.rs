@@ -28,6 +28,10 @@ impl Attempts<'_> {
         self.claims.iter().find(|claim| claim.steps.contains(&step))
     }
 
+    pub(super) fn first_write(&self, attempt: &Claim) -> Option<usize> {
+        attempt.steps.iter().copied().find(|step| self.call(*step).writes)
+    }
+
     /// The words that the attempt of a step had received before it.
     pub(super) fn received_words(&self, step: usize) -> Words {
         let calls = self.attempt_of(step).into_iter().flat_map(Claim::calls);
@@ -68,16 +72,16 @@ impl Attempts<'_> {
         if poll.writes || poll.kind == Kind::Push {
             return false;
         }
-        let Some(&first) = attempt.steps.iter().find(|call| self.call(**call).writes) else {
+        let Some(first) = self.first_write(attempt) else { return false };
+        if !self.is_same_request(step, self, first) {
             return false;
-        };
+        }
         let listed = self.messages.returned_words(attempt.call);
         let words = [first, step].map(|call| &self.messages.sent_words(call) & &listed);
         // Only its column tells `id = 1` from `claimed = 1`, but a write may have another name for that.
         let rows = self.messages.returned_by_column(attempt.call);
         let cells = [first, step].map(|call| &self.messages.sent_by_column(call) & &rows);
-        let is_other_job = each_has_its_own(&words) || each_has_its_own(&cells);
-        is_other_job && self.is_same_request(step, self, first)
+        each_has_its_own(&words) || each_has_its_own(&cells)
     }
 }
 
@@ -119,6 +123,14 @@ impl<'a> Jobs<'a> {
         let messages = Messages::of(history);
         let claims = claims(history, &messages, &self.habits);
         Attempts { history, messages, claims }
+    }
+
+    /// Whether a call of another run has been granted what a fault-free one with the same request was.
+    pub(super) fn is_granted(&self, run: &Attempts<'_>, call: usize, usual: usize) -> bool {
+        if let Some(Habit::Poll { .. }) = self.habits.of(self.usual.call(usual)) {
+            return self.habits.is_claim(run.history, &run.messages, call);
+        }
+        run.messages.own_answer(call) == self.usual.messages.own_answer(usual)
     }
 
     /// The stall before a call, if that is a step of a job.

@@ -5,7 +5,6 @@
 //! follows it before the next request does.
 
 use super::jobs::{Attempts, Jobs, Stall};
-use super::succession::Rivals;
 use crate::work::claims::Claim;
 use crate::work::messages::NamedWords;
 
@@ -23,7 +22,7 @@ impl ListedJobs {
         let usual = &jobs.usual;
         let attempt = jobs.attempt(stall);
         let steps = attempt.steps.iter().copied();
-        let first = steps.clone().find(|step| usual.call(*step).writes)?;
+        let first = usual.first_write(attempt)?;
         let is_request = |step: usize| step == first || usual.asks_for_next_job(step);
         let (earlier, later): (Vec<_>, Vec<_>) =
             steps.filter(|step| is_request(*step)).partition(|step| *step <= stall.step);
@@ -42,13 +41,17 @@ impl ListedJobs {
 
     /// Removes from a later attempt the jobs that it asks for before it gets a held one. Returns `None` if it asks for
     /// some, but gets no held one.
-    pub(super) fn held_part(&self, rivals: &Rivals<'_>, attempt: &Claim) -> Option<Claim> {
-        let Rivals { jobs, run, .. } = rivals;
+    pub(super) fn held_part(
+        &self,
+        jobs: &Jobs<'_>,
+        run: &Attempts<'_>,
+        attempt: &Claim,
+    ) -> Option<Claim> {
         let is_request = |step: usize| run.is_same_request(step, &jobs.usual, self.request);
         let takes_over = |step: usize| {
             let call = run.call(step);
             let is_granted = if is_request(step) {
-                rivals.is_granted(step, self.request)
+                jobs.is_granted(run, step, self.request)
                     || writes_after(run, attempt, step, is_request)
             } else {
                 // No fault-free run shows a write that only recovers jobs.

@@ -104,7 +104,10 @@ impl Jobs<'_> {
             let has_lock = |lease| rivals.takes_lock(claim, lease);
             let is_successor = match self.election(stall) {
                 Some(election) => rivals.grant(election, step).is_some(),
-                None => rivals.is_same_work(claim, step, &job) || lease.is_some_and(has_lock),
+                None => {
+                    part.is_some() && rivals.is_same_work(claim, step, &job)
+                        || lease.is_some_and(has_lock)
+                }
             };
             if !is_successor {
                 continue;
@@ -149,9 +152,10 @@ impl Rivals<'_> {
         JobIdentity { own_words: self.own_words(), listed: ListedJobs::at(self.jobs, self.stall) }
     }
 
-    fn held_part(&self, attempt: &Claim, job: &JobIdentity) -> Option<Claim> {
+    /// The part of an attempt that may be at the stalled job. `None` if it only gets other jobs of a list.
+    pub(super) fn held_part(&self, attempt: &Claim, job: &JobIdentity) -> Option<Claim> {
         match &job.listed {
-            Some(listed) => listed.held_part(self, attempt),
+            Some(listed) => listed.held_part(self.jobs, self.run, attempt),
             None => Some(attempt.clone()),
         }
     }
@@ -179,9 +183,6 @@ impl Rivals<'_> {
 
     /// Whether an attempt is at the stalled job, by what it has said up to the request of its `step`.
     pub(super) fn is_same_work(&self, claim: &Claim, step: usize, job: &JobIdentity) -> bool {
-        if self.held_part(claim, job).is_none() {
-            return false;
-        }
         let own = &job.own_words;
         if own.len() == 1 {
             return true;
@@ -193,14 +194,6 @@ impl Rivals<'_> {
         others.iter().all(|(_, count)| *count < stalled[0].1)
     }
 
-    /// Whether a call has been granted what a fault-free one with the same request was.
-    pub(super) fn is_granted(&self, call: usize, usual: usize) -> bool {
-        if let Some(Habit::Poll { .. }) = self.jobs.habits.of(self.jobs.usual.call(usual)) {
-            return self.jobs.habits.is_claim(self.run.history, &self.run.messages, call);
-        }
-        self.run.messages.own_answer(call) == self.jobs.usual.messages.own_answer(usual)
-    }
-
     /// The first call since the stall with which the host of a `step` was granted what a fault-free call was.
     fn grant(&self, usual: usize, step: usize) -> Option<usize> {
         let target = Target::of(self.jobs.usual.call(usual));
@@ -210,7 +203,7 @@ impl Rivals<'_> {
             call.at_ns > stalled_ns
                 && call.host.name == self.run.call(step).host.name
                 && Target::of(call) == target
-                && self.is_granted(*index, usual)
+                && self.jobs.is_granted(self.run, *index, usual)
         })
     }
 
@@ -222,7 +215,7 @@ impl Rivals<'_> {
             let call = self.run.call(*index);
             call.answered_ns > Some(stalled_ns)
                 && Target::of(call) == target
-                && !self.is_granted(*index, usual)
+                && !self.jobs.is_granted(self.run, *index, usual)
         })
     }
 
@@ -251,7 +244,7 @@ impl Rivals<'_> {
         let Some(call) = self.alike(claim, lease) else { return false };
         lease != self.stall.claim
             && self.run.call(call).writes
-            && self.is_granted(call, lease)
+            && self.jobs.is_granted(self.run, call, lease)
             && self.names_lock(call, lease)
             && self.refusals(lease, call).any(|refusal| self.names_lock(refusal, lease))
     }

@@ -324,12 +324,13 @@ impl Judge<'_> {
                 let own = run.call(*call);
                 Target::of(own) == lease
                     && held_ns.contains(&own.end_ns())
-                    && self.rivals.is_granted(*call, *first_claim)
+                    && jobs.is_granted(run, *call, *first_claim)
             })?;
             let is_same = if jobs.habits.is_election(run.call(call)) {
                 held.host.name != run.call(call).host.name
             } else if *first_claim == stall.claim {
-                self.rivals.is_same_work(attempt, usize::MAX, &job)
+                self.rivals.held_part(attempt, &job).is_some()
+                    && self.rivals.is_same_work(attempt, usize::MAX, &job)
             } else {
                 self.rivals.names_lock(call, *first_claim)
             };
