@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use holdover_wire::Change;
+use holdover_wire::{Change, ResponseClass};
 
 use crate::comparison::is_generated;
 use crate::history::History;
@@ -10,7 +10,7 @@ use crate::operation::{Kind, Operation, Store};
 use crate::text::Words;
 use crate::work::claims::{Claim, claims};
 use crate::work::habits::{Habit, Habits};
-use crate::work::messages::{Messages, Target, words};
+use crate::work::messages::{Messages, NamedWords, Target, words};
 
 /// The attempts of one run.
 pub(super) struct Attempts<'a> {
@@ -26,10 +26,6 @@ impl Attempts<'_> {
 
     fn attempt_of(&self, step: usize) -> Option<&Claim> {
         self.claims.iter().find(|claim| claim.steps.contains(&step))
-    }
-
-    pub(super) fn first_write(&self, attempt: &Claim) -> Option<usize> {
-        attempt.steps.iter().copied().find(|step| self.call(*step).writes)
     }
 
     /// The words that the attempt of a step had received before it.
@@ -64,29 +60,58 @@ impl Attempts<'_> {
             && other_name.is_subset(&run.received_words(other))
     }
 
-    /// If a poll has only listed jobs, the first write of its attempt asks for one of them. Returns whether a step
-    /// repeats that write for another job of the list.
-    pub(super) fn asks_for_next_job(&self, step: usize) -> bool {
-        let Some(attempt) = self.attempt_of(step) else { return false };
+    /// If a poll has only listed jobs, the first write of its attempt asks for one of them. Returns that step, and those
+    /// that repeat it for another job of the list. A repetition for a job that was granted may finish it instead.
+    pub(super) fn requests_for_jobs(&self, attempt: &Claim) -> Vec<usize> {
         let poll = self.call(attempt.call);
         if poll.writes || poll.kind == Kind::Push {
-            return false;
+            return Vec::new();
         }
-        let Some(first) = self.first_write(attempt) else { return false };
-        if !self.is_same_request(step, self, first) {
-            return false;
-        }
+        let mut steps = attempt.steps.iter().copied();
+        let Some(first) = steps.find(|step| self.call(*step).writes) else { return Vec::new() };
         let listed = self.messages.returned_words(attempt.call);
-        let words = [first, step].map(|call| &self.messages.sent_words(call) & &listed);
-        // Only its column tells `id = 1` from `claimed = 1`, but a write may have another name for that.
         let rows = self.messages.returned_by_column(attempt.call);
-        let cells = [first, step].map(|call| &self.messages.sent_by_column(call) & &rows);
-        each_has_its_own(&words) || each_has_its_own(&cells)
+        let job_of = |step: usize| {
+            let sent = self.messages.sent_by_column(step);
+            let words: Words = sent.iter().map(|word| word.text.clone()).collect();
+            ListedValues { words: &words & &listed, cells: &sent & &rows }
+        };
+        let mut requests = vec![first];
+        let mut known_jobs = vec![job_of(first)];
+        for step in steps.filter(|step| self.is_same_request(*step, self, first)) {
+            let job = job_of(step);
+            if known_jobs.iter().all(|known| job.names_other_job(known)) {
+                requests.push(step);
+                if self.call(step).delivery.served == Some(ResponseClass::Success) {
+                    known_jobs.push(job);
+                }
+            }
+        }
+        requests
+    }
+
+    /// Whether a step is one of its attempt's [requests for jobs](Self::requests_for_jobs), but not the first.
+    pub(super) fn asks_for_next_job(&self, step: usize) -> bool {
+        let Some(attempt) = self.attempt_of(step) else { return false };
+        self.requests_for_jobs(attempt).iter().skip(1).any(|request| *request == step)
+    }
+}
+
+/// The values of a list that one request sends.
+struct ListedValues {
+    words: Words,
+    cells: NamedWords,
+}
+
+impl ListedValues {
+    /// Only its column tells `id = 1` from `claimed = 1`, but a write may have another name for that.
+    fn names_other_job(&self, other: &Self) -> bool {
+        each_has_its_own(&self.words, &other.words) || each_has_its_own(&self.cells, &other.cells)
     }
 }
 
 /// Whether each set has an item that the other lacks.
-fn each_has_its_own<T: Ord>([first, second]: &[BTreeSet<T>; 2]) -> bool {
+fn each_has_its_own<T: Ord>(first: &BTreeSet<T>, second: &BTreeSet<T>) -> bool {
     !first.is_subset(second) && !second.is_subset(first)
 }
 

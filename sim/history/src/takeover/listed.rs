@@ -21,11 +21,10 @@ impl ListedJobs {
     pub(super) fn at(jobs: &Jobs<'_>, stall: Stall) -> Option<Self> {
         let usual = &jobs.usual;
         let attempt = jobs.attempt(stall);
-        let steps = attempt.steps.iter().copied();
-        let first = usual.first_write(attempt)?;
-        let is_request = |step: usize| step == first || usual.asks_for_next_job(step);
-        let (earlier, later): (Vec<_>, Vec<_>) =
-            steps.filter(|step| is_request(*step)).partition(|step| *step <= stall.step);
+        let requests = usual.requests_for_jobs(attempt);
+        let is_request = |step: usize| requests.contains(&step);
+        let (earlier, later) =
+            requests.split_at(requests.partition_point(|step| *step <= stall.step));
         let request = *earlier.last()?;
         if later.is_empty() || !writes_after(usual, attempt, request, is_request) {
             return None;

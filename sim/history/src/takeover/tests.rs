@@ -165,6 +165,50 @@ fn a_status_with_the_number_of_a_listed_job_asks_for_none() {
     assert_eq!([1, 2, 3].map(|step| jobs.usual.asks_for_next_job(step)), [false, false, true]);
 }
 
+/// The requests for jobs among the calls with which `a` polls and works.
+fn requests_for_jobs(work: impl Fn(&mut Script)) -> Vec<usize> {
+    let usual = run(&[], |script| {
+        work(script);
+        for _ in 0..6 {
+            script.wait(5);
+            work_through(script, "a", &[], false);
+        }
+    });
+    let attempts = Jobs::of(&usual).usual;
+    attempts.requests_for_jobs(&attempts.claims[0])
+}
+
+#[test]
+fn the_statement_of_a_claim_may_also_finish_any_job_that_it_has_got() {
+    let requests = requests_for_jobs(|script| {
+        script.sql("a", "SELECT jobs", 3);
+        script.returns("id=1 id=2 id=3");
+        for (job, state, rows) in
+            [(1, "busy", 0), (2, "busy", 0), (2, "busy", 1), (2, "done", 1), (3, "busy", 1)]
+        {
+            script.sql("a", &format!("UPDATE jobs SET state = ? | state={state} id={job}"), rows);
+        }
+    });
+    assert_eq!(requests, [1, 2, 3, 5]);
+}
+
+#[test]
+fn the_numbers_of_a_script_name_no_job() {
+    let requests = requests_for_jobs(|script| {
+        script.sql("a", "SELECT jobs", 2);
+        script.returns("id=1 id=2");
+        for job in [1, 2] {
+            script.command_at(
+                "a",
+                "EVAL lock",
+                &format!("EVAL lock(KEYS[1],ARGV[2]) 1 lock:{job}"),
+                1,
+            );
+        }
+    });
+    assert_eq!(requests, [1, 2]);
+}
+
 #[test]
 fn a_lock_has_a_successor_even_if_it_guards_other_work() {
     let work = |script: &mut Script, worker: &str, task: &str, lock: &str| {

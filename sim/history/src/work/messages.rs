@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use holdover_wire::{Cell, Cells, Request, ResponseClass};
+use holdover_wire::{Cell, Cells, Request, ResponseClass, redis};
 
 use crate::comparison::{hide_replicas, replace_words};
 use crate::history::History;
@@ -98,12 +98,19 @@ impl<'a> Messages<'a> {
             .collect()
     }
 
-    /// The words that a call sends, each named only by its column, if it has one.
+    /// The values that a call sends, each named only by its column, if it has one.
     pub(crate) fn sent_by_column(&self, call: usize) -> NamedWords {
-        match &self.cells[call] {
-            Some(cells) => self.by_column(cells.written.iter().flatten().chain(&cells.conditions)),
-            None => self.sent(call).into_iter().map(|value| value.renamed("")).collect(),
+        if let Some(cells) = &self.cells[call] {
+            return self.by_column(cells.written.iter().flatten().chain(&cells.conditions));
         }
+        // A script's `KEYS[1]` and its number of keys would pass for job 1.
+        let operands = redis::operands(&self.history.operations[call].sent.concat());
+        let values = if operands.is_empty() {
+            self.sent(call)
+        } else {
+            self.of_text(&String::from_utf8_lossy(&operands.join(&b' ')))
+        };
+        values.into_iter().map(|value| value.renamed("")).collect()
     }
 
     /// The words of the rows that a call returns, each named only by its column.

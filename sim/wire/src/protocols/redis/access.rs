@@ -39,8 +39,8 @@ pub struct KeyAccess {
     pub sets_expiry: bool,
 }
 
-/// The accesses of a client's commands, in order. The bytes of another protocol have none.
-pub fn accesses(mut commands: &[u8]) -> Vec<KeyAccess> {
+/// The name and the arguments of each of a client's commands. The bytes of another protocol have none.
+fn split(mut commands: &[u8]) -> Vec<(String, Vec<Bytes>)> {
     let mut all = Vec::new();
     if !matches!(command::detect(commands), Detection::Yes) {
         return all;
@@ -51,12 +51,33 @@ pub fn accesses(mut commands: &[u8]) -> Vec<KeyAccess> {
     while let Some((range, _)) = scanner.next(&mut commands, Side::Client) {
         let Some(words) = command::words(&whole.slice(range)) else { break };
         let Some((name, arguments)) = words.split_first() else { break };
-        let name = String::from_utf8_lossy(name).to_ascii_uppercase();
+        all.push((String::from_utf8_lossy(name).to_ascii_uppercase(), arguments.to_vec()));
+    }
+    all
+}
+
+/// Whether the first two arguments of a command are a script and its number of keys.
+fn calls_script(name: &str) -> bool {
+    matches!(name, "EVAL" | "EVALSHA" | "EVALSHA_RO" | "EVAL_RO" | "FCALL" | "FCALL_RO")
+}
+
+/// The arguments of a client's commands, without any script and its number of keys. The bytes of another protocol have none.
+pub fn operands(commands: &[u8]) -> Vec<Bytes> {
+    let of_command = |(name, arguments): (String, Vec<Bytes>)| {
+        arguments.into_iter().skip(if calls_script(&name) { 2 } else { 0 })
+    };
+    split(commands).into_iter().flat_map(of_command).collect()
+}
+
+/// The accesses of a client's commands, in order. The bytes of another protocol have none.
+pub fn accesses(commands: &[u8]) -> Vec<KeyAccess> {
+    let mut all = Vec::new();
+    for (name, arguments) in split(commands) {
         let is_guard = matches!(&*name, "SETNX" | "WATCH")
             || name == "SET" && arguments.iter().skip(2).any(|option| is_among("NX", option));
         let change = change(&name);
-        let sets_expiry = sets_expiry(&name, arguments);
-        let keys = keys(&name, arguments).into_iter();
+        let sets_expiry = sets_expiry(&name, &arguments);
+        let keys = keys(&name, &arguments).into_iter();
         all.extend(keys.map(|key| KeyAccess { key: key.clone(), change, is_guard, sets_expiry }));
     }
     all
@@ -105,7 +126,7 @@ fn keys<'a>(name: &str, arguments: &'a [Bytes]) -> Vec<&'a Bytes> {
         "BLPOP" | "BRPOP" | "BZPOPMAX" | "BZPOPMIN" => {
             all.take(arguments.len().saturating_sub(1)).collect()
         }
-        "EVAL" | "EVALSHA" | "EVALSHA_RO" | "EVAL_RO" | "FCALL" | "FCALL_RO" => {
+        _ if calls_script(name) => {
             let count = arguments.get(1).and_then(|count| str::from_utf8(count).ok()?.parse().ok());
             all.skip(2).take(count.unwrap_or(0)).collect()
         }

@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use resp_rs::resp3::parse_frame;
 
-pub use self::access::{KeyAccess, accesses};
+pub use self::access::{KeyAccess, accesses, operands};
 use self::command::is_among;
 pub use self::command::script;
 use self::scanner::Scanner;
