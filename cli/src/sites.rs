@@ -59,7 +59,8 @@ impl SiteChoice {
     pub(crate) fn apply(&self, mut sweep: Sweep) -> Result<Sweep, Problem> {
         if self.is_given() && !sweep.has_sites() {
             return Err(
-                "--depth and --focus apply only to a system with programs or decoded traffic"
+                "--depth and --focus apply only to a system with programs or decoded traffic; name a \
+                 system file, or write one with `holdover init`"
                     .into(),
             );
         }
