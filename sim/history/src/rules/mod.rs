@@ -11,6 +11,7 @@ mod doubled;
 pub mod duplicates;
 pub mod finishes;
 pub mod ids;
+mod inputs;
 pub mod keys;
 pub mod late;
 pub mod marked;

@@ -11,7 +11,7 @@ use crate::operation::Operation;
 use crate::text::{Words, has_digit, text_of};
 
 /// Longer messages are bulk data, and have their ids near the start.
-const WORDS_MAX: usize = 400;
+pub(crate) const WORDS_MAX: usize = 400;
 
 /// A request to a role, from any host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -1,5 +1,6 @@
 """Virus scans. Each worker lists the due jobs, and claims them one by one. Bug: it stores a result without its claim."""
 
+import os
 import sys
 
 from kit import FIXED, Json, Response, call, every, ok, serve
@@ -11,6 +12,7 @@ CLAIM = (
     f" WHERE id = %s AND {DUE} RETURNING retry"
 )
 FINISH = "UPDATE jobs SET done = true, result = %s WHERE id = %s"
+scanned: set[str] = set()
 
 
 def handle(_path: str, body: Json) -> Response:
@@ -18,6 +20,13 @@ def handle(_path: str, body: Json) -> Response:
         query("INSERT INTO jobs (name) SELECT unnest(%s) ON CONFLICT DO NOTHING", body["names"])
         return 200, {}
     return 200, dict(query("SELECT name, result FROM jobs WHERE done ORDER BY id"))
+
+
+def inspect(path: str, _body: Json) -> Response:
+    """The scanner may know more by the second scan of a file."""
+    verdict = os.environ["SECOND_VERDICT"] if path in scanned else "clean"
+    scanned.add(path)
+    return 200, {"verdict": verdict}
 
 
 def scan(name: str) -> str:
@@ -38,6 +47,6 @@ def work() -> None:
 if sys.argv[1] == "web":
     serve(handle)
 elif sys.argv[1] == "scanner":
-    serve(lambda _path, _body: (200, {"verdict": "clean"}))
+    serve(inspect)
 else:
     every(5, work)

@@ -6,6 +6,7 @@ mod cleanup;
 mod driver;
 mod effects;
 mod ids;
+mod inputs;
 mod marks;
 mod owners;
 mod race;

@@ -15,6 +15,7 @@ use crate::operation::HostKind;
 use crate::rows::mask::{MASK, id_of};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, kinds};
 use crate::rules::attempts;
+use crate::rules::inputs::ChangedInputs;
 use crate::rules::missing::Experiment;
 use crate::rules::tally::Tally;
 use crate::rules::violation::Doubt;
@@ -29,6 +30,7 @@ pub(super) struct Comparison<'a, 'b> {
     pub(super) claims: &'b Claims,
     /// The names that only the run has written.
     pub(super) new_names: &'b Words,
+    pub(super) inputs: ChangedInputs,
     /// The order of its webhooks, beside that in `bounds.most`.
     pub(super) order: Order,
     /// Repeats `bounds.most` without some requests.
@@ -103,7 +105,10 @@ impl<'a> Comparison<'a, '_> {
             // A late job may write newer values with the same statement, and those are then right.
             let is_needed = |write: &RowWrite| {
                 kinds::statement_count(self.run, write) < kinds::statement_count(reference, write)
-                    || table.rows.iter().any(|row| values::lacks_word(row, &write.names))
+                    || table
+                        .rows
+                        .iter()
+                        .any(|row| values::lacks_word(row, &write.names, &self.inputs))
                         && overlap::requests(self.run, table).next().is_none()
             };
             let writes = kinds::writes_to(reference, table).filter(|write| {
@@ -517,6 +522,7 @@ impl<'a> Comparison<'a, '_> {
             has_failed_attempt: run.has_failed_attempt(),
             is_queue: self.claims.is_queue(table),
             new_names: self.new_names,
+            inputs: &self.inputs,
             sent,
         })
     }

@@ -31,6 +31,7 @@ mod values;
 use std::collections::BTreeSet;
 
 use super::finishes;
+use super::inputs::ChangedInputs;
 use super::missing::Experiment;
 use super::violation::Doubt;
 use crate::baseline::Baseline;
@@ -242,8 +243,9 @@ pub fn judge(
     let against_most = against(bounds.most)?;
     let new_names = &baseline.write_kinds.new_names(run);
     let order = order::of(run, bounds.most);
+    let inputs = ChangedInputs::of(run, bounds.most);
     let comparison =
-        Comparison { run, bounds, baseline, claims: &claims, new_names, order, experiment };
+        Comparison { run, bounds, baseline, claims: &claims, new_names, inputs, order, experiment };
     let owed = match bounds.least {
         Some(least) => comparison.beyond_both(&against_most, against(least)?, least),
         None => against_most.clone(),

@@ -4,6 +4,7 @@ use holdover_standin::words;
 
 use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, has_grown_by};
+use crate::rules::inputs::ChangedInputs;
 use crate::text::Words;
 
 /// What the run's writes and requests show about a table.
@@ -47,6 +48,7 @@ pub(super) struct Evidence<'a> {
     pub(super) is_queue: bool,
     /// The names that only this run has written.
     pub(super) new_names: &'a Words,
+    pub(super) inputs: &'a ChangedInputs,
     /// The amounts that the run's clients may have sent.
     pub(super) sent: &'a Words,
 }
@@ -85,12 +87,22 @@ pub(super) fn has_word(row: &RowDifference, names: &Words) -> bool {
         .any(|word| names.contains(word))
 }
 
-/// Whether the values in which a row differs have one of these words in the reference.
-pub(super) fn lacks_word(row: &RowDifference, names: &Words) -> bool {
-    has_word(
-        &RowDifference { own: row.usual.clone(), usual: row.own.clone(), ..row.clone() },
-        names,
-    )
+/// Whether the values in which a row differs have one of these words in the reference, and no other input has replaced it.
+pub(super) fn lacks_word(row: &RowDifference, names: &Words, inputs: &ChangedInputs) -> bool {
+    let mut reversed =
+        RowDifference { own: row.usual.clone(), usual: row.own.clone(), ..row.clone() };
+    reversed.columns.retain(|column| !is_input(row, column, inputs));
+    has_word(&reversed, names)
+}
+
+/// Whether a column differs only as the answer of a source does.
+fn is_input(row: &RowDifference, column: &str, inputs: &ChangedInputs) -> bool {
+    let [Some(own), Some(usual)] =
+        row.documents_of(column).unwrap_or_else(|| row.values_of(column))
+    else {
+        return false;
+    };
+    inputs.explain(own, usual)
 }
 
 /// The words of the columns in which two versions of a row differ, in the run and in the reference.
@@ -135,6 +147,9 @@ fn read_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
 
 /// A document with varying leaves often describes the latest attempt, so only a doubled amount in it is certain.
 fn read_column(row: &RowDifference, column: &str, evidence: &Evidence<'_>) -> Reading {
+    if is_input(row, column, evidence.inputs) {
+        return Reading::Unexplained;
+    }
     let Some(documents) = row.documents_of(column) else {
         return read_value(row, column, row.values_of(column), evidence);
     };
@@ -157,14 +172,18 @@ fn read_column(row: &RowDifference, column: &str, evidence: &Evidence<'_>) -> Re
 fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
     let readings = row.columns.iter().map(|column| {
         let values = row.values_of(column);
-        if row.documents_of(column).is_some()
+        if is_input(row, column, evidence.inputs) {
+            Reading::Unexplained
+        } else if row.documents_of(column).is_some()
             && read_column(row, column, evidence) == Reading::Repeated
         {
             Reading::Repeated
         } else if !row.differs_in_number(column)
             || read_value(row, column, values, evidence) != Reading::Repeated
         {
-            Reading::Recorded
+            // A new word that a source has supplied need not record a failure.
+            let has_input = values[0].is_some_and(|own| evidence.inputs.occur_in(own));
+            if has_input { Reading::Unexplained } else { Reading::Recorded }
         } else if is_off_by_amount(values, evidence.sent, evidence.further_writes) {
             Reading::Repeated
         } else {

@@ -17,6 +17,7 @@ use self::weight::Scale;
 pub use self::weight::Weight;
 pub(crate) use self::weight::is_bookkeeping;
 pub use self::witness::{may_show_work, witnesses};
+use super::inputs::ChangedInputs;
 use super::missing::{Experiment, Notice};
 use super::numbers::are_equal;
 use crate::baseline::Baseline;
@@ -149,6 +150,7 @@ pub fn judge(
         circumstances,
         writes: &writes,
         sent,
+        inputs: ChangedInputs::of(run, reference),
     };
     let mut all: Vec<_> = differences.into_iter().map(|one| scale.weigh(one)).collect();
     if !circumstances.is_race {

@@ -13,6 +13,7 @@ use crate::comparison::replace_words;
 use crate::history::History;
 use crate::operation::{HostKind, Operation};
 use crate::rows::suggests_log;
+use crate::rules::inputs::ChangedInputs;
 use crate::rules::superseded::Versions;
 use crate::state::writes::Writes;
 use crate::state::{
@@ -119,6 +120,7 @@ pub(super) struct Scale<'a> {
     pub(super) writes: &'a Writes,
     /// The words that the run's clients have sent.
     pub(super) sent: Words,
+    pub(super) inputs: ChangedInputs,
 }
 
 impl Scale<'_> {
@@ -207,6 +209,13 @@ impl Scale<'_> {
         versions.newer_request(self.run, self.reference).is_some()
     }
 
+    /// Whether each value of a field differs only as the answer of a source does.
+    fn is_input(&self, field: &FieldDifference) -> bool {
+        field.own.iter().all(|own| {
+            field.usual.iter().any(|usual| self.inputs.explain(&own.timeless, &usual.timeless))
+        })
+    }
+
     /// The weight of a field, in a collection that has lost or changed some value.
     fn of_field(&self, id: &CollectionId, field: &FieldDifference) -> Weight {
         let name = name_of(id, field);
@@ -225,6 +234,7 @@ impl Scale<'_> {
         let doubts = [
             is_bookkeeping(name),
             field.path == SIZE,
+            is_changed && self.is_input(field),
             is_id(name)
                 && is_changed
                 && !is_chosen(field, self.run)

@@ -1,0 +1,87 @@
+//! The answers that a run has got from a source, and its reference has not.
+//!
+//! A *source* is a host that is only read: it gets no write, calls nobody and writes no table. No work can change its
+//! answers, so they are inputs. For example, a scanner says `clean` to a worker that then crashes, and `infected` to its
+//! successor. The reference stores `clean`, but that does not show that `infected` is wrong.
+//!
+//! Only a value that copies the answer's words is recognised. Equal words may be chance, so it still raises a question.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::history::History;
+use crate::operation::{HostKind, Kind};
+use crate::text::{Words, surplus, text_of};
+use crate::work::messages::{WORDS_MAX, words};
+
+/// The requests to sources that a run has had answered in new words.
+pub(super) struct ChangedInputs(Vec<ChangedAnswer>);
+
+struct ChangedAnswer {
+    /// The words of the reference's answers.
+    usual: Words,
+    /// Those that only the run's answers have.
+    new: Words,
+}
+
+impl ChangedInputs {
+    pub(super) fn of(run: &History, reference: &History) -> Self {
+        let own = answers(run);
+        let changes = answers(reference).into_iter().filter_map(|(request, usual)| {
+            let new = own.get(&request)? - &usual;
+            (!new.is_empty()).then_some(ChangedAnswer { usual, new })
+        });
+        Self(changes.collect())
+    }
+
+    /// Whether a value of the run differs from the reference's only as the answers to one request do.
+    pub(super) fn explain(&self, own: &str, usual: &str) -> bool {
+        // Any damage after the first words would go unseen.
+        if self.0.is_empty() || [own, usual].iter().any(|text| words(text).len() == WORDS_MAX) {
+            return false;
+        }
+        let added = further_words(own, usual);
+        let removed = further_words(usual, own);
+        // A doubled count goes from 1 to 2, as a source's own counter does.
+        let is_distinct = added.iter().any(|word| word.len() > 1);
+        let is_origin = |answer: &ChangedAnswer| {
+            added.is_subset(&answer.new) && removed.is_subset(&answer.usual)
+        };
+        is_distinct && !removed.is_empty() && self.0.iter().any(is_origin)
+    }
+
+    /// Whether a value of the run has any word of a changed answer.
+    pub(super) fn occur_in(&self, own: &str) -> bool {
+        self.0
+            .iter()
+            .any(|answer| words(own).iter().any(|word| word.len() > 1 && answer.new.contains(word)))
+    }
+}
+
+/// The words that a text has more often than another.
+fn further_words(text: &str, other: &str) -> Words {
+    surplus(words(text), words(other), String::clone).into_iter().collect()
+}
+
+/// The words of the successful answers that servers have received, for each source and request.
+fn answers(history: &History) -> BTreeMap<(&str, String), Words> {
+    let mut active_roles: BTreeSet<_> =
+        history.row_writes.iter().map(|write| &write.store).collect();
+    for call in history.operations.iter().filter(|call| call.kind == Kind::Call) {
+        active_roles.insert(&call.host.role);
+        if call.writes || call.delivery.store.is_some() {
+            active_roles.extend(call.peer.as_ref().map(|peer| &peer.role));
+        }
+    }
+    let mut answers = BTreeMap::<_, Words>::new();
+    for (call, outcome) in history.operations.iter().zip(&history.outcomes) {
+        if let Some(peer) = &call.peer
+            && !active_roles.contains(&peer.role)
+            && call.host.kind == HostKind::Server
+            && outcome.is_confirmed
+        {
+            let request = (&*peer.role, text_of(&call.sent));
+            answers.entry(request).or_default().extend(words(&text_of(&call.returned)));
+        }
+    }
+    answers
+}
