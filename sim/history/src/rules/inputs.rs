@@ -1,10 +1,11 @@
 //! The answers that a run has got from a source, and its reference has not.
 //!
-//! A *source* is a host that is only read: it gets no write, calls nobody and writes no table. No work can change its
-//! answers, so they are inputs. For example, a scanner says `clean` to a worker that then crashes, and `infected` to its
-//! successor. The reference stores `clean`, but that does not show that `infected` is wrong.
+//! A *source* is a host that is only read: it gets no write, calls nobody, writes no table and has not been restarted.
+//! Its answers are taken for inputs. For example, a scanner says `clean` to a worker that then crashes, and `infected` to
+//! its successor. The reference stores `clean`, but that does not show that `infected` is wrong.
 //!
-//! Only a value that copies the answer's words is recognised. Equal words may be chance, so it still raises a question.
+//! Only a value that copies the answer's words is recognised. Equal words may be chance, and a read may consume
+//! something, so it still raises a question.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,16 +20,21 @@ pub(super) struct ChangedInputs(Vec<ChangedAnswer>);
 struct ChangedAnswer {
     /// The words of the reference's answers.
     usual: Words,
-    /// Those that only the run's answers have.
+    /// Those that an answer in the run has more often than any of these. A value may also be the name of a field.
     new: Words,
 }
+
+/// The most occurrences of each word in one answer.
+type WordCounts = BTreeMap<String, usize>;
 
 impl ChangedInputs {
     pub(super) fn of(run: &History, reference: &History) -> Self {
         let own = answers(run);
         let changes = answers(reference).into_iter().filter_map(|(request, usual)| {
-            let new = own.get(&request)? - &usual;
-            (!new.is_empty()).then_some(ChangedAnswer { usual, new })
+            let counts = own.get(&request)?.iter();
+            let further = counts.filter(|(word, count)| usual.get(*word) < Some(count));
+            let new: Words = further.map(|(word, _)| word.clone()).collect();
+            (!new.is_empty()).then(|| ChangedAnswer { usual: usual.into_keys().collect(), new })
         });
         Self(changes.collect())
     }
@@ -63,7 +69,7 @@ fn further_words(text: &str, other: &str) -> Words {
 }
 
 /// The words of the successful answers that servers have received, for each source and request.
-fn answers(history: &History) -> BTreeMap<(&str, String), Words> {
+fn answers(history: &History) -> BTreeMap<(&str, String), WordCounts> {
     let mut active_roles: BTreeSet<_> =
         history.row_writes.iter().map(|write| &write.store).collect();
     for call in history.operations.iter().filter(|call| call.kind == Kind::Call) {
@@ -72,15 +78,22 @@ fn answers(history: &History) -> BTreeMap<(&str, String), Words> {
             active_roles.extend(call.peer.as_ref().map(|peer| &peer.role));
         }
     }
-    let mut answers = BTreeMap::<_, Words>::new();
+    let mut answers = BTreeMap::<_, WordCounts>::new();
     for (call, outcome) in history.operations.iter().zip(&history.outcomes) {
         if let Some(peer) = &call.peer
             && !active_roles.contains(&peer.role)
             && call.host.kind == HostKind::Server
             && outcome.is_confirmed
+            && !history.has_stopped(&peer.name, [0, call.end_ns()])
         {
             let request = (&*peer.role, text_of(&call.sent));
-            answers.entry(request).or_default().extend(words(&text_of(&call.returned)));
+            let counts = answers.entry(request).or_default();
+            let mut answer = words(&text_of(&call.returned));
+            answer.sort_unstable();
+            for copies in answer.chunk_by(String::eq) {
+                let count = counts.entry(copies[0].clone()).or_default();
+                *count = copies.len().max(*count);
+            }
         }
     }
     answers

@@ -51,7 +51,6 @@ fn scan(
     run.into()
 }
 
-/// The reference gets only the first answer.
 fn assert_verdict(
     answers: &[&'static str],
     result: &str,
@@ -59,14 +58,24 @@ fn assert_verdict(
     expected: &str,
 ) {
     for store in [Store::Rows, Store::Keys, Store::Files, Store::Reads] {
-        let usual = scan(store, &answers[..1], answers[0], prepare);
-        let run = Literal::new(&usual, &[&scan(store, answers, result, prepare)]);
-        let mut driver =
-            Driver::new(Setup { has_stores: true, has_state: true, ..Setup::default() });
-        let stage = if store == Store::Rows { Stage::Work } else { Stage::State };
-        let verdict = verdict(&mut driver, stage, &run);
+        let verdict = verdict_in(store, answers, result, prepare);
         assert!(verdict.starts_with(expected), "{result} of {answers:?} in {store:?}: {verdict}");
     }
+}
+
+/// The reference gets only the first answer, and stores its last value.
+fn verdict_in(
+    store: Store,
+    answers: &[&'static str],
+    result: &str,
+    prepare: fn(&mut Script),
+) -> String {
+    let usual_result = answers[0].rsplit('"').nth(1).unwrap_or(answers[0]);
+    let usual = scan(store, &answers[..1], usual_result, prepare);
+    let run = Literal::new(&usual, &[&scan(store, answers, result, prepare)]);
+    let mut driver = Driver::new(Setup { has_stores: true, has_state: true, ..Setup::default() });
+    let stage = if store == Store::Rows { Stage::Work } else { Stage::State };
+    verdict(&mut driver, stage, &run)
 }
 
 #[test]
@@ -74,6 +83,8 @@ fn the_new_answer_of_a_source_raises_a_question() {
     assert_verdict(&["clean", "infected"], "infected", |_| {}, "asks");
     assert_verdict(&["clean", "suspect"], "suspect", |_| {}, "asks");
     assert_verdict(&["1.25", "1.31"], "1.31", |_| {}, "asks");
+    let flagged = [r#"{"infected":false,"is":"clean"}"#, r#"{"infected":true,"is":"infected"}"#];
+    assert_verdict(&flagged, "infected", |_| {}, "asks");
 }
 
 #[test]
@@ -95,4 +106,19 @@ fn an_answer_that_work_may_have_changed_fails() {
         |script: &mut Script| script.request_between(["scanner", "web"], "GET /flags", |_| "");
     assert_verdict(&["clean", "infected"], "infected", writes, "fails");
     assert_verdict(&["clean", "infected"], "infected", forwards, "fails");
+}
+
+#[test]
+fn an_answer_after_a_restart_fails() {
+    assert_verdict(&["clean", "infected"], "infected", |script| script.kill("scanner"), "fails");
+}
+
+#[test]
+fn a_state_of_failure_counts_as_one_even_if_a_source_has_supplied_it() {
+    for state in ["declined", "error"] {
+        let own = verdict_in(Store::Rows, &["clean", "clean"], state, |_| {});
+        let supplied = verdict_in(Store::Rows, &["clean", state], state, |_| {});
+        assert_eq!(supplied, own, "{state}");
+        assert!(!supplied.starts_with("asks") && !supplied.starts_with("fails"), "{supplied}");
+    }
 }

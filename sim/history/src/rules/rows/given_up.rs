@@ -9,31 +9,16 @@
 use holdover_standin::words;
 use holdover_wire::Change;
 
+pub use super::failed_states::{ANY_VALUE, failure_of};
 use super::{Bounds, RowBreach, RowViolation, values};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::outside::OutsideWrite;
-use crate::rows::{Column, RowDifference, RowWrite, TableDifference, kinds, layout};
+use crate::rows::{RowDifference, RowWrite, TableDifference, kinds, layout};
 use crate::rules::missing::Notice;
 use crate::rules::violation::Doubt;
-use crate::text::{ASSUMED_STATES, Words, group};
+use crate::text::{Words, group};
 use crate::work::Relation;
-
-/// Among the declared values of a column, it stands for any but `NULL`.
-pub const ANY_VALUE: &str = "*";
-
-/// The declared or assumed state of failure that a value of a column is.
-pub(crate) fn failed_state<'a>(column: &'a Column, value: &str) -> Option<&'a str> {
-    let mut declared = column.failed_values.iter().map(String::as_str);
-    let assumed = || ASSUMED_STATES.into_iter().find(|state| state.eq_ignore_ascii_case(value));
-    declared.find(|state| *state == value || *state == ANY_VALUE).or_else(assumed)
-}
-
-/// The column in which a row differs by a state of failure, and that state.
-pub fn failure_of(row: &RowDifference) -> Option<(&str, &str)> {
-    row.differing_fields()
-        .find_map(|(column, value)| Some((column.name.as_str(), failed_state(column, value)?)))
-}
 
 /// What the rows at the end show of a write that has noted a failure. The clearest comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

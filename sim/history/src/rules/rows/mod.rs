@@ -16,6 +16,7 @@ mod back_off;
 pub(super) mod bookkeeping;
 pub(super) mod claims;
 mod comparison;
+mod failed_states;
 pub mod given_up;
 mod lease;
 mod overlap;

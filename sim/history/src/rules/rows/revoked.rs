@@ -6,7 +6,7 @@
 
 use holdover_wire::{Cell, Change};
 
-use super::given_up::failure_of;
+use super::failed_states::failure_of;
 use crate::history::History;
 use crate::rows::{RowDifference, RowWrite, TableDifference, kinds};
 use crate::work::Attempt;

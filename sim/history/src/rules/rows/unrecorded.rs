@@ -12,7 +12,8 @@ use holdover_standin::words;
 
 use super::annotation::{has_amount, is_log};
 use super::comparison::Comparison;
-use super::given_up::{failure_of, waiting};
+use super::failed_states::failure_of;
+use super::given_up::waiting;
 use super::values::{has_word, keeps_word};
 use super::{RowBreach, RowViolation, compared_writes};
 use crate::baseline::Baseline;

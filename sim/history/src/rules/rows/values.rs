@@ -3,6 +3,7 @@
 use holdover_standin::words;
 
 use super::amounts::{has_leaf_off_by_amount, is_off_by_amount};
+use super::failed_states::failure_of;
 use crate::rows::{RowDifference, RowWrite, TableDifference, date_of, has_grown_by};
 use crate::rules::inputs::ChangedInputs;
 use crate::text::Words;
@@ -95,14 +96,14 @@ pub(super) fn lacks_word(row: &RowDifference, names: &Words, inputs: &ChangedInp
     has_word(&reversed, names)
 }
 
-/// Whether a column differs only as the answer of a source does.
+/// Whether a column differs only as the answer of a source does. A state of failure keeps its meaning, whatever its origin.
 fn is_input(row: &RowDifference, column: &str, inputs: &ChangedInputs) -> bool {
     let [Some(own), Some(usual)] =
         row.documents_of(column).unwrap_or_else(|| row.values_of(column))
     else {
         return false;
     };
-    inputs.explain(own, usual)
+    inputs.explain(own, usual) && failure_of(row).is_none()
 }
 
 /// The words of the columns in which two versions of a row differ, in the run and in the reference.
@@ -183,7 +184,11 @@ fn read_failed_row(row: &RowDifference, evidence: &Evidence<'_>) -> Reading {
         {
             // A new word that a source has supplied need not record a failure.
             let has_input = values[0].is_some_and(|own| evidence.inputs.occur_in(own));
-            if has_input { Reading::Unexplained } else { Reading::Recorded }
+            if has_input && failure_of(row).is_none() {
+                Reading::Unexplained
+            } else {
+                Reading::Recorded
+            }
         } else if is_off_by_amount(values, evidence.sent, evidence.further_writes) {
             Reading::Repeated
         } else {
