@@ -40,7 +40,8 @@ pub(crate) fn host(name: &str) -> Host {
     Host { name: name.into(), role: name.into(), kind }
 }
 
-/// Each word after a `|` or in a response is a cell, and `column=value` a named one. A connection has one call.
+/// Each word after a `|` or in a response is a cell, and `column=value` a named one. A `/` between spaces ends a row.
+/// A connection has one call.
 fn literal_cells(requests: &[&[u8]], response: &[u8]) -> Vec<Cells> {
     let cell = |word: &str| match word.split_once('=') {
         Some((column, value)) => Cell::new(Some(column), value),
@@ -65,7 +66,7 @@ fn literal_cells(requests: &[&[u8]], response: &[u8]) -> Vec<Cells> {
         }
     }
     if !response.is_empty() && !response.starts_with(b"HTTP/") {
-        cells.returned.push(row(&String::from_utf8_lossy(response)));
+        cells.returned.extend(String::from_utf8_lossy(response).split(" / ").map(row));
     }
     vec![cells]
 }

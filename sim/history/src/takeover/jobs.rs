@@ -10,7 +10,7 @@ use crate::operation::{Kind, Operation, Store};
 use crate::text::Words;
 use crate::work::claims::{Claim, claims};
 use crate::work::habits::{Habit, Habits};
-use crate::work::messages::{Messages, NamedWords, Target, words};
+use crate::work::messages::{Messages, NamedWords, Target, Value, words};
 
 /// The attempts of one run.
 pub(super) struct Attempts<'a> {
@@ -70,17 +70,20 @@ impl Attempts<'_> {
         let mut steps = attempt.steps.iter().copied();
         let Some(first) = steps.find(|step| self.call(*step).writes) else { return Vec::new() };
         let listed = self.messages.returned_words(attempt.call);
-        let rows = self.messages.returned_by_column(attempt.call);
+        let keys = self.messages.row_keys(attempt.call);
+        let uses_keys = !self.messages.sent_by_column(first).is_disjoint(&keys);
         let job_of = |step: usize| {
-            let sent = self.messages.sent_by_column(step);
-            let words: Words = sent.iter().map(|word| word.text.clone()).collect();
-            ListedValues { words: &words & &listed, cells: &sent & &rows }
+            if uses_keys {
+                &self.messages.sent_by_column(step) & &keys
+            } else {
+                self.listed_values(step, &listed)
+            }
         };
         let mut requests = vec![first];
         let mut known_jobs = vec![job_of(first)];
         for step in steps.filter(|step| self.is_same_request(*step, self, first)) {
             let job = job_of(step);
-            if known_jobs.iter().all(|known| job.names_other_job(known)) {
+            if known_jobs.iter().all(|known| each_has_its_own(&job, known)) {
                 requests.push(step);
                 if self.call(step).delivery.served == Some(ResponseClass::Success) {
                     known_jobs.push(job);
@@ -95,23 +98,44 @@ impl Attempts<'_> {
         let Some(attempt) = self.attempt_of(step) else { return false };
         self.requests_for_jobs(attempt).iter().skip(1).any(|request| *request == step)
     }
-}
 
-/// The values of a list that one request sends.
-struct ListedValues {
-    words: Words,
-    cells: NamedWords,
-}
+    /// The values of a list that a step sends under other names. A status that it sets may be the number of a job, so
+    /// its conditions come first.
+    fn listed_values(&self, step: usize, listed: &Words) -> NamedWords {
+        let mut values = self.messages.conditions(step);
+        if !values.iter().any(|value| listed.contains(&value.text)) {
+            values = self.messages.sent_by_column(step);
+        }
+        values.retain(|value| listed.contains(&value.text));
+        values
+    }
 
-impl ListedValues {
-    /// Only its column tells `id = 1` from `claimed = 1`, but a write may have another name for that.
-    fn names_other_job(&self, other: &Self) -> bool {
-        each_has_its_own(&self.words, &other.words) || each_has_its_own(&self.cells, &other.cells)
+    /// The values, such as `state = done`, with which an attempt repeats the request of its lease to end a job. A renewal
+    /// has none, because it sends only a time and what the lease has sent or returned.
+    pub(super) fn final_values(&self, attempt: &Claim, lease: usize) -> NamedWords {
+        let mut requests = self.requests_for_jobs(attempt);
+        let mut received = Words::new();
+        if !requests.contains(&lease) {
+            // Any word that it has received may name a further resource to lease.
+            received = self.received_words(lease);
+            requests = vec![lease];
+        }
+        received.extend(requests.iter().flat_map(|step| self.messages.returned_words(*step)));
+        let sent = |step: &usize| self.messages.sent_by_column(*step);
+        let requested: NamedWords = requests.iter().flat_map(sent).collect();
+        let steps = attempt.steps.iter();
+        let repetitions = steps.filter(|step| self.is_same_request(**step, self, lease));
+        let is_final = |value: &Value| {
+            !requested.contains(value)
+                && !received.contains(&value.text)
+                && !is_generated(&value.text)
+        };
+        repetitions.flat_map(sent).filter(is_final).collect()
     }
 }
 
 /// Whether each set has an item that the other lacks.
-fn each_has_its_own<T: Ord>(first: &BTreeSet<T>, second: &BTreeSet<T>) -> bool {
+fn each_has_its_own(first: &NamedWords, second: &NamedWords) -> bool {
     !first.is_subset(second) && !second.is_subset(first)
 }
 
@@ -221,13 +245,15 @@ impl<'a> Jobs<'a> {
     /// Whether the attempt's first write may ask for a job. If the next one only repeats it for another item, or none
     /// follows, it is that item's result.
     pub(super) fn has_write_after_request(&self, stall: Stall) -> bool {
-        let steps = self.attempt(stall).steps.iter();
-        let mut writes = steps
+        let attempt = self.attempt(stall);
+        let mut writes = attempt
+            .steps
+            .iter()
             .filter(|step| self.usual.call(**step).is_write() && !self.usual.call(**step).is_idle);
-        writes
-            .next()
-            .zip(writes.next())
-            .is_some_and(|(first, next)| !self.usual.is_same_request(*first, &self.usual, *next))
+        writes.next().zip(writes.next()).is_some_and(|(first, next)| {
+            !self.usual.is_same_request(*first, &self.usual, *next)
+                || !self.usual.final_values(attempt, *first).is_empty()
+        })
     }
 
     /// The hosts and threads that poll as the stalled worker does, itself included.

@@ -83,7 +83,7 @@ type Listing<'a> = &'a [(u8, &'a str)];
 fn work_through(script: &mut Script, worker: &str, listing: Listing<'_>, stalls: bool) {
     let ids: Vec<_> = listing.iter().map(|(job, _)| format!("id={job}")).collect();
     script.sql(worker, "SELECT jobs", listing.len());
-    script.returns(&ids.join(" "));
+    script.returns(&ids.join(" / "));
     for (job, answer) in listing {
         // The flag and the row of totals have the number of the first job.
         let request = format!("UPDATE jobs SET claimed = ? | claimed=1 id={job}");
@@ -152,7 +152,7 @@ fn the_successor_of_a_listed_job_is_held_at_that_job() {
 fn a_status_with_the_number_of_a_listed_job_asks_for_none() {
     let usual = run(&[], |script| {
         script.sql("a", "SELECT jobs", 2);
-        script.returns("id=1 id=2");
+        script.returns("id=1 / id=2");
         for (job, status) in [(1, 1), (1, 2), (2, 1)] {
             script.sql("a", &format!("UPDATE jobs SET status = ? | status={status} id={job}"), 1);
         }
@@ -165,24 +165,77 @@ fn a_status_with_the_number_of_a_listed_job_asks_for_none() {
     assert_eq!([1, 2, 3].map(|step| jobs.usual.asks_for_next_job(step)), [false, false, true]);
 }
 
-/// The requests for jobs among the calls with which `a` polls and works.
-fn requests_for_jobs(work: impl Fn(&mut Script)) -> Vec<usize> {
-    let usual = run(&[], |script| {
+/// A fault-free run in which `a` polls and works once.
+fn one_attempt(work: impl Fn(&mut Script)) -> History {
+    run(&[], |script| {
         work(script);
         for _ in 0..6 {
             script.wait(5);
             work_through(script, "a", &[], false);
         }
-    });
+    })
+}
+
+fn requests_for_jobs(work: impl Fn(&mut Script)) -> Vec<usize> {
+    let usual = one_attempt(work);
     let attempts = Jobs::of(&usual).usual;
     attempts.requests_for_jobs(&attempts.claims[0])
+}
+
+/// Lists these rows, and then makes one statement with each of these values.
+fn list_and_write(script: &mut Script, rows: &str, statement: &str, values: &[&str]) {
+    script.sql("a", "SELECT jobs", 2);
+    script.returns(rows);
+    for values in values {
+        script.sql("a", &format!("{statement} | {values}"), 1);
+        script.returns("token=7");
+    }
+}
+
+#[test]
+fn a_request_names_its_job_under_any_name_and_beside_any_number() {
+    let update = "UPDATE jobs SET state = ?";
+    let claims = ["state=1 id=1", "state=1 id=2"];
+    let shared = ["state=2 id=1", "state=3 id=1", "state=2 id=2", "state=3 id=2"];
+    let swaps = ["state=2 id=3 was=1", "state=3 id=3 was=2", "state=2 id=1 was=1"];
+    for (rows, statement, values, expected) in [
+        ("jobs_id=1 / jobs_id=2", update, &claims[..], [1, 2]),
+        ("id=1 / id=2", "INSERT leases", &["job_id=1 try=1", "job_id=2 try=1"], [1, 2]),
+        ("id=1 try=1 / id=2 try=1", "INSERT leases", &["job_id=1 try=1", "job_id=2 try=1"], [1, 2]),
+        ("id=1 / id=2 / id=3", update, &shared, [1, 3]),
+        ("jobs_id=1 / jobs_id=2 / jobs_id=3", update, &shared, [1, 3]),
+        ("id=3 / id=1 / id=2", update, &swaps, [1, 3]),
+    ] {
+        let requests = requests_for_jobs(|script| list_and_write(script, rows, statement, values));
+        assert_eq!(requests, expected, "{rows}: {values:?}");
+    }
+}
+
+#[test]
+fn the_request_of_a_lease_may_end_a_job_but_a_renewal_does_not() {
+    for (values, expected) in [
+        (&["state=busy id=1", "state=done id=1 token=7", "state=busy id=2"][..], &["done"][..]),
+        (&["state=2 id=1", "state=3 id=1"], &["3"]),
+        (&["state=busy id=1", "state=busy id=2"], &[]),
+        (&["id=1 until=1767225630", "id=1 until=1767225640 token=7"], &[]),
+    ] {
+        let usual = one_attempt(|script| {
+            list_and_write(script, "id=1 / id=2 / id=3", "UPDATE jobs SET state = ?", values);
+        });
+        let jobs = Jobs::of(&usual);
+        let found = jobs.usual.final_values(&jobs.usual.claims[0], 1);
+        let found: Vec<_> = found.iter().map(|value| &value.text).collect();
+        assert_eq!(found, expected, "{values:?}");
+        let has_lease = jobs.has_write_after_request(jobs.stalls()[0][0]);
+        assert_eq!(has_lease, !expected.is_empty(), "{values:?}");
+    }
 }
 
 #[test]
 fn the_statement_of_a_claim_may_also_finish_any_job_that_it_has_got() {
     let requests = requests_for_jobs(|script| {
         script.sql("a", "SELECT jobs", 3);
-        script.returns("id=1 id=2 id=3");
+        script.returns("id=1 / id=2 / id=3");
         for (job, state, rows) in
             [(1, "busy", 0), (2, "busy", 0), (2, "busy", 1), (2, "done", 1), (3, "busy", 1)]
         {
@@ -196,7 +249,7 @@ fn the_statement_of_a_claim_may_also_finish_any_job_that_it_has_got() {
 fn the_numbers_of_a_script_name_no_job() {
     let requests = requests_for_jobs(|script| {
         script.sql("a", "SELECT jobs", 2);
-        script.returns("id=1 id=2");
+        script.returns("id=1 / id=2");
         for job in [1, 2] {
             script.command_at(
                 "a",

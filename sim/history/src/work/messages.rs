@@ -113,9 +113,20 @@ impl<'a> Messages<'a> {
         values.into_iter().map(|value| value.renamed("")).collect()
     }
 
-    /// The words of the rows that a call returns, each named only by its column.
-    pub(crate) fn returned_by_column(&self, call: usize) -> NamedWords {
-        self.by_column(self.cells[call].iter().flat_map(|cells| cells.returned.iter().flatten()))
+    /// Those of its values by which a statement selects rows.
+    pub(crate) fn conditions(&self, call: usize) -> NamedWords {
+        self.by_column(self.cells[call].iter().flat_map(|cells| &cells.conditions))
+    }
+
+    /// The values that only one of the rows that a call returns has, each named only by its column.
+    pub(crate) fn row_keys(&self, call: usize) -> NamedWords {
+        let rows = self.cells[call].iter().flat_map(|cells| &cells.returned);
+        let mut keys = NamedWords::new();
+        let mut shared = NamedWords::new();
+        for value in rows.flat_map(|row| self.by_column(row.iter())) {
+            shared.extend(keys.replace(value));
+        }
+        &keys - &shared
     }
 
     fn by_column<'b>(&self, cells: impl Iterator<Item = &'b Cell>) -> NamedWords {
