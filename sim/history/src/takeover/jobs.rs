@@ -69,7 +69,7 @@ impl Attempts<'_> {
         }
         let mut steps = attempt.steps.iter().copied();
         let Some(first) = steps.find(|step| self.call(*step).writes) else { return Vec::new() };
-        let listed = self.messages.returned_words(attempt.call);
+        let listed = self.listed_words(attempt);
         let keys = self.messages.row_keys(attempt.call);
         let uses_keys = !self.messages.sent_by_column(first).is_disjoint(&keys);
         let job_of = |step: usize| {
@@ -99,10 +99,20 @@ impl Attempts<'_> {
         self.requests_for_jobs(attempt).iter().skip(1).any(|request| *request == step)
     }
 
+    /// The words that a poll has listed, and those that its attempt looks up about each job before it asks for it.
+    pub(super) fn listed_words(&self, attempt: &Claim) -> Words {
+        let steps = attempt.steps.iter().copied();
+        let lookups: Vec<_> = steps.clone().take_while(|step| !self.call(*step).writes).collect();
+        let is_lookup =
+            |step: &usize| lookups.iter().any(|first| self.is_same_request(*step, self, *first));
+        let calls = steps.filter(is_lookup).chain([attempt.call]);
+        calls.flat_map(|call| self.messages.returned_words(call)).collect()
+    }
+
     /// The values of a list that a step sends under other names. A status that it sets may be the number of a job, so
     /// its conditions come first.
     fn listed_values(&self, step: usize, listed: &Words) -> NamedWords {
-        let mut values = self.messages.conditions(step);
+        let mut values = self.messages.compared_words(step);
         if !values.iter().any(|value| listed.contains(&value.text)) {
             values = self.messages.sent_by_column(step);
         }
@@ -111,26 +121,25 @@ impl Attempts<'_> {
     }
 
     /// The values, such as `state = done`, with which an attempt repeats the request of its lease to end a job. A renewal
-    /// has none, because it sends only a time and what the lease has sent or returned.
+    /// usually has none, because it sends only a time and what the attempt has sent or received before.
     pub(super) fn final_values(&self, attempt: &Claim, lease: usize) -> NamedWords {
-        let mut requests = self.requests_for_jobs(attempt);
-        let mut received = Words::new();
-        if !requests.contains(&lease) {
-            // Any word that it has received may name a further resource to lease.
-            received = self.received_words(lease);
-            requests = vec![lease];
-        }
-        received.extend(requests.iter().flat_map(|step| self.messages.returned_words(*step)));
+        let requests = self.requests_for_jobs(attempt);
         let sent = |step: &usize| self.messages.sent_by_column(*step);
-        let requested: NamedWords = requests.iter().flat_map(sent).collect();
-        let steps = attempt.steps.iter();
-        let repetitions = steps.filter(|step| self.is_same_request(**step, self, lease));
-        let is_final = |value: &Value| {
-            !requested.contains(value)
-                && !received.contains(&value.text)
-                && !is_generated(&value.text)
-        };
-        repetitions.flat_map(sent).filter(is_final).collect()
+        let requested: NamedWords = requests.iter().chain([&lease]).flat_map(sent).collect();
+        // If the requests tell the listed jobs apart, any other number of the list may be a state.
+        let has_known_jobs = requests.len() > 1 && requests.contains(&lease);
+        let mut received = Words::new();
+        let mut values = NamedWords::new();
+        for call in attempt.calls().skip(usize::from(has_known_jobs)) {
+            if self.is_same_request(call, self, lease) {
+                // A word that it has received may name a further resource to lease.
+                let is_own =
+                    |value: &Value| !received.contains(&value.text) && !is_generated(&value.text);
+                values.extend(sent(&call).into_iter().filter(is_own));
+            }
+            received.extend(self.messages.returned_words(call));
+        }
+        &values - &requested
     }
 }
 

@@ -32,7 +32,7 @@ impl ListedJobs {
         let [earlier_words, later_words] = [earlier, later].map(|requests| -> NamedWords {
             requests.iter().flat_map(|step| usual.messages.sent_by_column(*step)).collect()
         });
-        let listed = usual.messages.returned_words(stall.claim);
+        let listed = usual.listed_words(attempt);
         let mut held = &earlier_words - &later_words;
         held.retain(|word| listed.contains(&word.text));
         (!held.is_empty()).then_some(Self { request, held })

@@ -6,6 +6,7 @@ use super::*;
 use crate::history::History;
 use crate::testing::{Script, run};
 
+const LIST: &str = r#"SELECT jobs . "id" AS "jobs_id", state AS jobs_state"#;
 const CLAIM: &str = "UPDATE jobs SET state = ?, attempt = ?, worker = ?";
 const FINISH: &str = "UPDATE jobs SET state = ?, result = ?";
 
@@ -82,7 +83,7 @@ type Listing<'a> = &'a [(u8, &'a str)];
 /// Asks for each job of a list, and finishes those that it gets, unless it stalls before that.
 fn work_through(script: &mut Script, worker: &str, listing: Listing<'_>, stalls: bool) {
     let ids: Vec<_> = listing.iter().map(|(job, _)| format!("id={job}")).collect();
-    script.sql(worker, "SELECT jobs", listing.len());
+    script.sql(worker, LIST, listing.len());
     script.returns(&ids.join(" / "));
     for (job, answer) in listing {
         // The flag and the row of totals have the number of the first job.
@@ -151,7 +152,7 @@ fn the_successor_of_a_listed_job_is_held_at_that_job() {
 #[test]
 fn a_status_with_the_number_of_a_listed_job_asks_for_none() {
     let usual = run(&[], |script| {
-        script.sql("a", "SELECT jobs", 2);
+        script.sql("a", LIST, 2);
         script.returns("id=1 / id=2");
         for (job, status) in [(1, 1), (1, 2), (2, 1)] {
             script.sql("a", &format!("UPDATE jobs SET status = ? | status={status} id={job}"), 1);
@@ -184,7 +185,7 @@ fn requests_for_jobs(work: impl Fn(&mut Script)) -> Vec<usize> {
 
 /// Lists these rows, and then makes one statement with each of these values.
 fn list_and_write(script: &mut Script, rows: &str, statement: &str, values: &[&str]) {
-    script.sql("a", "SELECT jobs", 2);
+    script.sql("a", LIST, 2);
     script.returns(rows);
     for values in values {
         script.sql("a", &format!("{statement} | {values}"), 1);
@@ -198,13 +199,23 @@ fn a_request_names_its_job_under_any_name_and_beside_any_number() {
     let claims = ["state=1 id=1", "state=1 id=2"];
     let shared = ["state=2 id=1", "state=3 id=1", "state=2 id=2", "state=3 id=2"];
     let swaps = ["state=2 id=3 was=1", "state=3 id=3 was=2", "state=2 id=1 was=1"];
+    let swap = ["state=1 id=1 state_was=0", "state=2 id=1 state_was=1"];
+    let leases = ["job_id=1 try=1 kind=a", "job_id=2 try=1 kind=b", "job_id=3 try=1 kind=b"];
     for (rows, statement, values, expected) in [
-        ("jobs_id=1 / jobs_id=2", update, &claims[..], [1, 2]),
-        ("id=1 / id=2", "INSERT leases", &["job_id=1 try=1", "job_id=2 try=1"], [1, 2]),
-        ("id=1 try=1 / id=2 try=1", "INSERT leases", &["job_id=1 try=1", "job_id=2 try=1"], [1, 2]),
-        ("id=1 / id=2 / id=3", update, &shared, [1, 3]),
-        ("jobs_id=1 / jobs_id=2 / jobs_id=3", update, &shared, [1, 3]),
-        ("id=3 / id=1 / id=2", update, &swaps, [1, 3]),
+        ("jobs_id=1 / jobs_id=2", update, &claims[..], &[1, 2][..]),
+        ("job=1 / job=2", update, &claims, &[1, 2]),
+        ("jobs_id=1 / jobs_id=2", update, &["id=1 was=1", "id=2 was=1"], &[1, 2]),
+        ("id=1 / id=2 / id=3", "INSERT leases", &leases, &[1, 2, 3]),
+        ("id=1 try=1 / id=2 try=1 / id=3 try=1", "INSERT leases", &leases, &[1, 2, 3]),
+        ("id=1 kind=a / id=2 kind=b / id=3 kind=b", "INSERT leases", &leases, &[1, 2, 3]),
+        // The `1` is a part of an expression.
+        ("id=1 / id=2", "UPDATE leases SET job = ?", &["job=1 1", "job=2 1"], &[1, 2]),
+        ("id=1 / id=2 / id=3", update, &shared, &[1, 3]),
+        ("job=1 / job=2 / job=3", update, &shared, &[1, 3]),
+        ("id=3 / id=1 / id=2", update, &swaps, &[1, 3]),
+        ("jobs_id=3 / jobs_id=1 / jobs_id=2", update, &swaps, &[1, 3]),
+        ("jobs_id=1 jobs_state=0", update, &swap, &[1]),
+        ("job=1 stage=0", update, &swap, &[1]),
     ] {
         let requests = requests_for_jobs(|script| list_and_write(script, rows, statement, values));
         assert_eq!(requests, expected, "{rows}: {values:?}");
@@ -212,10 +223,26 @@ fn a_request_names_its_job_under_any_name_and_beside_any_number() {
 }
 
 #[test]
+fn a_job_is_known_by_the_name_that_is_looked_up_for_its_lock() {
+    let usual = one_attempt(|script| {
+        script.sql("a", LIST, 2);
+        script.returns("id=1 / id=2");
+        for (job, account) in [(1, "north"), (2, "south")] {
+            script.sql("a", &format!("SELECT accounts | job={job}"), 1);
+            script.returns(&format!("name={account}"));
+            script.command_at("a", "SET lock", &format!("SET lock:{account} token90000 NX"), 1);
+        }
+    });
+    let attempts = Jobs::of(&usual).usual;
+    assert_eq!(attempts.requests_for_jobs(&attempts.claims[0]), [2, 4]);
+    assert!(attempts.final_values(&attempts.claims[0], 2).is_empty());
+}
+
+#[test]
 fn the_request_of_a_lease_may_end_a_job_but_a_renewal_does_not() {
     for (values, expected) in [
         (&["state=busy id=1", "state=done id=1 token=7", "state=busy id=2"][..], &["done"][..]),
-        (&["state=2 id=1", "state=3 id=1"], &["3"]),
+        (&["state=2 id=1", "state=3 id=1", "state=2 id=2"], &["3"]),
         (&["state=busy id=1", "state=busy id=2"], &[]),
         (&["id=1 until=1767225630", "id=1 until=1767225640 token=7"], &[]),
     ] {
@@ -234,7 +261,7 @@ fn the_request_of_a_lease_may_end_a_job_but_a_renewal_does_not() {
 #[test]
 fn the_statement_of_a_claim_may_also_finish_any_job_that_it_has_got() {
     let requests = requests_for_jobs(|script| {
-        script.sql("a", "SELECT jobs", 3);
+        script.sql("a", LIST, 3);
         script.returns("id=1 / id=2 / id=3");
         for (job, state, rows) in
             [(1, "busy", 0), (2, "busy", 0), (2, "busy", 1), (2, "done", 1), (3, "busy", 1)]
@@ -248,7 +275,7 @@ fn the_statement_of_a_claim_may_also_finish_any_job_that_it_has_got() {
 #[test]
 fn the_numbers_of_a_script_name_no_job() {
     let requests = requests_for_jobs(|script| {
-        script.sql("a", "SELECT jobs", 2);
+        script.sql("a", LIST, 2);
         script.returns("id=1 / id=2");
         for job in [1, 2] {
             script.command_at(

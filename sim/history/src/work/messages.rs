@@ -113,20 +113,28 @@ impl<'a> Messages<'a> {
         values.into_iter().map(|value| value.renamed("")).collect()
     }
 
-    /// Those of its values by which a statement selects rows.
-    pub(crate) fn conditions(&self, call: usize) -> NamedWords {
-        self.by_column(self.cells[call].iter().flat_map(|cells| &cells.conditions))
+    /// The words with which a statement's conditions compare a column. They have no name.
+    pub(crate) fn compared_words(&self, call: usize) -> NamedWords {
+        let conditions = self.cells[call].iter().flat_map(|cells| &cells.conditions);
+        let values = self.by_column(conditions.filter(|cell| cell.column.is_some()));
+        values.into_iter().map(|value| value.renamed("")).collect()
     }
 
-    /// The values that only one of the rows that a call returns has, each named only by its column.
+    /// The values of the columns that differ in each row that a call returns. Each is named only by its column, and
+    /// also by the column that an alias stands for.
     pub(crate) fn row_keys(&self, call: usize) -> NamedWords {
-        let rows = self.cells[call].iter().flat_map(|cells| &cells.returned);
-        let mut keys = NamedWords::new();
-        let mut shared = NamedWords::new();
-        for value in rows.flat_map(|row| self.by_column(row.iter())) {
-            shared.extend(keys.replace(value));
+        let cells = || self.cells[call].iter().flat_map(|cells| &cells.returned).flatten();
+        let mut seen = BTreeSet::new();
+        let repeats = cells().filter(|cell| !seen.insert((&cell.column, &cell.value)));
+        let shared_columns: BTreeSet<_> = repeats.map(|cell| &cell.column).collect();
+        let mut keys =
+            self.by_column(cells().filter(|cell| !shared_columns.contains(&cell.column)));
+        let request = self.history.operations[call].request.as_ref();
+        for [column, alias] in request.map_or(Vec::new(), |request| aliases(&request.shape)) {
+            let aliased: Vec<_> = keys.iter().filter(|key| key.name == alias).cloned().collect();
+            keys.extend(aliased.into_iter().map(|key| key.renamed(&column)));
         }
-        &keys - &shared
+        keys
     }
 
     fn by_column<'b>(&self, cells: impl Iterator<Item = &'b Cell>) -> NamedWords {
@@ -166,6 +174,15 @@ impl<'a> Messages<'a> {
         let names = [String::new()].into_iter().chain(words.clone());
         names.zip(words).map(|(name, text)| Value { name, text }).collect()
     }
+}
+
+/// The names before and after each `AS` of a statement, in lower case.
+fn aliases(statement: &str) -> Vec<[String; 2]> {
+    let statement = statement.to_lowercase();
+    let names = statement.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    let names: Vec<_> = names.filter(|name| !name.is_empty()).collect();
+    let around = names.windows(3).filter(|names| names[1] == "as");
+    around.map(|names| [names[0].into(), names[2].into()]).collect()
 }
 
 /// The first words of a text. A UUID, a time and a decimal number are one each.
