@@ -265,6 +265,18 @@ impl<'a> Jobs<'a> {
         })
     }
 
+    /// The [final values](Attempts::final_values) that a step sends, if it repeats the first write of a stalled attempt.
+    pub(super) fn ending_values(&self, stall: Stall, step: usize) -> NamedWords {
+        let usual = &self.usual;
+        let attempt = self.attempt(stall);
+        match attempt.calls().find(|call| usual.call(*call).writes) {
+            Some(first) if first < step && usual.is_same_request(step, usual, first) => {
+                &usual.messages.sent_by_column(step) & &usual.final_values(attempt, first)
+            }
+            _ => NamedWords::new(),
+        }
+    }
+
     /// The hosts and threads that poll as the stalled worker does, itself included.
     pub fn pollers(&self, stall: Stall) -> BTreeSet<(&str, Option<u64>)> {
         let target = Target::of(self.usual.call(self.election(stall).unwrap_or(stall.claim)));

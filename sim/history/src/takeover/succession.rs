@@ -142,10 +142,16 @@ impl Jobs<'_> {
 }
 
 impl Rivals<'_> {
-    /// The first call of an attempt with the request of a fault-free call.
+    /// The first call of an attempt with the request of a fault-free call. If that call ends a job with the request that
+    /// has claimed it, this one must too.
     fn alike(&self, claim: &Claim, usual: usize) -> Option<usize> {
         let target = Target::of(self.jobs.usual.call(usual));
-        claim.calls().find(|call| Target::of(self.run.call(*call)) == target)
+        let ending = self.jobs.ending_values(self.stall, usual);
+        claim.calls().find(|call| {
+            Target::of(self.run.call(*call)) == target
+                && (ending.is_empty()
+                    || !self.run.messages.sent_by_column(*call).is_disjoint(&ending))
+        })
     }
 
     pub(super) fn job_identity(&self) -> JobIdentity {

@@ -223,6 +223,29 @@ fn a_request_names_its_job_under_any_name_and_beside_any_number() {
 }
 
 #[test]
+fn a_successor_is_held_at_its_finish_although_its_claim_has_the_same_statement() {
+    let update = "UPDATE jobs SET state = ?";
+    let both = ["state=busy id=1", "state=done id=1"];
+    let usual = one_attempt(|script| list_and_write(script, "id=1", update, &both));
+    let stalled = run(&[], |script| {
+        list_and_write(script, "id=1", update, &both[..1]);
+        script.wait(30);
+        script.sql("b", LIST, 1);
+        script.returns("id=1");
+        for values in both {
+            script.sql("b", &format!("{update} | {values}"), 1);
+        }
+    });
+    let jobs = Jobs::of(&usual);
+    let Rehearsed::Succession(found) =
+        jobs.successor(jobs.stall_at(2).unwrap(), &stalled, &|_| false)
+    else {
+        panic!("`b` has taken the job");
+    };
+    assert_eq!(found.step.sent, [format!("{update} | {}", both[1])]);
+}
+
+#[test]
 fn a_job_is_known_by_the_name_that_is_looked_up_for_its_lock() {
     let usual = one_attempt(|script| {
         script.sql("a", LIST, 2);
