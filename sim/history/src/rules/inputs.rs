@@ -1,6 +1,6 @@
 //! The answers that a run has got from a source, and its reference has not.
 //!
-//! A *source* is a host that is only read: it gets no write, calls nobody, writes no table and has not been restarted.
+//! A *source* is a host that is only read: it gets no write, makes no call, writes no table and has not been restarted.
 //! Its answers are taken for inputs. For example, a scanner says `clean` to a worker that then crashes, and `infected` to
 //! its successor. The reference stores `clean`, but that does not show that `infected` is wrong.
 //!

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use holdover_wire::{Change, ResponseClass};
 
-use super::jobs::{Attempts, Jobs};
+use super::attempts::Attempts;
+use super::jobs::Jobs;
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
 use super::succession::{Rivals, Succession};
 use crate::comparison::hide_replicas;

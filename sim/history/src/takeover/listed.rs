@@ -4,7 +4,8 @@
 //! A grant may differ from the fault-free one, as by a count of attempts, so a request also counts as granted if a write
 //! follows it before the next request does.
 
-use super::jobs::{Attempts, Jobs, Stall};
+use super::attempts::Attempts;
+use super::jobs::{Jobs, Stall};
 use crate::work::claims::Claim;
 use crate::work::messages::NamedWords;
 

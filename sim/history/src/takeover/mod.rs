@@ -12,6 +12,7 @@
 //!
 //! [`verdict`] asks the last two. The harness makes the runs.
 
+mod attempts;
 mod jobs;
 mod late;
 mod listed;

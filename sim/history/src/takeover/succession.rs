@@ -13,7 +13,8 @@
 
 use holdover_wire::ResponseClass;
 
-use super::jobs::{Attempts, Jobs, Stall};
+use super::attempts::Attempts;
+use super::jobs::{Jobs, Stall};
 use super::listed::ListedJobs;
 use crate::comparison::is_generated;
 use crate::history::History;
