@@ -2,12 +2,11 @@
 
 use holdover_wire::ResponseClass;
 
-use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
 use crate::text::Words;
 use crate::work::claims::Claim;
-use crate::work::messages::{Messages, NamedWords, Target, Value, words};
+use crate::work::messages::{Messages, NamedWords, Target, words};
 
 /// The attempts of one run.
 pub(super) struct Attempts<'a> {
@@ -23,6 +22,14 @@ impl Attempts<'_> {
 
     pub(super) fn attempt_of(&self, step: usize) -> Option<&Claim> {
         self.claims.iter().find(|claim| claim.steps.contains(&step))
+    }
+
+    /// The first call of an attempt that writes, and is not refused.
+    pub(super) fn first_accepted_write(&self, attempt: &Claim) -> Option<usize> {
+        attempt.calls().find(|index| {
+            let call = self.call(*index);
+            call.writes && call.delivery.served == Some(ResponseClass::Success)
+        })
     }
 
     /// The words that the attempt of a step had received before it.
@@ -115,28 +122,6 @@ impl Attempts<'_> {
         }
         values.retain(|value| listed.contains(&value.text));
         values
-    }
-
-    /// The values, such as `state = done`, with which an attempt repeats the request of its lease to end a job. A renewal
-    /// usually has none, because it sends only a time and what the attempt has sent or received before.
-    pub(super) fn final_values(&self, attempt: &Claim, lease: usize) -> NamedWords {
-        let requests = self.requests_for_jobs(attempt);
-        let sent = |step: &usize| self.messages.sent_by_column(*step);
-        let requested: NamedWords = requests.iter().chain([&lease]).flat_map(sent).collect();
-        // If the requests tell the listed jobs apart, any other number of the list may be a state.
-        let has_known_jobs = requests.len() > 1 && requests.contains(&lease);
-        let mut received = Words::new();
-        let mut values = NamedWords::new();
-        for call in attempt.calls().skip(usize::from(has_known_jobs)) {
-            if self.is_same_request(call, self, lease) {
-                // A word that it has received may name a further resource to lease.
-                let is_own =
-                    |value: &Value| !received.contains(&value.text) && !is_generated(&value.text);
-                values.extend(sent(&call).into_iter().filter(is_own));
-            }
-            received.extend(self.messages.returned_words(call));
-        }
-        &values - &requested
     }
 }
 

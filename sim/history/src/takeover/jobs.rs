@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use holdover_wire::Change;
 
 use super::attempts::Attempts;
+use super::lease_request::LeaseRequest;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::{Kind, Operation};
 use crate::text::Words;
 use crate::work::claims::{Claim, claims};
 use crate::work::habits::{Habit, Habits};
-use crate::work::messages::{Messages, NamedWords, Target};
+use crate::work::messages::{Messages, Target};
 
 /// A fault-free run, in which each job has one attempt.
 pub struct Jobs<'a> {
@@ -124,22 +125,24 @@ impl<'a> Jobs<'a> {
             .steps
             .iter()
             .filter(|step| self.usual.call(**step).is_write() && !self.usual.call(**step).is_idle);
-        writes.next().zip(writes.next()).is_some_and(|(first, next)| {
-            !self.usual.is_same_request(*first, &self.usual, *next)
-                || !self.usual.final_values(attempt, *first).is_empty()
-        })
+        let (Some(first), Some(next)) = (writes.next(), writes.next()) else {
+            return false;
+        };
+        let repeats = |step: &usize| self.usual.is_same_request(*step, &self.usual, *first);
+        let request = LeaseRequest::of(&self.usual, attempt, *first);
+        let mut later = attempt.steps.iter().filter(|step| *step > first);
+        !repeats(next) || later.any(|step| repeats(step) && !request.is_made_by(&self.usual, *step))
     }
 
-    /// The [final values](Attempts::final_values) that a step sends, if it repeats the first write of a stalled attempt.
-    pub(super) fn ending_values(&self, stall: Stall, step: usize) -> NamedWords {
+    /// The request that has granted a stalled attempt its job, if a step repeats it to renew or end that job.
+    pub(super) fn repeated_request(&self, stall: Stall, step: usize) -> Option<LeaseRequest> {
         let usual = &self.usual;
         let attempt = self.attempt(stall);
-        match attempt.calls().find(|call| usual.call(*call).writes) {
-            Some(first) if first < step && usual.is_same_request(step, usual, first) => {
-                &usual.messages.sent_by_column(step) & &usual.final_values(attempt, first)
-            }
-            _ => NamedWords::new(),
-        }
+        let grant = usual.first_accepted_write(attempt)?;
+        let repeats = grant < step
+            && usual.is_same_request(step, usual, grant)
+            && !usual.asks_for_next_job(step);
+        repeats.then(|| LeaseRequest::of(usual, attempt, grant))
     }
 
     /// The hosts and threads that poll as the stalled worker does, itself included.

@@ -259,14 +259,13 @@ fn own_calls(rivals: &Rivals<'_>, succession: &Succession, resumed_ns: u64) -> V
         && jobs.has_write_after_request(*stall);
     let late =
         steps.into_iter().filter(|step| run.call(*step).delivery.arrived_ns >= Some(resumed_ns));
-    let final_values = usual.final_values(jobs.attempt(*stall), lease);
     let is_new_lease = |step: usize| {
         if is_listed && run.asks_for_next_job(step) {
             return run.call(step).delivery.served == Some(ResponseClass::Success);
         }
         run.is_same_request(step, usual, lease)
             && jobs.is_granted(run, step, lease)
-            && run.messages.sent_by_column(step).is_disjoint(&final_values)
+            && succession.lease_request.is_made_by(run, step)
     };
     late.take_while(|step| !is_new_lease(*step)).collect()
 }

@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | Before which steps can a worker stall? | [`jobs`] |
 //! | Has another attempt claimed the same work, and where can it be held? | [`succession`], and [`listed`] if a poll lists several jobs |
+//! | Does a late call ask for a new lease, or end the old job? | [`lease_request`] |
 //! | What has the old attempt changed? | [`late`], from two [`snapshot`]s |
 //! | Does that change the result? | [`result`], from a run in which it never resumes |
 //!
@@ -15,6 +16,7 @@
 mod attempts;
 mod jobs;
 mod late;
+mod lease_request;
 mod listed;
 mod result;
 mod snapshot;

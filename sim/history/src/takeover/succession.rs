@@ -15,6 +15,7 @@ use holdover_wire::ResponseClass;
 
 use super::attempts::Attempts;
 use super::jobs::{Jobs, Stall};
+use super::lease_request::LeaseRequest;
 use super::listed::ListedJobs;
 use crate::comparison::is_generated;
 use crate::history::History;
@@ -55,6 +56,8 @@ pub struct Succession {
     pub hold_ns: u64,
     /// What the stalled attempt has yet to send, and its successor never does, such as `attempt = 1`.
     old_words: NamedWords,
+    /// What the first and the second claim have in common.
+    pub(super) lease_request: LeaseRequest,
 }
 
 impl Succession {
@@ -143,15 +146,18 @@ impl Jobs<'_> {
 }
 
 impl Rivals<'_> {
-    /// The first call of an attempt with the request of a fault-free call. If that call ends a job with the request that
-    /// has claimed it, this one must too.
+    /// The first call of an attempt with the request of a fault-free call. If that call repeats the request that has claimed
+    /// its job, this one follows the claim too. If it ends the job with values of its own, this one sends one of them.
     fn alike(&self, claim: &Claim, usual: usize) -> Option<usize> {
         let target = Target::of(self.jobs.usual.call(usual));
-        let ending = self.jobs.ending_values(self.stall, usual);
-        claim.calls().find(|call| {
-            Target::of(self.run.call(*call)) == target
-                && (ending.is_empty()
-                    || !self.run.messages.sent_by_column(*call).is_disjoint(&ending))
+        let mut calls = claim.calls().filter(|call| Target::of(self.run.call(*call)) == target);
+        let Some(request) = self.jobs.repeated_request(self.stall, usual) else {
+            return calls.next();
+        };
+        let grant = self.run.first_accepted_write(claim)?;
+        let ending = &self.jobs.usual.messages.sent_by_column(usual) & &request.final_values;
+        calls.filter(|call| *call > grant).find(|call| {
+            ending.is_empty() || !self.run.messages.sent_by_column(*call).is_disjoint(&ending)
         })
     }
 
@@ -258,8 +264,10 @@ impl Rivals<'_> {
 
     fn succession(&self, claim: &Claim, first_claim: usize, step: usize) -> Succession {
         let election = self.jobs.election(self.stall).and_then(|usual| self.grant(usual, step));
-        let second_claim = election.or_else(|| self.alike(claim, first_claim));
-        let second_claim = self.run.call(second_claim.unwrap_or(claim.call));
+        let second_call = election.or_else(|| self.alike(claim, first_claim)).unwrap_or(claim.call);
+        let second_claim = self.run.call(second_call);
+        let request =
+            LeaseRequest::of(&self.jobs.usual, self.jobs.attempt(self.stall), first_claim);
         let held = self.run.call(step);
         let stalled = self.jobs.usual.call(self.stall.step);
         // The first claim has lasted from the stall to the last refusal, or at least to the end of a blocking read.
@@ -276,6 +284,7 @@ impl Rivals<'_> {
             self.jobs.attempt(self.stall).calls().filter(|call| *call >= self.stall.step);
         Succession {
             old_words: &sent_by(&self.jobs.usual, remaining) - &sent_by(self.run, claim.calls()),
+            lease_request: request.shared_with(self.run, second_call),
             stall: self.stall,
             first_claim,
             second_claim: second_claim.clone(),

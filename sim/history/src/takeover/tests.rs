@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::lease_request::LeaseRequest;
 use super::*;
 use crate::history::History;
 use crate::testing::{Script, run};
@@ -151,15 +152,11 @@ fn the_successor_of_a_listed_job_is_held_at_that_job() {
 
 #[test]
 fn a_status_with_the_number_of_a_listed_job_asks_for_none() {
-    let usual = run(&[], |script| {
+    let usual = one_attempt(|script| {
         script.sql("a", LIST, 2);
         script.returns("id=1 / id=2");
         for (job, status) in [(1, 1), (1, 2), (2, 1)] {
             script.sql("a", &format!("UPDATE jobs SET status = ? | status={status} id={job}"), 1);
-        }
-        for _ in 0..6 {
-            script.wait(5);
-            work_through(script, "a", &[], false);
         }
     });
     let jobs = Jobs::of(&usual);
@@ -222,27 +219,68 @@ fn a_request_names_its_job_under_any_name_and_beside_any_number() {
     }
 }
 
-#[test]
-fn a_successor_is_held_at_its_finish_although_its_claim_has_the_same_statement() {
-    let update = "UPDATE jobs SET state = ?";
-    let both = ["state=busy id=1", "state=done id=1"];
-    let usual = one_attempt(|script| list_and_write(script, "id=1", update, &both));
+/// It sets a state and an owner, and serves to claim, renew and finish a job.
+const SAVE: &str = "UPDATE jobs SET state = ? SET owner = ?";
+
+/// `a` makes `own` with [`SAVE`] for the only job, but stalls before the last. `b` then makes `later`.
+fn succession_of_saves(own: &[&str], later: &[&str]) -> Succession {
+    let usual = one_attempt(|script| list_and_write(script, "id=1", SAVE, own));
     let stalled = run(&[], |script| {
-        list_and_write(script, "id=1", update, &both[..1]);
-        script.wait(30);
-        script.sql("b", LIST, 1);
-        script.returns("id=1");
-        for values in both {
-            script.sql("b", &format!("{update} | {values}"), 1);
+        list_and_write(script, "id=1", SAVE, &own[..own.len() - 1]);
+        for values in [&later[..1], later] {
+            script.wait(15);
+            script.sql("b", LIST, 1);
+            script.returns("id=1");
+            let is_granted = values.len() > 1;
+            for values in values {
+                script.sql("b", &format!("{SAVE} | {values}"), usize::from(is_granted));
+                script.returns(if is_granted { "token=8" } else { "" });
+            }
         }
     });
     let jobs = Jobs::of(&usual);
-    let Rehearsed::Succession(found) =
-        jobs.successor(jobs.stall_at(2).unwrap(), &stalled, &|_| false)
-    else {
-        panic!("`b` has taken the job");
-    };
-    assert_eq!(found.step.sent, [format!("{update} | {}", both[1])]);
+    match jobs.successor(jobs.stall_at(own.len()).unwrap(), &stalled, &|_| false) {
+        Rehearsed::Succession(found) => *found,
+        Rehearsed::Unclaimed | Rehearsed::Nothing => panic!("`b` has taken the job: {later:?}"),
+    }
+}
+
+#[test]
+fn a_successor_is_held_at_its_last_step_although_its_claim_has_the_same_statement() {
+    let plain = ["state=busy id=1", "state=done id=1"];
+    let renewed = ["state=busy id=1", "state=busy id=1", "state=done id=1"];
+    // The second claim has the version of the first finish.
+    let first = ["state=busy id=1 version=2", "state=done id=1 version=3"];
+    let second = ["state=busy id=1 version=3", "state=done id=1 version=4"];
+    // A result that was received is no value of the worker's own.
+    let copied = ["state=busy id=1", "state=7 id=1"];
+    for (own, later) in [
+        (&plain[..], &plain[..]),
+        (&renewed, &renewed),
+        (&first, &second),
+        (&copied, &["state=busy id=1", "state=8 id=1"]),
+    ] {
+        let found = succession_of_saves(own, later);
+        assert_eq!(found.step.sent, [format!("{SAVE} | {}", later[later.len() - 1])]);
+    }
+}
+
+#[test]
+fn a_late_call_asks_for_a_lease_only_if_it_sends_what_both_claims_do() {
+    let own = ["state=busy owner=token10000 id=1 version=5", "state=done id=1 version=6"];
+    let later = ["state=busy owner=token20000 id=1 version=6", "state=done id=1 version=7"];
+    let request = succession_of_saves(&own, &later).lease_request;
+    for (values, expected) in [
+        ("state=busy owner=token30000 id=1 version=8", true),
+        ("state=busy owner=token30000 id=2 version=1", true),
+        ("state=done id=1 version=6", false),
+        // No fault-free run ends a job in these ways.
+        ("state=failed owner=token10000 id=1 version=8", false),
+        ("state=busy id=1 version=8", false),
+    ] {
+        let late = one_attempt(|script| list_and_write(script, "id=1", SAVE, &[values]));
+        assert_eq!(request.is_made_by(&Jobs::of(&late).usual, 1), expected, "{values}");
+    }
 }
 
 #[test]
@@ -258,7 +296,7 @@ fn a_job_is_known_by_the_name_that_is_looked_up_for_its_lock() {
     });
     let attempts = Jobs::of(&usual).usual;
     assert_eq!(attempts.requests_for_jobs(&attempts.claims[0]), [2, 4]);
-    assert!(attempts.final_values(&attempts.claims[0], 2).is_empty());
+    assert!(LeaseRequest::of(&attempts, &attempts.claims[0], 2).final_values.is_empty());
 }
 
 #[test]
@@ -273,7 +311,7 @@ fn the_request_of_a_lease_may_end_a_job_but_a_renewal_does_not() {
             list_and_write(script, "id=1 / id=2 / id=3", "UPDATE jobs SET state = ?", values);
         });
         let jobs = Jobs::of(&usual);
-        let found = jobs.usual.final_values(&jobs.usual.claims[0], 1);
+        let found = LeaseRequest::of(&jobs.usual, &jobs.usual.claims[0], 1).final_values;
         let found: Vec<_> = found.iter().map(|value| &value.text).collect();
         assert_eq!(found, expected, "{values:?}");
         let has_lease = jobs.has_write_after_request(jobs.stalls()[0][0]);

@@ -113,6 +113,13 @@ impl<'a> Messages<'a> {
         values.into_iter().map(|value| value.renamed("")).collect()
     }
 
+    /// The columns that a statement sets to any word. Each is a value without a text.
+    pub(crate) fn filled_columns(&self, call: usize) -> NamedWords {
+        let written = self.cells[call].iter().flat_map(|cells| &cells.written).flatten();
+        let values = self.by_column(written).into_iter();
+        values.map(|value| Value { text: String::new(), ..value }).collect()
+    }
+
     /// The words with which a statement's conditions compare a column. They have no name.
     pub(crate) fn compared_words(&self, call: usize) -> NamedWords {
         let conditions = self.cells[call].iter().flat_map(|cells| &cells.conditions);
