@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use holdover_wire::Change;
 
 use super::attempts::Attempts;
-use super::lease_request::LeaseRequest;
+use super::lease_request::final_values;
 use crate::comparison::is_generated;
 use crate::history::History;
 use crate::operation::{Kind, Operation};
 use crate::text::Words;
 use crate::work::claims::{Claim, claims};
 use crate::work::habits::{Habit, Habits};
-use crate::work::messages::{Messages, Target};
+use crate::work::messages::{Messages, NamedWords, Target};
 
 /// A fault-free run, in which each job has one attempt.
 pub struct Jobs<'a> {
@@ -120,29 +120,22 @@ impl<'a> Jobs<'a> {
     /// Whether the attempt's first write may ask for a job. If the next one only repeats it for another item, or none
     /// follows, it is that item's result.
     pub(super) fn has_write_after_request(&self, stall: Stall) -> bool {
-        let attempt = self.attempt(stall);
-        let mut writes = attempt
-            .steps
-            .iter()
-            .filter(|step| self.usual.call(**step).is_write() && !self.usual.call(**step).is_idle);
-        let (Some(first), Some(next)) = (writes.next(), writes.next()) else {
-            return false;
-        };
-        let repeats = |step: &usize| self.usual.is_same_request(*step, &self.usual, *first);
-        let request = LeaseRequest::of(&self.usual, attempt, *first);
-        let mut later = attempt.steps.iter().filter(|step| *step > first);
-        !repeats(next) || later.any(|step| repeats(step) && !request.is_made_by(&self.usual, *step))
+        let steps = self.attempt(stall).steps.iter().copied();
+        let mut writes = steps
+            .filter(|step| self.usual.call(*step).is_write() && !self.usual.call(*step).is_idle);
+        writes.nth(1).is_some_and(|next| !self.usual.asks_for_next_job(next))
     }
 
-    /// The request that has granted a stalled attempt its job, if a step repeats it to renew or end that job.
-    pub(super) fn repeated_request(&self, stall: Stall, step: usize) -> Option<LeaseRequest> {
+    /// The [`final_values`] that a step sends. `None` unless it repeats the request that has granted a stalled attempt its
+    /// job, to renew or end that job.
+    pub(super) fn ending_values(&self, stall: Stall, step: usize) -> Option<NamedWords> {
         let usual = &self.usual;
         let attempt = self.attempt(stall);
         let grant = usual.first_accepted_write(attempt)?;
         let repeats = grant < step
             && usual.is_same_request(step, usual, grant)
             && !usual.asks_for_next_job(step);
-        repeats.then(|| LeaseRequest::of(usual, attempt, grant))
+        repeats.then(|| &usual.messages.sent_by_column(step) & &final_values(usual, attempt, grant))
     }
 
     /// The hosts and threads that poll as the stalled worker does, itself included.

@@ -263,9 +263,7 @@ fn own_calls(rivals: &Rivals<'_>, succession: &Succession, resumed_ns: u64) -> V
         if is_listed && run.asks_for_next_job(step) {
             return run.call(step).delivery.served == Some(ResponseClass::Success);
         }
-        run.is_same_request(step, usual, lease)
-            && jobs.is_granted(run, step, lease)
-            && succession.lease_request.is_made_by(run, step)
+        succession.lease_request.is_made_by(usual, run, step) && jobs.is_granted(run, step, lease)
     };
     late.take_while(|step| !is_new_lease(*step)).collect()
 }

@@ -1,61 +1,144 @@
 //! Tells a request for a lease from the same statement when it ends a job.
 //!
 //! `UPDATE jobs SET state = ?` may do both. A late request for a lease ends the old attempt if it is granted, but a late
-//! finish is a part of it. The fault-free run shows how a job usually ends, and not how it ends after an error. A call
-//! therefore asks for the lease only if it also sends all that every request for it sends.
+//! finish is a part of it. A fault-free run shows how a job usually ends, and not how it ends after an error, so the
+//! values of a call cannot settle this. What the worker does next can: after a claim, it starts the work of a job.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use holdover_wire::ResponseClass;
 
 use super::attempts::Attempts;
 use crate::comparison::is_generated;
 use crate::text::{Words, has_digit};
 use crate::work::claims::Claim;
-use crate::work::messages::{NamedWords, Value};
+use crate::work::messages::{NamedWords, Target, Value};
 
-/// The values that mark a call as a request for one kind of lease.
+/// What marks a call as a request for one kind of lease. Its indices are those of the fault-free run.
 #[derive(Clone, Debug)]
 pub(super) struct LeaseRequest {
+    lease: usize,
     /// What every request sends, such as `state = busy`, and the columns that it fills.
     common_values: NamedWords,
-    /// What only the end of a fault-free job sends, such as `state = done`.
-    pub(super) final_values: NamedWords,
+    final_values: NamedWords,
+    /// One call of each kind that starts the work of a job, and that never follows the end of one.
+    first_steps: BTreeMap<Target, usize>,
+    /// Whether the statement ends jobs too, and one of `first_steps` follows each of its claims.
+    needs_first_step: bool,
 }
 
 impl LeaseRequest {
     /// Learns it from the call `lease` of a fault-free attempt.
     pub(super) fn of(usual: &Attempts<'_>, attempt: &Claim, lease: usize) -> Self {
-        let mut requests = usual.requests_for_jobs(attempt);
-        // If the requests tell the listed jobs apart, any other number of the list may be a state.
-        let has_known_jobs = requests.len() > 1 && requests.contains(&lease);
-        let mut common_values = lasting_values(usual, lease);
-        if has_known_jobs {
-            for request in &requests {
-                common_values = &common_values & &lasting_values(usual, *request);
+        let mut request = Self {
+            lease,
+            common_values: common_values(usual, attempt, lease),
+            final_values: final_values(usual, attempt, lease),
+            first_steps: BTreeMap::new(),
+            needs_first_step: false,
+        };
+        let accepted = usual.claims.iter().flat_map(Claim::calls).filter(|call| {
+            usual.call(*call).delivery.served == Some(ResponseClass::Success)
+                && usual.is_same_request(*call, usual, lease)
+        });
+        let (claims, endings): (Vec<_>, Vec<_>) = accepted.partition(|call| {
+            request.sends_common_values(usual, *call) && !request.sends_final_value(usual, *call)
+        });
+        let target_of = |call: usize| Target::of(usual.call(call));
+        let lookups = attempt.calls().take_while(|call| !usual.call(*call).writes);
+        let after_endings = endings.iter().flat_map(|call| request.sequel(usual, usual, *call));
+        let outside_work: BTreeSet<_> = lookups.chain(after_endings).map(target_of).collect();
+        request.needs_first_step = !endings.is_empty();
+        for claim in claims {
+            let mut steps = request.sequel(usual, usual, claim).into_iter();
+            match steps.find(|step| !outside_work.contains(&target_of(*step))) {
+                Some(step) => {
+                    request.first_steps.insert(target_of(step), step);
+                }
+                None => request.needs_first_step = false,
             }
-        } else {
-            let received = usual.received_words(lease);
-            common_values.retain(|value| !received.contains(&value.text));
         }
-        // Among a service's numbers are the lengths of messages, which agree by chance.
-        if usual.call(lease).delivery.store.is_none() {
-            common_values.retain(|value| !has_digit(&value.text));
-        }
-        requests.push(lease);
-        let sent = |step: &usize| usual.messages.sent_by_column(*step);
-        let requested: NamedWords = requests.iter().flat_map(sent).collect();
-        let calls = attempt.calls().skip(usize::from(has_known_jobs));
-        Self { common_values, final_values: &own_values(usual, calls, lease) - &requested }
+        request
     }
 
-    /// Keeps only what a successor's claim sends too. A version or an epoch is the same in all first attempts.
+    /// Keeps only the values that a successor's claim sends too. A version or an epoch is the same in all first attempts.
     pub(super) fn shared_with(mut self, run: &Attempts<'_>, claim: usize) -> Self {
         self.common_values = &self.common_values & &lasting_values(run, claim);
         self
     }
 
-    /// Whether a call asks for the lease, given that it has the lease's statement.
-    pub(super) fn is_made_by(&self, run: &Attempts<'_>, call: usize) -> bool {
-        let values = lasting_values(run, call);
-        values.is_superset(&self.common_values) && values.is_disjoint(&self.final_values)
+    /// Whether a call of `run` asks for the lease. Its values decide only if the steps after it cannot.
+    pub(super) fn is_made_by(&self, usual: &Attempts<'_>, run: &Attempts<'_>, call: usize) -> bool {
+        if !run.is_same_request(call, usual, self.lease) || self.sends_final_value(run, call) {
+            return false;
+        }
+        let is_first_step = |step: usize| {
+            self.first_steps.values().any(|first| run.is_same_request(step, usual, *first))
+        };
+        if self.sequel(usual, run, call).into_iter().any(is_first_step) {
+            return true;
+        }
+        !self.needs_first_step && self.sends_common_values(run, call)
     }
+
+    fn sends_common_values(&self, run: &Attempts<'_>, call: usize) -> bool {
+        lasting_values(run, call).is_superset(&self.common_values)
+    }
+
+    fn sends_final_value(&self, run: &Attempts<'_>, call: usize) -> bool {
+        !run.messages.sent_by_column(call).is_disjoint(&self.final_values)
+    }
+
+    /// The steps that follow a call in its attempt, until that repeats the statement of the lease.
+    fn sequel(&self, usual: &Attempts<'_>, run: &Attempts<'_>, call: usize) -> Vec<usize> {
+        let steps = run.attempt_of(call).into_iter().flat_map(|attempt| &attempt.steps);
+        let later = steps.copied().filter(|step| *step > call);
+        later.take_while(|step| !run.is_same_request(*step, usual, self.lease)).collect()
+    }
+}
+
+/// The [lasting values](lasting_values) that an attempt sends for a lease, whichever job it asks for.
+fn common_values(usual: &Attempts<'_>, attempt: &Claim, lease: usize) -> NamedWords {
+    let requests = usual.requests_for_jobs(attempt);
+    let mut values = lasting_values(usual, lease);
+    if tell_jobs_apart(&requests, lease) {
+        for request in requests {
+            values = &values & &lasting_values(usual, request);
+        }
+    } else {
+        let received = usual.received_words(lease);
+        values.retain(|value| !received.contains(&value.text));
+    }
+    // Among a service's numbers are the lengths of messages, which agree by chance.
+    if usual.call(lease).delivery.store.is_none() {
+        values.retain(|value| !has_digit(&value.text));
+    }
+    values
+}
+
+/// The values, such as `state = done`, with which an attempt repeats the request of its lease to end a job. A renewal
+/// usually has none, because it sends only a time and what the attempt has sent or received before.
+pub(super) fn final_values(usual: &Attempts<'_>, attempt: &Claim, lease: usize) -> NamedWords {
+    let requests = usual.requests_for_jobs(attempt);
+    let sent = |step: &usize| usual.messages.sent_by_column(*step);
+    let requested: NamedWords = requests.iter().chain([&lease]).flat_map(sent).collect();
+    let mut received = Words::new();
+    let mut values = NamedWords::new();
+    for call in attempt.calls().skip(usize::from(tell_jobs_apart(&requests, lease))) {
+        if usual.is_same_request(call, usual, lease) {
+            // A word that it has received may name a further resource to lease.
+            let is_own =
+                |value: &Value| !received.contains(&value.text) && !is_generated(&value.text);
+            values.extend(sent(&call).into_iter().filter(is_own));
+        }
+        received.extend(usual.messages.returned_words(call));
+    }
+    &values - &requested
+}
+
+/// Whether the lease is one of several requests for listed jobs. Any other number of the list may then be a state.
+fn tell_jobs_apart(requests: &[usize], lease: usize) -> bool {
+    requests.len() > 1 && requests.contains(&lease)
 }
 
 /// The values of a call that another may send again, and the columns that it fills.
@@ -63,26 +146,5 @@ fn lasting_values(run: &Attempts<'_>, call: usize) -> NamedWords {
     let mut values = run.messages.sent_by_column(call);
     values.retain(|value| !is_generated(&value.text));
     values.extend(run.messages.filled_columns(call));
-    values
-}
-
-/// The values that the repetitions of `lease` among `calls` send of their own accord. A renewal usually has no new one,
-/// because it sends only a time and what the attempt has sent or received before.
-fn own_values(
-    usual: &Attempts<'_>,
-    calls: impl Iterator<Item = usize>,
-    lease: usize,
-) -> NamedWords {
-    let mut received = Words::new();
-    let mut values = NamedWords::new();
-    for call in calls {
-        if usual.is_same_request(call, usual, lease) {
-            // A word that it has received may name a further resource to lease.
-            let is_own =
-                |value: &Value| !received.contains(&value.text) && !is_generated(&value.text);
-            values.extend(usual.messages.sent_by_column(call).into_iter().filter(is_own));
-        }
-        received.extend(usual.messages.returned_words(call));
-    }
     values
 }

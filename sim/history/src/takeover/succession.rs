@@ -56,7 +56,7 @@ pub struct Succession {
     pub hold_ns: u64,
     /// What the stalled attempt has yet to send, and its successor never does, such as `attempt = 1`.
     old_words: NamedWords,
-    /// What the first and the second claim have in common.
+    /// What marks a further request like the first and the second claim.
     pub(super) lease_request: LeaseRequest,
 }
 
@@ -151,11 +151,10 @@ impl Rivals<'_> {
     fn alike(&self, claim: &Claim, usual: usize) -> Option<usize> {
         let target = Target::of(self.jobs.usual.call(usual));
         let mut calls = claim.calls().filter(|call| Target::of(self.run.call(*call)) == target);
-        let Some(request) = self.jobs.repeated_request(self.stall, usual) else {
+        let Some(ending) = self.jobs.ending_values(self.stall, usual) else {
             return calls.next();
         };
         let grant = self.run.first_accepted_write(claim)?;
-        let ending = &self.jobs.usual.messages.sent_by_column(usual) & &request.final_values;
         calls.filter(|call| *call > grant).find(|call| {
             ending.is_empty() || !self.run.messages.sent_by_column(*call).is_disjoint(&ending)
         })

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::lease_request::LeaseRequest;
+use super::lease_request::{LeaseRequest, final_values};
 use super::*;
 use crate::history::History;
 use crate::testing::{Script, run};
@@ -266,10 +266,12 @@ fn a_successor_is_held_at_its_last_step_although_its_claim_has_the_same_statemen
 }
 
 #[test]
-fn a_late_call_asks_for_a_lease_only_if_it_sends_what_both_claims_do() {
+fn a_claim_of_a_job_without_other_steps_sends_what_both_claims_do() {
     let own = ["state=busy owner=token10000 id=1 version=5", "state=done id=1 version=6"];
     let later = ["state=busy owner=token20000 id=1 version=6", "state=done id=1 version=7"];
     let request = succession_of_saves(&own, &later).lease_request;
+    let usual = one_attempt(|script| list_and_write(script, "id=1", SAVE, &own));
+    let usual = Jobs::of(&usual).usual;
     for (values, expected) in [
         ("state=busy owner=token30000 id=1 version=8", true),
         ("state=busy owner=token30000 id=2 version=1", true),
@@ -279,7 +281,49 @@ fn a_late_call_asks_for_a_lease_only_if_it_sends_what_both_claims_do() {
         ("state=busy id=1 version=8", false),
     ] {
         let late = one_attempt(|script| list_and_write(script, "id=1", SAVE, &[values]));
-        assert_eq!(request.is_made_by(&Jobs::of(&late).usual, 1), expected, "{values}");
+        assert_eq!(request.is_made_by(&usual, &Jobs::of(&late).usual, 1), expected, "{values}");
+    }
+}
+
+/// One attempt at a list of two jobs. A step is a statement, or the values of a [`SAVE`].
+fn saves_among_steps(steps: &[&str]) -> History {
+    one_attempt(|script| {
+        list_and_write(script, "id=1 / id=2", SAVE, &[]);
+        for step in steps {
+            let statement =
+                if step.contains('=') { format!("{SAVE} | {step}") } else { (*step).to_owned() };
+            script.sql("a", &statement, 1);
+            script.returns("token=7");
+        }
+    })
+}
+
+#[test]
+fn a_claim_is_known_by_the_work_that_follows_it() {
+    let [work, audit] = ["SELECT files", "INSERT audit"];
+    let [claim, done] = ["state=busy state=new id=1", "state=done state=busy id=1"];
+    let shared = [claim, audit, work, done, audit];
+    let separate = ["id=1 ttl=30", work, "UPDATE results"];
+    for (usual_steps, late_steps, expected) in [
+        (&shared[..], &[claim, audit, work][..], true),
+        (&shared, &["state=retrying state=busy id=2", audit, work], true),
+        // A job is put back with the values of its claim, in the other order.
+        (&shared, &["state=new state=busy id=1", audit], false),
+        (&shared, &["state=new state=busy id=1", audit, claim, audit, work], false),
+        (&shared, &[done, audit, work], false),
+        (&separate, &["id=1 ttl=60", work], true),
+        (&separate, &["id=1 ttl=30"], true),
+        (&separate, &["id=1 ttl=0"], false),
+    ] {
+        let usual = saves_among_steps(usual_steps);
+        let usual = Jobs::of(&usual).usual;
+        let request = LeaseRequest::of(&usual, &usual.claims[0], 1);
+        let late = saves_among_steps(late_steps);
+        assert_eq!(
+            request.is_made_by(&usual, &Jobs::of(&late).usual, 1),
+            expected,
+            "{late_steps:?}"
+        );
     }
 }
 
@@ -296,7 +340,7 @@ fn a_job_is_known_by_the_name_that_is_looked_up_for_its_lock() {
     });
     let attempts = Jobs::of(&usual).usual;
     assert_eq!(attempts.requests_for_jobs(&attempts.claims[0]), [2, 4]);
-    assert!(LeaseRequest::of(&attempts, &attempts.claims[0], 2).final_values.is_empty());
+    assert!(final_values(&attempts, &attempts.claims[0], 2).is_empty());
 }
 
 #[test]
@@ -311,11 +355,9 @@ fn the_request_of_a_lease_may_end_a_job_but_a_renewal_does_not() {
             list_and_write(script, "id=1 / id=2 / id=3", "UPDATE jobs SET state = ?", values);
         });
         let jobs = Jobs::of(&usual);
-        let found = LeaseRequest::of(&jobs.usual, &jobs.usual.claims[0], 1).final_values;
+        let found = final_values(&jobs.usual, &jobs.usual.claims[0], 1);
         let found: Vec<_> = found.iter().map(|value| &value.text).collect();
         assert_eq!(found, expected, "{values:?}");
-        let has_lease = jobs.has_write_after_request(jobs.stalls()[0][0]);
-        assert_eq!(has_lease, !expected.is_empty(), "{values:?}");
     }
 }
 
@@ -630,17 +672,15 @@ fn a_worker_stalls_within_a_transaction_that_has_only_added_rows_elsewhere() {
 
 #[test]
 fn the_only_write_for_a_listed_item_asks_for_no_lease() {
-    for (writes, expected) in
-        [(&["UPDATE lines"][..], false), (&["UPDATE lines", "INSERT entries"], true)]
-    {
-        let usual = run(&[], |script| {
-            claim(script, "a", 1, 1);
-            for write in writes.repeat(2) {
-                script.sql("a", write, 1);
-            }
-            idle(script, &["a", "b"]);
-        });
+    for (steps, expected) in [
+        (&["state=done id=1"][..], false),
+        (&["state=done id=1", "state=done id=2"], false),
+        (&["state=busy id=1", "INSERT entries", "state=busy id=2"], true),
+        (&["state=busy id=1", "state=done id=1", "state=busy id=2"], true),
+        (&["state=busy id=1", "state=7 id=1", "state=busy id=2"], true),
+    ] {
+        let usual = saves_among_steps(steps);
         let jobs = Jobs::of(&usual);
-        assert_eq!(jobs.has_write_after_request(jobs.stalls()[0][0]), expected, "{writes:?}");
+        assert_eq!(jobs.has_write_after_request(jobs.stalls()[0][0]), expected, "{steps:?}");
     }
 }
