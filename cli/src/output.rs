@@ -96,6 +96,10 @@ pub fn note(text: &str) {
 
 /// Prints to standard error, even with `--quiet`.
 pub fn error(text: &str) {
+    // The test harness captures only what the standard macros print.
+    #[cfg(test)]
+    eprintln!("{}", escaped(text));
+    #[cfg(not(test))]
     let _ = writeln!(anstream::stderr(), "{}", escaped(text));
 }
 
