@@ -1,8 +1,10 @@
 //! Tells a request for a lease from the same statement when it ends a job.
 //!
 //! `UPDATE jobs SET state = ?` may do both. A late request for a lease ends the old attempt if it is granted, but a late
-//! finish is a part of it. A fault-free run shows how a job usually ends, and not how it ends after an error, so the
-//! values of a call cannot settle this. What the worker does next can: after a claim, it starts the work of a job.
+//! finish is a part of it. A fault-free run does not show how a job ends after an error, so a call must look like a
+//! claim to count as one: it assigns and sends what claims do, and the work of a job follows it. Neither sign is
+//! enough for the stalled job. A call that puts it back may send the words of its claim, and a retry or a log entry
+//! may follow an error.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,54 +22,65 @@ pub(super) struct LeaseRequest {
     lease: usize,
     /// What every request sends, such as `state = busy`, and the columns that it fills.
     common_values: NamedWords,
+    /// A request assigns one value of each set. A successor may set `state = retrying` instead of `state = busy`.
+    assignments: Vec<NamedWords>,
     final_values: NamedWords,
     /// One call of each kind that starts the work of a job, and that never follows the end of one.
     first_steps: BTreeMap<Target, usize>,
-    /// Whether the statement ends jobs too, and one of `first_steps` follows each of its claims.
-    needs_first_step: bool,
+    /// Whether the fault-free run also ends jobs with the statement.
+    ends_jobs: bool,
+    /// Whether one of `first_steps` follows each claim.
+    always_starts_work: bool,
 }
 
 impl LeaseRequest {
-    /// Learns it from the call `lease` of a fault-free attempt.
-    pub(super) fn of(usual: &Attempts<'_>, attempt: &Claim, lease: usize) -> Self {
+    /// Learns it from the call `lease` of a fault-free attempt, and from the claim of its successor in `run`. A version
+    /// or an epoch is the same in all first attempts, so only the successor shows that it varies.
+    pub(super) fn of(
+        usual: &Attempts<'_>,
+        attempt: &Claim,
+        lease: usize,
+        run: &Attempts<'_>,
+        second_claim: usize,
+    ) -> Self {
+        let first_values = common_values(usual, attempt, lease);
+        let first_assigned = &usual.messages.assigned_values(lease) & &first_values;
         let mut request = Self {
             lease,
-            common_values: common_values(usual, attempt, lease),
+            common_values: &first_values & &lasting_values(run, second_claim),
+            assignments: assignments(&first_assigned, &run.messages.assigned_values(second_claim)),
             final_values: final_values(usual, attempt, lease),
             first_steps: BTreeMap::new(),
-            needs_first_step: false,
+            ends_jobs: false,
+            always_starts_work: true,
         };
+        // Another worker may put its own name in its claims.
         let accepted = usual.claims.iter().flat_map(Claim::calls).filter(|call| {
-            usual.call(*call).delivery.served == Some(ResponseClass::Success)
+            usual.call(*call).host.name == usual.call(lease).host.name
+                && usual.call(*call).delivery.served == Some(ResponseClass::Success)
                 && usual.is_same_request(*call, usual, lease)
         });
         let (claims, endings): (Vec<_>, Vec<_>) = accepted.partition(|call| {
-            request.sends_common_values(usual, *call) && !request.sends_final_value(usual, *call)
+            request.has_values_of_claim(usual, *call) && !request.sends_final_value(usual, *call)
         });
         let target_of = |call: usize| Target::of(usual.call(call));
         let lookups = attempt.calls().take_while(|call| !usual.call(*call).writes);
         let after_endings = endings.iter().flat_map(|call| request.sequel(usual, usual, *call));
         let outside_work: BTreeSet<_> = lookups.chain(after_endings).map(target_of).collect();
-        request.needs_first_step = !endings.is_empty();
+        request.ends_jobs = !endings.is_empty();
         for claim in claims {
             let mut steps = request.sequel(usual, usual, claim).into_iter();
             match steps.find(|step| !outside_work.contains(&target_of(*step))) {
                 Some(step) => {
                     request.first_steps.insert(target_of(step), step);
                 }
-                None => request.needs_first_step = false,
+                None => request.always_starts_work = false,
             }
         }
         request
     }
 
-    /// Keeps only the values that a successor's claim sends too. A version or an epoch is the same in all first attempts.
-    pub(super) fn shared_with(mut self, run: &Attempts<'_>, claim: usize) -> Self {
-        self.common_values = &self.common_values & &lasting_values(run, claim);
-        self
-    }
-
-    /// Whether a call of `run` asks for the lease. Its values decide only if the steps after it cannot.
+    /// Whether a call of `run` asks for the lease.
     pub(super) fn is_made_by(&self, usual: &Attempts<'_>, run: &Attempts<'_>, call: usize) -> bool {
         if !run.is_same_request(call, usual, self.lease) || self.sends_final_value(run, call) {
             return false;
@@ -75,14 +88,29 @@ impl LeaseRequest {
         let is_first_step = |step: usize| {
             self.first_steps.values().any(|first| run.is_same_request(step, usual, *first))
         };
-        if self.sequel(usual, run, call).into_iter().any(is_first_step) {
-            return true;
+        let starts_work = self.sequel(usual, run, call).into_iter().any(is_first_step);
+        // The worker has not had that job yet, so one sign is enough.
+        if run.asks_for_next_job(call) {
+            return starts_work || self.has_values_of_claim(run, call);
         }
-        !self.needs_first_step && self.sends_common_values(run, call)
+        if self.ends_jobs {
+            return self.has_values_of_claim(run, call)
+                && (starts_work || !self.always_starts_work);
+        }
+        // A number that no column gets may be the duration of the lease.
+        let may_differ = |value: &Value| starts_work && has_digit(&value.text);
+        self.assigns_as_claim(run, call)
+            && self.common_values.difference(&lasting_values(run, call)).all(may_differ)
     }
 
-    fn sends_common_values(&self, run: &Attempts<'_>, call: usize) -> bool {
-        lasting_values(run, call).is_superset(&self.common_values)
+    fn has_values_of_claim(&self, run: &Attempts<'_>, call: usize) -> bool {
+        self.assigns_as_claim(run, call)
+            && lasting_values(run, call).is_superset(&self.common_values)
+    }
+
+    fn assigns_as_claim(&self, run: &Attempts<'_>, call: usize) -> bool {
+        let assigned = run.messages.assigned_values(call);
+        self.assignments.iter().all(|choices| !choices.is_disjoint(&assigned))
     }
 
     fn sends_final_value(&self, run: &Attempts<'_>, call: usize) -> bool {
@@ -95,6 +123,19 @@ impl LeaseRequest {
         let later = steps.copied().filter(|step| *step > call);
         later.take_while(|step| !run.is_same_request(*step, usual, self.lease)).collect()
     }
+}
+
+/// For each value that a first claim assigns, the values that a further claim may assign instead. A number that differs
+/// in the second claim, such as a version, may have any value.
+fn assignments(first: &NamedWords, second: &NamedWords) -> Vec<NamedWords> {
+    let choices = first.iter().filter_map(|value| {
+        if second.contains(value) {
+            return Some(NamedWords::from([value.clone()]));
+        }
+        let others = second.difference(first).filter(|other| other.has_name_of(value));
+        (!has_digit(&value.text)).then(|| others.chain([value]).cloned().collect())
+    });
+    choices.collect()
 }
 
 /// The [lasting values](lasting_values) that an attempt sends for a lease, whichever job it asks for.

@@ -265,8 +265,7 @@ impl Rivals<'_> {
         let election = self.jobs.election(self.stall).and_then(|usual| self.grant(usual, step));
         let second_call = election.or_else(|| self.alike(claim, first_claim)).unwrap_or(claim.call);
         let second_claim = self.run.call(second_call);
-        let request =
-            LeaseRequest::of(&self.jobs.usual, self.jobs.attempt(self.stall), first_claim);
+        let own = self.jobs.attempt(self.stall);
         let held = self.run.call(step);
         let stalled = self.jobs.usual.call(self.stall.step);
         // The first claim has lasted from the stall to the last refusal, or at least to the end of a blocking read.
@@ -279,11 +278,16 @@ impl Rivals<'_> {
         let further_ns = held.at_ns.saturating_sub(arrival_ns.unwrap_or(held.at_ns));
         let left_ns = lasted_ns.max(waited_ns).saturating_sub(further_ns);
         let reaction_ns = self.jobs.poll_interval_ns(self.stall) + REACTION_NS;
-        let remaining =
-            self.jobs.attempt(self.stall).calls().filter(|call| *call >= self.stall.step);
+        let remaining = own.calls().filter(|call| *call >= self.stall.step);
         Succession {
             old_words: &sent_by(&self.jobs.usual, remaining) - &sent_by(self.run, claim.calls()),
-            lease_request: request.shared_with(self.run, second_call),
+            lease_request: LeaseRequest::of(
+                &self.jobs.usual,
+                own,
+                first_claim,
+                self.run,
+                second_call,
+            ),
             stall: self.stall,
             first_claim,
             second_claim: second_claim.clone(),

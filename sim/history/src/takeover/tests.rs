@@ -298,32 +298,73 @@ fn saves_among_steps(steps: &[&str]) -> History {
     })
 }
 
+/// Whether the last [`SAVE`] of `late` is a claim. `usual` starts with the first claim, and `second` is the successor's.
+fn ends_with_claim(usual: &[&str], second: &str, late: &[&str]) -> bool {
+    let last_save = late.iter().rposition(|step| step.contains('=')).unwrap();
+    let histories = [usual, &[second], late].map(saves_among_steps);
+    let [usual, second, late] = histories.each_ref().map(|history| Jobs::of(history).usual);
+    let request = LeaseRequest::of(&usual, &usual.claims[0], 1, &second, 1);
+    request.is_made_by(&usual, &late, 1 + last_save)
+}
+
+const WORK: &str = "SELECT files";
+const AUDIT: &str = "INSERT audit";
+
 #[test]
-fn a_claim_is_known_by_the_work_that_follows_it() {
-    let [work, audit] = ["SELECT files", "INSERT audit"];
-    let [claim, done] = ["state=busy state=new id=1", "state=done state=busy id=1"];
-    let shared = [claim, audit, work, done, audit];
-    let separate = ["id=1 ttl=30", work, "UPDATE results"];
-    for (usual_steps, late_steps, expected) in [
-        (&shared[..], &[claim, audit, work][..], true),
-        (&shared, &["state=retrying state=busy id=2", audit, work], true),
-        // A job is put back with the values of its claim, in the other order.
-        (&shared, &["state=new state=busy id=1", audit], false),
-        (&shared, &["state=new state=busy id=1", audit, claim, audit, work], false),
-        (&shared, &[done, audit, work], false),
-        (&separate, &["id=1 ttl=60", work], true),
-        (&separate, &["id=1 ttl=30"], true),
-        (&separate, &["id=1 ttl=0"], false),
+fn a_claim_of_the_stalled_job_has_the_values_of_a_claim_and_starts_its_work() {
+    let [claim, done] = ["state=busy was=new id=1", "state=done was=busy id=1"];
+    // Only claims have an audit entry here, so it passes for the start of the work.
+    let usual = [claim, AUDIT, WORK, done];
+    for (late, expected) in [
+        (&[claim, AUDIT, WORK][..], true),
+        (&[claim], false),
+        (&[done, AUDIT, WORK], false),
+        (&["state=failed was=busy id=1", AUDIT], false),
+        (&["state=retrying was=busy id=1", AUDIT, WORK], false),
+        (&["state=new was=busy id=1", AUDIT], false),
     ] {
-        let usual = saves_among_steps(usual_steps);
-        let usual = Jobs::of(&usual).usual;
-        let request = LeaseRequest::of(&usual, &usual.claims[0], 1);
-        let late = saves_among_steps(late_steps);
-        assert_eq!(
-            request.is_made_by(&usual, &Jobs::of(&late).usual, 1),
-            expected,
-            "{late_steps:?}"
-        );
+        assert_eq!(ends_with_claim(&usual, claim, late), expected, "{late:?}");
+    }
+    assert!(!ends_with_claim(&[claim, AUDIT, WORK, done, AUDIT], claim, &[claim, AUDIT]));
+}
+
+#[test]
+fn a_claim_assigns_what_one_of_the_two_claims_does() {
+    let usual = ["state=busy owner=blue id=1", WORK, "state=done owner=blue id=1"];
+    for (late, expected) in [
+        ("state=busy owner=blue id=1", true),
+        ("state=retrying owner=blue id=1", true),
+        ("state=failed owner=blue id=1", false),
+    ] {
+        let second = "state=retrying owner=green id=1";
+        assert_eq!(ends_with_claim(&usual, second, &[late, WORK]), expected, "{late}");
+    }
+}
+
+#[test]
+fn a_claim_of_the_next_job_needs_only_its_values_or_its_work() {
+    let [claim, done] = ["state=busy was=new id=1", "state=done was=busy id=1"];
+    for (late, expected) in [
+        (&[claim, "state=busy was=new id=2"][..], true),
+        (&[claim, "state=retrying was=failed id=2", WORK], true),
+        (&[claim, "state=failed was=busy id=2"], false),
+    ] {
+        assert_eq!(ends_with_claim(&[claim, WORK, done], claim, late), expected, "{late:?}");
+    }
+}
+
+#[test]
+fn a_new_lease_may_have_another_duration_but_no_other_state() {
+    for (claim, late, expected) in [
+        ("id=1 ttl=30", &["id=1 ttl=60", WORK][..], true),
+        ("id=1 ttl=30", &["id=1 ttl=30"], true),
+        ("id=1 ttl=30", &["id=1 ttl=0"], false),
+        ("state=busy id=1", &["state=failed id=1", WORK], false),
+        ("state=5 id=1", &["state=9 id=1", WORK], false),
+        ("action=take id=1", &["action=fail id=1", WORK], false),
+    ] {
+        let usual = [claim, WORK, "UPDATE results"];
+        assert_eq!(ends_with_claim(&usual, claim, late), expected, "{late:?}");
     }
 }
 

@@ -46,6 +46,10 @@ impl Value {
     fn renamed(self, name: &str) -> Self {
         Self { name: name.into(), ..self }
     }
+
+    pub(crate) fn has_name_of(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
 }
 
 pub(crate) type NamedWords = BTreeSet<Value>;
@@ -111,6 +115,12 @@ impl<'a> Messages<'a> {
             self.of_text(&String::from_utf8_lossy(&operands.join(&b' ')))
         };
         values.into_iter().map(|value| value.renamed("")).collect()
+    }
+
+    /// The values to which a statement sets its columns, as opposed to those with which it compares them.
+    pub(crate) fn assigned_values(&self, call: usize) -> NamedWords {
+        let written = self.cells[call].iter().flat_map(|cells| &cells.written).flatten();
+        self.by_column(written.filter(|cell| cell.column.is_some()))
     }
 
     /// The columns that a statement sets to any word. Each is a value without a text.
