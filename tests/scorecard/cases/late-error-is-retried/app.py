@@ -1,0 +1,54 @@
+"""Exports with a second try. Bug: an old attempt can take its successor's job back for that try."""
+
+import socket
+import sys
+import time
+import uuid
+
+from kit import FIXED, Json, Response, call, every, ok, serve
+from postgres_store import query
+
+IS_OWN = "state = 'queued' OR owner = %s" if FIXED else "%s <> ''"
+MOVE = (
+    "UPDATE exports SET state = %s, owner = %s, changed_at = now()"
+    f" WHERE id = %s AND state = %s AND ({IS_OWN}) RETURNING id"
+)
+REAP = (
+    "UPDATE exports SET state = 'queued', owner = NULL"
+    " WHERE state IN ('running', 'retrying') AND changed_at < now() - interval '30 seconds'"
+)
+
+
+def handle(_path: str, body: Json) -> Response:
+    if body:
+        query("INSERT INTO exports (name) SELECT unnest(%s) ON CONFLICT DO NOTHING", body["names"])
+        return 200, {}
+    return 200, dict(query("SELECT name, state FROM exports WHERE state = 'done' ORDER BY id"))
+
+
+def work() -> None:
+    for job, name in query("SELECT id, name FROM exports WHERE state NOT IN ('done', 'draft') ORDER BY id"):
+        token = str(uuid.uuid4())
+        if query(MOVE, "running", token, job, "queued", token):
+            state, result = "running", "done"
+            status, _ = call("GET", f"render/pdf?name={name}")
+            if not ok(status):
+                if not query(MOVE, "retrying", token, job, state, token):
+                    continue
+                state = "retrying"
+                time.sleep(1)
+                # The second try asks for a draft, which is cheaper.
+                result = "draft"
+                status, _ = call("GET", f"render/pdf?name={name}-draft")
+            query(MOVE, result if ok(status) else "queued", token, job, state, token)
+
+
+if sys.argv[1] == "web":
+    every(10, lambda: query(REAP))
+    serve(handle)
+elif sys.argv[1] == "render":
+    serve(lambda _path, _body: (200, {"pages": 3}))
+else:
+    # The workers poll in turn, so that one gets the whole list.
+    time.sleep(2 if socket.gethostname() == "worker-1" else 0)
+    every(5, work)

@@ -1,0 +1,1 @@
+CREATE TABLE exports (id serial PRIMARY KEY, name text NOT NULL UNIQUE, state text NOT NULL DEFAULT 'queued', owner text, home text DEFAULT 'worker-2', created_at timestamptz DEFAULT now(), changed_at timestamptz DEFAULT now());
