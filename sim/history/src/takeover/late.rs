@@ -215,7 +215,7 @@ pub(super) fn may_write(call: &Operation) -> bool {
             let change = call.change();
             let is_refused = matches!(call.delivery.served, Some(ResponseClass::Error(_)));
             has_arrived
-                && change != Change::Read
+                && (change != Change::Read || call.writes)
                 && !is_refused
                 && !(call.is_idle && change.is_direct())
         }

@@ -184,7 +184,7 @@ fn tell_jobs_apart(requests: &[usize], lease: usize) -> bool {
 
 /// The values of a call that another may send again, and the columns that it fills.
 fn lasting_values(run: &Attempts<'_>, call: usize) -> NamedWords {
-    let mut values = run.messages.sent_by_column(call);
+    let mut values = &run.messages.sent_by_column(call) | &run.messages.assigned_values(call);
     values.retain(|value| !is_generated(&value.text));
     values.extend(run.messages.filled_columns(call));
     values

@@ -228,6 +228,20 @@ impl Comparison<'_> {
         self.claimed.contains(&(cell.collection.name.clone(), column))
     }
 
+    /// Whether the twin ends with the value of a fault-free run. A status does, but a takeover alone changes a count of
+    /// attempts or an epoch.
+    fn ends_as_usual(&self, cell: &Cell<'_>) -> bool {
+        self.usual.iter().any(|end| {
+            let usual = match cell.key.and_then(|key| end.item(cell.collection, key)) {
+                Some(item) => values(item, cell.field).iter().collect(),
+                // Its key may be generated.
+                None => all_values(end, cell),
+            };
+            let is_usual = |value: &&Value| usual.iter().any(|one| one.timeless == value.timeless);
+            cell.without.iter().all(is_usual)
+        })
+    }
+
     fn items(&self, collection: &Collection) -> Option<&Items> {
         self.own.collections.get(collection).or(self.twin.collections.get(collection))
     }
@@ -274,7 +288,7 @@ impl Comparison<'_> {
             || usual_count == 0
             || self.varies(cell)
             || column.is_some_and(|column| column.is_serial)
-            || self.is_claimed(cell) && (is_number || is_generated_id)
+            || self.is_claimed(cell) && (is_generated_id || is_number && !self.ends_as_usual(cell))
         {
             return Weight::Bookkeeping;
         }

@@ -620,6 +620,7 @@ fn a_late_write_fails_only_if_it_changes_the_result() {
         ("result", ["passed", "passed", "passed", "passed"], "holds"),
         ("result", ["passed", "passed", "passed", "incomplete"], "failure"),
         ("state", ["done", "done", "done", "failed"], "failure"),
+        ("state", ["50", "50", "50", "60"], "failure"),
         ("result", ["passed", "passed", "passed", "NULL"], "failure"),
         (
             "output",

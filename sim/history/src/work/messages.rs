@@ -117,10 +117,19 @@ impl<'a> Messages<'a> {
         values.into_iter().map(|value| value.renamed("")).collect()
     }
 
-    /// The values to which a statement sets its columns, as opposed to those with which it compares them.
+    /// The values to which a statement sets its columns, as opposed to those with which it compares them. A function
+    /// may assign any of its arguments, so these are named by their places.
     pub(crate) fn assigned_values(&self, call: usize) -> NamedWords {
-        let written = self.cells[call].iter().flat_map(|cells| &cells.written).flatten();
-        self.by_column(written.filter(|cell| cell.column.is_some()))
+        let Some(cells) = &self.cells[call] else { return NamedWords::new() };
+        let operation = &self.history.operations[call];
+        if operation.writes && !operation.change().is_direct() && cells.written.is_empty() {
+            let arguments = cells.conditions.iter().enumerate().flat_map(|(place, cell)| {
+                let values = self.of_text(&cell.value).into_iter();
+                values.map(move |value| value.renamed(&format!("argument {place}")))
+            });
+            return arguments.take(WORDS_MAX).collect();
+        }
+        self.by_column(cells.written.iter().flatten().filter(|cell| cell.column.is_some()))
     }
 
     /// The columns that a statement sets to any word. Each is a value without a text.
