@@ -228,18 +228,25 @@ impl Comparison<'_> {
         self.claimed.contains(&(cell.collection.name.clone(), column))
     }
 
-    /// Whether the twin ends with the value of a fault-free run. A status does, but a takeover alone changes a count of
-    /// attempts or an epoch.
-    fn ends_as_usual(&self, cell: &Cell<'_>) -> bool {
-        self.usual.iter().any(|end| {
-            let usual = match cell.key.and_then(|key| end.item(cell.collection, key)) {
-                Some(item) => values(item, cell.field).iter().collect(),
-                // Its key may be generated.
-                None => all_values(end, cell),
-            };
-            let is_usual = |value: &&Value| usual.iter().any(|one| one.timeless == value.timeless);
-            cell.without.iter().all(is_usual)
-        })
+    /// Whether a number that the claim sets is the job's status. The twin then ends with the value of a fault-free run,
+    /// whereas a takeover alone changes a count of attempts, an epoch or the number of a worker.
+    fn is_status(&self, cell: &Cell<'_>) -> bool {
+        let is_time = |value: &&Value| value.text != value.timeless;
+        if cell.own.iter().chain(&cell.without).any(is_time) {
+            return false;
+        }
+        let items = self.usual.iter().filter_map(|end| end.item(cell.collection, cell.key?));
+        let items: Vec<_> = items.collect();
+        let is_usual = |value: &&Value| {
+            let is_same = |other: &Value| other.text == value.text;
+            if !items.is_empty() {
+                return items.iter().any(|item| values(item, cell.field).iter().any(is_same));
+            }
+            // Generated keys match no item, and another job may have this number anyway.
+            let count = |end| all_values(end, cell).into_iter().filter(|one| is_same(one)).count();
+            self.usual.iter().all(|end| count(end) >= count(self.twin))
+        };
+        cell.without.iter().all(is_usual)
     }
 
     fn items(&self, collection: &Collection) -> Option<&Items> {
@@ -288,7 +295,7 @@ impl Comparison<'_> {
             || usual_count == 0
             || self.varies(cell)
             || column.is_some_and(|column| column.is_serial)
-            || self.is_claimed(cell) && (is_generated_id || is_number && !self.ends_as_usual(cell))
+            || self.is_claimed(cell) && (is_generated_id || is_number && !self.is_status(cell))
         {
             return Weight::Bookkeeping;
         }

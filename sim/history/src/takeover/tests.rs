@@ -632,6 +632,8 @@ fn a_late_write_fails_only_if_it_changes_the_result() {
         ("receipt", ["r81x", "r07k", "r55q", "unpaid"], "failure"),
         ("receipt", ["r81x", "r07k", "r55q", "r63z"], "note"),
         ("attempt", ["1", "1", "2", "1"], "note"),
+        // The end of a lease, which the finish resets.
+        ("state", ["0", "0", "0", "1767225663"], "note"),
         ("finisher", ["a", "a", "b", "a"], "note"),
         ("ended", ["1767225601", "1767225601", "1767225632", "1767225663"], "note"),
         ("version", ["2", "2", "2", "3"], "question"),
@@ -640,6 +642,22 @@ fn a_late_write_fails_only_if_it_changes_the_result() {
         let [first, second, twin, own] =
             values.map(|value| format!("jobs: id {column}, 1 {value}"));
         assert_eq!(verdict([&first, &second], &twin, &own, false), expected, "{column} {values:?}");
+    }
+}
+
+#[test]
+fn a_status_is_told_from_a_count_although_the_references_have_other_keys() {
+    // A column, and its two values in the references, without the late write and with it.
+    for (column, rows, expected) in [
+        ("state", [[50, 50], [50, 50], [60, 50]], "failure"),
+        ("state", [[50, 50], [50, 10], [60, 10]], "failure"),
+        ("attempt", [[1, 2], [2, 2], [1, 2]], "note"),
+    ] {
+        let table = |key: u8, [first, second]: [u8; 2]| {
+            format!("jobs: id {column}, {key} {first}, {} {second}", key + 1)
+        };
+        let [usual, twin, own] = [table(7, rows[0]), table(1, rows[1]), table(1, rows[2])];
+        assert_eq!(verdict([&usual; 2], &twin, &own, false), expected, "{column} {rows:?}");
     }
 }
 
