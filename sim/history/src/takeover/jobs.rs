@@ -138,6 +138,24 @@ impl<'a> Jobs<'a> {
         repeats.then(|| &usual.messages.sent_by_column(step) & &final_values(usual, attempt, grant))
     }
 
+    /// The values that a stalled attempt assigns with its `lease`, and replaces before it asks for another job.
+    pub(super) fn replaced_values(&self, stall: Stall, lease: usize) -> NamedWords {
+        let Attempts { history, messages, .. } = &self.usual;
+        let assigned_by = |steps: &[usize]| -> NamedWords {
+            let writes = history.row_writes.iter().filter_map(|write| write.call).filter(|call| {
+                let handlers = &history.acts()[*call].handlers;
+                steps.iter().any(|step| step == call || handlers.contains(step))
+            });
+            writes.flat_map(|call| messages.assigned_values(call)).collect()
+        };
+        let later = self.attempt(stall).steps.iter().copied().filter(|step| *step > lease);
+        let later: Vec<_> = later.take_while(|step| !self.usual.asks_for_next_job(*step)).collect();
+        let mut values = assigned_by(&[stall.claim, lease]);
+        let replacements = &assigned_by(&later) - &values;
+        values.retain(|value| replacements.iter().any(|other| other.has_name_of(value)));
+        values
+    }
+
     /// The hosts and threads that poll as the stalled worker does, itself included.
     pub fn pollers(&self, stall: Stall) -> BTreeSet<(&str, Option<u64>)> {
         let target = Target::of(self.usual.call(self.election(stall).unwrap_or(stall.claim)));

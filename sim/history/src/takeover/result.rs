@@ -14,7 +14,7 @@ use crate::rows::{Column, suggests_log};
 use crate::rules::state::is_bookkeeping;
 use crate::state::{Omission, PRESENCE, Source};
 use crate::text::{ASSUMED_STATES, Words, has_digit, is_name, surplus};
-use crate::work::messages::words;
+use crate::work::messages::{NamedWords, words};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Weight {
@@ -71,6 +71,8 @@ pub(super) struct Comparison<'a> {
     pub(super) workers: [Worker; 2],
     /// The columns that a claim sets, each after its table.
     pub(super) claimed: BTreeSet<(String, String)>,
+    /// The values that a claim assigns, and that a later step of its job replaces.
+    pub(super) replaced: NamedWords,
     /// Whether some request of the old attempt was refused, so that it has a rejection to record.
     pub(super) was_refused: bool,
 }
@@ -236,17 +238,12 @@ impl Comparison<'_> {
             return false;
         }
         let items = self.usual.iter().filter_map(|end| end.item(cell.collection, cell.key?));
-        let items: Vec<_> = items.collect();
-        let is_usual = |value: &&Value| {
-            let is_same = |other: &Value| other.text == value.text;
-            if !items.is_empty() {
-                return items.iter().any(|item| values(item, cell.field).iter().any(is_same));
-            }
-            // Generated keys match no item, and another job may have this number anyway.
-            let count = |end| all_values(end, cell).into_iter().filter(|one| is_same(one)).count();
-            self.usual.iter().all(|end| count(end) >= count(self.twin))
-        };
-        cell.without.iter().all(is_usual)
+        let mut usual: Vec<_> = items.flat_map(|item| values(item, cell.field)).collect();
+        // Generated keys match no item. Another job may have this count of attempts, but only a status moves on.
+        if usual.is_empty() && self.replaced.iter().any(|value| value.is_of_column(cell.field)) {
+            usual = self.usual.iter().flat_map(|end| all_values(end, cell)).collect();
+        }
+        cell.without.iter().all(|value| usual.contains(value))
     }
 
     fn items(&self, collection: &Collection) -> Option<&Items> {

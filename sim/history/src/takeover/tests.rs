@@ -8,7 +8,7 @@ use crate::history::History;
 use crate::testing::{Script, run};
 
 const LIST: &str = r#"SELECT jobs . "id" AS "jobs_id", state AS jobs_state"#;
-const CLAIM: &str = "UPDATE jobs SET state = ?, attempt = ?, worker = ?";
+const CLAIM: &str = "UPDATE jobs SET state = ?, attempt = ?, worker = ? | state=20";
 const FINISH: &str = "UPDATE jobs SET state = ?, result = ?";
 
 fn claim(script: &mut Script, worker: &str, job: u8, attempt: u8) {
@@ -18,7 +18,7 @@ fn claim(script: &mut Script, worker: &str, job: u8, attempt: u8) {
 
 fn finish(script: &mut Script, worker: &str, job: u8, rows: usize) {
     script.wait(1);
-    script.sql(worker, &format!("{FINISH} | id={job}"), rows);
+    script.sql(worker, &format!("{FINISH} | state=50 id={job}"), rows);
 }
 
 fn idle(script: &mut Script, workers: &[&str]) {
@@ -74,7 +74,7 @@ fn only_an_attempt_at_the_same_job_is_a_successor() {
     // The numbers are those of the second job's first attempt, in another order.
     let found = successor(&usual, &stalled(&[(2, 1), (1, 2)])).unwrap();
     assert_eq!(found.second_claim.returned, ["id=1 attempt=2"]);
-    assert_eq!(found.step.sent, [format!("{FINISH} | id=1")]);
+    assert_eq!(found.step.sent, [format!("{FINISH} | state=50 id=1")]);
     assert_eq!(found.hold_ns / 1_000_000_000, 8, "one poll, and the time to react");
 }
 
@@ -138,7 +138,7 @@ fn a_worker_that_gets_another_job_of_a_list_is_no_successor() {
 
 #[test]
 fn the_successor_of_a_listed_job_is_held_at_that_job() {
-    let step_of = |job: u8| Some(format!("{FINISH} | id={job}"));
+    let step_of = |job: u8| Some(format!("{FINISH} | state=50 id={job}"));
     let own = &[(1, "attempt=0"), (2, "attempt=0")];
     assert_eq!(successor_in_list(own, &[&[(2, "attempt=0")], &[(1, "attempt=0")]]), step_of(1));
     assert_eq!(successor_in_list(own, &[&[(2, "attempt=0"), (1, "attempt=1")]]), step_of(1));
@@ -651,7 +651,9 @@ fn a_status_is_told_from_a_count_although_the_references_have_other_keys() {
     for (column, rows, expected) in [
         ("state", [[50, 50], [50, 50], [60, 50]], "failure"),
         ("state", [[50, 50], [50, 10], [60, 10]], "failure"),
+        ("state", [[50, 10], [50, 50], [60, 50]], "failure"),
         ("attempt", [[1, 2], [2, 2], [1, 2]], "note"),
+        ("attempt", [[2, 2], [2, 1], [1, 1]], "note"),
     ] {
         let table = |key: u8, [first, second]: [u8; 2]| {
             format!("jobs: id {column}, {key} {first}, {} {second}", key + 1)

@@ -381,6 +381,7 @@ impl Judge<'_> {
             replicas: &self.scenes.end.replicas,
             workers: [worker(jobs.usual.call(stall.claim)), worker(second_claim)],
             claimed: self.claimed_columns(&own),
+            replaced: jobs.replaced_values(*stall, self.succession.first_claim),
             was_refused: self.old.calls.iter().any(|late| self.is_refused(late.root)),
         };
         let mut differences = Vec::new();

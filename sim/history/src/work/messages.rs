@@ -47,6 +47,10 @@ impl Value {
         Self { name: name.into(), ..self }
     }
 
+    pub(crate) fn is_of_column(&self, column: &str) -> bool {
+        self.name.eq_ignore_ascii_case(column)
+    }
+
     pub(crate) fn has_name_of(&self, other: &Self) -> bool {
         self.name == other.name
     }
