@@ -4,6 +4,7 @@ use holdover_wire::ResponseClass;
 
 use crate::history::History;
 use crate::operation::{Kind, Operation, Store};
+use crate::rows::RowWrite;
 use crate::text::Words;
 use crate::work::claims::Claim;
 use crate::work::messages::{Messages, NamedWords, Target, words};
@@ -30,6 +31,15 @@ impl Attempts<'_> {
             let call = self.call(*index);
             call.writes && call.delivery.served == Some(ResponseClass::Success)
         })
+    }
+
+    /// The writes to rows that some steps make, themselves or through the servers that handle them.
+    pub(super) fn row_writes_of(&self, steps: &[usize]) -> impl Iterator<Item = &RowWrite> {
+        let is_of_steps = move |call: usize| {
+            let handlers = &self.history.acts()[call].handlers;
+            steps.iter().any(|step| *step == call || handlers.contains(step))
+        };
+        self.history.row_writes.iter().filter(move |write| write.call.is_some_and(is_of_steps))
     }
 
     /// The words that the attempt of a step had received before it.

@@ -140,13 +140,9 @@ impl<'a> Jobs<'a> {
 
     /// The values that a stalled attempt assigns with its `lease`, and replaces before it asks for another job.
     pub(super) fn replaced_values(&self, stall: Stall, lease: usize) -> NamedWords {
-        let Attempts { history, messages, .. } = &self.usual;
         let assigned_by = |steps: &[usize]| -> NamedWords {
-            let writes = history.row_writes.iter().filter_map(|write| write.call).filter(|call| {
-                let handlers = &history.acts()[*call].handlers;
-                steps.iter().any(|step| step == call || handlers.contains(step))
-            });
-            writes.flat_map(|call| messages.assigned_values(call)).collect()
+            let calls = self.usual.row_writes_of(steps).filter_map(|write| write.call);
+            calls.flat_map(|call| self.usual.messages.assigned_values(call)).collect()
         };
         let later = self.attempt(stall).steps.iter().copied().filter(|step| *step > lease);
         let later: Vec<_> = later.take_while(|step| !self.usual.asks_for_next_job(*step)).collect();

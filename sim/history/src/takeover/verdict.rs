@@ -463,13 +463,7 @@ impl Judge<'_> {
     fn is_written_by_jobs(&self, collection: &Collection) -> bool {
         let usual = &self.rivals.jobs.usual;
         let steps = &self.rivals.jobs.attempt(self.succession.stall).steps;
-        usual.history.row_writes.iter().any(|write| {
-            let is_of_job = |call: usize| {
-                steps.contains(&call)
-                    || usual.history.acts()[call].handlers.iter().any(|step| steps.contains(step))
-            };
-            is_table(collection, &write.store, &write.table) && write.call.is_some_and(is_of_job)
-        })
+        usual.row_writes_of(steps).any(|write| is_table(collection, &write.store, &write.table))
     }
 
     /// Whether the replaced worker's host has gone on with another job that it had claimed before.
@@ -523,17 +517,9 @@ impl Judge<'_> {
 
     /// The columns that the stalled attempt has set with its claim, in lower case.
     fn claimed_columns(&self, end: &Snapshot) -> BTreeSet<(String, String)> {
-        let usual = self.rivals.jobs.usual.history;
         let claims = [self.succession.stall.claim, self.succession.first_claim];
         let mut columns = BTreeSet::new();
-        for write in &usual.row_writes {
-            let is_claim = |call: usize| {
-                claims.contains(&call)
-                    || usual.acts()[call].handlers.iter().any(|call| claims.contains(call))
-            };
-            if !write.call.is_some_and(is_claim) {
-                continue;
-            }
+        for write in self.rivals.jobs.usual.row_writes_of(&claims) {
             for table in
                 end.collections.keys().filter(|one| is_table(one, &write.store, &write.table))
             {
