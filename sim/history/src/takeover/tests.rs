@@ -298,13 +298,17 @@ fn saves_among_steps(steps: &[&str]) -> History {
     })
 }
 
-/// Whether the last [`SAVE`] of `late` is a claim. `usual` starts with the first claim, and `second` is the successor's.
-fn ends_with_claim(usual: &[&str], second: &str, late: &[&str]) -> bool {
-    let last_save = late.iter().rposition(|step| step.contains('=')).unwrap();
+/// Whether `late[place]` is a claim. `usual` starts with the first claim, and `second` is the successor's.
+fn is_claim(usual: &[&str], second: &str, late: &[&str], place: usize) -> bool {
     let histories = [usual, &[second], late].map(saves_among_steps);
     let [usual, second, late] = histories.each_ref().map(|history| Jobs::of(history).usual);
     let request = LeaseRequest::of(&usual, &usual.claims[0], 1, &second, 1);
-    request.is_made_by(&usual, &late, 1 + last_save)
+    request.is_made_by(&usual, &late, 1 + place)
+}
+
+/// Whether the last [`SAVE`] of `late` is a claim.
+fn ends_with_claim(usual: &[&str], second: &str, late: &[&str]) -> bool {
+    is_claim(usual, second, late, late.iter().rposition(|step| step.contains('=')).unwrap())
 }
 
 const WORK: &str = "SELECT files";
@@ -326,6 +330,15 @@ fn a_claim_of_the_stalled_job_has_the_values_of_a_claim_and_starts_its_work() {
         assert_eq!(ends_with_claim(&usual, claim, late), expected, "{late:?}");
     }
     assert!(!ends_with_claim(&[claim, AUDIT, WORK, done, AUDIT], claim, &[claim, AUDIT]));
+}
+
+#[test]
+fn a_job_that_is_put_back_with_the_values_of_its_claim_is_not_claimed() {
+    let [claim, put_back] = ["state=busy state=new id=1", "state=new state=busy id=1"];
+    let usual = [claim, AUDIT, WORK, "state=done state=busy id=1", AUDIT];
+    for late in [&[put_back, AUDIT][..], &[put_back, AUDIT, claim, AUDIT, WORK]] {
+        assert!(!is_claim(&usual, claim, late, 0), "{late:?}");
+    }
 }
 
 #[test]
