@@ -42,6 +42,12 @@ impl Attempts<'_> {
         self.history.row_writes.iter().filter(move |write| write.call.is_some_and(is_of_steps))
     }
 
+    /// The values that some steps write to rows.
+    pub(super) fn values_assigned_by(&self, steps: &[usize]) -> NamedWords {
+        let calls = self.row_writes_of(steps).filter_map(|write| write.call);
+        calls.flat_map(|call| self.messages.assigned_values(call)).collect()
+    }
+
     /// The words that the attempt of a step had received before it.
     pub(super) fn received_words(&self, step: usize) -> Words {
         let calls = self.attempt_of(step).into_iter().flat_map(Claim::calls);

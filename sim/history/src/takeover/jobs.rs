@@ -138,16 +138,17 @@ impl<'a> Jobs<'a> {
         repeats.then(|| &usual.messages.sent_by_column(step) & &final_values(usual, attempt, grant))
     }
 
-    /// The values that a stalled attempt assigns with its `lease`, and replaces before it asks for another job.
-    pub(super) fn replaced_values(&self, stall: Stall, lease: usize) -> NamedWords {
-        let assigned_by = |steps: &[usize]| -> NamedWords {
-            let calls = self.usual.row_writes_of(steps).filter_map(|write| write.call);
-            calls.flat_map(|call| self.usual.messages.assigned_values(call)).collect()
-        };
+    /// Those of the values `assigned` with a `lease` that the stalled attempt replaces before it asks for another job.
+    pub(super) fn replaced_values(
+        &self,
+        stall: Stall,
+        lease: usize,
+        assigned: &NamedWords,
+    ) -> NamedWords {
         let later = self.attempt(stall).steps.iter().copied().filter(|step| *step > lease);
         let later: Vec<_> = later.take_while(|step| !self.usual.asks_for_next_job(*step)).collect();
-        let mut values = assigned_by(&[stall.claim, lease]);
-        let replacements = &assigned_by(&later) - &values;
+        let replacements = &self.usual.values_assigned_by(&later) - assigned;
+        let mut values = assigned.clone();
         values.retain(|value| replacements.iter().any(|other| other.has_name_of(value)));
         values
     }

@@ -2,14 +2,16 @@
 //!
 //! The worker's housekeeping and its next claim are no part of that attempt, but the calls that other servers make for
 //! it are. An item that differs between two snapshots belongs to the call, among all in between, that names it best.
+//! Words do not show what a SQL function has written, so they neither convict nor clear one.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use holdover_wire::{Change, ResponseClass};
 
 use super::attempts::Attempts;
 use super::jobs::Jobs;
-use super::snapshot::{Collection, CollectionKind, Item, Snapshot};
+use super::snapshot::{Collection, CollectionKind, Item, Snapshot, outer_field};
 use super::succession::{Rivals, Succession};
 use crate::comparison::hide_replicas;
 use crate::history::History;
@@ -36,7 +38,7 @@ pub(super) struct LateChange {
     pub(super) before: Option<Item>,
     pub(super) after: Option<Item>,
     pub(super) call: LateCall,
-    /// Whether another call names the item just as well.
+    /// Whether another call may have made the change instead.
     pub(super) is_shared: bool,
 }
 
@@ -50,6 +52,19 @@ impl LateChange {
         let all = self.before.iter().chain(&self.after).flat_map(Item::keys);
         let changed = all.filter(|field| texts(&self.before, field) != texts(&self.after, field));
         changed.map(String::as_str).collect()
+    }
+
+    /// Whether a statement is of the kind that makes all of this change.
+    fn fits(&self, statement: &Operation) -> bool {
+        let Some(access) = &statement.access else { return false };
+        let is_assigned = |field: &str| {
+            access.fields.iter().any(|column| column.eq_ignore_ascii_case(outer_field(field)))
+        };
+        match (&self.before, &self.after) {
+            (None, _) => access.change == Change::Add,
+            (_, None) => access.change == Change::Delete,
+            _ => self.fields().into_iter().all(is_assigned),
+        }
     }
 }
 
@@ -141,21 +156,45 @@ impl<'a> OldAttempt<'a> {
                 let Some((best, call)) = own.max_by_key(|(likeness, _)| *likeness) else {
                     continue;
                 };
-                let best_other = others.iter().filter_map(|call| likeness(*call)).max();
-                let has_expired = expires && new.is_none() && best == Likeness::default();
-                if Some(best) >= best_other && !has_expired {
-                    changes.push(LateChange {
-                        collection: collection.clone(),
-                        key: key.clone(),
-                        before: old.cloned(),
-                        after: new.cloned(),
-                        call,
-                        is_shared: Some(best) == best_other,
-                    });
+                if expires && new.is_none() && best == Likeness::default() {
+                    continue;
+                }
+                let mut change = LateChange {
+                    collection: collection.clone(),
+                    key: key.clone(),
+                    before: old.cloned(),
+                    after: new.cloned(),
+                    call,
+                    is_shared: false,
+                };
+                let rivals = others.iter().filter_map(|call| Some((likeness(*call)?, *call)));
+                let rank = self.rank(&change, best, &rivals.collect::<Vec<_>>());
+                change.is_shared = rank.is_eq();
+                if rank.is_ge() {
+                    changes.push(change);
                 }
             }
         }
         changes
+    }
+
+    /// Whether the old attempt is a likelier cause of a change than its `rivals`, the other calls to that store.
+    fn rank(&self, change: &LateChange, own: Likeness, rivals: &[(Likeness, usize)]) -> Ordering {
+        let by_words = Some(own).cmp(&rivals.iter().map(|(likeness, _)| *likeness).max());
+        let is_explained = rivals.iter().any(|(likeness, call)| {
+            likeness.names_collection
+                && likeness.names_key
+                && likeness.new_value_count >= own.new_value_count
+                && change.fits(self.run.call(*call))
+        });
+        let has_opaque_rival = rivals.iter().any(|(_, call)| is_opaque(self.run.call(*call)));
+        let has_opaque_call = self.writes().map(|late| self.run.call(late.index)).any(|call| {
+            is_opaque(call)
+                && call.peer.as_ref().is_some_and(|to| to.role == change.collection.role)
+        });
+        let is_open =
+            has_opaque_rival && !own.names_collection || has_opaque_call && by_words.is_lt();
+        if is_open && !is_explained { Ordering::Equal } else { by_words }
     }
 
     /// `None` if the call goes to another role.
@@ -205,6 +244,11 @@ struct Likeness {
     /// The values that only the later version has.
     new_value_count: usize,
     value_count: usize,
+}
+
+/// Whether a statement may write any table or none, as a call of a function or a procedure does.
+pub(super) fn is_opaque(call: &Operation) -> bool {
+    call.delivery.store == Some(Store::Sql) && call.writes && !call.change().is_direct()
 }
 
 /// A function or a script may write whatever it returns, and a `GET` may too.

@@ -71,7 +71,9 @@ pub(super) struct Comparison<'a> {
     pub(super) workers: [Worker; 2],
     /// The columns that a claim sets, each after its table.
     pub(super) claimed: BTreeSet<(String, String)>,
-    /// The values that a claim assigns, and that a later step of its job replaces.
+    /// The values that a claim assigns.
+    pub(super) assigned: NamedWords,
+    /// Those that a later step of its job replaces.
     pub(super) replaced: NamedWords,
     /// Whether some request of the old attempt was refused, so that it has a rejection to record.
     pub(super) was_refused: bool,
@@ -240,10 +242,19 @@ impl Comparison<'_> {
         let items = self.usual.iter().filter_map(|end| end.item(cell.collection, cell.key?));
         let mut usual: Vec<_> = items.flat_map(|item| values(item, cell.field)).collect();
         // Generated keys match no item. Another job may have this count of attempts, but only a status moves on.
-        if usual.is_empty() && self.replaced.iter().any(|value| value.is_of_column(cell.field)) {
+        if usual.is_empty() && self.moves_on(cell) {
             usual = self.usual.iter().flat_map(|end| all_values(end, cell)).collect();
         }
         cell.without.iter().all(|value| usual.contains(value))
+    }
+
+    /// Whether the value that a claim gives a column does not last. The job replaces it, or something else does, so that
+    /// no fault-free run ends with it.
+    fn moves_on(&self, cell: &Cell<'_>) -> bool {
+        let last = self.usual.iter().flat_map(|end| all_values(end, cell));
+        let last: Words = last.flat_map(|value| words(&value.text)).collect();
+        let mut assigned = self.assigned.iter().filter(|value| value.is_of_column(cell.field));
+        assigned.any(|value| self.replaced.contains(value) || !last.contains(&value.text))
     }
 
     fn items(&self, collection: &Collection) -> Option<&Items> {

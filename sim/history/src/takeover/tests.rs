@@ -618,11 +618,12 @@ fn judged(ends: &Ends) -> &'static str {
         now_s: 1_767_225_600,
     };
     let succession = successor(&references[0], &ends.twin).unwrap();
-    match judge(&Jobs::of(&references[0]), &succession, &scenes, ends).unwrap() {
-        Verdict::Unchanged => "holds",
-        Verdict::Harmless(..) => "note",
-        Verdict::Broken(effect) if effect.is_doubtful => "question",
-        Verdict::Broken(_) => "failure",
+    match judge(&Jobs::of(&references[0]), &succession, &scenes, ends) {
+        Ok(Verdict::Unchanged) => "holds",
+        Ok(Verdict::Harmless(..)) => "note",
+        Ok(Verdict::Broken(effect)) if effect.is_doubtful => "question",
+        Ok(Verdict::Broken(_)) => "failure",
+        Err(_) => "not judged",
     }
 }
 
@@ -673,6 +674,70 @@ fn a_status_is_told_from_a_count_although_the_references_have_other_keys() {
         };
         let [usual, twin, own] = [table(7, rows[0]), table(1, rows[1]), table(1, rows[2])];
         assert_eq!(verdict([&usual; 2], &twin, &own, false), expected, "{column} {rows:?}");
+    }
+}
+
+#[test]
+fn a_status_moves_on_although_no_step_of_its_job_names_the_column() {
+    let usual = run(&["jobs: id state, 7 50"], |script| {
+        claim(script, "a", 1, 1);
+        script.wait(1);
+        script.sql("a", "CALL finish | 1 50", 1);
+        idle(script, &["a", "b"]);
+    });
+    let [twin, own] = [(50, false), (60, true)].map(|(state, resumes)| {
+        run(&[&format!("jobs: id state, 1 {state}")], |script| {
+            claim(script, "a", 1, 1);
+            idle(script, &["b"]);
+            claim(script, "b", 1, 2);
+            script.sql("b", "CALL finish | 1 50", 1);
+            idle(script, &["b"]);
+            if resumes {
+                script.sql("a", "CALL finish | 1 60", 1);
+            }
+        })
+    });
+    let references = vec![Arc::new(usual); 2];
+    let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
+    assert_eq!(judged(&ends), "failure");
+}
+
+/// `a` resumes with a `late` statement, and `web` sends a `rival` one. Between them, they change the job's result.
+fn verdict_beside_rival(late: &str, rival: &str, is_destination: bool) -> &'static str {
+    let ending = |result: &str, resumes: bool| {
+        Arc::new(run(&[&format!("jobs: id result, 1 {result}")], |script| {
+            claim(script, "a", 1, 1);
+            idle(script, &["b"]);
+            claim(script, "b", 1, 2);
+            finish(script, "b", 1, 1);
+            idle(script, &["b"]);
+            if resumes {
+                finish(script, "a", 1, 0);
+                script.sql("a", late, 1);
+                script.sql("web", rival, 1);
+            }
+        }))
+    };
+    let references = vec![Arc::new(usual(1, &["jobs: id result, 1 passed"])); 2];
+    judged(&Ends {
+        own: ending("lost", true),
+        twin: ending("passed", false),
+        references,
+        is_destination,
+    })
+}
+
+#[test]
+fn words_do_not_show_which_procedure_has_changed_a_row() {
+    for (late, rival, expected) in [
+        ("CALL give_up | 1", "CALL list | 1 lost", "failure"),
+        ("CALL give_up | 1", "UPDATE jobs SET seen = ? | id=1", "failure"),
+        ("CALL give_up | 1", "UPDATE jobs SET result = ? | id=2", "failure"),
+        ("INSERT endings | 1", "CALL list | 1 lost", "failure"),
+        ("CALL give_up | 1", "UPDATE jobs SET result = ? | result=lost id=1", "holds"),
+        ("INSERT endings | 1", "UPDATE jobs SET seen = ? | id=1", "holds"),
+    ] {
+        assert_eq!(verdict_beside_rival(late, rival, false), expected, "{late}; {rival}");
     }
 }
 

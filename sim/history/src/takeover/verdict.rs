@@ -14,7 +14,7 @@ use std::sync::Arc;
 use holdover_wire::ResponseClass;
 
 use super::jobs::Jobs;
-use super::late::{LateCall, LateChange, OldAttempt, may_write};
+use super::late::{LateCall, LateChange, OldAttempt, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use super::succession::{Rivals, Succession};
@@ -161,7 +161,10 @@ impl Judge<'_> {
             return Err(NotJudged::SharedChange);
         }
         let mut peers = BTreeSet::new();
-        let landed = changes.iter().filter(|change| !self.records_rejection(change));
+        let landed = changes.iter().filter(|change| {
+            let may_be_read = change.is_shared && is_opaque(self.call(change.call.index));
+            !may_be_read && !self.records_rejection(change)
+        });
         let writes = landed.map(|change| self.call(change.call.root));
         let writes: Vec<_> =
             writes.filter(|write| peers.insert(write.peer_name())).cloned().collect();
@@ -372,6 +375,7 @@ impl Judge<'_> {
             host: call.host.name.to_string(),
             ids: jobs.identity(&call.host.name),
         };
+        let assigned = jobs.usual.values_assigned_by(&[stall.claim, self.succession.first_claim]);
         let comparison = Comparison {
             before: &self.before,
             own: &own,
@@ -381,7 +385,8 @@ impl Judge<'_> {
             replicas: &self.scenes.end.replicas,
             workers: [worker(jobs.usual.call(stall.claim)), worker(second_claim)],
             claimed: self.claimed_columns(&own),
-            replaced: jobs.replaced_values(*stall, self.succession.first_claim),
+            replaced: jobs.replaced_values(*stall, self.succession.first_claim, &assigned),
+            assigned,
             was_refused: self.old.calls.iter().any(|late| self.is_refused(late.root)),
         };
         let mut differences = Vec::new();
