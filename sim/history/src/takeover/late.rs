@@ -38,11 +38,25 @@ pub(super) struct LateChange {
     pub(super) before: Option<Item>,
     pub(super) after: Option<Item>,
     pub(super) call: LateCall,
-    /// Whether another call may have made the change instead.
-    pub(super) is_shared: bool,
+    pub(super) evidence: Evidence,
+}
+
+/// How well a change is tied to the old attempt.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Evidence {
+    /// It has only coincided with the attempt, and a SQL function may have made it.
+    Coincidence,
+    /// Another call may have made it just as well.
+    Shared,
+    Exclusive,
 }
 
 impl LateChange {
+    /// Whether another call may have made it instead.
+    pub(super) fn is_shared(&self) -> bool {
+        self.evidence != Evidence::Exclusive
+    }
+
     /// The fields that differ in more than a time.
     pub(super) fn fields(&self) -> BTreeSet<&str> {
         let texts = |item: &'_ Option<Item>, field: &str| -> Vec<String> {
@@ -165,12 +179,11 @@ impl<'a> OldAttempt<'a> {
                     before: old.cloned(),
                     after: new.cloned(),
                     call,
-                    is_shared: false,
+                    evidence: Evidence::Exclusive,
                 };
                 let rivals = others.iter().filter_map(|call| Some((likeness(*call)?, *call)));
-                let rank = self.rank(&change, best, &rivals.collect::<Vec<_>>());
-                change.is_shared = rank.is_eq();
-                if rank.is_ge() {
+                if let Some(evidence) = self.evidence(&change, best, &rivals.collect::<Vec<_>>()) {
+                    change.evidence = evidence;
                     changes.push(change);
                 }
             }
@@ -178,8 +191,13 @@ impl<'a> OldAttempt<'a> {
         changes
     }
 
-    /// Whether the old attempt is a likelier cause of a change than its `rivals`, the other calls to that store.
-    fn rank(&self, change: &LateChange, own: Likeness, rivals: &[(Likeness, usize)]) -> Ordering {
+    /// `None` if one of the `rivals`, the other calls to that store, has made a change.
+    fn evidence(
+        &self,
+        change: &LateChange,
+        own: Likeness,
+        rivals: &[(Likeness, usize)],
+    ) -> Option<Evidence> {
         let by_words = Some(own).cmp(&rivals.iter().map(|(likeness, _)| *likeness).max());
         let is_explained = rivals.iter().any(|(likeness, call)| {
             likeness.names_collection
@@ -194,7 +212,18 @@ impl<'a> OldAttempt<'a> {
         });
         let is_open =
             has_opaque_rival && !own.names_collection || has_opaque_call && by_words.is_lt();
-        if is_open && !is_explained { Ordering::Equal } else { by_words }
+        if is_open && !is_explained {
+            let describes_change = own.names_key && own.new_value_count > 0;
+            if describes_change || by_words.is_gt() {
+                return Some(Evidence::Shared);
+            }
+            return Some(Evidence::Coincidence);
+        }
+        match by_words {
+            Ordering::Greater => Some(Evidence::Exclusive),
+            Ordering::Equal => Some(Evidence::Shared),
+            Ordering::Less => None,
+        }
     }
 
     /// `None` if the call goes to another role.

@@ -24,6 +24,8 @@ pub(super) struct LeaseRequest {
     common_values: NamedWords,
     /// A request assigns one value of each set. A successor may set `state = retrying` instead of `state = busy`.
     assignments: Vec<NamedWords>,
+    /// What the first claim assigns where the successor's has another value, such as the number of its worker.
+    pub(super) personal_values: NamedWords,
     final_values: NamedWords,
     /// One call of each kind that starts the work of a job, and that never follows the end of one.
     first_steps: BTreeMap<Target, usize>,
@@ -45,10 +47,17 @@ impl LeaseRequest {
     ) -> Self {
         let first_values = common_values(usual, attempt, lease);
         let first_assigned = &usual.messages.assigned_values(lease) & &first_values;
+        let second_assigned = run.messages.assigned_values(second_claim);
+        let is_repeated = run.is_same_request(second_claim, usual, lease);
+        let mut personal_values = &first_assigned - &second_assigned;
+        personal_values.retain(|value| {
+            is_repeated && second_assigned.iter().any(|other| other.has_name_of(value))
+        });
         let mut request = Self {
             lease,
             common_values: &first_values & &lasting_values(run, second_claim),
-            assignments: assignments(&first_assigned, &run.messages.assigned_values(second_claim)),
+            assignments: assignments(&first_assigned, &second_assigned),
+            personal_values,
             final_values: final_values(usual, attempt, lease),
             first_steps: BTreeMap::new(),
             ends_jobs: false,

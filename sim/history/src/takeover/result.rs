@@ -75,6 +75,8 @@ pub(super) struct Comparison<'a> {
     pub(super) assigned: NamedWords,
     /// Those that a later step of its job replaces.
     pub(super) replaced: NamedWords,
+    /// Those in which the successor's claim differs.
+    pub(super) personal: &'a NamedWords,
     /// Whether some request of the old attempt was refused, so that it has a rejection to record.
     pub(super) was_refused: bool,
 }
@@ -236,7 +238,10 @@ impl Comparison<'_> {
     /// whereas a takeover alone changes a count of attempts, an epoch or the number of a worker.
     fn is_status(&self, cell: &Cell<'_>) -> bool {
         let is_time = |value: &&Value| value.text != value.timeless;
-        if cell.own.iter().chain(&cell.without).any(is_time) {
+        let is_personal = |value: &&Value| {
+            self.personal.iter().any(|one| one.is_of_column(cell.field) && one.text == value.text)
+        };
+        if cell.own.iter().chain(&cell.without).any(is_time) || cell.own.iter().all(is_personal) {
             return false;
         }
         let items = self.usual.iter().filter_map(|end| end.item(cell.collection, cell.key?));

@@ -702,6 +702,43 @@ fn a_status_moves_on_although_no_step_of_its_job_names_the_column() {
     assert_eq!(judged(&ends), "failure");
 }
 
+#[test]
+fn the_number_of_a_worker_is_no_status_although_the_finish_resets_it() {
+    // The number that the successor's claim assigns. The first claim and the late write assign 101.
+    for (second, expected) in [(102, "note"), (101, "failure")] {
+        let take = |script: &mut Script, worker: &str, slot: u8, attempt: u8| {
+            script.sql(worker, &format!("UPDATE jobs SET slot = ? | slot={slot}"), 1);
+            script.returns(&format!("id=1 attempt={attempt}"));
+        };
+        let wait = |script: &mut Script| {
+            for _ in 0..6 {
+                script.wait(5);
+                script.sql("b", &format!("UPDATE jobs SET slot = ? | slot={second}"), 0);
+            }
+        };
+        let usual = run(&["jobs: id slot, 1 0"], |script| {
+            take(script, "a", 101, 1);
+            finish(script, "a", 1, 1);
+            wait(script);
+        });
+        let [twin, own] = [(0, false), (101, true)].map(|(slot, resumes)| {
+            run(&[&format!("jobs: id slot, 1 {slot}")], |script| {
+                take(script, "a", 101, 1);
+                wait(script);
+                take(script, "b", second, 2);
+                finish(script, "b", 1, 1);
+                wait(script);
+                if resumes {
+                    finish(script, "a", 1, 1);
+                }
+            })
+        });
+        let references = vec![Arc::new(usual); 2];
+        let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
+        assert_eq!(judged(&ends), expected, "{second}");
+    }
+}
+
 /// `a` resumes with a `late` statement, and `web` sends a `rival` one. Between them, they change the job's result.
 fn verdict_beside_rival(late: &str, rival: &str, is_destination: bool) -> &'static str {
     let ending = |result: &str, resumes: bool| {
@@ -730,10 +767,12 @@ fn verdict_beside_rival(late: &str, rival: &str, is_destination: bool) -> &'stat
 #[test]
 fn words_do_not_show_which_procedure_has_changed_a_row() {
     for (late, rival, expected) in [
-        ("CALL give_up | 1", "CALL list | 1 lost", "failure"),
-        ("CALL give_up | 1", "UPDATE jobs SET seen = ? | id=1", "failure"),
-        ("CALL give_up | 1", "UPDATE jobs SET result = ? | id=2", "failure"),
-        ("INSERT endings | 1", "CALL list | 1 lost", "failure"),
+        ("CALL finish | 1 lost", "CALL list | 1 passed lost", "failure"),
+        ("CALL finish | 1 lost", "UPDATE jobs SET seen = ? | id=1", "failure"),
+        ("CALL finish | 1 lost", "UPDATE jobs SET result = ? | id=2", "failure"),
+        ("CALL give_up | 1", "CALL list | 1 lost", "question"),
+        ("CALL give_up", "CALL check_in", "question"),
+        ("INSERT endings | 1", "CALL list | 1 lost", "question"),
         ("CALL give_up | 1", "UPDATE jobs SET result = ? | result=lost id=1", "holds"),
         ("INSERT endings | 1", "UPDATE jobs SET seen = ? | id=1", "holds"),
     ] {

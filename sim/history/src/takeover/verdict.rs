@@ -14,7 +14,7 @@ use std::sync::Arc;
 use holdover_wire::ResponseClass;
 
 use super::jobs::Jobs;
-use super::late::{LateCall, LateChange, OldAttempt, is_opaque, may_write};
+use super::late::{Evidence, LateCall, LateChange, OldAttempt, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
 use super::succession::{Rivals, Succession};
@@ -157,13 +157,15 @@ impl Judge<'_> {
         if let Some(effect) = self.other_result(&changes, &unseen)? {
             return Ok(Verdict::Broken(effect.into()));
         }
-        if changes.iter().any(|change| change.is_shared && change.call.at_destination.is_some()) {
+        if changes.iter().any(|change| change.is_shared() && change.call.at_destination.is_some()) {
             return Err(NotJudged::SharedChange);
         }
         let mut peers = BTreeSet::new();
         let landed = changes.iter().filter(|change| {
-            let may_be_read = change.is_shared && is_opaque(self.call(change.call.index));
-            !may_be_read && !self.records_rejection(change)
+            let may_be_read = change.is_shared() && is_opaque(self.call(change.call.index));
+            change.evidence != Evidence::Coincidence
+                && !may_be_read
+                && !self.records_rejection(change)
         });
         let writes = landed.map(|change| self.call(change.call.root));
         let writes: Vec<_> =
@@ -295,7 +297,7 @@ impl Judge<'_> {
         };
         let landed = changes.iter().filter(|change| {
             let is_rejection = |call| self.may_be_record(change) && self.follows_refusal(call);
-            !change.is_shared
+            !change.is_shared()
                 && !change.fields().is_empty()
                 && change.call.at_destination.is_some_and(|call| !is_rejection(call))
         });
@@ -351,7 +353,7 @@ impl Judge<'_> {
         };
         let breach = StaleBreach::FreedClaim(self.call(third).clone().into());
         let own = changes.iter().filter(|change| is_cause(&change.call));
-        match own.max_by_key(|change| (!change.is_shared, change.call.index)) {
+        match own.max_by_key(|change| (change.evidence, change.call.index)) {
             Some(change) => Some(self.of_change(breach, change)),
             None => Some(self.effect(breach, unseen.iter().rfind(|late| is_cause(late))?.root)),
         }
@@ -387,26 +389,33 @@ impl Judge<'_> {
             claimed: self.claimed_columns(&own),
             replaced: jobs.replaced_values(*stall, self.succession.first_claim, &assigned),
             assigned,
+            personal: &self.succession.lease_request.personal_values,
             was_refused: self.old.calls.iter().any(|late| self.is_refused(late.root)),
         };
         let mut differences = Vec::new();
         for (collection, key) in self.compared_items(changes, &own, !unseen.is_empty()) {
             differences.extend(comparison.differences(collection, key));
         }
-        for difference in &mut differences {
-            if self.may_be_of_request(difference) {
-                difference.weight = difference.weight.min(Weight::Doubtful);
-            }
-        }
         let cause = |difference: &Difference| {
-            changes.iter().find(|change| {
+            let causes = changes.iter().filter(|change| {
                 change.collection == difference.collection
                     && difference
                         .key
                         .as_ref()
                         .map_or(change.before.is_none(), |key| *key == change.key)
-            })
+            });
+            causes.min_by_key(|change| change.evidence == Evidence::Coincidence)
         };
+        // The twin also lacks the worker's housekeeping, so a difference alone does not convict the old attempt.
+        let is_coincidence = |change: &LateChange| change.evidence == Evidence::Coincidence;
+        let has_no_trace = unseen.is_empty() && changes.iter().all(is_coincidence);
+        for difference in &mut differences {
+            if cause(difference).map_or(has_no_trace, is_coincidence)
+                || self.may_be_of_request(difference)
+            {
+                difference.weight = difference.weight.min(Weight::Doubtful);
+            }
+        }
         let worst = differences.iter().max_by_key(|one| (one.weight, cause(one).is_some()));
         let Some(worst) = worst.filter(|worst| worst.weight > Weight::Bookkeeping) else {
             return Ok(None);
