@@ -2,7 +2,8 @@
 //!
 //! The worker's housekeeping and its next claim are no part of that attempt, but the calls that other servers make for
 //! it are. An item that differs between two snapshots belongs to the call, among all in between, that names it best.
-//! Words do not show what a SQL function has written, so they neither convict nor clear one.
+//! Words do not show what a SQL function has written. If a row has several possible writers, further snapshots around
+//! each [burst](OldAttempt::bursts) of the attempt's writes show when it has changed.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -20,6 +21,12 @@ use crate::rows::names_table;
 use crate::state::{Omission, Source};
 use crate::text::Words;
 use crate::work::messages::words;
+
+/// Each burst of writes costs two runs.
+const BURSTS_MAX: usize = 8;
+const PAUSE_MIN_NS: u64 = 50_000_000;
+/// The worker is stopped this long before it would start a burst.
+const LEAD_NS: u64 = 1_000_000;
 
 /// A call of the old attempt, or of a server that handles one.
 #[derive(Clone, Copy, Debug)]
@@ -82,6 +89,13 @@ impl LateChange {
     }
 }
 
+/// A part of the old attempt.
+pub(super) struct Period {
+    writes: Vec<LateCall>,
+    pub(super) start_ns: u64,
+    pub(super) end_ns: u64,
+}
+
 pub(super) struct OldAttempt<'a> {
     pub(super) run: &'a Attempts<'a>,
     resumed_ns: u64,
@@ -115,19 +129,47 @@ impl<'a> OldAttempt<'a> {
         Self { run, resumed_ns, calls }
     }
 
-    /// The time at which its last call has been answered and committed.
-    pub(super) fn end_ns(&self) -> u64 {
+    /// The time at which a call has been answered and committed.
+    fn settled_ns(&self, index: usize) -> u64 {
         let operations = &self.run.history.operations;
-        let ends_ns = self.calls.iter().map(|late| {
-            let call = &operations[late.index];
-            let mut later = operations[late.index..].iter();
-            let commit = later.find(|other| {
-                other.delivery.connection == call.delivery.connection
-                    && !other.delivery.is_uncommitted
-            });
-            commit.unwrap_or(call).end_ns().max(call.delivery.arrived_ns.unwrap_or(0))
+        let call = &operations[index];
+        let commit = operations[index..].iter().find(|other| {
+            other.delivery.connection == call.delivery.connection && !other.delivery.is_uncommitted
         });
-        ends_ns.max().unwrap_or(0).max(self.resumed_ns)
+        commit.unwrap_or(call).end_ns().max(call.delivery.arrived_ns.unwrap_or(0))
+    }
+
+    /// From the worker's resumption until its last call has settled.
+    pub(super) fn whole(&self) -> Period {
+        let ends_ns = self.calls.iter().map(|late| self.settled_ns(late.index));
+        let end_ns = ends_ns.max().unwrap_or(0).max(self.resumed_ns);
+        Period { writes: self.writes().collect(), start_ns: self.resumed_ns, end_ns }
+    }
+
+    /// The periods in which it writes to some roles, without the pauses between them.
+    pub(super) fn bursts(&self, roles: &BTreeSet<&str>) -> Vec<Period> {
+        let whole = self.whole();
+        let mut bursts = Vec::<Period>::new();
+        for late in &whole.writes {
+            let call = self.run.call(late.index);
+            if !call.peer.as_ref().is_some_and(|peer| roles.contains(&*peer.role)) {
+                continue;
+            }
+            let start_ns =
+                self.run.call(late.root).at_ns.saturating_sub(LEAD_NS).max(self.resumed_ns);
+            // Without an answer, nothing shows when it has taken effect.
+            let end_ns = call.answered_ns.map_or(whole.end_ns, |_| self.settled_ns(late.index));
+            let is_full = bursts.len() == BURSTS_MAX;
+            match bursts.last_mut() {
+                Some(last) if is_full || start_ns <= last.end_ns + PAUSE_MIN_NS => {
+                    last.writes.push(*late);
+                    last.start_ns = last.start_ns.min(start_ns);
+                    last.end_ns = last.end_ns.max(end_ns);
+                }
+                _ => bursts.push(Period { writes: vec![*late], start_ns, end_ns }),
+            }
+        }
+        bursts
     }
 
     /// The calls that may have changed their own peer, as opposed to a store behind it.
@@ -135,19 +177,25 @@ impl<'a> OldAttempt<'a> {
         self.calls.iter().copied().filter(|late| may_write(self.run.call(late.index)))
     }
 
-    /// The items that it has changed between two snapshots, of which the second was taken by `end_ns`.
+    /// The items that it has changed between the runs that end as a period starts and ends. Only the worker stands still
+    /// while their state is read.
     pub(super) fn changes(
         &self,
-        before: &Snapshot,
-        after: &Snapshot,
-        end_ns: u64,
+        period: &Period,
+        [started, ended]: [&History; 2],
+        now_s: i64,
     ) -> Vec<LateChange> {
+        let before = &Snapshot::of(started, now_s);
+        let after = &Snapshot::of(ended, now_s);
+        let read_ns = ended.rows_read_ns.max(started.rows_read_ns).unwrap_or(ended.end_ns);
         let operations = &self.run.history.operations;
+        let worker = &operations[self.calls[0].root].host.name;
         let is_other = |index: &usize| {
             let call = &operations[*index];
-            call.end_ns() >= self.resumed_ns
-                && call.delivery.arrived_ns <= Some(end_ns)
-                && may_write(call)
+            may_write(call)
+                && self.settled_ns(*index) >= started.end_ns
+                && call.delivery.arrived_ns <= Some(read_ns)
+                && (call.host.name != *worker || call.at_ns <= period.end_ns)
                 && self.calls.iter().all(|late| late.index != *index)
         };
         let others: Vec<_> = (0..operations.len()).filter(is_other).collect();
@@ -166,7 +214,8 @@ impl<'a> OldAttempt<'a> {
                     continue;
                 }
                 let likeness = |call| self.likeness(call, collection, key, [old, new]);
-                let own = self.writes().filter_map(|late| Some((likeness(late.index)?, late)));
+                let own =
+                    period.writes.iter().filter_map(|late| Some((likeness(late.index)?, *late)));
                 let Some((best, call)) = own.max_by_key(|(likeness, _)| *likeness) else {
                     continue;
                 };
@@ -181,8 +230,9 @@ impl<'a> OldAttempt<'a> {
                     call,
                     evidence: Evidence::Exclusive,
                 };
-                let rivals = others.iter().filter_map(|call| Some((likeness(*call)?, *call)));
-                if let Some(evidence) = self.evidence(&change, best, &rivals.collect::<Vec<_>>()) {
+                let rivals: Vec<_> =
+                    others.iter().filter_map(|call| Some((likeness(*call)?, *call))).collect();
+                if let Some(evidence) = self.evidence(period, &change, best, &rivals) {
                     change.evidence = evidence;
                     changes.push(change);
                 }
@@ -194,6 +244,7 @@ impl<'a> OldAttempt<'a> {
     /// `None` if one of the `rivals`, the other calls to that store, has made a change.
     fn evidence(
         &self,
+        period: &Period,
         change: &LateChange,
         own: Likeness,
         rivals: &[(Likeness, usize)],
@@ -206,10 +257,11 @@ impl<'a> OldAttempt<'a> {
                 && change.fits(self.run.call(*call))
         });
         let has_opaque_rival = rivals.iter().any(|(_, call)| is_opaque(self.run.call(*call)));
-        let has_opaque_call = self.writes().map(|late| self.run.call(late.index)).any(|call| {
-            is_opaque(call)
-                && call.peer.as_ref().is_some_and(|to| to.role == change.collection.role)
-        });
+        let has_opaque_call =
+            period.writes.iter().map(|late| self.run.call(late.index)).any(|call| {
+                is_opaque(call)
+                    && call.peer.as_ref().is_some_and(|to| to.role == change.collection.role)
+            });
         let is_open =
             has_opaque_rival && !own.names_collection || has_opaque_call && by_words.is_lt();
         if is_open && !is_explained {

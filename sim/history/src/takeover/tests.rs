@@ -552,8 +552,10 @@ struct Ends {
 }
 
 impl Experiment for Ends {
-    fn until(&self, _: u64) -> Option<Arc<History>> {
-        Some(Arc::clone(&self.own))
+    /// The last call of `a` makes the change.
+    fn until(&self, end_ns: u64) -> Option<Arc<History>> {
+        let last = self.own.operations.iter().rfind(|call| &*call.host.name == "a")?;
+        Some(Arc::clone(if end_ns < last.at_ns { &self.twin } else { &self.own }))
     }
 
     fn twin(&self) -> Option<Arc<History>> {

@@ -204,16 +204,47 @@ impl Judge<'_> {
     fn changes(&self) -> Result<Vec<LateChange>, NotJudged> {
         let peers = self.old.writes().filter_map(|late| self.call(late.index).peer.as_ref());
         let roles: BTreeSet<_> = peers.map(|peer| &peer.role).collect();
-        let end_ns = self.old.end_ns();
+        let whole = self.old.whole();
         let after = self.snapshot(&self.scenes.after);
         if roles.is_empty()
-            || end_ns <= self.scenes.after.end_ns
+            || whole.end_ns <= self.scenes.after.end_ns
                 && self.before.is_like(&after, |id| roles.contains(&id.role))
         {
             return Ok(Vec::new());
         }
-        let ended = self.experiment.until(end_ns).ok_or(NotJudged::UnreadState)?;
-        Ok(self.old.changes(&self.before, &self.snapshot(&ended), ended.end_ns))
+        let ended = self.experiment.until(whole.end_ns).ok_or(NotJudged::UnreadState)?;
+        self.narrowed(self.old.changes(&whole, [&self.scenes.before, &ended], self.scenes.now_s))
+    }
+
+    /// Keeps a change to a row that another call may have made only if the row changes during a burst of late writes.
+    fn narrowed(&self, changes: Vec<LateChange>) -> Result<Vec<LateChange>, NotJudged> {
+        let is_open = |change: &LateChange| {
+            change.is_shared() && change.collection.kind == CollectionKind::Table
+        };
+        let open = changes.iter().filter(|change| is_open(change));
+        let roles = open.map(|change| &*change.collection.role).collect();
+        let mut narrow = Vec::new();
+        for burst in self.old.bursts(&roles) {
+            let until = |at_ns| self.experiment.until(at_ns).ok_or(NotJudged::UnreadState);
+            let started = if burst.start_ns == self.scenes.resumed_ns {
+                Arc::clone(&self.scenes.before)
+            } else {
+                until(burst.start_ns)?
+            };
+            let ended = until(burst.end_ns)?;
+            narrow.extend(self.old.changes(&burst, [&started, &ended], self.scenes.now_s));
+        }
+        let confirmed = changes.into_iter().filter_map(|change| {
+            if !is_open(&change) {
+                return Some(change);
+            }
+            let alike = narrow
+                .iter()
+                .filter(|one| one.collection == change.collection && one.key == change.key);
+            let best = alike.max_by_key(|one| one.evidence)?;
+            Some(LateChange { call: best.call, evidence: best.evidence, ..change })
+        });
+        Ok(confirmed.collect())
     }
 
     /// Whether a call has got another answer than without faults: an error, no row, or other words.
@@ -406,11 +437,12 @@ impl Judge<'_> {
             });
             causes.min_by_key(|change| change.evidence == Evidence::Coincidence)
         };
-        // The twin also lacks the worker's housekeeping, so a difference alone does not convict the old attempt.
+        // The twin also lacks the worker's housekeeping and next jobs, so a difference alone does not convict it.
         let is_coincidence = |change: &LateChange| change.evidence == Evidence::Coincidence;
-        let has_no_trace = unseen.is_empty() && changes.iter().all(is_coincidence);
+        let has_no_trace = unseen.is_empty() && changes.iter().all(LateChange::is_shared);
+        let may_be_unrelated = has_no_trace || self.takes_next_job();
         for difference in &mut differences {
-            if cause(difference).map_or(has_no_trace, is_coincidence)
+            if cause(difference).map_or(may_be_unrelated, is_coincidence)
                 || self.may_be_of_request(difference)
             {
                 difference.weight = difference.weight.min(Weight::Doubtful);
@@ -494,6 +526,20 @@ impl Judge<'_> {
                     .steps
                     .iter()
                     .any(|step| run.call(*step).end_ns() >= self.scenes.resumed_ns)
+        })
+    }
+
+    /// Whether the resumed worker claims other work, which the twin leaves to other workers.
+    fn takes_next_job(&self) -> bool {
+        let Rivals { jobs, stall, run } = &self.rivals;
+        let claim = jobs.usual.call(stall.claim);
+        let job = self.rivals.job_identity();
+        run.claims.iter().any(|attempt| {
+            let call = run.call(attempt.call);
+            call.host.name == claim.host.name
+                && call.at_ns >= self.scenes.resumed_ns
+                && Target::of(call) == Target::of(claim)
+                && !self.rivals.is_same_work(attempt, usize::MAX, &job)
         })
     }
 
