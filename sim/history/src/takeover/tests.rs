@@ -57,6 +57,25 @@ fn a_job_has_its_claim_and_each_request_stalls_once() {
 }
 
 #[test]
+fn a_new_claim_ends_an_attempt_however_many_jobs_others_have_had_meanwhile() {
+    let usual = usual(2, &[]);
+    let stalled = run(&[], |script| {
+        claim(script, "a", 1, 1);
+        for job in 2..50 {
+            claim(script, "b", job, 1);
+            finish(script, "b", job, 1);
+        }
+        finish(script, "a", 1, 0);
+        claim(script, "a", 50, 1);
+        // It names no job.
+        script.sql("a", FINISH, 1);
+    });
+    let jobs = Jobs::of(&usual);
+    let claims = jobs.attempts_in(&stalled).claims;
+    assert_eq!([claims[0].steps.len(), claims[49].steps.len()], [1, 1]);
+}
+
+#[test]
 fn only_an_attempt_at_the_same_job_is_a_successor() {
     let stalled = |jobs: &'static [(u8, u8)]| {
         run(&[], |script| {

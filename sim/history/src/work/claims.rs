@@ -63,8 +63,11 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
                 }
             }
             Some(Habit::Poll { .. }) => {
-                for claim in all.iter_mut().rev().take(CANDIDATES_MAX) {
-                    claim.has_polled |= is_same_poller(&operations[claim.call], call);
+                // The poll that brought the latest of these has marked the others.
+                let own =
+                    all.iter_mut().rfind(|claim| is_same_poller(&operations[claim.call], call));
+                if let Some(claim) = own {
+                    claim.has_polled = true;
                 }
                 if is_claim(index) {
                     all.push(Claim { call: index, steps: Vec::new(), has_polled: false });
