@@ -39,6 +39,7 @@ pub(super) struct LateCall {
 }
 
 /// An item that the old attempt has added, changed or removed.
+#[derive(Clone)]
 pub(super) struct LateChange {
     pub(super) collection: Collection,
     pub(super) key: String,
@@ -141,8 +142,8 @@ impl<'a> OldAttempt<'a> {
 
     /// From the worker's resumption until its last call has settled.
     pub(super) fn whole(&self) -> Period {
-        let ends_ns = self.calls.iter().map(|late| self.settled_ns(late.index));
-        let end_ns = ends_ns.max().unwrap_or(0).max(self.resumed_ns);
+        let settled_ns = self.calls.iter().map(|late| self.settled_ns(late.index));
+        let end_ns = settled_ns.max().unwrap_or(0).max(self.resumed_ns);
         Period { writes: self.writes().collect(), start_ns: self.resumed_ns, end_ns }
     }
 
@@ -199,6 +200,11 @@ impl<'a> OldAttempt<'a> {
                 && self.calls.iter().all(|late| late.index != *index)
         };
         let others: Vec<_> = (0..operations.len()).filter(is_other).collect();
+        let is_within = |index: &usize| {
+            self.settled_ns(*index) >= period.start_ns
+                && operations[*index].delivery.arrived_ns <= Some(ended.end_ns)
+        };
+        let within: Vec<_> = others.iter().copied().filter(is_within).collect();
         let collections: BTreeSet<_> =
             before.collections.keys().chain(after.collections.keys()).collect();
         let mut changes = Vec::new();
@@ -230,12 +236,18 @@ impl<'a> OldAttempt<'a> {
                     call,
                     evidence: Evidence::Exclusive,
                 };
-                let rivals: Vec<_> =
-                    others.iter().filter_map(|call| Some((likeness(*call)?, *call))).collect();
-                if let Some(evidence) = self.evidence(period, &change, best, &rivals) {
-                    change.evidence = evidence;
-                    changes.push(change);
+                let evidence_beside = |calls: &[usize]| {
+                    let rivals = calls.iter().filter_map(|call| Some((likeness(*call)?, *call)));
+                    self.evidence(period, &change, best, &rivals.collect::<Vec<_>>())
+                };
+                let Some(mut evidence) = evidence_beside(&within) else { continue };
+                // A call during a read may be in both snapshots or in neither, so it clears nobody.
+                if collection.kind == CollectionKind::Table && !best.names_collection {
+                    evidence =
+                        evidence.min(evidence_beside(&others).unwrap_or(Evidence::Coincidence));
                 }
+                change.evidence = evidence;
+                changes.push(change);
             }
         }
         changes

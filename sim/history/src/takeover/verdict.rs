@@ -213,27 +213,22 @@ impl Judge<'_> {
             return Ok(Vec::new());
         }
         let ended = self.experiment.until(whole.end_ns).ok_or(NotJudged::UnreadState)?;
-        self.narrowed(self.old.changes(&whole, [&self.scenes.before, &ended], self.scenes.now_s))
+        Ok(self.narrowed(self.old.changes(
+            &whole,
+            [&self.scenes.before, &ended],
+            self.scenes.now_s,
+        )))
     }
 
     /// Keeps a change to a row that another call may have made only if the row changes during a burst of late writes.
-    fn narrowed(&self, changes: Vec<LateChange>) -> Result<Vec<LateChange>, NotJudged> {
+    fn narrowed(&self, changes: Vec<LateChange>) -> Vec<LateChange> {
         let is_open = |change: &LateChange| {
             change.is_shared() && change.collection.kind == CollectionKind::Table
         };
         let open = changes.iter().filter(|change| is_open(change));
         let roles = open.map(|change| &*change.collection.role).collect();
-        let mut narrow = Vec::new();
-        for burst in self.old.bursts(&roles) {
-            let until = |at_ns| self.experiment.until(at_ns).ok_or(NotJudged::UnreadState);
-            let started = if burst.start_ns == self.scenes.resumed_ns {
-                Arc::clone(&self.scenes.before)
-            } else {
-                until(burst.start_ns)?
-            };
-            let ended = until(burst.end_ns)?;
-            narrow.extend(self.old.changes(&burst, [&started, &ended], self.scenes.now_s));
-        }
+        // A worker that is stopped within a transaction may hold a lock that keeps the rows from being read.
+        let Some(narrow) = self.changes_in_bursts(&roles) else { return changes };
         let confirmed = changes.into_iter().filter_map(|change| {
             if !is_open(&change) {
                 return Some(change);
@@ -241,10 +236,32 @@ impl Judge<'_> {
             let alike = narrow
                 .iter()
                 .filter(|one| one.collection == change.collection && one.key == change.key);
-            let best = alike.max_by_key(|one| one.evidence)?;
-            Some(LateChange { call: best.call, evidence: best.evidence, ..change })
+            let best = alike.max_by_key(|one| (!one.fields().is_empty(), one.evidence))?;
+            // Whether a row is new depends on the state in which the worker has resumed.
+            if change.before.is_some() == best.before.is_some() {
+                return Some(best.clone());
+            }
+            Some(LateChange {
+                call: best.call,
+                evidence: best.evidence.min(Evidence::Shared),
+                ..change
+            })
         });
-        Ok(confirmed.collect())
+        confirmed.collect()
+    }
+
+    fn changes_in_bursts(&self, roles: &BTreeSet<&str>) -> Option<Vec<LateChange>> {
+        let mut changes = Vec::new();
+        for burst in self.old.bursts(roles) {
+            let started = if burst.start_ns == self.scenes.resumed_ns {
+                Arc::clone(&self.scenes.before)
+            } else {
+                self.experiment.until(burst.start_ns)?
+            };
+            let ended = self.experiment.until(burst.end_ns)?;
+            changes.extend(self.old.changes(&burst, [&started, &ended], self.scenes.now_s));
+        }
+        Some(changes)
     }
 
     /// Whether a call has got another answer than without faults: an error, no row, or other words.
