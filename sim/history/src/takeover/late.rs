@@ -241,7 +241,7 @@ impl<'a> OldAttempt<'a> {
                     self.evidence(period, &change, best, &rivals.collect::<Vec<_>>())
                 };
                 let Some(mut evidence) = evidence_beside(&within) else { continue };
-                // A call during a read may be in both snapshots or in neither, so it clears nobody.
+                // A call during a read may be in both snapshots or in neither, so it does not clear the old attempt.
                 if collection.kind == CollectionKind::Table && !best.names_collection {
                     evidence =
                         evidence.min(evidence_beside(&others).unwrap_or(Evidence::Coincidence));
