@@ -718,7 +718,8 @@ fn a_status_moves_on_although_no_step_of_its_job_names_the_column() {
             }
         })
     });
-    let references = vec![Arc::new(usual); 2];
+    let usual = Arc::new(usual);
+    let references = vec![usual; 2];
     let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
     assert_eq!(judged(&ends), "failure");
 }
@@ -754,7 +755,8 @@ fn the_number_of_a_worker_is_no_status_although_the_finish_resets_it() {
                 }
             })
         });
-        let references = vec![Arc::new(usual); 2];
+        let usual = Arc::new(usual);
+        let references = vec![usual; 2];
         let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
         assert_eq!(judged(&ends), expected, "{second}");
     }
@@ -776,7 +778,8 @@ fn verdict_beside_rival(late: &str, rival: &str, is_destination: bool) -> &'stat
             }
         }))
     };
-    let references = vec![Arc::new(usual(1, &["jobs: id result, 1 passed"])); 2];
+    let usual = Arc::new(usual(1, &["jobs: id result, 1 passed"]));
+    let references = vec![usual; 2];
     judged(&Ends {
         own: ending("lost", true),
         twin: ending("passed", false),

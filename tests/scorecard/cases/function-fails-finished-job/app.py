@@ -3,13 +3,14 @@
 Bug: an old attempt can mark a finished job as failed.
 """
 
+import os
 import socket
 import sys
 import time
 import uuid
 
 from kit import FIXED, Json, Response, call, every, ok, serve
-from postgres_store import query
+from postgres_store import query, transaction
 
 QUEUED, RUNNING, DONE, FAILED = 10, 20, 30, 40
 CLAIM = (
@@ -41,6 +42,11 @@ def work() -> None:
         status, _ = call("GET", f"render/pdf?name={name}")
         if ok(status):
             query(END, job, DONE, token, True)
+        elif os.environ["LOCKS"] == "1":
+            with transaction() as sql:
+                sql("LOCK TABLE exports")
+                time.sleep(0.2)
+                sql(END, job, FAILED, token, FIXED)
         else:
             query(END, job, FAILED, token, FIXED)
         time.sleep(1)
