@@ -71,10 +71,10 @@ pub struct History {
     pub row_writes: Vec<RowWrite>,
     /// The committed rows at the end. `None` if they were not read.
     pub(crate) tables: Option<Tables>,
-    /// The time by which those had been read, if the run went on meanwhile.
-    pub rows_read_ns: Option<u64>,
     /// The answers to the reads, the keys and the files at the end. `None` if they were not read.
     pub state: Option<State>,
+    /// The time by which the rows and the state had been read, if the run went on meanwhile.
+    pub read_ns: Option<u64>,
     pub(crate) events: Vec<SentEvent>,
     /// See [`Observed::waiting_buyers`].
     pub waiting_buyers: Vec<Arc<str>>,
@@ -158,7 +158,7 @@ impl History {
         Self {
             row_writes,
             tables: None,
-            rows_read_ns: None,
+            read_ns: None,
             state: None,
             events,
             waiting_buyers,

@@ -30,7 +30,7 @@ pub struct Stall {
 impl<'a> Jobs<'a> {
     pub fn of(history: &'a History) -> Self {
         let messages = Messages::of(history);
-        let habits = Habits::learn(history, &messages);
+        let mut habits = Habits::learn(history, &messages);
         let mut claims = claims(history, &messages, &habits);
         claims.retain(|claim| !claim.steps.is_empty());
         // Before the first request, workers only set themselves up, unless their jobs were prepared.
@@ -39,6 +39,8 @@ impl<'a> Jobs<'a> {
         if claims.iter().any(is_requested) {
             claims.retain(is_requested);
         }
+        let queues = claims.iter().map(|claim| Target::of(&history.operations[claim.call]));
+        habits.learn_workers(history, &queues.collect());
         Self { usual: Attempts { history, messages, claims }, habits }
     }
 

@@ -2,13 +2,13 @@
 //!
 //! The worker's housekeeping and its next claim are no part of that attempt, but the calls that other servers make for
 //! it are. An item that differs between two snapshots belongs to the call, among all in between, that names it best.
-//! Words do not show what a SQL function has written. If a row has several possible writers, further snapshots around
-//! each [burst](OldAttempt::bursts) of the attempt's writes show when it has changed.
+//! Several calls may change one item, and words do not show what a SQL function has written, so words alone never clear
+//! the attempt. Its [bursts](super::bursts) show when such an item has changed.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use holdover_wire::{Change, ResponseClass};
+use holdover_wire::{Access, Change, ResponseClass};
 
 use super::attempts::Attempts;
 use super::jobs::Jobs;
@@ -21,12 +21,6 @@ use crate::rows::names_table;
 use crate::state::{Omission, Source};
 use crate::text::Words;
 use crate::work::messages::words;
-
-/// Each burst of writes costs two runs.
-const BURSTS_MAX: usize = 8;
-const PAUSE_MIN_NS: u64 = 50_000_000;
-/// The worker is stopped this long before it would start a burst.
-const LEAD_NS: u64 = 1_000_000;
 
 /// A call of the old attempt, or of a server that handles one.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +46,8 @@ pub(super) struct LateChange {
 /// How well a change is tied to the old attempt.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Evidence {
+    /// Another call describes it better.
+    Outweighed,
     /// It has only coincided with the attempt, and a SQL function may have made it.
     Coincidence,
     /// Another call may have made it just as well.
@@ -79,20 +75,22 @@ impl LateChange {
     /// Whether a statement is of the kind that makes all of this change.
     fn fits(&self, statement: &Operation) -> bool {
         let Some(access) = &statement.access else { return false };
-        let is_assigned = |field: &str| {
-            access.fields.iter().any(|column| column.eq_ignore_ascii_case(outer_field(field)))
-        };
         match (&self.before, &self.after) {
             (None, _) => access.change == Change::Add,
             (_, None) => access.change == Change::Delete,
-            _ => self.fields().into_iter().all(is_assigned),
+            _ => self.fields().into_iter().all(|field| assigns(access, field)),
         }
     }
 }
 
+/// Whether a statement may set a field of existing rows.
+pub(super) fn assigns(access: &Access, field: &str) -> bool {
+    access.fields.iter().any(|column| column.eq_ignore_ascii_case(outer_field(field)))
+}
+
 /// A part of the old attempt.
 pub(super) struct Period {
-    writes: Vec<LateCall>,
+    pub(super) writes: Vec<LateCall>,
     pub(super) start_ns: u64,
     pub(super) end_ns: u64,
 }
@@ -131,7 +129,7 @@ impl<'a> OldAttempt<'a> {
     }
 
     /// The time at which a call has been answered and committed.
-    fn settled_ns(&self, index: usize) -> u64 {
+    pub(super) fn settled_ns(&self, index: usize) -> u64 {
         let operations = &self.run.history.operations;
         let call = &operations[index];
         let commit = operations[index..].iter().find(|other| {
@@ -145,32 +143,6 @@ impl<'a> OldAttempt<'a> {
         let settled_ns = self.calls.iter().map(|late| self.settled_ns(late.index));
         let end_ns = settled_ns.max().unwrap_or(0).max(self.resumed_ns);
         Period { writes: self.writes().collect(), start_ns: self.resumed_ns, end_ns }
-    }
-
-    /// The periods in which it writes to some roles, without the pauses between them.
-    pub(super) fn bursts(&self, roles: &BTreeSet<&str>) -> Vec<Period> {
-        let whole = self.whole();
-        let mut bursts = Vec::<Period>::new();
-        for late in &whole.writes {
-            let call = self.run.call(late.index);
-            if !call.peer.as_ref().is_some_and(|peer| roles.contains(&*peer.role)) {
-                continue;
-            }
-            let start_ns =
-                self.run.call(late.root).at_ns.saturating_sub(LEAD_NS).max(self.resumed_ns);
-            // Without an answer, nothing shows when it has taken effect.
-            let end_ns = call.answered_ns.map_or(whole.end_ns, |_| self.settled_ns(late.index));
-            let is_full = bursts.len() == BURSTS_MAX;
-            match bursts.last_mut() {
-                Some(last) if is_full || start_ns <= last.end_ns + PAUSE_MIN_NS => {
-                    last.writes.push(*late);
-                    last.start_ns = last.start_ns.min(start_ns);
-                    last.end_ns = last.end_ns.max(end_ns);
-                }
-                _ => bursts.push(Period { writes: vec![*late], start_ns, end_ns }),
-            }
-        }
-        bursts
     }
 
     /// The calls that may have changed their own peer, as opposed to a store behind it.
@@ -188,7 +160,7 @@ impl<'a> OldAttempt<'a> {
     ) -> Vec<LateChange> {
         let before = &Snapshot::of(started, now_s);
         let after = &Snapshot::of(ended, now_s);
-        let read_ns = ended.rows_read_ns.max(started.rows_read_ns).unwrap_or(ended.end_ns);
+        let read_ns = ended.read_ns.max(started.read_ns).unwrap_or(ended.end_ns);
         let operations = &self.run.history.operations;
         let worker = &operations[self.calls[0].root].host.name;
         let is_other = |index: &usize| {
@@ -240,11 +212,10 @@ impl<'a> OldAttempt<'a> {
                     let rivals = calls.iter().filter_map(|call| Some((likeness(*call)?, *call)));
                     self.evidence(period, &change, best, &rivals.collect::<Vec<_>>())
                 };
-                let Some(mut evidence) = evidence_beside(&within) else { continue };
+                let mut evidence = evidence_beside(&within);
                 // A call during a read may be in both snapshots or in neither, so it does not clear the old attempt.
-                if collection.kind == CollectionKind::Table && !best.names_collection {
-                    evidence =
-                        evidence.min(evidence_beside(&others).unwrap_or(Evidence::Coincidence));
+                if !self.explains(best, call.index, &change) {
+                    evidence = evidence.min(evidence_beside(&others).max(Evidence::Coincidence));
                 }
                 change.evidence = evidence;
                 changes.push(change);
@@ -253,20 +224,47 @@ impl<'a> OldAttempt<'a> {
         changes
     }
 
-    /// `None` if one of the `rivals`, the other calls to that store, has made a change.
+    /// Whether a call names an item, and is of the kind that makes all of its change.
+    fn explains(&self, likeness: Likeness, call: usize, change: &LateChange) -> bool {
+        match change.collection.kind {
+            CollectionKind::Table => {
+                likeness.names_collection && likeness.names_key && change.fits(self.run.call(call))
+            }
+            CollectionKind::Records(_) => likeness.names_key,
+            // A stand-in records the call behind each of its writes.
+            CollectionKind::Objects | CollectionKind::Effects => true,
+        }
+    }
+
+    /// Whether a row has changed in a column that the late statement assigns, and none of its `rivals` does.
+    fn has_own_column(
+        &self,
+        change: &LateChange,
+        own: Likeness,
+        rivals: &[(Likeness, usize)],
+    ) -> bool {
+        let sets = |(likeness, call): (Likeness, usize), field: &str| {
+            let access = self.run.call(call).access.as_ref();
+            likeness.names_collection && access.is_some_and(|access| assigns(access, field))
+        };
+        let is_own = |field: &str| {
+            sets((own, change.call.index), field) && !rivals.iter().any(|one| sets(*one, field))
+        };
+        change.before.is_some() && change.after.is_some() && change.fields().into_iter().any(is_own)
+    }
+
+    /// The `rivals` are the other calls to that store.
     fn evidence(
         &self,
         period: &Period,
         change: &LateChange,
         own: Likeness,
         rivals: &[(Likeness, usize)],
-    ) -> Option<Evidence> {
+    ) -> Evidence {
         let by_words = Some(own).cmp(&rivals.iter().map(|(likeness, _)| *likeness).max());
         let is_explained = rivals.iter().any(|(likeness, call)| {
-            likeness.names_collection
-                && likeness.names_key
-                && likeness.new_value_count >= own.new_value_count
-                && change.fits(self.run.call(*call))
+            likeness.new_value_count >= own.new_value_count
+                && self.explains(*likeness, *call, change)
         });
         let has_opaque_rival = rivals.iter().any(|(_, call)| is_opaque(self.run.call(*call)));
         let has_opaque_call =
@@ -279,14 +277,14 @@ impl<'a> OldAttempt<'a> {
         if is_open && !is_explained {
             let describes_change = own.names_key && own.new_value_count > 0;
             if describes_change || by_words.is_gt() {
-                return Some(Evidence::Shared);
+                return Evidence::Shared;
             }
-            return Some(Evidence::Coincidence);
+            return Evidence::Coincidence;
         }
         match by_words {
-            Ordering::Greater => Some(Evidence::Exclusive),
-            Ordering::Equal => Some(Evidence::Shared),
-            Ordering::Less => None,
+            Ordering::Greater => Evidence::Exclusive,
+            Ordering::Less if !self.has_own_column(change, own, rivals) => Evidence::Outweighed,
+            Ordering::Less | Ordering::Equal => Evidence::Shared,
         }
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::lease_request::{LeaseRequest, final_values};
 use super::*;
+use crate::check::NotJudged;
 use crate::history::History;
 use crate::testing::{Script, run};
 
@@ -73,6 +74,32 @@ fn a_new_claim_ends_an_attempt_however_many_jobs_others_have_had_meanwhile() {
     let jobs = Jobs::of(&usual);
     let claims = jobs.attempts_in(&stalled).claims;
     assert_eq!([claims[0].steps.len(), claims[49].steps.len()], [1, 1]);
+}
+
+#[test]
+fn the_request_of_a_chore_is_a_step_if_only_other_threads_do_that_chore() {
+    const STAMP: &str = "UPDATE jobs SET note = ?";
+    for (keeper, step_count) in [("web", 1), ("b", 0)] {
+        let usual = run(&[], |script| {
+            claim(script, "a", 1, 1);
+            finish(script, "a", 1, 1);
+            for _ in 0..12 {
+                script.wait(5);
+                script.sql("a", CLAIM, 0);
+                script.sql("b", CLAIM, 0);
+                script.sql(keeper, STAMP, 1);
+            }
+        });
+        let late = run(&[], |script| {
+            claim(script, "a", 1, 1);
+            script.wait(1);
+            script.sql("a", STAMP, 1);
+            idle(script, &["a"]);
+            script.sql("a", STAMP, 1);
+        });
+        let claims = Jobs::of(&usual).attempts_in(&late).claims;
+        assert_eq!(claims[0].steps.len(), step_count, "{keeper}");
+    }
 }
 
 #[test]
@@ -644,7 +671,10 @@ fn judged(ends: &Ends) -> &'static str {
         Ok(Verdict::Harmless(..)) => "note",
         Ok(Verdict::Broken(effect)) if effect.is_doubtful => "question",
         Ok(Verdict::Broken(_)) => "failure",
-        Err(_) => "not judged",
+        Err(reason) => {
+            assert!(matches!(reason, NotJudged::SharedChange), "{reason:?}");
+            "not judged"
+        }
     }
 }
 
@@ -763,7 +793,7 @@ fn the_number_of_a_worker_is_no_status_although_the_finish_resets_it() {
 }
 
 /// `a` resumes with a `late` statement, and `web` sends a `rival` one. Between them, they change the job's result.
-fn verdict_beside_rival(late: &str, rival: &str, is_destination: bool) -> &'static str {
+fn verdict_beside_rival(late: &str, rival: &str) -> &'static str {
     let ending = |result: &str, resumes: bool| {
         Arc::new(run(&[&format!("jobs: id result, 1 {result}")], |script| {
             claim(script, "a", 1, 1);
@@ -784,7 +814,7 @@ fn verdict_beside_rival(late: &str, rival: &str, is_destination: bool) -> &'stat
         own: ending("lost", true),
         twin: ending("passed", false),
         references,
-        is_destination,
+        is_destination: false,
     })
 }
 
@@ -800,7 +830,51 @@ fn words_do_not_show_which_procedure_has_changed_a_row() {
         ("CALL give_up | 1", "UPDATE jobs SET result = ? | result=lost id=1", "holds"),
         ("INSERT endings | 1", "UPDATE jobs SET seen = ? | id=1", "holds"),
     ] {
-        assert_eq!(verdict_beside_rival(late, rival, false), expected, "{late}; {rival}");
+        assert_eq!(verdict_beside_rival(late, rival), expected, "{late}; {rival}");
+    }
+}
+
+#[test]
+fn a_statement_does_not_answer_for_a_column_that_it_does_not_assign() {
+    let late = "UPDATE jobs SET result = ? | id=1";
+    for (rival, expected) in [
+        ("UPDATE jobs SET seen = ? | id=1 seen=lost", "failure"),
+        ("UPDATE jobs SET result = ? | id=1 result=lost", "holds"),
+    ] {
+        assert_eq!(verdict_beside_rival(late, rival), expected, "{rival}");
+    }
+}
+
+#[test]
+fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_destination() {
+    const LATE: &str = "UPDATE jobs SET result = ? | result=lost id=1";
+    for (late, expected) in [("INSERT jobs | id=2", "not judged"), (LATE, "failure")] {
+        let ending = |result: &str, resumes: bool| {
+            run(&[&format!("jobs: id result, 1 {result}")], |script| {
+                claim(script, "a", 1, 1);
+                idle(script, &["b"]);
+                claim(script, "b", 1, 2);
+                finish(script, "b", 1, 1);
+                idle(script, &["b"]);
+                if resumes {
+                    finish(script, "a", 1, 0);
+                    script.sql("a", late, 1);
+                    script.wait(1);
+                    script.sql("web", LATE, 1);
+                }
+            })
+        };
+        let mut own = ending("lost", true);
+        own.read_ns = Some(own.end_ns);
+        own.end_ns = own.operations.last().unwrap().at_ns - 1;
+        let ends = Ends {
+            own: own.into(),
+            twin: ending("passed", false).into(),
+            // Without rows in a reference, only the rule of destinations can object.
+            references: vec![usual(1, &["jobs: id result"]).into()],
+            is_destination: true,
+        };
+        assert_eq!(judged(&ends), expected, "{late}");
     }
 }
 

@@ -14,9 +14,9 @@ use std::sync::Arc;
 use holdover_wire::ResponseClass;
 
 use super::jobs::Jobs;
-use super::late::{Evidence, LateCall, LateChange, OldAttempt, is_opaque, may_write};
+use super::late::{Evidence, LateCall, LateChange, OldAttempt, assigns, is_opaque, may_write};
 use super::result::{Comparison, Difference, Weight, Worker};
-use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value, outer_field};
+use super::snapshot::{Collection, CollectionKind, Item, Snapshot, Value};
 use super::succession::{Rivals, Succession};
 use crate::check::NotJudged;
 use crate::history::History;
@@ -213,55 +213,17 @@ impl Judge<'_> {
             return Ok(Vec::new());
         }
         let ended = self.experiment.until(whole.end_ns).ok_or(NotJudged::UnreadState)?;
-        Ok(self.narrowed(self.old.changes(
-            &whole,
-            [&self.scenes.before, &ended],
-            self.scenes.now_s,
-        )))
-    }
-
-    /// Keeps a change to a row that another call may have made only if the row changes during a burst of late writes.
-    fn narrowed(&self, changes: Vec<LateChange>) -> Vec<LateChange> {
-        let is_open = |change: &LateChange| {
-            change.is_shared() && change.collection.kind == CollectionKind::Table
-        };
-        let open = changes.iter().filter(|change| is_open(change));
-        let roles = open.map(|change| &*change.collection.role).collect();
-        // A worker that is stopped within a transaction may hold a lock that keeps the rows from being read.
-        let Some(narrow) = self.changes_in_bursts(&roles) else { return changes };
-        let confirmed = changes.into_iter().filter_map(|change| {
-            if !is_open(&change) {
-                return Some(change);
-            }
-            let alike = narrow
-                .iter()
-                .filter(|one| one.collection == change.collection && one.key == change.key);
-            let best = alike.max_by_key(|one| (!one.fields().is_empty(), one.evidence))?;
-            // Whether a row is new depends on the state in which the worker has resumed.
-            if change.before.is_some() == best.before.is_some() {
-                return Some(best.clone());
-            }
-            Some(LateChange {
-                call: best.call,
-                evidence: best.evidence.min(Evidence::Shared),
-                ..change
-            })
-        });
-        confirmed.collect()
-    }
-
-    fn changes_in_bursts(&self, roles: &BTreeSet<&str>) -> Option<Vec<LateChange>> {
-        let mut changes = Vec::new();
-        for burst in self.old.bursts(roles) {
-            let started = if burst.start_ns == self.scenes.resumed_ns {
-                Arc::clone(&self.scenes.before)
+        let until = |at_ns| {
+            if at_ns == whole.start_ns {
+                Some(Arc::clone(&self.scenes.before))
+            } else if at_ns == whole.end_ns {
+                Some(Arc::clone(&ended))
             } else {
-                self.experiment.until(burst.start_ns)?
-            };
-            let ended = self.experiment.until(burst.end_ns)?;
-            changes.extend(self.old.changes(&burst, [&started, &ended], self.scenes.now_s));
-        }
-        Some(changes)
+                self.experiment.until(at_ns)
+            }
+        };
+        let changes = self.old.changes(&whole, [&self.scenes.before, &ended], self.scenes.now_s);
+        Ok(self.old.narrowed(changes, &until, self.scenes.now_s))
     }
 
     /// Whether a call has got another answer than without faults: an error, no row, or other words.
@@ -583,10 +545,8 @@ impl Judge<'_> {
         let Difference { collection, key, field, .. } = difference;
         self.late_requests().any(|call| match &call.access {
             Some(access) if collection.kind == CollectionKind::Table => {
-                let assigns =
-                    access.fields.iter().any(|own| own.eq_ignore_ascii_case(outer_field(field)));
                 is_table(collection, &access.store, &access.collection)
-                    && (assigns || key.is_none() || field == PRESENCE)
+                    && (assigns(access, field) || key.is_none() || field == PRESENCE)
             }
             _ => call.peer.as_ref().is_some_and(|peer| peer.role == collection.role),
         })

@@ -47,7 +47,9 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
     }
     let mut all = Vec::<Claim>::new();
     for (index, call) in calls() {
-        let habit = habits.of(call);
+        // An error path may send the request of a chore, such as `HSET`.
+        let is_of_job = habits.recurs_elsewhere(call) && is_working(history, habits, &all, call);
+        let habit = if is_of_job { None } else { habits.of(call) };
         let latest = || all.iter().rev().take(CANDIDATES_MAX).map(|claim| claim.call);
         match habit {
             Some(Habit::Handler) if is_handling(history, index) => {}
@@ -89,6 +91,17 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
         }
     }
     all
+}
+
+/// Whether the thread of a call is a worker's own, and has not polled since its latest claim.
+fn is_working(history: &History, habits: &Habits, claims: &[Claim], call: &Operation) -> bool {
+    let latest = claims.iter().rfind(|claim| {
+        let own = &history.operations[claim.call];
+        own.host.name == call.host.name && own.thread == call.thread
+    });
+    latest.is_some_and(|claim| {
+        !claim.has_polled && !habits.recurs_elsewhere(&history.operations[claim.call])
+    })
 }
 
 fn is_same_poller(claim: &Operation, poll: &Operation) -> bool {

@@ -39,6 +39,8 @@ pub(crate) enum Habit {
 pub(crate) struct Habits {
     all: BTreeMap<Target, BTreeMap<Arc<str>, Habit>>,
     elections: BTreeSet<Target>,
+    /// All that the workers' own threads send.
+    of_workers: BTreeSet<Target>,
     /// All that each chore has returned.
     routine_words: BTreeMap<Target, Words>,
 }
@@ -119,6 +121,28 @@ impl Habits {
                 self.set(&operations[call], Habit::Poll { vain: vain.clone() });
             }
         }
+    }
+
+    /// A worker's own thread polls one of the `queues`, which have brought work. That of a standby polls with some request
+    /// that such a thread also sends.
+    pub(crate) fn learn_workers(&mut self, usual: &History, queues: &BTreeSet<Target>) {
+        let calls = || usual.operations.iter().filter(|call| is_of_server(call));
+        let sent_by_pollers = |targets: &BTreeSet<Target>| -> BTreeSet<Target> {
+            let polls = calls().filter(|call| {
+                matches!(self.of(call), Some(Habit::Poll { .. }))
+                    && targets.contains(&Target::of(call))
+            });
+            let threads: BTreeSet<_> = polls.map(|call| (&call.host.name, call.thread)).collect();
+            let own = calls().filter(|call| threads.contains(&(&call.host.name, call.thread)));
+            own.map(Target::of).collect()
+        };
+        self.of_workers = sent_by_pollers(&sent_by_pollers(queues));
+    }
+
+    /// Whether a request recurs without faults, but never on a worker's own thread.
+    pub(super) fn recurs_elsewhere(&self, call: &Operation) -> bool {
+        matches!(self.of(call), Some(Habit::Chore { .. } | Habit::Poll { .. }))
+            && !self.of_workers.contains(&Target::of(call))
     }
 
     pub(crate) fn is_election(&self, call: &Operation) -> bool {

@@ -173,7 +173,6 @@ pub(super) fn read_end(execution: &mut Execution<'_>) -> Reading<Arc<History>> {
 fn read(execution: &mut Execution<'_>, model: &Model) -> Reading<Arc<History>> {
     let mut history = execution.history();
     let tables = execution.read_rows_promptly()?.tables;
-    history.rows_read_ns = Some(execution.now_ns());
     let state = execution.read_state(&history, model).map(|reading| reading.state);
     if execution.settings.databases.is_some() && tables.is_none() {
         return Ok(Err(NotJudged::UnreadRows));
@@ -186,6 +185,7 @@ fn read(execution: &mut Execution<'_>, model: &Model) -> Reading<Arc<History>> {
     }
     history.set_tables(tables.unwrap_or_default());
     history.state = state;
+    history.read_ns = Some(execution.now_ns());
     Ok(Ok(history.into()))
 }
 
