@@ -215,7 +215,12 @@ impl<'a> OldAttempt<'a> {
                 let mut evidence = evidence_beside(&within);
                 // A call during a read may be in both snapshots or in neither, so it does not clear the old attempt.
                 if !self.explains(best, call.index, &change) {
-                    evidence = evidence.min(evidence_beside(&others).max(Evidence::Coincidence));
+                    let least = if best.describes_change() {
+                        Evidence::Shared
+                    } else {
+                        Evidence::Coincidence
+                    };
+                    evidence = evidence.min(evidence_beside(&others).max(least));
                 }
                 change.evidence = evidence;
                 changes.push(change);
@@ -230,7 +235,8 @@ impl<'a> OldAttempt<'a> {
             CollectionKind::Table => {
                 likeness.names_collection && likeness.names_key && change.fits(self.run.call(call))
             }
-            CollectionKind::Records(_) => likeness.names_key,
+            // A script names its keys even if it writes nothing.
+            CollectionKind::Records(_) => likeness.names_key && likeness.has_all_new_values,
             // A stand-in records the call behind each of its writes.
             CollectionKind::Objects | CollectionKind::Effects => true,
         }
@@ -275,8 +281,7 @@ impl<'a> OldAttempt<'a> {
         let is_open =
             has_opaque_rival && !own.names_collection || has_opaque_call && by_words.is_lt();
         if is_open && !is_explained {
-            let describes_change = own.names_key && own.new_value_count > 0;
-            if describes_change || by_words.is_gt() {
+            if own.describes_change() || by_words.is_gt() {
                 return Evidence::Shared;
             }
             return Evidence::Coincidence;
@@ -323,6 +328,7 @@ impl<'a> OldAttempt<'a> {
             names_key: words_of(key).iter().all(|word| said.contains(word)),
             new_value_count: (&new - &old).intersection(&said).count(),
             value_count: (&new | &old).intersection(&said).count(),
+            has_all_new_values: (&new - &old).is_subset(&said),
         })
     }
 }
@@ -335,6 +341,13 @@ struct Likeness {
     /// The values that only the later version has.
     new_value_count: usize,
     value_count: usize,
+    has_all_new_values: bool,
+}
+
+impl Likeness {
+    fn describes_change(self) -> bool {
+        self.names_key && self.new_value_count > 0
+    }
 }
 
 /// Whether a statement may write any table or none, as a call of a function or a procedure does.

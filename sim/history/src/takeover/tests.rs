@@ -103,6 +103,34 @@ fn the_request_of_a_chore_is_a_step_if_only_other_threads_do_that_chore() {
 }
 
 #[test]
+fn a_job_may_do_the_chore_of_another_thread_with_its_usual_words() {
+    let stamp = |script: &mut Script, note: &str| {
+        script.sql("a", &format!("UPDATE jobs SET note = ? | note={note}"), 1);
+    };
+    let mut usual = run(&[], |script| {
+        claim(script, "a", 1, 1);
+        finish(script, "a", 1, 1);
+        for _ in 0..12 {
+            script.wait(5);
+            script.sql("a", CLAIM, 0);
+            stamp(script, "alive");
+        }
+    });
+    for chore in usual.operations.iter_mut().skip(3).step_by(2) {
+        chore.thread = Some(2);
+    }
+    for (note, step_count) in [("alive", 0), ("failed", 1)] {
+        let late = run(&[], |script| {
+            claim(script, "a", 1, 1);
+            script.wait(1);
+            stamp(script, note);
+        });
+        let claims = Jobs::of(&usual).attempts_in(&late).claims;
+        assert_eq!(claims[0].steps.len(), step_count, "{note}");
+    }
+}
+
+#[test]
 fn only_an_attempt_at_the_same_job_is_a_successor() {
     let stalled = |jobs: &'static [(u8, u8)]| {
         run(&[], |script| {

@@ -48,7 +48,9 @@ pub(crate) fn claims(history: &History, messages: &Messages<'_>, habits: &Habits
     let mut all = Vec::<Claim>::new();
     for (index, call) in calls() {
         // An error path may send the request of a chore, such as `HSET`.
-        let is_of_job = habits.recurs_elsewhere(call) && is_working(history, habits, &all, call);
+        let is_of_job = habits.recurs_elsewhere(call)
+            && !habits.is_routine(history, messages, index)
+            && is_working(history, habits, &all, call);
         let habit = if is_of_job { None } else { habits.of(call) };
         let latest = || all.iter().rev().take(CANDIDATES_MAX).map(|claim| claim.call);
         match habit {

@@ -17,7 +17,7 @@ use super::messages::{Answer, Messages, Target};
 use crate::cause::Rhythm;
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
-use crate::text::{Words, group};
+use crate::text::{Words, group, has_digit};
 
 /// A call that starts within this time after another has ended follows from it.
 const BURST_NS: u64 = 50_000_000;
@@ -43,6 +43,8 @@ pub(crate) struct Habits {
     of_workers: BTreeSet<Target>,
     /// All that each chore has returned.
     routine_words: BTreeMap<Target, Words>,
+    /// All that a role has sent with each request that recurs.
+    recurring_words: BTreeMap<(Arc<str>, Target), Words>,
 }
 
 impl Habits {
@@ -65,7 +67,13 @@ impl Habits {
                     habits.routine_words.entry(Target::of(&operations[calls[0]])).or_default();
                 words.extend(calls.iter().flat_map(|call| messages.returned_words(*call)));
             }
-            habits.set(&operations[calls[0]], habit);
+            let first = &operations[calls[0]];
+            if let Habit::Chore { .. } | Habit::Poll { .. } = habit {
+                let sender = (Arc::clone(&first.host.role), Target::of(first));
+                let words = habits.recurring_words.entry(sender).or_default();
+                words.extend(calls.iter().flat_map(|call| messages.sent_words(*call)));
+            }
+            habits.set(first, habit);
         }
         habits.learn_elections(usual, messages);
         for (index, call) in operations.iter().enumerate() {
@@ -143,6 +151,20 @@ impl Habits {
     pub(super) fn recurs_elsewhere(&self, call: &Operation) -> bool {
         matches!(self.of(call), Some(Habit::Chore { .. } | Habit::Poll { .. }))
             && !self.of_workers.contains(&Target::of(call))
+    }
+
+    /// Whether its role keeps sending a call with the same words, apart from numbers and ids.
+    pub(super) fn is_routine(
+        &self,
+        history: &History,
+        messages: &Messages<'_>,
+        call: usize,
+    ) -> bool {
+        let operation = &history.operations[call];
+        let sender = (Arc::clone(&operation.host.role), Target::of(operation));
+        self.recurring_words.get(&sender).is_some_and(|usual| {
+            messages.sent_words(call).difference(usual).all(|word| has_digit(word))
+        })
     }
 
     pub(crate) fn is_election(&self, call: &Operation) -> bool {

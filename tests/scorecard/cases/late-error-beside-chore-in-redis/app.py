@@ -52,13 +52,15 @@ def work() -> None:
 
 
 def renew_links() -> None:
+    # At this phase, it writes while holdover reads the keys after the old attempt.
+    time.sleep(5 - (time.time() - 2.368) % 5)
     for key in sorted(command("KEYS", "export:*")):
         command("HSET", key, "link", uuid.uuid4().hex, "link_expires", int(time.time()) + 60)
 
 
 if sys.argv[1] == "web":
     every(10, lambda: command("EVAL", REAP, 0, int(time.time()) - 30))
-    every(5, renew_links)
+    every(0, renew_links)
     serve(handle)
 elif sys.argv[1] == "render":
     serve(lambda _path, _body: (200, {"pages": 3}))
