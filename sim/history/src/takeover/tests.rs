@@ -820,27 +820,30 @@ fn the_number_of_a_worker_is_no_status_although_the_finish_resets_it() {
     }
 }
 
+/// `b` takes over and finishes the job of `a`. The run goes on with `sequel`, and ends with this `result`.
+fn taken_over(result: &str, sequel: impl Fn(&mut Script)) -> History {
+    run(&[&format!("jobs: id result, 1 {result}")], |script| {
+        claim(script, "a", 1, 1);
+        idle(script, &["b"]);
+        claim(script, "b", 1, 2);
+        finish(script, "b", 1, 1);
+        idle(script, &["b"]);
+        sequel(script);
+    })
+}
+
 /// `a` resumes with a `late` statement, and `web` sends a `rival` one. Between them, they change the job's result.
 fn verdict_beside_rival(late: &str, rival: &str) -> &'static str {
-    let ending = |result: &str, resumes: bool| {
-        Arc::new(run(&[&format!("jobs: id result, 1 {result}")], |script| {
-            claim(script, "a", 1, 1);
-            idle(script, &["b"]);
-            claim(script, "b", 1, 2);
-            finish(script, "b", 1, 1);
-            idle(script, &["b"]);
-            if resumes {
-                finish(script, "a", 1, 0);
-                script.sql("a", late, 1);
-                script.sql("web", rival, 1);
-            }
-        }))
-    };
+    let own = taken_over("lost", |script| {
+        finish(script, "a", 1, 0);
+        script.sql("a", late, 1);
+        script.sql("web", rival, 1);
+    });
     let usual = Arc::new(usual(1, &["jobs: id result, 1 passed"]));
     let references = vec![usual; 2];
     judged(&Ends {
-        own: ending("lost", true),
-        twin: ending("passed", false),
+        own: own.into(),
+        twin: taken_over("passed", |_| {}).into(),
         references,
         is_destination: false,
     })
@@ -877,27 +880,17 @@ fn a_statement_does_not_answer_for_a_column_that_it_does_not_assign() {
 fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_destination() {
     const LATE: &str = "UPDATE jobs SET result = ? | result=lost id=1";
     for (late, expected) in [("INSERT jobs | id=2", "not judged"), (LATE, "failure")] {
-        let ending = |result: &str, resumes: bool| {
-            run(&[&format!("jobs: id result, 1 {result}")], |script| {
-                claim(script, "a", 1, 1);
-                idle(script, &["b"]);
-                claim(script, "b", 1, 2);
-                finish(script, "b", 1, 1);
-                idle(script, &["b"]);
-                if resumes {
-                    finish(script, "a", 1, 0);
-                    script.sql("a", late, 1);
-                    script.wait(1);
-                    script.sql("web", LATE, 1);
-                }
-            })
-        };
-        let mut own = ending("lost", true);
+        let mut own = taken_over("lost", |script| {
+            finish(script, "a", 1, 0);
+            script.sql("a", late, 1);
+            script.wait(1);
+            script.sql("web", LATE, 1);
+        });
         own.read_ns = Some(own.end_ns);
         own.end_ns = own.operations.last().unwrap().at_ns - 1;
         let ends = Ends {
             own: own.into(),
-            twin: ending("passed", false).into(),
+            twin: taken_over("passed", |_| {}).into(),
             // Without rows in a reference, only the rule of destinations can object.
             references: vec![usual(1, &["jobs: id result"]).into()],
             is_destination: true,
