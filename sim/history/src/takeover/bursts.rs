@@ -20,7 +20,7 @@ const LEAD_NS: u64 = 1_000_000;
 type Until<'a> = &'a dyn Fn(u64) -> Option<Arc<History>>;
 
 impl OldAttempt<'_> {
-    /// Keeps a change that another call may have made only if its item changes during a burst.
+    /// Keeps a change that another call or an expiry may have made only if its item changes during a burst.
     pub(super) fn narrowed(
         &self,
         changes: Vec<LateChange>,
@@ -28,7 +28,7 @@ impl OldAttempt<'_> {
         now_s: i64,
     ) -> Vec<LateChange> {
         let is_open = |change: &LateChange| {
-            change.is_shared()
+            (change.is_shared() || change.may_have_expired)
                 && matches!(
                     change.collection.kind,
                     CollectionKind::Table | CollectionKind::Records(_)
@@ -38,9 +38,13 @@ impl OldAttempt<'_> {
         let roles = open.map(|change| &*change.collection.role).collect();
         let Some(narrow) = self.changes_in_bursts(&roles, until, now_s) else {
             // A worker that is stopped within a transaction may hold a lock that keeps the rows from being read.
-            let unplaced = changes.into_iter().map(|change| LateChange {
-                evidence: change.evidence.max(Evidence::Coincidence),
-                ..change
+            let unplaced = changes.into_iter().map(|change| {
+                let most =
+                    if change.may_have_expired { Evidence::Shared } else { Evidence::Exclusive };
+                LateChange {
+                    evidence: change.evidence.clamp(Evidence::Coincidence, most),
+                    ..change
+                }
             });
             return unplaced.collect();
         };

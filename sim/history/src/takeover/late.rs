@@ -41,6 +41,8 @@ pub(super) struct LateChange {
     pub(super) after: Option<Item>,
     pub(super) call: LateCall,
     pub(super) evidence: Evidence,
+    /// Whether a key with an expiry is gone, which needs no call.
+    pub(super) may_have_expired: bool,
 }
 
 /// How well a change is tied to the old attempt.
@@ -197,7 +199,8 @@ impl<'a> OldAttempt<'a> {
                 let Some((best, call)) = own.max_by_key(|(likeness, _)| *likeness) else {
                     continue;
                 };
-                if expires && new.is_none() && best == Likeness::default() {
+                let may_have_expired = expires && new.is_none();
+                if may_have_expired && !best.names_key && best.value_count == 0 {
                     continue;
                 }
                 let mut change = LateChange {
@@ -207,6 +210,7 @@ impl<'a> OldAttempt<'a> {
                     after: new.cloned(),
                     call,
                     evidence: Evidence::Exclusive,
+                    may_have_expired,
                 };
                 let evidence_beside = |calls: &[usize]| {
                     let rivals = calls.iter().filter_map(|call| Some((likeness(*call)?, *call)));
@@ -231,12 +235,17 @@ impl<'a> OldAttempt<'a> {
 
     /// Whether a call names an item, and is of the kind that makes all of its change.
     fn explains(&self, likeness: Likeness, call: usize, change: &LateChange) -> bool {
+        let call = self.run.call(call);
         match change.collection.kind {
             CollectionKind::Table => {
-                likeness.names_collection && likeness.names_key && change.fits(self.run.call(call))
+                likeness.names_collection && likeness.names_key && change.fits(call)
             }
-            // A script names its keys even if it writes nothing.
-            CollectionKind::Records(_) => likeness.names_key && likeness.has_all_new_values,
+            // A script names its keys even if it writes nothing, so only a new value shows its work.
+            CollectionKind::Records(_) => {
+                likeness.names_key
+                    && likeness.has_all_new_values
+                    && (likeness.new_value_count > 0 || !has_script(call))
+            }
             // A stand-in records the call behind each of its writes.
             CollectionKind::Objects | CollectionKind::Effects => true,
         }
@@ -353,6 +362,11 @@ impl Likeness {
 /// Whether a statement may write any table or none, as a call of a function or a procedure does.
 pub(super) fn is_opaque(call: &Operation) -> bool {
     call.delivery.store == Some(Store::Sql) && call.writes && !call.change().is_direct()
+}
+
+fn has_script(call: &Operation) -> bool {
+    call.delivery.store == Some(Store::Other)
+        && call.key_accesses().iter().any(|access| access.change == Change::Unknown)
 }
 
 /// A function or a script may write whatever it returns, and a `GET` may too.

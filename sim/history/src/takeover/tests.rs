@@ -6,7 +6,8 @@ use super::lease_request::{LeaseRequest, final_values};
 use super::*;
 use crate::check::NotJudged;
 use crate::history::History;
-use crate::testing::{Script, run};
+use crate::state::{Content, Omission, Record, State};
+use crate::testing::{Script, host, run};
 
 const LIST: &str = r#"SELECT jobs . "id" AS "jobs_id", state AS jobs_state"#;
 const CLAIM: &str = "UPDATE jobs SET state = ?, attempt = ?, worker = ? | state=20";
@@ -896,6 +897,63 @@ fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_dest
             is_destination: true,
         };
         assert_eq!(judged(&ends), expected, "{late}");
+    }
+}
+
+/// `a` resumes with a `late` command of Redis, and the key `lock` is then gone. `web` may send a `chore` during the read.
+fn verdict_on_lost_key(
+    late: &str,
+    chore: Option<&str>,
+    omission: Option<Omission>,
+) -> &'static str {
+    let with_keys = |mut run: History, keys: &[&str]| {
+        let record = |key: &&str| {
+            let record = Record::of_key(&"db".into(), key, &Content::String("held".into()));
+            omission.into_iter().fold(record, Record::omitted)
+        };
+        run.state = Some(State::new(keys.iter().map(record).collect(), 1_767_225_600, &[]));
+        Arc::new(run)
+    };
+    let mut own = taken_over("passed", |script| {
+        finish(script, "a", 1, 0);
+        script.command("a", late, 1);
+        script.wait(1);
+        if let Some(chore) = chore {
+            script.command("web", chore, 1);
+        }
+    });
+    for call in own.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
+        call.peer = Some(host("db"));
+    }
+    if chore.is_some() {
+        own.read_ns = Some(own.end_ns);
+        own.end_ns = own.operations.last().unwrap().at_ns - 1;
+    }
+    judged(&Ends {
+        own: with_keys(own, &[]),
+        twin: with_keys(taken_over("passed", |_| {}), &["lock"]),
+        // Without keys in a reference, only the rule of destinations can object.
+        references: vec![with_keys(usual(1, &["jobs: id result, 1 passed"]), &[])],
+        is_destination: true,
+    })
+}
+
+#[test]
+fn a_key_that_expires_is_not_blamed_on_a_command_for_another() {
+    for (late, expected) in [("DEL draft", "holds"), ("DEL lock", "failure")] {
+        assert_eq!(verdict_on_lost_key(late, None, Some(Omission::Expires)), expected, "{late}");
+    }
+}
+
+#[test]
+fn a_script_is_not_blamed_for_a_key_that_another_host_may_have_deleted_during_the_read() {
+    for (late, chore, expected) in [
+        ("EVAL release 1 lock", Some("DEL lock"), "not judged"),
+        ("EVAL release 1 lock", Some("DEL draft"), "failure"),
+        ("EVAL release 1 lock", None, "failure"),
+        ("DEL lock", Some("DEL lock"), "failure"),
+    ] {
+        assert_eq!(verdict_on_lost_key(late, chore, None), expected, "{late}; {chore:?}");
     }
 }
 
