@@ -65,6 +65,8 @@ pub(crate) struct Collection {
     pub(crate) origins: Vec<(Arc<str>, String)>,
     /// The start of each file, by its path.
     pub(super) files: BTreeMap<Arc<str>, Bytes>,
+    /// The [`Record::ttl_ns`] of each key that has one.
+    pub(crate) ttls_ns: BTreeMap<Arc<str>, u64>,
 }
 
 impl Collection {
@@ -118,6 +120,9 @@ impl State {
             collection.is_public = record.is_public;
             collection.failed_status = record.failed_status;
             collection.origins.append(&mut record.origins);
+            if let Some(ttl_ns) = record.ttl_ns {
+                collection.ttls_ns.insert(Arc::clone(&name), ttl_ns);
+            }
             if record.source == Source::File {
                 // It does not matter how many replicas have a file.
                 match collection.files.insert(Arc::clone(&name), record.bytes.clone()) {

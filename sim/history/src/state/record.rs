@@ -95,6 +95,8 @@ pub struct Record {
     pub(super) project_depth: usize,
     /// The start of a file.
     pub(super) bytes: Bytes,
+    /// The time until a key expires.
+    pub(super) ttl_ns: Option<u64>,
 }
 
 impl Record {
@@ -113,12 +115,19 @@ impl Record {
             failed_status: None,
             project_depth: 0,
             bytes: Bytes::new(),
+            ttl_ns: None,
         }
     }
 
     #[must_use]
     pub fn omitted(self, omission: Omission) -> Self {
         Self { omission: Some(omission), ..self }
+    }
+
+    /// A key with this time to live.
+    #[must_use]
+    pub fn expiring(self, ttl_ms: u64) -> Self {
+        Self { ttl_ns: Some(ttl_ms.saturating_mul(1_000_000)), ..self.omitted(Omission::Expires) }
     }
 
     pub fn of_key(role: &Arc<str>, name: &str, content: &Content) -> Self {

@@ -28,7 +28,7 @@ impl OldAttempt<'_> {
         now_s: i64,
     ) -> Vec<LateChange> {
         let is_open = |change: &LateChange| {
-            (change.is_shared() || change.may_have_expired)
+            change.is_shared()
                 && matches!(
                     change.collection.kind,
                     CollectionKind::Table | CollectionKind::Records(_)
@@ -38,13 +38,9 @@ impl OldAttempt<'_> {
         let roles = open.map(|change| &*change.collection.role).collect();
         let Some(narrow) = self.changes_in_bursts(&roles, until, now_s) else {
             // A worker that is stopped within a transaction may hold a lock that keeps the rows from being read.
-            let unplaced = changes.into_iter().map(|change| {
-                let most =
-                    if change.may_have_expired { Evidence::Shared } else { Evidence::Exclusive };
-                LateChange {
-                    evidence: change.evidence.clamp(Evidence::Coincidence, most),
-                    ..change
-                }
+            let unplaced = changes.into_iter().map(|change| LateChange {
+                evidence: change.evidence.max(Evidence::Coincidence),
+                ..change
             });
             return unplaced.collect();
         };

@@ -18,7 +18,7 @@ use crate::comparison::hide_replicas;
 use crate::history::History;
 use crate::operation::{Operation, Store};
 use crate::rows::names_table;
-use crate::state::{Omission, Source};
+use crate::state::Source;
 use crate::text::Words;
 use crate::work::messages::words;
 
@@ -41,8 +41,6 @@ pub(super) struct LateChange {
     pub(super) after: Option<Item>,
     pub(super) call: LateCall,
     pub(super) evidence: Evidence,
-    /// Whether a key with an expiry is gone, which needs no call.
-    pub(super) may_have_expired: bool,
 }
 
 /// How well a change is tied to the old attempt.
@@ -52,13 +50,13 @@ pub(super) enum Evidence {
     Outweighed,
     /// It has only coincided with the attempt, and a SQL function may have made it.
     Coincidence,
-    /// Another call may have made it just as well.
+    /// Another call, or the expiry of its key, may have made it just as well.
     Shared,
     Exclusive,
 }
 
 impl LateChange {
-    /// Whether another call may have made it instead.
+    /// Whether another call or an expiry may have made it instead.
     pub(super) fn is_shared(&self) -> bool {
         self.evidence != Evidence::Exclusive
     }
@@ -184,8 +182,6 @@ impl<'a> OldAttempt<'a> {
         let mut changes = Vec::new();
         for collection in collections {
             let sides = [before, after].map(|snapshot| snapshot.collections.get(collection));
-            let expires =
-                sides.iter().flatten().any(|items| items.omission == Some(Omission::Expires));
             let keys: BTreeSet<_> =
                 sides.iter().flatten().flat_map(|items| items.all.keys()).collect();
             for key in keys {
@@ -199,7 +195,10 @@ impl<'a> OldAttempt<'a> {
                 let Some((best, call)) = own.max_by_key(|(likeness, _)| *likeness) else {
                     continue;
                 };
-                let may_have_expired = expires && new.is_none();
+                let ttl_ns = before.ttl_ns(collection, key);
+                let may_have_expired = new.is_none()
+                    && ttl_ns
+                        .is_some_and(|ttl_ns| ttl_ns <= read_ns.saturating_sub(started.end_ns));
                 if may_have_expired && !best.names_key && best.value_count == 0 {
                     continue;
                 }
@@ -210,7 +209,6 @@ impl<'a> OldAttempt<'a> {
                     after: new.cloned(),
                     call,
                     evidence: Evidence::Exclusive,
-                    may_have_expired,
                 };
                 let evidence_beside = |calls: &[usize]| {
                     let rivals = calls.iter().filter_map(|call| Some((likeness(*call)?, *call)));
@@ -225,6 +223,9 @@ impl<'a> OldAttempt<'a> {
                         Evidence::Coincidence
                     };
                     evidence = evidence.min(evidence_beside(&others).max(least));
+                }
+                if may_have_expired {
+                    evidence = evidence.min(Evidence::Shared);
                 }
                 change.evidence = evidence;
                 changes.push(change);

@@ -49,6 +49,8 @@ pub(super) struct Items {
     pub(super) columns: Vec<Column>,
     /// Why other rules leave it out.
     pub(super) omission: Option<Omission>,
+    /// The time that each key with an expiry had left.
+    pub(super) ttls_ns: BTreeMap<Arc<str>, u64>,
 }
 
 impl Items {
@@ -76,6 +78,10 @@ impl Snapshot {
 
     pub(super) fn item(&self, collection: &Collection, key: &str) -> Option<&Item> {
         self.collections.get(collection)?.all.get(key)
+    }
+
+    pub(super) fn ttl_ns(&self, collection: &Collection, key: &str) -> Option<u64> {
+        self.collections.get(collection)?.ttls_ns.get(key).copied()
     }
 
     pub(super) fn item_count(&self, collection: &Collection) -> usize {
@@ -156,6 +162,9 @@ impl Snapshot {
                     let own = self.value(&value.text);
                     let items = self.collections.entry(collection).or_default();
                     items.omission = items.omission.or(records.omission);
+                    if let Some(ttl_ns) = records.ttls_ns.get(&value.record) {
+                        items.ttls_ns.insert(Arc::clone(&value.record), *ttl_ns);
+                    }
                     let item = items.all.entry(value.record.to_string()).or_default();
                     if let Some(own) = own {
                         item.entry(field.clone()).or_default().push(own);

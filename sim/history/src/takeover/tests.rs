@@ -6,7 +6,7 @@ use super::lease_request::{LeaseRequest, final_values};
 use super::*;
 use crate::check::NotJudged;
 use crate::history::History;
-use crate::state::{Content, Omission, Record, State};
+use crate::state::{Content, Record, State};
 use crate::testing::{Script, host, run};
 
 const LIST: &str = r#"SELECT jobs . "id" AS "jobs_id", state AS jobs_state"#;
@@ -901,15 +901,11 @@ fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_dest
 }
 
 /// `a` resumes with a `late` command of Redis, and the key `lock` is then gone. `web` may send a `chore` during the read.
-fn verdict_on_lost_key(
-    late: &str,
-    chore: Option<&str>,
-    omission: Option<Omission>,
-) -> &'static str {
+fn verdict_on_lost_key(late: &str, chore: Option<&str>, ttl_ms: Option<u64>) -> &'static str {
     let with_keys = |mut run: History, keys: &[&str]| {
         let record = |key: &&str| {
             let record = Record::of_key(&"db".into(), key, &Content::String("held".into()));
-            omission.into_iter().fold(record, Record::omitted)
+            ttl_ms.into_iter().fold(record, Record::expiring)
         };
         run.state = Some(State::new(keys.iter().map(record).collect(), 1_767_225_600, &[]));
         Arc::new(run)
@@ -939,9 +935,16 @@ fn verdict_on_lost_key(
 }
 
 #[test]
-fn a_key_that_expires_is_not_blamed_on_a_command_for_another() {
-    for (late, expected) in [("DEL draft", "holds"), ("DEL lock", "failure")] {
-        assert_eq!(verdict_on_lost_key(late, None, Some(Omission::Expires)), expected, "{late}");
+fn a_lost_key_may_have_expired_only_if_its_time_was_up() {
+    const HOUR_MS: u64 = 3_600_000;
+    for (late, ttl_ms, expected) in [
+        ("DEL draft", 1, "holds"),
+        ("EVAL release 1 lock", 1, "not judged"),
+        ("DEL lock", HOUR_MS, "failure"),
+        ("PEXPIRE lock 1", HOUR_MS, "failure"),
+        ("EVAL purge 1 index", HOUR_MS, "failure"),
+    ] {
+        assert_eq!(verdict_on_lost_key(late, None, Some(ttl_ms)), expected, "{late}");
     }
 }
 

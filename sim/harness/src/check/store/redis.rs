@@ -104,8 +104,12 @@ impl Session {
                 Ok(content) => Record::of_key(&self.role, &name, &content),
                 Err(omission) => Record::new(Source::Key, &self.role, &name).omitted(omission),
             };
-            let expires = facts[2 * index + 1] != Frame::Integer(-1);
-            records.push(if expires { record.omitted(Omission::Expires) } else { record });
+            records.push(match facts[2 * index + 1] {
+                Frame::Integer(-1) => record,
+                // The answer is -2 if the key has expired since `TYPE`.
+                Frame::Integer(ttl_ms) => record.expiring(ttl_ms.try_into().unwrap_or(0)),
+                _ => record.expiring(0),
+            });
         }
         Ok(records)
     }
