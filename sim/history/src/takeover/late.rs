@@ -199,7 +199,9 @@ impl<'a> OldAttempt<'a> {
                 let may_have_expired = new.is_none()
                     && ttl_ns
                         .is_some_and(|ttl_ns| ttl_ns <= read_ns.saturating_sub(started.end_ns));
-                if may_have_expired && !best.names_key && best.value_count == 0 {
+                let is_named = best.names_key || best.value_count > 0;
+                let may_renew = |call: &usize| likeness(*call).is_some_and(|one| one.names_key);
+                if may_have_expired && !is_named && !others.iter().any(may_renew) {
                     continue;
                 }
                 let mut change = LateChange {
