@@ -8,7 +8,7 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use holdover_wire::{Access, Change, ResponseClass};
+use holdover_wire::{Access, Change, ResponseClass, redis};
 
 use super::attempts::Attempts;
 use super::jobs::Jobs;
@@ -48,7 +48,7 @@ pub(super) struct LateChange {
 pub(super) enum Evidence {
     /// Another call describes it better.
     Outweighed,
-    /// It has only coincided with the attempt, and a SQL function may have made it.
+    /// It has only coincided with the attempt, and a SQL function or a script may have made it.
     Coincidence,
     /// Another call, or the expiry of its key, may have made it just as well.
     Shared,
@@ -59,6 +59,10 @@ impl LateChange {
     /// Whether another call or an expiry may have made it instead.
     pub(super) fn is_shared(&self) -> bool {
         self.evidence != Evidence::Exclusive
+    }
+
+    pub(super) fn is_of_same_item(&self, other: &Self) -> bool {
+        self.collection == other.collection && self.key == other.key
     }
 
     /// The fields that differ in more than a time.
@@ -95,9 +99,26 @@ pub(super) struct Period {
     pub(super) end_ns: u64,
 }
 
+impl Period {
+    /// Writes that are closer than this count as one moment.
+    pub(super) const PAUSE_MIN_NS: u64 = 50_000_000;
+
+    pub(super) fn joined(mut self, later: Self) -> Self {
+        self.writes.extend(later.writes);
+        self.start_ns = self.start_ns.min(later.start_ns);
+        self.end_ns = self.end_ns.max(later.end_ns);
+        self
+    }
+
+    /// Whether reads between its writes could tell more.
+    pub(super) fn is_divisible(&self) -> bool {
+        self.writes.len() > 1 && self.end_ns > self.start_ns + Self::PAUSE_MIN_NS
+    }
+}
+
 pub(super) struct OldAttempt<'a> {
     pub(super) run: &'a Attempts<'a>,
-    resumed_ns: u64,
+    pub(super) resumed_ns: u64,
     /// In order.
     pub(super) calls: Vec<LateCall>,
 }
@@ -200,7 +221,10 @@ impl<'a> OldAttempt<'a> {
                     && ttl_ns
                         .is_some_and(|ttl_ns| ttl_ns <= read_ns.saturating_sub(started.end_ns));
                 let is_named = best.names_key || best.value_count > 0;
-                let may_renew = |call: &usize| likeness(*call).is_some_and(|one| one.names_key);
+                let may_renew = |call: &usize| {
+                    likeness(*call)
+                        .is_some_and(|one| one.names_key || may_write_any_key(self.run.call(*call)))
+                };
                 if may_have_expired && !is_named && !others.iter().any(may_renew) {
                     continue;
                 }
@@ -247,7 +271,7 @@ impl<'a> OldAttempt<'a> {
             CollectionKind::Records(_) => {
                 likeness.names_key
                     && likeness.has_all_new_values
-                    && (likeness.new_value_count > 0 || !has_script(call))
+                    && (likeness.new_value_count > 0 || !may_write_any_key(call))
             }
             // A stand-in records the call behind each of its writes.
             CollectionKind::Objects | CollectionKind::Effects => true,
@@ -285,11 +309,20 @@ impl<'a> OldAttempt<'a> {
                 && self.explains(*likeness, *call, change)
         });
         let has_opaque_rival = rivals.iter().any(|(_, call)| is_opaque(self.run.call(*call)));
-        let has_opaque_call =
+        let has_own_call = |is_of_kind: fn(&Operation) -> bool| {
             period.writes.iter().map(|late| self.run.call(late.index)).any(|call| {
-                is_opaque(call)
-                    && call.peer.as_ref().is_some_and(|to| to.role == change.collection.role)
-            });
+                call.peer.as_ref().is_some_and(|to| to.role == change.collection.role)
+                    && is_of_kind(call)
+            })
+        };
+        // A command that names a lost key may only have renewed it.
+        let may_be_scripted = (!is_explained || change.after.is_none())
+            && period.is_divisible()
+            && has_own_call(may_write_any_key);
+        if may_be_scripted && by_words.is_lt() {
+            return Evidence::Coincidence;
+        }
+        let has_opaque_call = has_own_call(is_opaque);
         let is_open =
             has_opaque_rival && !own.names_collection || has_opaque_call && by_words.is_lt();
         if is_open && !is_explained {
@@ -367,9 +400,8 @@ pub(super) fn is_opaque(call: &Operation) -> bool {
     call.delivery.store == Some(Store::Sql) && call.writes && !call.change().is_direct()
 }
 
-fn has_script(call: &Operation) -> bool {
-    call.delivery.store == Some(Store::Other)
-        && call.key_accesses().iter().any(|access| access.change == Change::Unknown)
+fn may_write_any_key(call: &Operation) -> bool {
+    call.delivery.store == Some(Store::Other) && redis::may_write_any_key(&call.sent.concat())
 }
 
 /// A function or a script may write whatever it returns, and a `GET` may too.

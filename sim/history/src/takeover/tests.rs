@@ -946,8 +946,10 @@ fn a_lost_key_may_have_expired_only_if_its_time_was_up() {
     ] {
         assert_eq!(verdict_on_lost_key(late, None, Some(ttl_ms)), expected, "{late}");
     }
-    let renewal = Some("EXPIRE lock 10");
-    assert_eq!(verdict_on_lost_key("EVAL purge 1 index", renewal, Some(1)), "not judged");
+    for renewal in ["EXPIRE lock 10", "EVAL renew 1 index", "EVAL renew 0"] {
+        let verdict = verdict_on_lost_key("EVAL purge 1 index", Some(renewal), Some(1));
+        assert_eq!(verdict, "not judged", "{renewal}");
+    }
 }
 
 #[test]

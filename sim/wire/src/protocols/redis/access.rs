@@ -83,6 +83,13 @@ pub fn accesses(commands: &[u8]) -> Vec<KeyAccess> {
     all
 }
 
+/// Whether one of a client's commands may write keys that it does not name, as a script may.
+pub fn may_write_any_key(commands: &[u8]) -> bool {
+    split(commands).iter().any(|(name, _)| {
+        change(name) == Change::Unknown || is_among("FLUSHALL FLUSHDB SWAPDB", name.as_bytes())
+    })
+}
+
 fn change(name: &str) -> Change {
     let is_in = |names| is_among(names, name.as_bytes());
     if command::is_read(name) || is_in(FURTHER_READS) {
@@ -142,10 +149,14 @@ fn keys<'a>(name: &str, arguments: &'a [Bytes]) -> Vec<&'a Bytes> {
 mod tests {
     use super::*;
 
+    fn encoded(pipeline: &str) -> Vec<u8> {
+        let encode = |text: &str| command::encode(&text.split(' ').collect::<Vec<_>>());
+        pipeline.split("; ").flat_map(encode).collect()
+    }
+
     /// A guard ends with `!`.
     fn described(pipeline: &str) -> String {
-        let encode = |text: &str| command::encode(&text.split(' ').collect::<Vec<_>>());
-        let bytes: Vec<_> = pipeline.split("; ").flat_map(encode).collect();
+        let bytes = encoded(pipeline);
         let texts =
             accesses(&bytes).into_iter().map(|KeyAccess { key, change, is_guard, .. }| {
                 format!("{change:?} {}{}", key.escape_ascii(), if is_guard { "!" } else { "" })
@@ -164,6 +175,19 @@ mod tests {
             ("AUTH secret; PUBLISH news 1; GET", ""),
         ] {
             assert_eq!(described(pipeline), expected);
+        }
+    }
+
+    #[test]
+    fn a_script_may_write_any_key_even_if_it_declares_none() {
+        for (pipeline, expected) in [
+            ("EVAL x 0", true),
+            ("MULTI; SET a 1; evalsha 0f 1 a; EXEC", true),
+            ("FLUSHDB", true),
+            ("EVAL_RO x 0", false),
+            ("MULTI; DEL EVAL; EXEC", false),
+        ] {
+            assert_eq!(may_write_any_key(&encoded(pipeline)), expected, "{pipeline}");
         }
     }
 

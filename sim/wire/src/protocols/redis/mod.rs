@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use resp_rs::resp3::parse_frame;
 
-pub use self::access::{KeyAccess, accesses, operands};
+pub use self::access::{KeyAccess, accesses, may_write_any_key, operands};
 use self::command::is_among;
 pub use self::command::script;
 use self::scanner::Scanner;
