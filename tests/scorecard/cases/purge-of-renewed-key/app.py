@@ -1,8 +1,12 @@
 """A queue in Postgres, with previews in Redis whose expiry the web server keeps renewing.
 
 Bug: after a long backoff, an old attempt deletes its successor's preview with a script that does not name it.
+
+With RENEWAL=script, the renewal does not name the preview either. With BACKOFF=busy, the old attempt keeps deleting
+scratch keys while it waits. The renewals end after RENEW_SECONDS.
 """
 
+import os
 import socket
 import sys
 import time
@@ -24,6 +28,11 @@ PURGE_OWN = """for _, key in ipairs(redis.call('SMEMBERS', KEYS[1])) do
   if redis.call('GET', key) == ARGV[1] then redis.call('DEL', key) end
 end
 return 0"""
+RENEW = """for _, key in ipairs(redis.call('SMEMBERS', KEYS[1])) do
+  redis.call('EXPIRE', key, 10)
+end
+return 0"""
+STARTED = time.monotonic()
 
 
 def handle(_path: str, body: Json) -> Response:
@@ -33,8 +42,22 @@ def handle(_path: str, body: Json) -> Response:
 
 
 def renew_previews() -> None:
-    for (name,) in query("SELECT name FROM exports ORDER BY id"):
-        command("EXPIRE", f"preview:{name}", 10)
+    has_ended = time.monotonic() - STARTED > int(os.environ["RENEW_SECONDS"])
+    for job, name in query("SELECT id, name FROM exports ORDER BY id"):
+        if os.environ["RENEWAL"] == "script":
+            command("EVAL", RENEW, 1, f"artifacts:{0 if has_ended else job}")
+        else:
+            # NX leaves an existing expiry as it is.
+            command("EXPIRE", f"preview:{name}", 10, *(["NX"] if has_ended else []))
+
+
+def back_off(job: int, attempt: int) -> None:
+    if os.environ["BACKOFF"] != "busy":
+        time.sleep(12)
+        return
+    for page in range(24):
+        command("DEL", f"scratch:{job}:{attempt}:{page}")
+        time.sleep(1)
 
 
 def work() -> None:
@@ -44,7 +67,7 @@ def work() -> None:
             command("SET", f"preview:{name}", f"try{attempt}", "EX", 10)
             command("SADD", f"artifacts:{job}", f"preview:{name}")
         else:
-            time.sleep(12)
+            back_off(job, attempt)
             command("EVAL", PURGE_OWN if FIXED else PURGE, 1, f"artifacts:{job}", f"try{attempt}")
         state = "done" if ok(status) else "queued"
         query("UPDATE exports SET state = %s WHERE id = %s AND attempt = %s", state, job, attempt)
