@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use holdover_wire::{Access, Change, ResponseClass, redis};
 
 use super::attempts::Attempts;
+use super::control::Control;
 use super::jobs::Jobs;
 use super::snapshot::{Collection, CollectionKind, Item, Snapshot, outer_field};
 use super::succession::{Rivals, Succession};
@@ -61,6 +62,10 @@ impl LateChange {
         self.evidence != Evidence::Exclusive
     }
 
+    pub(super) fn is_of_key(&self) -> bool {
+        self.collection.kind == CollectionKind::Records(Source::Key)
+    }
+
     pub(super) fn is_of_same_item(&self, other: &Self) -> bool {
         self.collection == other.collection && self.key == other.key
     }
@@ -100,19 +105,11 @@ pub(super) struct Period {
 }
 
 impl Period {
-    /// Writes that are closer than this count as one moment.
-    pub(super) const PAUSE_MIN_NS: u64 = 50_000_000;
-
     pub(super) fn joined(mut self, later: Self) -> Self {
         self.writes.extend(later.writes);
         self.start_ns = self.start_ns.min(later.start_ns);
         self.end_ns = self.end_ns.max(later.end_ns);
         self
-    }
-
-    /// Whether reads between its writes could tell more.
-    pub(super) fn is_divisible(&self) -> bool {
-        self.writes.len() > 1 && self.end_ns > self.start_ns + Self::PAUSE_MIN_NS
     }
 }
 
@@ -176,7 +173,30 @@ impl<'a> OldAttempt<'a> {
     pub(super) fn changes(
         &self,
         period: &Period,
+        runs: [&History; 2],
+        now_s: i64,
+    ) -> Vec<LateChange> {
+        self.differences(period, runs, runs[0].end_ns, &Control::default(), now_s)
+    }
+
+    /// The keys in which the [control](super::control) of a period differs from the run with it.
+    pub(super) fn changes_from_control(
+        &self,
+        period: &Period,
+        runs: [&History; 2],
+        now_s: i64,
+    ) -> Vec<LateChange> {
+        let control = Control::of(runs, period.start_ns);
+        self.differences(period, runs, period.start_ns, &control, now_s)
+    }
+
+    /// The two runs are the same until `parted_ns`.
+    fn differences(
+        &self,
+        period: &Period,
         [started, ended]: [&History; 2],
+        parted_ns: u64,
+        control: &Control<'_>,
         now_s: i64,
     ) -> Vec<LateChange> {
         let before = &Snapshot::of(started, now_s);
@@ -187,17 +207,22 @@ impl<'a> OldAttempt<'a> {
         let is_other = |index: &usize| {
             let call = &operations[*index];
             may_write(call)
-                && self.settled_ns(*index) >= started.end_ns
+                && self.settled_ns(*index) >= parted_ns
                 && call.delivery.arrived_ns <= Some(read_ns)
                 && (call.host.name != *worker || call.at_ns <= period.end_ns)
                 && self.calls.iter().all(|late| late.index != *index)
+                && !control.cancels(call)
         };
         let others: Vec<_> = (0..operations.len()).filter(is_other).collect();
         let is_within = |index: &usize| {
             self.settled_ns(*index) >= period.start_ns
                 && operations[*index].delivery.arrived_ns <= Some(ended.end_ns)
+                && !control.repeats(&operations[*index])
         };
         let within: Vec<_> = others.iter().copied().filter(is_within).collect();
+        let disturbed = control.disturbed_calls().filter(|call| may_write(call));
+        let disturbed_roles: BTreeSet<_> =
+            disturbed.filter_map(|call| Some(&call.peer.as_ref()?.role)).collect();
         let collections: BTreeSet<_> =
             before.collections.keys().chain(after.collections.keys()).collect();
         let mut changes = Vec::new();
@@ -221,11 +246,10 @@ impl<'a> OldAttempt<'a> {
                     && ttl_ns
                         .is_some_and(|ttl_ns| ttl_ns <= read_ns.saturating_sub(started.end_ns));
                 let is_named = best.names_key || best.value_count > 0;
-                let may_renew = |call: &usize| {
-                    likeness(*call)
-                        .is_some_and(|one| one.names_key || may_write_any_key(self.run.call(*call)))
-                };
-                if may_have_expired && !is_named && !others.iter().any(may_renew) {
+                if may_have_expired
+                    && !is_named
+                    && !self.has_write(period, collection, may_write_any_key)
+                {
                     continue;
                 }
                 let mut change = LateChange {
@@ -249,6 +273,9 @@ impl<'a> OldAttempt<'a> {
                         Evidence::Coincidence
                     };
                     evidence = evidence.min(evidence_beside(&others).max(least));
+                    if disturbed_roles.contains(&collection.role) {
+                        evidence = evidence.min(Evidence::Shared);
+                    }
                 }
                 if may_have_expired {
                     evidence = evidence.min(Evidence::Shared);
@@ -258,6 +285,18 @@ impl<'a> OldAttempt<'a> {
             }
         }
         changes
+    }
+
+    /// Whether a period has a write of some kind to the role with a collection.
+    fn has_write(
+        &self,
+        period: &Period,
+        collection: &Collection,
+        is_of_kind: fn(&Operation) -> bool,
+    ) -> bool {
+        period.writes.iter().map(|late| self.run.call(late.index)).any(|call| {
+            call.peer.as_ref().is_some_and(|to| to.role == collection.role) && is_of_kind(call)
+        })
     }
 
     /// Whether a call names an item, and is of the kind that makes all of its change.
@@ -308,30 +347,30 @@ impl<'a> OldAttempt<'a> {
             likeness.new_value_count >= own.new_value_count
                 && self.explains(*likeness, *call, change)
         });
-        let has_opaque_rival = rivals.iter().any(|(_, call)| is_opaque(self.run.call(*call)));
-        let has_own_call = |is_of_kind: fn(&Operation) -> bool| {
-            period.writes.iter().map(|late| self.run.call(late.index)).any(|call| {
-                call.peer.as_ref().is_some_and(|to| to.role == change.collection.role)
-                    && is_of_kind(call)
-            })
+        let has_rival = |is_of_kind: fn(&Operation) -> bool| {
+            rivals.iter().any(|(_, call)| is_of_kind(self.run.call(*call)))
         };
-        // A command that names a lost key may only have renewed it.
-        let may_be_scripted = (!is_explained || change.after.is_none())
-            && period.is_divisible()
-            && has_own_call(may_write_any_key);
-        if may_be_scripted && by_words.is_lt() {
+        let has_own_call = |is_of_kind| self.has_write(period, &change.collection, is_of_kind);
+        // A renewal names a key without removing it.
+        let mut closer = rivals.iter().filter(|(likeness, _)| *likeness > own);
+        let is_unexplained_loss = change.after.is_none()
+            && by_words.is_lt()
+            && closer.all(|(_, call)| is_renewal(self.run.call(*call)));
+        if is_unexplained_loss && has_own_call(may_write_any_key) {
             return Evidence::Coincidence;
         }
-        let has_opaque_call = has_own_call(is_opaque);
-        let is_open =
-            has_opaque_rival && !own.names_collection || has_opaque_call && by_words.is_lt();
+        let is_open = has_rival(is_opaque) && !own.names_collection
+            || has_own_call(is_opaque) && by_words.is_lt();
         if is_open && !is_explained {
             if own.describes_change() || by_words.is_gt() {
                 return Evidence::Shared;
             }
             return Evidence::Coincidence;
         }
+        let may_be_of_script =
+            has_rival(may_write_any_key) && !self.explains(own, change.call.index, change);
         match by_words {
+            Ordering::Greater if may_be_of_script => Evidence::Shared,
             Ordering::Greater => Evidence::Exclusive,
             Ordering::Less if !self.has_own_column(change, own, rivals) => Evidence::Outweighed,
             Ordering::Less | Ordering::Equal => Evidence::Shared,
@@ -402,6 +441,10 @@ pub(super) fn is_opaque(call: &Operation) -> bool {
 
 fn may_write_any_key(call: &Operation) -> bool {
     call.delivery.store == Some(Store::Other) && redis::may_write_any_key(&call.sent.concat())
+}
+
+fn is_renewal(call: &Operation) -> bool {
+    call.key_accesses().iter().all(|access| access.sets_expiry) && !may_write_any_key(call)
 }
 
 /// A function or a script may write whatever it returns, and a `GET` may too.

@@ -622,6 +622,8 @@ fn an_epoch_does_not_make_a_successor_look_like_the_next_job() {
 struct Ends {
     own: Arc<History>,
     twin: Arc<History>,
+    /// The run without the last burst, if other hosts go on during it.
+    control: Option<Arc<History>>,
     references: Vec<Arc<History>>,
     is_destination: bool,
 }
@@ -631,6 +633,10 @@ impl Experiment for Ends {
     fn until(&self, end_ns: u64) -> Option<Arc<History>> {
         let last = self.own.operations.iter().rfind(|call| &*call.host.name == "a")?;
         Some(Arc::clone(if end_ns < last.at_ns { &self.twin } else { &self.own }))
+    }
+
+    fn keys(&self, stop_ns: u64, end_ns: u64) -> Option<Arc<History>> {
+        self.control.clone().filter(|_| stop_ns < end_ns).or_else(|| self.until(stop_ns))
     }
 
     fn twin(&self) -> Option<Arc<History>> {
@@ -677,6 +683,7 @@ fn verdict(references: [&str; 2], twin: &str, own: &str, is_destination: bool) -
     let ends = Ends {
         own: ending(own, Some(usize::from(own != twin))),
         twin: ending(twin, None),
+        control: None,
         references: references.into(),
         is_destination,
     };
@@ -779,7 +786,13 @@ fn a_status_moves_on_although_no_step_of_its_job_names_the_column() {
     });
     let usual = Arc::new(usual);
     let references = vec![usual; 2];
-    let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
+    let ends = Ends {
+        own: own.into(),
+        twin: twin.into(),
+        control: None,
+        references,
+        is_destination: false,
+    };
     assert_eq!(judged(&ends), "failure");
 }
 
@@ -816,7 +829,13 @@ fn the_number_of_a_worker_is_no_status_although_the_finish_resets_it() {
         });
         let usual = Arc::new(usual);
         let references = vec![usual; 2];
-        let ends = Ends { own: own.into(), twin: twin.into(), references, is_destination: false };
+        let ends = Ends {
+            own: own.into(),
+            twin: twin.into(),
+            control: None,
+            references,
+            is_destination: false,
+        };
         assert_eq!(judged(&ends), expected, "{second}");
     }
 }
@@ -845,6 +864,7 @@ fn verdict_beside_rival(late: &str, rival: &str) -> &'static str {
     judged(&Ends {
         own: own.into(),
         twin: taken_over("passed", |_| {}).into(),
+        control: None,
         references,
         is_destination: false,
     })
@@ -892,6 +912,7 @@ fn a_row_that_another_host_may_have_changed_during_the_read_does_not_fail_a_dest
         let ends = Ends {
             own: own.into(),
             twin: taken_over("passed", |_| {}).into(),
+            control: None,
             // Without rows in a reference, only the rule of destinations can object.
             references: vec![usual(1, &["jobs: id result"]).into()],
             is_destination: true,
@@ -928,6 +949,7 @@ fn verdict_on_lost_key(late: &str, chore: Option<&str>, ttl_ms: Option<u64>) -> 
     judged(&Ends {
         own: with_keys(own, &[]),
         twin: with_keys(taken_over("passed", |_| {}), &["lock"]),
+        control: None,
         // Without keys in a reference, only the rule of destinations can object.
         references: vec![with_keys(usual(1, &["jobs: id result, 1 passed"]), &[])],
         is_destination: true,
@@ -940,15 +962,82 @@ fn a_lost_key_may_have_expired_only_if_its_time_was_up() {
     for (late, ttl_ms, expected) in [
         ("DEL draft", 1, "holds"),
         ("EVAL release 1 lock", 1, "not judged"),
+        ("EVAL purge 1 index", 1, "not judged"),
         ("DEL lock", HOUR_MS, "failure"),
         ("PEXPIRE lock 1", HOUR_MS, "failure"),
         ("EVAL purge 1 index", HOUR_MS, "failure"),
     ] {
         assert_eq!(verdict_on_lost_key(late, None, Some(ttl_ms)), expected, "{late}");
     }
-    for renewal in ["EXPIRE lock 10", "EVAL renew 1 index", "EVAL renew 0"] {
-        let verdict = verdict_on_lost_key("EVAL purge 1 index", Some(renewal), Some(1));
-        assert_eq!(verdict, "not judged", "{renewal}");
+}
+
+/// What the control of a burst has of another host's call.
+#[derive(Clone, Copy, Debug)]
+enum InControl {
+    OnTime,
+    Moved,
+    Absent,
+}
+
+/// `web` sends a `chore` within a burst of `a`, and the key `lock` is then gone. `is_kept` says whether the control has it.
+fn verdict_on_burst(late: &str, chore: &str, in_control: InControl, is_kept: bool) -> &'static str {
+    let with_keys = |mut run: History, has_lock: bool| {
+        let record = Record::of_key(&"db".into(), "lock", &Content::String("held".into()));
+        let records = Vec::from_iter(has_lock.then_some(record));
+        run.state = Some(State::new(records, 1_767_225_600, &[]));
+        Arc::new(run)
+    };
+    let resumed = || {
+        let mut run = taken_over("passed", |script| {
+            finish(script, "a", 1, 0);
+            script.command("a", "DEL draft", 1);
+            script.command("web", chore, 1);
+            script.command("a", late, 1);
+        });
+        for call in run.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
+            call.peer = Some(host("db"));
+        }
+        run
+    };
+    let mut control = resumed();
+    control.operations.retain(|call| &*call.host.name == "web");
+    match in_control {
+        InControl::OnTime => {}
+        InControl::Moved => *control.operations[0].delivery.arrived_ns.as_mut().unwrap() -= 1,
+        InControl::Absent => control.operations.clear(),
+    }
+    judged(&Ends {
+        own: with_keys(resumed(), false),
+        twin: with_keys(taken_over("passed", |_| {}), true),
+        control: Some(with_keys(control, is_kept)),
+        references: vec![with_keys(usual(1, &["jobs: id result, 1 passed"]), false)],
+        is_destination: true,
+    })
+}
+
+#[test]
+fn a_key_that_the_control_loses_too_is_not_lost_by_the_burst() {
+    for late in ["EVAL purge 1 index", "EVAL release 1 lock"] {
+        for chore in ["DEL lock", "EVAL evict 0", "EXPIRE lock 1"] {
+            let verdict = verdict_on_burst(late, chore, InControl::OnTime, false);
+            assert_eq!(verdict, "holds", "{late}; {chore}");
+        }
+    }
+}
+
+#[test]
+fn a_call_that_the_control_has_too_does_not_clear_a_late_script() {
+    for (chore, in_control, expected) in [
+        ("EXPIRE lock 10", InControl::OnTime, "failure"),
+        ("EVAL renew 1 lock", InControl::OnTime, "failure"),
+        ("EVAL renew 0", InControl::OnTime, "failure"),
+        ("EVAL renew 1 lock", InControl::Moved, "not judged"),
+        ("EVAL renew 0", InControl::Moved, "not judged"),
+        ("EXPIRE lock 10", InControl::Absent, "not judged"),
+        ("DEL lock", InControl::Absent, "holds"),
+    ] {
+        let verdict = verdict_on_burst("EVAL purge 1 index", chore, in_control, true);
+        assert_eq!(verdict, expected, "{chore}; {in_control:?}");
     }
 }
 
@@ -1008,6 +1097,7 @@ fn a_refused_worker_may_add_a_record_of_that_but_not_its_result() {
         let ends = Ends {
             own: ending(&format!(", 1 paid, 2 {state}"), &[("b", "paid"), ("a", state)]),
             twin: ending(", 1 paid", &[("b", "paid")]),
+            control: None,
             // Without rows in a reference, only the rule of destinations can object.
             references: vec![ending("", &[("a", "paid")])],
             is_destination: true,

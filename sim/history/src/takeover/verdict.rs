@@ -46,6 +46,10 @@ pub trait Experiment {
     /// The same run, up to a time.
     fn until(&self, end_ns: u64) -> Option<Arc<History>>;
 
+    /// The same run, in which the worker stops at `stop_ns` and the keys are read at `end_ns`. It has no rows, but has the
+    /// calls that are made during that read.
+    fn keys(&self, stop_ns: u64, end_ns: u64) -> Option<Arc<History>>;
+
     /// The same run to its end, but the worker never resumes.
     fn twin(&self) -> Option<Arc<History>>;
 
@@ -139,6 +143,16 @@ pub fn judge(
     Judge { rivals, succession, scenes, experiment, old, before }.verdict()
 }
 
+fn is_open_row_or_file(change: &LateChange) -> bool {
+    change.is_shared()
+        && !change.is_of_key()
+        && matches!(change.collection.kind, CollectionKind::Table | CollectionKind::Records(_))
+}
+
+fn is_open_key(change: &LateChange) -> bool {
+    change.is_shared() && change.is_of_key()
+}
+
 impl Judge<'_> {
     fn verdict(&self) -> Result<Verdict, NotJudged> {
         if self.old.calls.is_empty() {
@@ -222,8 +236,17 @@ impl Judge<'_> {
                 self.experiment.until(at_ns)
             }
         };
-        let changes = self.old.changes(&whole, [&self.scenes.before, &ended], self.scenes.now_s);
-        Ok(self.old.narrowed(changes, &until, self.scenes.now_s))
+        let now_s = self.scenes.now_s;
+        let changes = self.old.changes(&whole, [&self.scenes.before, &ended], now_s);
+        let changes = self.old.narrowed(changes, is_open_row_or_file, &|burst| {
+            let runs = [until(burst.start_ns)?, until(burst.end_ns)?];
+            Some(self.old.changes(burst, runs.each_ref().map(Arc::as_ref), now_s))
+        });
+        Ok(self.old.narrowed(changes, is_open_key, &|burst| {
+            let stopped_at = |stop_ns| self.experiment.keys(stop_ns, burst.end_ns);
+            let runs = [stopped_at(burst.start_ns)?, stopped_at(burst.end_ns)?];
+            Some(self.old.changes_from_control(burst, runs.each_ref().map(Arc::as_ref), now_s))
+        }))
     }
 
     /// Whether a call has got another answer than without faults: an error, no row, or other words.

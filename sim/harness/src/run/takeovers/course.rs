@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use holdover_history::History;
 use holdover_history::check::NotJudged;
-use holdover_history::state::Source;
 use holdover_history::state::read_back::Model;
+use holdover_history::state::{Source, State};
 use holdover_history::takeover::Scenes;
 
 use crate::fault::{Fault, PlannedFault, Successor, Trigger};
@@ -46,7 +46,10 @@ impl Course<'_> {
         resumption: Resumption,
     ) -> Reading<Scenes> {
         let Rehearsal { succession, lease_ns, settle_ns, .. } = self.rehearsal;
-        let before = self.until_resumption(execution, resumption)?;
+        let before = self.until_resumption(execution)?;
+        if resumption == Resumption::Resumes {
+            self.resume(execution);
+        }
         let resumed_ns = execution.now_ns();
         execution.wait_until(resumed_ns + succession.hold_ns)?;
         let after = read(execution, &Model::default())?;
@@ -74,26 +77,59 @@ impl Course<'_> {
         execution: &mut Execution<'_>,
         end_ns: u64,
     ) -> Reading<Arc<History>> {
-        let _ = self.until_resumption(execution, Resumption::Resumes)?;
-        let released_ns = execution.now_ns() + self.rehearsal.succession.hold_ns;
-        if end_ns > released_ns {
-            execution.wait_until(released_ns)?;
-            let _ = read(execution, &Model::default())?;
-            self.release(execution);
-        }
-        execution.wait_until(end_ns)?;
-        let host = self.rehearsal.stall[0].fault.hosts()[0].to_owned();
-        let trigger = Trigger::At { at_us: 0 };
-        plan(execution, PlannedFault { trigger, fault: Fault::Freeze { host, for_us: HELD_US } });
+        self.repeat(execution, end_ns, end_ns)?;
         read(execution, &Model::default())
     }
 
-    /// Returns the state just before the worker resumes.
-    fn until_resumption(
+    /// Stops the worker at `stop_ns`, and reads the keys at `end_ns`. The run has the calls during that read too.
+    pub(super) fn read_keys(
         &self,
         execution: &mut Execution<'_>,
-        resumption: Resumption,
+        stop_ns: u64,
+        end_ns: u64,
     ) -> Reading<Arc<History>> {
+        self.repeat(execution, stop_ns, end_ns)?;
+        let mut history = execution.history();
+        let state = execution.read_state(&history, &Model::default()).map(|reading| reading.state);
+        if !state.as_ref().is_some_and(has_all_keys) {
+            return Ok(Err(NotJudged::UnreadState));
+        }
+        history.operations = execution.history().operations;
+        history.state = state;
+        history.read_ns = Some(execution.now_ns());
+        Ok(Ok(history.into()))
+    }
+
+    /// Repeats [`perform`](Self::perform) up to `end_ns`, but the worker stands still from `stop_ns` on.
+    fn repeat(
+        &self,
+        execution: &mut Execution<'_>,
+        stop_ns: u64,
+        end_ns: u64,
+    ) -> Result<(), Finding> {
+        let _ = self.until_resumption(execution)?;
+        let resumed_ns = execution.now_ns();
+        let mut release_ns = Some(resumed_ns + self.rehearsal.succession.hold_ns);
+        let mut advance = |execution: &mut Execution<'_>, to_ns: u64| {
+            if let Some(at_ns) = release_ns.take_if(|at_ns| *at_ns < to_ns) {
+                execution.wait_until(at_ns)?;
+                let _ = read(execution, &Model::default())?;
+                self.release(execution);
+            }
+            execution.wait_until(to_ns)
+        };
+        if stop_ns > resumed_ns {
+            self.resume(execution);
+            advance(execution, stop_ns)?;
+            let host = self.rehearsal.stall[0].fault.hosts()[0].to_owned();
+            let fault = Fault::Freeze { host, for_us: HELD_US };
+            plan(execution, PlannedFault { trigger: Trigger::At { at_us: 0 }, fault });
+        }
+        advance(execution, end_ns)
+    }
+
+    /// Returns the state just before the worker resumes.
+    fn until_resumption(&self, execution: &mut Execution<'_>) -> Reading<Arc<History>> {
         let Rehearsal { stall, interludes, hold, held_ns, finished_ns, .. } = self.rehearsal;
         begin(execution, stall);
         let resume_ns = if self.successor == Successor::Working {
@@ -108,13 +144,13 @@ impl Course<'_> {
         execution.wait_until(resume_ns)?;
         // Both ends of the experiment must have the same requests.
         execution.world.stop_clients();
-        let before = read(execution, &Model::default())?;
-        if resumption == Resumption::Resumes {
-            for planned in stall {
-                execution.world.end_fault(&planned.fault);
-            }
+        read(execution, &Model::default())
+    }
+
+    fn resume(&self, execution: &mut Execution<'_>) {
+        for planned in &self.rehearsal.stall {
+            execution.world.end_fault(&planned.fault);
         }
-        Ok(before)
     }
 
     fn release(&self, execution: &mut Execution<'_>) {
@@ -177,16 +213,17 @@ fn read(execution: &mut Execution<'_>, model: &Model) -> Reading<Arc<History>> {
     if execution.settings.databases.is_some() && tables.is_none() {
         return Ok(Err(NotJudged::UnreadRows));
     }
-    if state
-        .as_ref()
-        .is_none_or(|state| state.unread.iter().any(|(source, _)| *source == Source::Key))
-    {
+    if !state.as_ref().is_some_and(has_all_keys) {
         return Ok(Err(NotJudged::UnreadState));
     }
     history.set_tables(tables.unwrap_or_default());
     history.state = state;
     history.read_ns = Some(execution.now_ns());
     Ok(Ok(history.into()))
+}
+
+fn has_all_keys(state: &State) -> bool {
+    state.unread.iter().all(|(source, _)| *source != Source::Key)
 }
 
 impl Execution<'_> {
