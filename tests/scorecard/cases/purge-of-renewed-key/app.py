@@ -4,6 +4,9 @@ Bug: after a long backoff, an old attempt deletes its successor's preview with a
 
 With RENEWAL=script, the renewal does not name the preview either. With BACKOFF=busy, the old attempt keeps deleting
 scratch keys while it waits. The renewals end after RENEW_SECONDS.
+
+With BACKOFF=fenced, it runs scripts that name a counter without writing it. With VIEWS=1, the web server keeps changing
+that counter with a script that does not name it.
 """
 
 import os
@@ -32,6 +35,11 @@ RENEW = """for _, key in ipairs(redis.call('SMEMBERS', KEYS[1])) do
   redis.call('EXPIRE', key, 10)
 end
 return 0"""
+RESET_OWN = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[2]) end return 'done'"
+COUNT = """for _, key in ipairs(redis.call('SMEMBERS', KEYS[1])) do
+  redis.call('INCRBY', key, 1000)
+end
+return 'done'"""
 STARTED = time.monotonic()
 
 
@@ -52,12 +60,16 @@ def renew_previews() -> None:
 
 
 def back_off(job: int, attempt: int) -> None:
-    if os.environ["BACKOFF"] != "busy":
+    if os.environ["BACKOFF"] == "busy":
+        for page in range(24):
+            command("DEL", f"scratch:{job}:{attempt}:{page}")
+            time.sleep(1)
+    elif os.environ["BACKOFF"] == "fenced":
+        for _ in range(16):
+            command("EVAL", RESET_OWN, 2, "preview:north", "views:north", f"try{attempt}")
+            time.sleep(0.03)
+    else:
         time.sleep(12)
-        return
-    for page in range(24):
-        command("DEL", f"scratch:{job}:{attempt}:{page}")
-        time.sleep(1)
 
 
 def work() -> None:
@@ -76,6 +88,9 @@ def work() -> None:
 if sys.argv[1] == "web":
     every(10, lambda: query(REAP))
     every(3, renew_previews)
+    if os.environ["VIEWS"] == "1":
+        command("SADD", "counters", "views:north")
+        every(0.23, lambda: command("EVAL", COUNT, 1, "counters"))
     serve(handle)
 elif sys.argv[1] == "render":
     serve(lambda _path, _body: (200, {"pages": 3}))
