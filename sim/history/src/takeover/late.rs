@@ -351,13 +351,19 @@ impl<'a> OldAttempt<'a> {
             rivals.iter().any(|(_, call)| is_of_kind(self.run.call(*call)))
         };
         let has_own_call = |is_of_kind| self.has_write(period, &change.collection, is_of_kind);
-        // A renewal names a key without removing it.
-        let mut closer = rivals.iter().filter(|(likeness, _)| *likeness > own);
-        let is_unexplained_loss = change.after.is_none()
-            && by_words.is_lt()
-            && closer.all(|(_, call)| is_renewal(self.run.call(*call)));
-        if is_unexplained_loss && has_own_call(may_write_any_key) {
-            return Evidence::Coincidence;
+        let own_explains = self.explains(own, change.call.index, change);
+        if change.is_of_key() && by_words.is_lt() {
+            // A heartbeat names a key and its token, but does not remove that key.
+            let only_renews = |call| change.after.is_none() && is_renewal(self.run.call(call));
+            let closer: Vec<_> =
+                rivals.iter().filter(|(one, call)| *one > own && !only_renews(*call)).collect();
+            if own_explains && !closer.iter().any(|(one, call)| self.explains(*one, *call, change))
+            {
+                return Evidence::Shared;
+            }
+            if closer.is_empty() && has_own_call(may_write_any_key) {
+                return Evidence::Coincidence;
+            }
         }
         let is_open = has_rival(is_opaque) && !own.names_collection
             || has_own_call(is_opaque) && by_words.is_lt();
@@ -367,10 +373,8 @@ impl<'a> OldAttempt<'a> {
             }
             return Evidence::Coincidence;
         }
-        let may_be_of_script =
-            has_rival(may_write_any_key) && !self.explains(own, change.call.index, change);
         match by_words {
-            Ordering::Greater if may_be_of_script => Evidence::Shared,
+            Ordering::Greater if has_rival(may_write_any_key) && !own_explains => Evidence::Shared,
             Ordering::Greater => Evidence::Exclusive,
             Ordering::Less if !self.has_own_column(change, own, rivals) => Evidence::Outweighed,
             Ordering::Less | Ordering::Equal => Evidence::Shared,

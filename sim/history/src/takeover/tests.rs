@@ -1026,6 +1026,14 @@ fn a_key_that_the_control_loses_too_is_not_lost_by_the_burst() {
 }
 
 #[test]
+fn a_heartbeat_that_names_a_token_does_not_clear_a_late_deletion() {
+    for heartbeat in ["EVAL extend 1 lock held", "SET lock held XX EX 10"] {
+        let verdict = verdict_on_burst("DEL lock", heartbeat, InControl::Absent, true);
+        assert_eq!(verdict, "not judged", "{heartbeat}");
+    }
+}
+
+#[test]
 fn a_call_that_the_control_has_too_does_not_clear_a_late_script() {
     for (chore, in_control, expected) in [
         ("EXPIRE lock 10", InControl::OnTime, "failure"),
