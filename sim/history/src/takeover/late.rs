@@ -8,7 +8,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use holdover_wire::{Access, Change, ResponseClass, redis};
+use holdover_wire::redis::{self, KeyAccess};
+use holdover_wire::{Access, Change, ResponseClass};
 
 use super::attempts::Attempts;
 use super::control::Control;
@@ -308,13 +309,27 @@ impl<'a> OldAttempt<'a> {
             }
             // A script names its keys even if it writes nothing, so only a new value shows its work.
             CollectionKind::Records(_) => {
+                let may_drop_values = || {
+                    !may_write_any_key(call)
+                        && (!change.is_of_key() || !self.writes_to(call, &change.key).is_empty())
+                };
                 likeness.names_key
                     && likeness.has_all_new_values
-                    && (likeness.new_value_count > 0 || !may_write_any_key(call))
+                    && (likeness.new_value_count > 0 || may_drop_values())
             }
             // A stand-in records the call behind each of its writes.
             CollectionKind::Objects | CollectionKind::Effects => true,
         }
+    }
+
+    /// The commands of a call to Redis that may have changed a key, by their replies.
+    fn writes_to(&self, call: &Operation, key: &str) -> Vec<KeyAccess> {
+        let words_of =
+            |text: &str| Words::from_iter(words(&hide_replicas(text, &self.run.history.replicas)));
+        let key_words = words_of(key);
+        let mut writes = redis::possible_writes(&call.sent.concat(), &call.returned.concat());
+        writes.retain(|write| key_words.is_subset(&words_of(&String::from_utf8_lossy(&write.key))));
+        writes
     }
 
     /// Whether a row has changed in a column that the late statement assigns, and none of its `rivals` does.
@@ -354,9 +369,14 @@ impl<'a> OldAttempt<'a> {
         let own_explains = self.explains(own, change.call.index, change);
         if change.is_of_key() && by_words.is_lt() {
             // A heartbeat names a key and its token, but does not remove that key.
-            let only_renews = |call| change.after.is_none() && is_renewal(self.run.call(call));
-            let closer: Vec<_> =
-                rivals.iter().filter(|(one, call)| *one > own && !only_renews(*call)).collect();
+            let may_remove = |call: &Operation| {
+                may_write_any_key(call)
+                    || self.writes_to(call, &change.key).iter().any(|write| write.may_remove)
+            };
+            let is_closer = |(one, call): &&(Likeness, usize)| {
+                *one > own && (change.after.is_some() || may_remove(self.run.call(*call)))
+            };
+            let closer: Vec<_> = rivals.iter().filter(is_closer).collect();
             if own_explains && !closer.iter().any(|(one, call)| self.explains(*one, *call, change))
             {
                 return Evidence::Shared;
@@ -447,10 +467,6 @@ fn may_write_any_key(call: &Operation) -> bool {
     call.delivery.store == Some(Store::Other) && redis::may_write_any_key(&call.sent.concat())
 }
 
-fn is_renewal(call: &Operation) -> bool {
-    call.key_accesses().iter().all(|access| access.sets_expiry) && !may_write_any_key(call)
-}
-
 /// A function or a script may write whatever it returns, and a `GET` may too.
 pub(super) fn may_write(call: &Operation) -> bool {
     let has_arrived = call.is_work && call.delivery.arrived_ns.is_some();
@@ -463,7 +479,12 @@ pub(super) fn may_write(call: &Operation) -> bool {
                 && !is_refused
                 && !(call.is_idle && change.is_direct())
         }
-        Some(Store::Other) | None => has_arrived && call.writes,
+        Some(Store::Other) => {
+            has_arrived
+                && call.writes
+                && !redis::has_changed_nothing(&call.sent.concat(), &call.returned.concat())
+        }
+        None => has_arrived && call.writes,
     }
 }
 

@@ -980,6 +980,7 @@ enum InControl {
 }
 
 /// `web` sends a `chore` within a burst of `a`, and the key `lock` is then gone. `is_kept` says whether the control has it.
+/// The `late` command may be followed by ` => ` and its reply.
 fn verdict_on_burst(late: &str, chore: &str, in_control: InControl, is_kept: bool) -> &'static str {
     let with_keys = |mut run: History, has_lock: bool| {
         let record = Record::of_key(&"db".into(), "lock", &Content::String("held".into()));
@@ -992,7 +993,9 @@ fn verdict_on_burst(late: &str, chore: &str, in_control: InControl, is_kept: boo
             finish(script, "a", 1, 0);
             script.command("a", "DEL draft", 1);
             script.command("web", chore, 1);
+            let (late, reply) = late.split_once(" => ").unwrap_or((late, ":1"));
             script.command("a", late, 1);
+            script.returns(&format!("{reply}\r\n"));
         });
         for call in run.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
             call.peer = Some(host("db"));
@@ -1027,9 +1030,17 @@ fn a_key_that_the_control_loses_too_is_not_lost_by_the_burst() {
 
 #[test]
 fn a_heartbeat_that_names_a_token_does_not_clear_a_late_deletion() {
-    for heartbeat in ["EVAL extend 1 lock held", "SET lock held XX EX 10"] {
+    for heartbeat in ["EVAL extend 1 lock held", "SET lock held XX EX 10", "HSET lock state held"] {
         let verdict = verdict_on_burst("DEL lock", heartbeat, InControl::Absent, true);
         assert_eq!(verdict, "not judged", "{heartbeat}");
+    }
+}
+
+#[test]
+fn a_late_command_that_has_changed_nothing_is_not_blamed() {
+    for late in ["DEL lock => :0", "HDEL lock state => :0", "SET lock mine NX => $-1"] {
+        let verdict = verdict_on_burst(late, "EVAL release 1 lock held", InControl::Absent, true);
+        assert_eq!(verdict, "holds", "{late}");
     }
 }
 

@@ -6,6 +6,7 @@
 use bytes::Bytes;
 
 use super::command::{self, is_among};
+use super::idle;
 use super::scanner::Scanner;
 use crate::access::Change;
 use crate::codec::{Detection, Side};
@@ -25,6 +26,10 @@ const ADDITIONS: &str = "APPEND DECR DECRBY HINCRBY HINCRBYFLOAT HSETNX INCR INC
 const REMOVALS: &str = "BLPOP BRPOP BZPOPMAX BZPOPMIN DEL GETDEL HDEL LPOP LREM LTRIM RPOP SPOP SREM \
     UNLINK XDEL ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYRANK ZREMRANGEBYSCORE";
 
+/// The commands besides [`REMOVALS`] after which a key may be gone.
+const FURTHER_REMOVALS: &str = "BLMOVE BRPOPLPUSH HGETDEL JSON.DEL LMOVE MOVE RENAME RENAMENX RPOPLPUSH \
+    SDIFFSTORE SINTERSTORE SMOVE SUNIONSTORE ZDIFFSTORE ZINTERSTORE ZRANGESTORE ZREMRANGEBYLEX ZUNIONSTORE";
+
 /// What one command does to one key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -37,6 +42,8 @@ pub struct KeyAccess {
     pub is_guard: bool,
     /// Whether it gives the key or its fields an expiry. What a script does is not seen.
     pub sets_expiry: bool,
+    /// Whether it may remove the key, other than by an expiry. What a script does is not seen.
+    pub may_remove: bool,
 }
 
 /// The name and the arguments of each of a client's commands. The bytes of another protocol have none.
@@ -71,14 +78,40 @@ pub fn operands(commands: &[u8]) -> Vec<Bytes> {
 
 /// The accesses of a client's commands, in order. The bytes of another protocol have none.
 pub fn accesses(commands: &[u8]) -> Vec<KeyAccess> {
+    accesses_of(split(commands))
+}
+
+/// The accesses of a client's commands that may have changed their keys, given the server's `replies`.
+pub fn possible_writes(commands: &[u8], replies: &[u8]) -> Vec<KeyAccess> {
+    let commands = split(commands);
+    let flags = idle::flags(&commands, replies);
+    let busy = commands.into_iter().zip(flags).filter(|(_, is_idle)| !is_idle);
+    let mut all = accesses_of(busy.map(|(command, _)| command).collect());
+    all.retain(|access| access.change != Change::Read);
+    all
+}
+
+/// Whether a client's commands include writes, and the server's `replies` show that none has changed anything.
+pub fn has_changed_nothing(commands: &[u8], replies: &[u8]) -> bool {
+    let commands = split(commands);
+    let flags = idle::flags(&commands, replies);
+    let is_harmless =
+        |name: &str| change(name) == Change::Read || is_among("EXEC MULTI WATCH", name.as_bytes());
+    flags.contains(&true)
+        && commands.iter().zip(flags).all(|((name, _), is_idle)| is_idle || is_harmless(name))
+}
+
+fn accesses_of(commands: Vec<(String, Vec<Bytes>)>) -> Vec<KeyAccess> {
     let mut all = Vec::new();
-    for (name, arguments) in split(commands) {
+    for (name, arguments) in commands {
         let is_guard = matches!(&*name, "SETNX" | "WATCH")
             || name == "SET" && arguments.iter().skip(2).any(|option| is_among("NX", option));
         let change = change(&name);
         let sets_expiry = sets_expiry(&name, &arguments);
-        let keys = keys(&name, &arguments).into_iter();
-        all.extend(keys.map(|key| KeyAccess { key: key.clone(), change, is_guard, sets_expiry }));
+        let may_remove = change == Change::Delete || is_among(FURTHER_REMOVALS, name.as_bytes());
+        for key in keys(&name, &arguments) {
+            all.push(KeyAccess { key: key.clone(), change, is_guard, sets_expiry, may_remove });
+        }
     }
     all
 }
@@ -189,6 +222,36 @@ mod tests {
         ] {
             assert_eq!(may_write_any_key(&encoded(pipeline)), expected, "{pipeline}");
         }
+    }
+
+    #[test]
+    fn a_reply_can_show_that_a_write_has_changed_nothing() {
+        // A pipeline, its replies, and the keys that it may have changed.
+        for (pipeline, replies, expected) in [
+            ("HDEL a f", ":0", ""),
+            ("HDEL a f", ":1", "a"),
+            ("HSET a f 1", ":0", "a"),
+            ("EVAL x 1 a", ":0", "a"),
+            ("GETDEL a", "$1 0", "a"),
+            ("BRPOP a 1; ZPOPMIN b; LPOP c", "*-1 *0 _", ""),
+            ("SET a 1 NX", "$-1", ""),
+            ("SET a 1 GET", "$-1", "a"),
+            ("GET a; DEL b; SET c 1", "$1 x :0 +OK", "c"),
+            ("MULTI; DEL a; DEL b; EXEC", "+OK +QUEUED +QUEUED *2 :0 :1", "b"),
+            ("MULTI; DEL a; EXEC", "+OK +QUEUED *1 :0", ""),
+            ("MULTI; SET a 1; EXEC", "+OK +QUEUED *-1", ""),
+            ("DEL a; DEL b", ":0", "a b"),
+        ] {
+            let commands = encoded(pipeline);
+            let replies = replies.replace(' ', "\r\n") + "\r\n";
+            let writes = possible_writes(&commands, replies.as_bytes());
+            let keys: Vec<_> =
+                writes.iter().map(|one| one.key.escape_ascii().to_string()).collect();
+            assert_eq!(keys.join(" "), expected, "{pipeline}");
+            let is_idle = has_changed_nothing(&commands, replies.as_bytes());
+            assert_eq!(is_idle, expected.is_empty(), "{pipeline}");
+        }
+        assert!(!has_changed_nothing(&encoded("DEL a; PUBLISH news 1"), b":0\r\n:0\r\n"));
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod access;
 mod command;
+mod idle;
 mod refusal;
 mod reply;
 mod scanner;
@@ -13,7 +14,9 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use resp_rs::resp3::parse_frame;
 
-pub use self::access::{KeyAccess, accesses, may_write_any_key, operands};
+pub use self::access::{
+    KeyAccess, accesses, has_changed_nothing, may_write_any_key, operands, possible_writes,
+};
 use self::command::is_among;
 pub use self::command::script;
 use self::scanner::Scanner;
