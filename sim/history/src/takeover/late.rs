@@ -239,9 +239,14 @@ impl<'a> OldAttempt<'a> {
                 let likeness = |call| self.likeness(call, collection, key, [old, new]);
                 let own =
                     period.writes.iter().filter_map(|late| Some((likeness(late.index)?, *late)));
-                let Some((best, call)) = own.max_by_key(|(likeness, _)| *likeness) else {
-                    continue;
+                // A command may mention a key without writing it, as the `PUBLISH` of an invalidation does.
+                let rank = |(likeness, late): &(Likeness, LateCall)| {
+                    let call = self.run.call(late.index);
+                    let may_write_key = likeness.names_key
+                        && (may_write_any_key(call) || !self.writes_to(call, key).is_empty());
+                    (may_write_key, *likeness)
                 };
+                let Some((best, call)) = own.max_by_key(rank) else { continue };
                 let ttl_ns = before.ttl_ns(collection, key);
                 let may_have_expired = new.is_none()
                     && ttl_ns

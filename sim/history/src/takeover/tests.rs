@@ -980,7 +980,7 @@ enum InControl {
 }
 
 /// `web` sends a `chore` within a burst of `a`, and the key `lock` is then gone. `is_kept` says whether the control has it.
-/// The `late` command may be followed by ` => ` and its reply.
+/// Each of the `late` commands may be followed by ` => ` and its reply.
 fn verdict_on_burst(late: &str, chore: &str, in_control: InControl, is_kept: bool) -> &'static str {
     let with_keys = |mut run: History, has_lock: bool| {
         let record = Record::of_key(&"db".into(), "lock", &Content::String("held".into()));
@@ -993,9 +993,11 @@ fn verdict_on_burst(late: &str, chore: &str, in_control: InControl, is_kept: boo
             finish(script, "a", 1, 0);
             script.command("a", "DEL draft", 1);
             script.command("web", chore, 1);
-            let (late, reply) = late.split_once(" => ").unwrap_or((late, ":1"));
-            script.command("a", late, 1);
-            script.returns(&format!("{reply}\r\n"));
+            for command in late.split("; ") {
+                let (command, reply) = command.split_once(" => ").unwrap_or((command, ":1"));
+                script.command("a", command, 1);
+                script.returns(&format!("{reply}\r\n"));
+            }
         });
         for call in run.operations.iter_mut().filter(|call| call.peer_name() == Some("cache")) {
             call.peer = Some(host("db"));
@@ -1031,8 +1033,10 @@ fn a_key_that_the_control_loses_too_is_not_lost_by_the_burst() {
 #[test]
 fn a_heartbeat_that_names_a_token_does_not_clear_a_late_deletion() {
     for heartbeat in ["EVAL extend 1 lock held", "SET lock held XX EX 10", "HSET lock state held"] {
-        let verdict = verdict_on_burst("DEL lock", heartbeat, InControl::Absent, true);
-        assert_eq!(verdict, "not judged", "{heartbeat}");
+        for late in ["DEL lock", "DEL lock; PUBLISH gone lock", "LMPOP 1 lock LEFT"] {
+            let verdict = verdict_on_burst(late, heartbeat, InControl::Absent, true);
+            assert_eq!(verdict, "not judged", "{late}; {heartbeat}");
+        }
     }
 }
 

@@ -23,8 +23,8 @@ const FURTHER_READS: &str = "BITCOUNT GETBIT GETEX GETRANGE HRANDFIELD HSTRLEN J
 const ADDITIONS: &str = "APPEND DECR DECRBY HINCRBY HINCRBYFLOAT HSETNX INCR INCRBY INCRBYFLOAT LPUSH \
     PFADD RPUSH SADD SETNX XADD ZINCRBY";
 
-const REMOVALS: &str = "BLPOP BRPOP BZPOPMAX BZPOPMIN DEL GETDEL HDEL LPOP LREM LTRIM RPOP SPOP SREM \
-    UNLINK XDEL ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYRANK ZREMRANGEBYSCORE";
+const REMOVALS: &str = "BLMPOP BLPOP BRPOP BZMPOP BZPOPMAX BZPOPMIN DEL GETDEL HDEL LMPOP LPOP LREM \
+    LTRIM RPOP SPOP SREM UNLINK XDEL ZMPOP ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYRANK ZREMRANGEBYSCORE";
 
 /// The commands besides [`REMOVALS`] after which a key may be gone.
 const FURTHER_REMOVALS: &str = "BLMOVE BRPOPLPUSH HGETDEL JSON.DEL LMOVE MOVE RENAME RENAMENX RPOPLPUSH \
@@ -87,7 +87,7 @@ pub fn possible_writes(commands: &[u8], replies: &[u8]) -> Vec<KeyAccess> {
     let flags = idle::flags(&commands, replies);
     let busy = commands.into_iter().zip(flags).filter(|(_, is_idle)| !is_idle);
     let mut all = accesses_of(busy.map(|(command, _)| command).collect());
-    all.retain(|access| access.change != Change::Read);
+    all.retain(|access| access.change != Change::Read || access.sets_expiry);
     all
 }
 
@@ -96,7 +96,7 @@ pub fn has_changed_nothing(commands: &[u8], replies: &[u8]) -> bool {
     let commands = split(commands);
     let flags = idle::flags(&commands, replies);
     let is_harmless =
-        |name: &str| change(name) == Change::Read || is_among("EXEC MULTI WATCH", name.as_bytes());
+        |name: &str| command::is_read(name) || is_among("EXEC MULTI WATCH", name.as_bytes());
     flags.contains(&true)
         && commands.iter().zip(flags).all(|((name, _), is_idle)| is_idle || is_harmless(name))
 }
@@ -154,6 +154,10 @@ fn sets_expiry(name: &str, arguments: &[Bytes]) -> bool {
 /// A command that is not known here is assumed to have one key, as its first argument.
 fn keys<'a>(name: &str, arguments: &'a [Bytes]) -> Vec<&'a Bytes> {
     let all = arguments.iter();
+    let counted_at = |place: usize| {
+        let count = arguments.get(place).and_then(|count| str::from_utf8(count).ok()?.parse().ok());
+        arguments.iter().skip(place + 1).take(count.unwrap_or(0)).collect()
+    };
     match name {
         _ if command::is_setup(name) || is_among(KEYLESS, name.as_bytes()) => Vec::new(),
         "DEL" | "EXISTS" | "MGET" | "SDIFF" | "SINTER" | "SUNION" | "UNLINK" | "WATCH" => {
@@ -166,10 +170,9 @@ fn keys<'a>(name: &str, arguments: &'a [Bytes]) -> Vec<&'a Bytes> {
         "BLPOP" | "BRPOP" | "BZPOPMAX" | "BZPOPMIN" => {
             all.take(arguments.len().saturating_sub(1)).collect()
         }
-        _ if calls_script(name) => {
-            let count = arguments.get(1).and_then(|count| str::from_utf8(count).ok()?.parse().ok());
-            all.skip(2).take(count.unwrap_or(0)).collect()
-        }
+        "LMPOP" | "ZMPOP" => counted_at(0),
+        "BLMPOP" | "BZMPOP" => counted_at(1),
+        _ if calls_script(name) => counted_at(1),
         "XREAD" | "XREADGROUP" => {
             let keys_and_ids = all.skip_while(|word| !is_among("STREAMS", word)).skip(1);
             keys_and_ids.clone().take(keys_and_ids.count() / 2).collect()
@@ -205,6 +208,7 @@ mod tests {
             ("EVALSHA 0f 2 a b c; EVAL x many a", "Unknown a, Unknown b"),
             ("BRPOP a b 5; XREAD COUNT 1 STREAMS c 0", "Delete a, Delete b, Read c"),
             ("SET a 1 PX 9 nx; SET b NX; WATCH c", "Set a!, Set b, Read c!"),
+            ("LMPOP 2 a b LEFT; BZMPOP 5 1 c MIN", "Delete a, Delete b, Delete c"),
             ("AUTH secret; PUBLISH news 1; GET", ""),
         ] {
             assert_eq!(described(pipeline), expected);
@@ -241,6 +245,8 @@ mod tests {
             ("MULTI; DEL a; EXEC", "+OK +QUEUED *1 :0", ""),
             ("MULTI; SET a 1; EXEC", "+OK +QUEUED *-1", ""),
             ("DEL a; DEL b", ":0", "a b"),
+            ("GETEX a PX 100; DEL b", "$1 x :0", "a"),
+            ("LMPOP 2 a b LEFT; BZMPOP 5 1 c MIN", "*-1 *2 $1 c *1 *2 $1 x $1 1", "c"),
         ] {
             let commands = encoded(pipeline);
             let replies = replies.replace(' ', "\r\n") + "\r\n";

@@ -12,8 +12,8 @@ const COUNTING: &str = "DEL EXPIRE EXPIREAT HDEL HSETNX LREM MSETNX PERSIST PEXP
     SADD SETNX SMOVE SREM UNLINK XDEL XTRIM ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE";
 
 /// The commands that return what they have taken from a key.
-const TAKING: &str = "BLMOVE BLPOP BRPOP BRPOPLPUSH BZPOPMAX BZPOPMIN GETDEL LMOVE LPOP RPOP RPOPLPUSH \
-    SPOP ZPOPMAX ZPOPMIN";
+const TAKING: &str = "BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN GETDEL LMOVE LMPOP \
+    LPOP RPOP RPOPLPUSH SPOP ZMPOP ZPOPMAX ZPOPMIN";
 
 /// Whether each command, as its name and its arguments, has changed nothing. Without one reply each, none is known to.
 pub(super) fn flags(commands: &[(String, Vec<Bytes>)], replies: &[u8]) -> Vec<bool> {
