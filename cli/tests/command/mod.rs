@@ -63,6 +63,7 @@ mod races;
 mod readiness;
 mod recording;
 mod released;
+mod released_manual;
 mod released_programs;
 mod repairs;
 mod retries;

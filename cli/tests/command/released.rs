@@ -1,4 +1,4 @@
-//! Files written by earlier releases still open, and released flags and JSON keys still exist.
+//! Files written by earlier releases still open.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use holdover::sweep::{Corpus, Standing, Sweep, replay};
 use holdover::trace::Trace;
 use serde_json::{Value, json};
 
-use super::{folder, holdover, json as json_of, text};
+use super::{ONE_TAKEOVER, assert_exits, folder, holdover, json as json_of, text};
 
 /// A plan that misses its race on the current TCP model unless it is retimed.
 const NARROW_RACE: &str = "seeds/caller-dated-lease-no-stale-effect-11.toml";
@@ -166,6 +166,20 @@ fn a_plan_of_a_rust_test_keeps_its_command_and_its_blocking_trigger() {
     assert_eq!(saved.plan.faults[0].trigger, event.blocking());
 }
 
+/// `tests/manual` replays these plans.
+#[test]
+fn plans_of_a_rust_test_with_a_preset_lose_nothing() {
+    for name in ["rows", "takeover"] {
+        let file = sample(&format!("46d47f6c/rust-test/{name}.toml"));
+        let saved = SavedPlan::load(&file).unwrap();
+        let mut old: Value = toml::from_str(&read(file)).unwrap();
+        // TOML has no null, so the file has `json:null`.
+        old["plan"]["work"] = Value::Null;
+        assert_keeps(&json!(saved), &old, name);
+        assert!(saved.test_command().unwrap().starts_with("cargo test -p holdover-manual-tests"));
+    }
+}
+
 #[test]
 fn design_files_keep_their_settings() {
     let release = first_release();
@@ -183,6 +197,29 @@ fn design_files_keep_their_settings() {
 }
 
 #[test]
+fn a_design_that_omits_safeguards_still_assumes_them() {
+    let arguments = [&["check", "design.toml", "--json"][..], &ONE_TAKEOVER].concat();
+    let report = json_of(&holdover(&sample("99666de3"), &arguments));
+    assert!(report["assumed_safeguards"][0]["setting"].is_string(), "{report}");
+}
+
+#[test]
+fn observed_designs_keep_their_settings_failures_and_open_points() {
+    for (name, code) in [("failed", 1), ("open", 0), ("job-table-http", 0)] {
+        let (folder, file) = (sample("46d47f6c/designs"), format!("{name}.toml"));
+        let text = read(folder.join(&file));
+        let mut old: Value = toml::from_str(&text).unwrap();
+        let output = holdover(&folder, &[&["check", &file, "--json"][..], &ONE_TAKEOVER].concat());
+        assert_exits(&output, code, &file);
+        for (key, json_key) in [("failures", "code_failures"), ("open-points", "open_points")] {
+            let sentences = old.as_object_mut().unwrap().remove(key).unwrap_or(json!([]));
+            assert_eq!(json_of(&output)[json_key], sentences, "{file}");
+        }
+        assert_keeps(&as_data(&Design::from_toml("", &text).unwrap()).unwrap(), &old, &file);
+    }
+}
+
+#[test]
 fn format_1_receipts_show_their_stale_write() {
     let output = holdover(&sample(""), &["audit", "receipts-1", "--json"]);
     assert_eq!(output.status.code(), Some(1));
@@ -196,7 +233,7 @@ fn format_1_receipts_show_their_stale_write() {
 
 #[test]
 fn format_1_traces_lose_nothing() {
-    for name in ["trace-1.json", "84503030/trace.json"] {
+    for name in ["trace-1.json", "84503030/trace.json", "46d47f6c/trace.json"] {
         let old = read(sample(name));
         let new = Trace::from_json("", &old).unwrap().to_json();
         assert_keeps(&new.parse().unwrap(), &old.parse().unwrap(), name);
@@ -205,10 +242,10 @@ fn format_1_traces_lose_nothing() {
 
 #[test]
 fn faults_and_triggers_in_words_keep_their_meaning() {
-    let lines = ["84503030", "4821824c", "25949c7b", "99666de3"]
+    let lines = ["84503030", "4821824c", "25949c7b", "99666de3", "46d47f6c"]
         .map(|name| read(sample(name).join("words.jsonl")))
         .concat();
-    assert_eq!(lines.lines().count(), 87 + 15 + 5 + 4);
+    assert_eq!(lines.lines().count(), 87 + 15 + 5 + 4 + 2);
     for line in lines.lines() {
         let old: Value = line.parse().unwrap();
         let text = old["words"].as_str().unwrap();
@@ -233,6 +270,9 @@ fn shard_results_merge_to_the_same_report() {
         ("99666de3/shards/each", Some("same-data")),
         ("99666de3/shards/packs", None),
         ("99666de3/shards/strict", None),
+        ("46d47f6c/shards/failing", Some("no-stale-effect")),
+        ("46d47f6c/shards/passing", None),
+        ("46d47f6c/shards/question", None),
     ] {
         let folder = folder();
         let output = merge(folder.path(), name);
@@ -253,7 +293,9 @@ fn shard_results_merge_to_the_same_report() {
             report["failures"].as_array().unwrap().iter().map(facts).collect()
         };
         assert_eq!(failures(&new), failures(&old));
-        for path in ["/failures/0/test", "/failures/0/harm", "/left_out/0/name"] {
+        for path in
+            ["/failures/0/test", "/failures/0/harm", "/left_out/0/name", "/questions/0/site"]
+        {
             old.pointer(path).inspect(|old| assert_eq!(new.pointer(path), Some(*old), "{path}"));
         }
         if let Some(finding) = finding {
@@ -280,72 +322,4 @@ fn a_mapping_file_keeps_its_meaning() {
     assert_eq!(report["broken"], json!({ "no-stale-effect": 1 }));
     assert_eq!(report["findings"][0]["subject"]["operations"], json!(["j3"]));
     assert_eq!(report["unknown_count"], 0);
-}
-
-/// Runs each command of a list in `folder`, and asserts that it prints the keys that follow it.
-pub(super) fn assert_prints_keys(folder: &Path, list: &str) {
-    fn has(value: &Value, path: &[&str]) -> bool {
-        match (value, path) {
-            (_, []) => true,
-            (Value::Array(items), _) => items.iter().any(|item| has(item, path)),
-            (_, [key, rest @ ..]) => value.get(key).is_some_and(|value| has(value, rest)),
-        }
-    }
-    for entry in read(sample(list)).split("\n\n") {
-        let (command, keys) = entry.split_once('\n').unwrap();
-        let mut arguments: Vec<_> = command.split(' ').collect();
-        arguments.insert(1, "--json");
-        let report = json_of(&holdover(folder, &arguments));
-        for key in keys.split_whitespace() {
-            assert!(has(&report, &key.split('.').collect::<Vec<_>>()), "{command}: no {key}");
-        }
-    }
-}
-
-#[test]
-fn released_json_keys_are_printed() {
-    assert_prints_keys(folder().path(), "json-keys.txt");
-    assert_eq!(json!(holdover::zoo::Simulated::default())["not_in_the_world"], json!({}));
-}
-
-#[test]
-fn released_flags_are_accepted() {
-    let folder = folder();
-    let lists = ["81bfbd7", "84503030", "4821824c", "25949c7b", "99666de3"]
-        .map(|name| read(sample(name).join("flags.txt")));
-    for entry in lists.iter().flat_map(|list| list.split("\n\n")) {
-        let (command, flags) = entry.split_once('\n').unwrap();
-        let help = holdover(folder.path(), &[command, "-h"]);
-        assert!(help.status.success(), "{command}: {}", text(&help.stderr));
-        let help = text(&help.stdout);
-        for flag in flags.split_whitespace() {
-            let (name, takes_value) = (flag.trim_end_matches('='), flag.ends_with('='));
-            // A line starts with `-j, --jobs <N>` or the like.
-            let mut usages = help.lines().filter_map(|line| line.trim().split("  ").next());
-            let is_listed = usages.any(|usage| {
-                usage.starts_with('-')
-                    && usage.split([' ', ',']).any(|word| word == name)
-                    && usage.contains('<') == takes_value
-            });
-            if is_listed {
-                continue;
-            }
-            // The flag may have become a hidden alias.
-            let given = if takes_value { format!("{name}=1") } else { name.into() };
-            let output = holdover(folder.path(), &[command, &given, "--help"]);
-            let error = text(&output.stderr);
-            assert!(
-                output.status.success() || error.contains("invalid value"),
-                "{command} {flag}: {error}"
-            );
-        }
-    }
-}
-
-#[test]
-fn threads_is_still_an_alias_of_jobs() {
-    for command in ["check", "ablate", "repair", "zoo", "sweep", "accept"] {
-        let output = holdover(folder().path(), &[command, "--threads", "1", "--help"]);
-        assert!(output.status.success(), "{command}: {}", text(&output.stderr));
-    }
 }

@@ -5,21 +5,22 @@
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use holdover::plan::SavedPlan;
 use holdover::process::{MySql, Postgres, Redis};
 use serde_json::{Value, json};
 
-use super::released::{assert_keeps, assert_prints_keys, read, sample};
+use super::released::{assert_keeps, read, sample};
 use super::tools::is_installed;
 use super::{folder, holdover, json as json_of, text};
 
-/// Copies directories of samples into one, because commands write beside them.
-fn copy_of(directories: &[&str]) -> tempfile::TempDir {
+/// Copies a directory of samples, because commands write beside them.
+pub(super) fn copy_of(directory: &str) -> tempfile::TempDir {
     let folder = folder();
-    let sources = directories.iter().map(|name| sample(&format!("{name}/.")));
-    let copy = Command::new("cp").arg("-R").args(sources).arg(folder.path()).status();
+    let source = sample(&format!("{directory}/."));
+    let copy = Command::new("cp").arg("-R").arg(source).arg(folder.path()).status();
     assert!(copy.unwrap().success());
     folder
 }
@@ -28,12 +29,17 @@ fn copy_of(directories: &[&str]) -> tempfile::TempDir {
 /// the report of its replay.
 #[track_caller]
 fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) -> Value {
-    let (folder, file) = (copy_of(&[directory]), format!("seeds/{plan}.toml"));
-    let path = folder.path().join(&file);
+    assert_replays_in(copy_of(directory).path(), plan, finding, &[])
+}
+
+#[track_caller]
+fn assert_replays_in(folder: &Path, plan: &str, finding: Option<&str>, flags: &[&str]) -> Value {
+    let file = format!("seeds/{plan}.toml");
+    let path = folder.join(&file);
     let old: Value = toml::from_str(&read(&path)).unwrap();
     assert_keeps(&json!(SavedPlan::load(&path).unwrap()), &old, &file);
 
-    let output = holdover(folder.path(), &["replay", &file, "--json"]);
+    let output = holdover(folder, &[&["replay", &file, "--json"], flags].concat());
     let all = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(finding.is_some().into()), "{file}: {all}");
     let report = json_of(&output);
@@ -83,15 +89,6 @@ fn system_files_keep_their_services() {
 }
 
 #[test]
-#[ignore = "slow: run by `.ci/slow`"]
-fn json_keys_of_programs_shards_and_analyses_are_printed() {
-    assert_prints_keys(
-        copy_of(&["81bfbd7/mcp", "81bfbd7/mapping"]).path(),
-        "81bfbd7/json-keys.txt",
-    );
-}
-
-#[test]
 fn site_labels_find_their_requests() {
     require_python!();
     assert_each_fault_finds_its_site("84503030/sites");
@@ -108,7 +105,7 @@ fn assert_each_fault_finds_its_site(directory: &str) {
     let anchored = assert_replays(directory, "anchored", Some("a-fault-misses"));
     assert_eq!(anchored["nearby_runs"], 0);
 
-    let folder = copy_of(&[directory]);
+    let folder = copy_of(directory);
     let output = holdover(folder.path(), &["replay", "seeds/words.toml", "--json"]);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
     assert_eq!(json_of(&output)["finding"], "a-fault-misses");
@@ -148,14 +145,6 @@ fn plans_with_and_without_the_state_check_still_fail() {
     assert_replays("84503030/mcp", "state", Some("safe-to-retry"));
 }
 
-/// The keys of the MCP sweep include the failing calls, which only the calls file can supply.
-#[test]
-#[ignore = "slow: run by `.ci/slow`"]
-fn json_keys_of_core_faults_saved_plans_and_a_calls_file_are_printed() {
-    let folder = copy_of(&["84503030/proxy", "84503030/mcp"]);
-    assert_prints_keys(folder.path(), "84503030/json-keys.txt");
-}
-
 #[test]
 fn labels_of_further_protocols_and_operations_find_their_packets() {
     require_python!();
@@ -167,7 +156,7 @@ fn labels_of_further_protocols_and_operations_find_their_packets() {
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn names_of_further_protocols_and_operations_find_their_packets() {
-    let folder = copy_of(&["4821824c/labels"]);
+    let folder = copy_of("4821824c/labels");
     let output = holdover(folder.path(), &["replay", "seeds/words.toml", "--json"]);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
     assert_eq!(json_of(&output)["finding"], "worded-fault-misses");
@@ -199,7 +188,7 @@ fn system_files_keep_the_keys_of_stand_ins_and_routes() {
 #[test]
 fn known_failures_of_each_kind_of_rule_keep_their_sites() {
     require_python!();
-    let output = holdover(copy_of(&["4821824c/known"]).path(), &["run", "events.toml"]);
+    let output = holdover(copy_of("4821824c/known").path(), &["run", "events.toml"]);
     let all = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{all}");
     let report = all.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -212,7 +201,7 @@ fn known_failures_of_each_kind_of_rule_keep_their_sites() {
 #[test]
 fn failures_at_stand_ins_keep_their_verdicts_and_sites() {
     require_python!();
-    let folder = copy_of(&["4821824c/known"]);
+    let folder = copy_of("4821824c/known");
     let replay_all = || json_of(&holdover(folder.path(), &["replay", "--all", "--json"]));
     let known = json!({ "status": "known" });
     assert_keeps(&replay_all(), &json!([known, known, known]), "with the entries");
@@ -228,13 +217,6 @@ fn failures_at_stand_ins_keep_their_verdicts_and_sites() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_plan_of_an_mcp_adapter_keeps_its_stand_in() {
     assert_replays("4821824c/mcp", "stand-in", Some("safe-to-retry"));
-}
-
-#[test]
-fn json_keys_of_sites_depths_and_known_failures_are_printed() {
-    require_python!();
-    let folder = copy_of(&["4821824c/known", "4821824c/shards"]);
-    assert_prints_keys(folder.path(), "4821824c/json-keys.txt");
 }
 
 /// Asserts that a plan breaks `rule` as it was saved, without a search near it.
@@ -288,13 +270,6 @@ fn providers_and_conditions_keep_their_keys_and_verdicts() {
     for plan in ["saved-error", "mail"] {
         assert_still_breaks("25949c7b/providers", plan, "effect-once");
     }
-}
-
-#[test]
-fn json_keys_of_questions_and_checklists_are_printed() {
-    require_python!();
-    let folder = copy_of(&["25949c7b/providers", "25949c7b/shards"]);
-    assert_prints_keys(folder.path(), "25949c7b/json-keys.txt");
 }
 
 #[test]
@@ -359,7 +334,72 @@ fn a_pack_keeps_its_pauses() {
     assert_still_breaks("99666de3/packs", "pack", "one-slow-call");
 }
 
+/// Like [`assert_replays`], and asserts that the saved run itself injects each fault. The report of
+/// a passing plan does not show that.
+#[track_caller]
+fn assert_injects(directory: &str, plan: &str, finding: Option<&str>) -> Value {
+    let folder = copy_of(directory);
+    let report = assert_replays_in(folder.path(), plan, finding, &["--trace", "trace.json"]);
+    assert!(finding.is_none() || report["nearby_runs"] == 0, "{plan}: {report}");
+
+    let trace: Value = read(folder.path().join("trace.json")).parse().unwrap();
+    let injected = trace["faults"].as_array().unwrap();
+    let saved = SavedPlan::load(&folder.path().join(format!("seeds/{plan}.toml"))).unwrap();
+    assert!(!saved.plan.faults.is_empty(), "{plan}");
+    for planned in &saved.plan.faults {
+        let words = planned.fault.to_string();
+        assert!(injected.iter().any(|fault| fault["text"] == words), "{plan}: no {words}");
+    }
+    report
+}
+
 #[test]
-fn json_keys_of_tests_omissions_and_safeguards_are_printed() {
-    assert_prints_keys(copy_of(&["99666de3"]).path(), "99666de3/json-keys.txt");
+fn a_takeover_keeps_its_stale_write() {
+    require_python!();
+    assert_injects("46d47f6c/jobs", "claimed", Some("no-stale-effect"));
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn rejected_writes_and_plans_of_a_checklist_keep_their_verdicts() {
+    assert_injects("46d47f6c/jobs", "finished", None);
+    assert_injects("46d47f6c/jobs", "checklist", Some("no-stale-effect"));
+    assert_injects("46d47f6c/jobs", "checklist-with-crash", None);
+}
+
+/// Without its `refines_state`, the release reports this plan as `same-data`.
+#[test]
+fn a_plan_keeps_its_check_of_ids() {
+    require_python!();
+    assert_injects("46d47f6c/jobs", "new-key", Some("effect-once"));
+}
+
+#[test]
+fn the_plan_of_a_question_asks_it_again() {
+    require_python!();
+    let report = assert_injects("46d47f6c/question", "asked", None);
+    assert_eq!(report["questions"][0]["site"], "POST /search to api");
+}
+
+/// The client checks each variable and the condition of a route.
+#[test]
+fn system_files_keep_their_variables_from_other_files() {
+    assert_injects("46d47f6c/every-key", "holds", None);
+}
+
+/// Only the file's `reads` show the second note.
+#[test]
+fn system_files_keep_the_calls_and_reads_of_agents() {
+    require_python!();
+    assert_injects("46d47f6c/mcp", "retry", Some("safe-to-retry"));
+}
+
+/// Only the calls file has arguments that the server accepts.
+#[test]
+#[ignore = "slow: run by `.ci/slow`"]
+fn a_calls_file_keeps_its_calls() {
+    let command = "mcp --json --name keys --config client.json --calls calls.toml --exclude-tool erase --allow-stray-output --agents 1 --seeds 4 --no-shrink";
+    let arguments: Vec<_> = command.split(' ').collect();
+    let output = holdover(copy_of("84503030/mcp").path(), &arguments);
+    assert_eq!(json_of(&output)["failures"][0]["finding"], "safe-to-retry");
 }
