@@ -12,6 +12,7 @@ use holdover::report::count::counted;
 use holdover::stand_in::{Route, StandIn, Write};
 use holdover::world::{Sight, UnknownName, World};
 use holdover_mcp_agents::{Lessons, is_api};
+use holdover_wire::id_name;
 use serde_json::{Value, json};
 
 use super::names::is_domain;
@@ -154,11 +155,7 @@ impl Discovery {
         let Some(api) = apis.get_mut(host).filter(|api| api.idempotency.is_none()) else {
             return false;
         };
-        let is_key = |name: &&String| {
-            let name = name.replace(['_', '-'], "").to_lowercase();
-            ["idempotencykey", "idempotencytoken", "clienttoken", "clientrequesttoken"]
-                .contains(&&*name)
-        };
+        let is_key = |name: &&String| id_name::is_key(name) || id_name::is_client_token(name);
         let header = write.ignored_key.as_ref().map(|(header, _)| json!({ "header": header }));
         api.idempotency =
             header.or_else(|| Some(json!({ "field": write.parameters.keys().find(is_key)? })));

@@ -1,5 +1,6 @@
 //! A tool as `tools/list` describes it.
 
+use holdover_standin::words::id_name;
 use serde_json::Value;
 
 use crate::words::{self, is_among};
@@ -83,11 +84,12 @@ impl Tool {
             let text = format!("{} {description}", words::of_name(name).join(" ")).to_lowercase();
             let is_retry_id = self.is_idempotent()
                 && (text.starts_with("request id") || text.starts_with("operation id"));
-            is_retry_id
-                || schema["type"] != "boolean"
-                    && ["idempoten", "dedup", "client token", "client request"]
-                        .iter()
-                        .any(|sign| text.contains(sign))
+            let is_named = id_name::is_key(name) || id_name::is_client_token(name);
+            // Unlike a request, a tool also explains its arguments.
+            let is_described = ["idempoten", "dedup", "client token", "client request"]
+                .iter()
+                .any(|sign| text.contains(sign));
+            is_retry_id || schema["type"] != "boolean" && (is_named || is_described)
         };
         self.schema()["properties"].as_object()?.iter().find(is_key).map(|(name, _)| name.as_str())
     }

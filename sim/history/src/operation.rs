@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_standin::WebhookStyle;
+use holdover_standin::expects_redelivery;
 use holdover_wire::redis::{self, KeyAccess};
-use holdover_wire::{Access, Change, DecodeCells, Request, ResponseClass, expects_redelivery};
+use holdover_wire::{Access, Change, DecodeCells, Request, ResponseClass};
 
 use crate::text::request_line;
 

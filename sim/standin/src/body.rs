@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use holdover_wire::field_name::suggests_credential;
+use holdover_wire::id_name;
 use memchr::memmem;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
@@ -79,7 +80,9 @@ impl<'a> Input<'a> {
     pub(crate) fn owner(&self) -> Option<String> {
         let mut headers = self.request.headers.iter();
         let is_credential = |name: &str| {
-            suggests_credential(name) && !words::has_any(name, "idempotency idempotence signature")
+            suggests_credential(name)
+                && !id_name::is_key(name)
+                && !words::has_any(name, "signature")
         };
         let (_, value) = headers.find(|(name, _)| is_credential(name))?;
         let is_signature = value.contains(',');

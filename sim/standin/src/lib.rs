@@ -17,6 +17,8 @@ mod openapi;
 mod operation;
 mod precondition;
 mod provider;
+mod redelivery;
+mod request_id;
 mod route;
 #[doc(hidden)]
 pub mod schema;
@@ -49,6 +51,10 @@ pub use precondition::{Counter, Preconditions, Unmet, is_epoch_name, is_version_
 pub use precondition::{Fence, Version};
 #[doc(hidden)]
 pub use provider::stripe_event_types;
+#[doc(hidden)]
+pub use redelivery::expects_redelivery;
+#[doc(hidden)]
+pub use request_id::Id;
 pub use route::Route;
 #[doc(hidden)]
 pub use shortfall::Shortfall;

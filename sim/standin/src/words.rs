@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 pub use holdover_wire::field_name::split;
+pub use holdover_wire::id_name;
 use serde_json::Value;
 
 /// The digits of a number that a stand-in has issued. It fits a signed 32-bit integer.

@@ -20,6 +20,8 @@ mod fault;
 #[doc(hidden)]
 pub mod field_name;
 mod http;
+#[doc(hidden)]
+pub mod id_name;
 mod identifier;
 mod interceptor;
 mod interceptor_detector;
@@ -28,7 +30,6 @@ mod length_prefixed;
 mod names;
 mod outage;
 mod protocols;
-mod redelivery;
 mod request;
 mod response;
 mod retries;
@@ -57,7 +58,6 @@ pub use self::{
         http2::{cancels_stream, decode_requests},
         postgres, redis, smtp,
     },
-    redelivery::expects_redelivery,
     request::{Boundary, Request, SHAPE_HASH_BYTES},
     response::{Fingerprint, Response, ResponseClass},
     retries::{Attempt, RequestReader, Retries},

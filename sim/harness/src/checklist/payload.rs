@@ -3,16 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_history::Operation;
-use holdover_standin::words::{has_any, leaves, split};
+use holdover_standin::words::{has_any, id_name, leaves, split};
 use holdover_standin::{is_epoch_name, is_version_name};
 use serde_json::{Deserializer, Value};
 
 use super::grpc;
 
-/// The words by which a header or a field carries the id of an operation.
-const ID_NAMES: [&str; 4] = ["idempoten", "operationid", "clienttoken", "dedup"];
-
-/// The same for a field of the body. In a header, such an id names one attempt.
+/// A field with this name has the id of an operation. In a header, such an id names one attempt.
 const ID_FIELD: &str = "requestid";
 
 #[derive(Default)]
@@ -34,8 +31,7 @@ fn joined(name: &str) -> String {
 }
 
 fn is_id_name(name: &str) -> bool {
-    let name = joined(name);
-    ID_NAMES.iter().any(|sign| name.contains(sign))
+    id_name::is_key(name) || id_name::is_client_token(name) || joined(name).ends_with("operationid")
 }
 
 impl Payload {

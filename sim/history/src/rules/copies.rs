@@ -9,13 +9,14 @@
 
 use std::collections::BTreeMap;
 
+use super::ids;
 use crate::history::History;
 use crate::operation::{HostKind, Kind, Operation};
 use crate::text::{body_of, request_line, words_of};
 
 /// Whether two attempts at a request, in either order, must count once.
 pub(crate) fn is_same_request(history: &History, attempt: &Operation, other: &Operation) -> bool {
-    attempt.expects_redelivery()
+    may_come_again(history, attempt)
         || attempt.has_idempotent_method() && !has_write_between(history, attempt, other)
 }
 
@@ -28,8 +29,13 @@ pub(crate) fn counts_once(history: &History, copy: &Operation) -> bool {
 fn counts_with(history: &History, copy: &Operation, original: Option<usize>) -> bool {
     match original {
         Some(original) => is_same_request(history, copy, &history.operations[original]),
-        None => copy.expects_redelivery(),
+        None => may_come_again(history, copy),
     }
+}
+
+/// Only a whole run shows a key in HTTP/2, or who has made up a client token.
+fn may_come_again(history: &History, attempt: &Operation) -> bool {
+    attempt.expects_redelivery() || ids::has_key(history, attempt)
 }
 
 /// Whether another write, of a client or to the same server, may have been carried out between two attempts.

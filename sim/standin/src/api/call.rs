@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use holdover_wire::id_name;
 use serde_json::{Map, Value, json};
 
 use crate::body::{Format, Input};
@@ -141,7 +142,7 @@ impl<'a> Call<'a> {
             !is_of_attempt && keys.and_then(Idempotency::field_name) != Some(name)
         });
         let mut headers = request.headers.iter().filter(|_| key.is_none());
-        let ignored_key = headers.find(|(name, _)| words::has_any(name, "idempotency idempotence"));
+        let ignored_key = headers.find(|(name, _)| id_name::is_key(name));
         let pattern = self.route.and_then(|route| route.pattern.label());
         let pattern = pattern.or_else(|| Some(self.described.as_ref()?.label.clone()));
         let pattern = pattern.unwrap_or_else(|| operation::general_path(&input.segments));

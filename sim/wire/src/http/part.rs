@@ -1,9 +1,10 @@
 //! The parts of an HTTP request that tell it from other requests.
 
 use crate::codec::StreamId;
+use crate::id_name;
 
 /// Headers with these words in their names may identify an operation. Others hold dates and counters.
-const IDENTIFYING: [&str; 4] = ["idempoten", "key", "token", "-id"];
+const IDENTIFYING: [&str; 3] = ["key", "token", "-id"];
 
 /// The head of a request, or a piece of its body.
 pub struct RequestPart {
@@ -21,7 +22,9 @@ impl RequestPart {
         headers: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Self {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        let keys = headers.filter(|(name, _)| IDENTIFYING.iter().any(|word| name.contains(word)));
+        let keys = headers.filter(|(name, _)| {
+            id_name::is_key(name) || IDENTIFYING.iter().any(|word| name.contains(word))
+        });
         let lines = keys.flat_map(|(name, value)| [name, ":", value, "\n"]);
         let values: String = lines.chain([query, "\n"]).collect();
         Self { stream, route: Some(format!("{method} {path}")), values: values.into() }

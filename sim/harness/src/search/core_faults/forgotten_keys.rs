@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use holdover_wire::expects_redelivery;
+use holdover_standin::expects_redelivery;
 
 use super::catalogue::{Catalogue, Cell, CoreFault, kill};
 use super::relation::Part;

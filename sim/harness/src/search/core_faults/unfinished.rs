@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use holdover_standin::WebhookStyle;
-use holdover_wire::expects_redelivery;
+use holdover_standin::expects_redelivery;
 
 use super::catalogue::{Catalogue, Cell, CoreFault, kill};
 use super::handler;

@@ -17,7 +17,8 @@ pub(crate) mod shared;
 
 pub use links::Answer;
 pub(crate) use links::Links;
-pub use request::{Id, KeyedRequest};
+pub use request::KeyedRequest;
+pub(crate) use request::has_key;
 
 use super::Doubt;
 

@@ -5,9 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use holdover_standin::{request_fields, words};
+use holdover_standin::{Id, request_fields, words};
 use holdover_wire::http1::Head;
+pub(super) use holdover_wire::id_name::Basis;
+use holdover_wire::id_name::{basis, is_client_token};
 use holdover_wire::{ResponseClass, decode_requests, field_name};
+use memchr::memmem;
 use serde_json::Value;
 
 use crate::comparison::{is_generated, replace_words, unix_s};
@@ -19,43 +22,8 @@ use crate::text::{group, has_digit, request_line};
 /// Values by their dotted paths.
 pub(super) type Fields = BTreeMap<String, String>;
 
-/// The words that make a name that of an idempotency key.
-const KEY_WORDS: &str = "idempotency idempotence idempotent idem dedup dedupe deduplication";
-
-/// The last words of the names of ids, and the words before them that suggest one operation.
-const ID_WORDS: &str = "id uuid key token ref reference";
-const OPERATION_WORDS: &str = "operation op command cmd intent mutation request req";
-
 /// The words of the headers that say on whose behalf a request is sent, apart from credentials.
 const ACCOUNT_WORDS: &str = "account tenant behalf cookie organization workspace";
-
-/// Why a value is taken for the id of an operation. The strongest reason comes first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Basis {
-    /// Its name says that it is an idempotency key.
-    Key,
-    /// Its name is like `operation_id`. The receiver must show that it treats it as a key.
-    Operation,
-    /// Its name is that of any id. Fault-free runs must also show that no two requests share it.
-    Other,
-}
-
-/// The value by which a server may recognise a request.
-#[derive(Clone, Debug)]
-pub struct Id {
-    /// Its header, or the path of its field.
-    pub name: String,
-    pub value: String,
-    pub(super) is_header: bool,
-    pub(super) basis: Basis,
-}
-
-impl Id {
-    /// Whether a report must conceal it, like an `api_key`.
-    pub fn may_be_credential(&self) -> bool {
-        self.basis == Basis::Other && field_name::may_be_credential(&self.name, &self.value)
-    }
-}
 
 /// What the receiver has answered, whatever its sender saw.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -168,30 +136,63 @@ pub(super) fn of(run: &History) -> Vec<KeyedRequest> {
     });
     let mut all = Vec::new();
     for calls in group(calls, |(_, call)| call.delivery.connection).into_values() {
-        let sent: Vec<_> = calls.iter().map(|(_, call)| call.sent.concat()).collect();
-        let is_http1 = request_line(&calls[0].1.sent).is_some();
-        let sent: Vec<_> = sent.iter().map(Vec::as_slice).collect();
-        let mut streams = if is_http1 { Vec::new() } else { decode_requests(&sent) }.into_iter();
-        for ((index, call), bytes) in calls.into_iter().zip(sent) {
-            let stream = streams.next().flatten();
-            if !call.writes || call.webhook.is_some() || call.delivery.arrived_ns.is_none() {
-                continue;
+        let messages = messages(&calls.iter().map(|(_, call)| *call).collect::<Vec<_>>());
+        for ((index, call), message) in calls.into_iter().zip(messages) {
+            if call.writes && call.webhook.is_none() && call.delivery.arrived_ns.is_some() {
+                all.extend(
+                    message.into_iter().flat_map(|message| with_each_id(run, index, message)),
+                );
             }
-            let message = match stream {
-                Some((head, body)) => Some(Message { head, body }),
-                None if is_http1 => Message::of_request(bytes),
-                None => embedded_json(bytes),
-            };
-            all.extend(message.into_iter().flat_map(|message| with_each_id(run, index, message)));
         }
     }
     all.sort_by_key(|request| (run.operations[request.call].delivery.arrived_ns, request.call));
     all
 }
 
+/// The messages of the first calls of one connection. A head of HTTP/2 depends on the earlier ones.
+fn messages(calls: &[&Operation]) -> Vec<Option<Message>> {
+    let sent: Vec<_> = calls.iter().map(|call| call.sent.concat()).collect();
+    let sent: Vec<_> = sent.iter().map(Vec::as_slice).collect();
+    if request_line(&calls[0].sent).is_some() {
+        return sent.into_iter().map(Message::of_request).collect();
+    }
+    let mut streams = decode_requests(&sent).into_iter();
+    let message = |bytes| match streams.next().flatten() {
+        Some((head, body)) => Some(Message { head, body }),
+        None => embedded_json(bytes),
+    };
+    sent.iter().copied().map(message).collect()
+}
+
+/// Whether a call to a server has an idempotency key. A client token is one unless a server has issued it.
+pub(crate) fn has_key(run: &History, call: &Operation) -> bool {
+    if call.delivery.store.is_some() {
+        return false;
+    }
+    let earlier = || run.operations.iter().take_while(|other| !std::ptr::eq(*other, call));
+    let mut calls = Vec::new();
+    if request_line(&call.sent).is_none() {
+        calls.extend(earlier().filter(|other| {
+            other.kind == Kind::Call && other.delivery.connection == call.delivery.connection
+        }));
+    }
+    calls.push(call);
+    let Some(message) = messages(&calls).pop().flatten() else { return false };
+    let headers = message.head.headers.clone();
+    let is_issued = |id: &Id| {
+        let has_value = |packets: &[bytes::Bytes]| {
+            memmem::find(&packets.concat(), id.value.as_bytes()).is_some()
+        };
+        let first = earlier().find(|other| has_value(&other.sent) || has_value(&other.returned));
+        first.is_some_and(|first| !has_value(&first.sent))
+    };
+    let is_key = |id: &Id| id.basis == Basis::Key || is_client_token(&id.name) && !is_issued(id);
+    Id::all_of(&headers, &fields(message).unwrap_or_default()).iter().any(is_key)
+}
+
 /// The first object in the bytes of a message, such as the body that a broker is to publish.
 fn embedded_json(bytes: &[u8]) -> Option<Message> {
-    let start = memchr::memmem::find(bytes, b"{\"")?;
+    let start = memmem::find(bytes, b"{\"")?;
     let object: Value =
         serde_json::Deserializer::from_slice(&bytes[start..]).into_iter().next()?.ok()?;
     Some(Message { head: Head::default(), body: object.to_string().into() })
@@ -202,18 +203,11 @@ pub(super) fn fields(Message { head, body }: Message) -> Option<Fields> {
     request_fields(&holdover_standin::Request { method, target, headers, body })
 }
 
-/// A request with a key has no other id.
 fn with_each_id(run: &History, index: usize, message: Message) -> Vec<KeyedRequest> {
     let call = &run.operations[index];
     let head = message.head.clone();
     let (Some(receiver), Some(fields)) = (&call.peer, fields(message)) else { return Vec::new() };
-    let headers = head.headers.iter().map(|(name, value)| (name, value, true));
-    let named = fields.iter().map(|(name, value)| (name, value, false)).chain(headers);
-    let mut ids: Vec<_> =
-        named.filter_map(|(name, value, is_header)| id(name, value, is_header)).collect();
-    if let Some(key) = ids.iter().rfind(|id| id.basis == Basis::Key) {
-        ids = vec![key.clone()];
-    }
+    let ids = Id::all_of(&head.headers, &fields);
     if ids.is_empty() {
         return Vec::new();
     }
@@ -247,31 +241,6 @@ fn with_each_id(run: &History, index: usize, message: Message) -> Vec<KeyedReque
         }
     };
     ids.into_iter().map(keyed).collect()
-}
-
-fn id(name: &str, value: &str, is_header: bool) -> Option<Id> {
-    let basis = basis(name).filter(|basis| !is_header || *basis != Basis::Other)?;
-    // Asterisks stand for a secret, and equal ones need not be equal values.
-    let is_value = !matches!(value.trim_matches('*'), "" | "null" | "true" | "false");
-    is_value.then(|| Id { name: name.into(), value: value.into(), is_header, basis })
-}
-
-fn basis(name: &str) -> Option<Basis> {
-    let words = field_name::split(name);
-    let (last, earlier) = words.split_last()?;
-    let is_key_word = |word: &String| words::is_among(word, KEY_WORDS);
-    if is_key_word(last) {
-        return Some(Basis::Key);
-    }
-    if !words::is_among(last, ID_WORDS) {
-        return None;
-    }
-    Some(match earlier.last() {
-        Some(word) if is_key_word(word) => Basis::Key,
-        Some(word) if words::is_among(word, OPERATION_WORDS) => Basis::Operation,
-        Some(word) if word == "client" && last == "token" => Basis::Operation,
-        _ => Basis::Other,
-    })
 }
 
 fn names_account(header: &str) -> bool {

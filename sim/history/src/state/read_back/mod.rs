@@ -245,7 +245,7 @@ fn further(all: &[Exchange], client: &str, read: &FurtherRead) -> Option<Exchang
         request
             .head
             .headers
-            .retain(|(name, _)| name != "content-type" && !name.contains("idempotency"));
+            .retain(|(name, _)| name != "content-type" && !holdover_wire::id_name::is_key(name));
         if let Some(response) = latest.success() {
             request.adopt_cookies(response);
         }

@@ -1,34 +1,44 @@
 //! Recognises the HTTP/1 requests whose server has to expect a second delivery.
 
+use holdover_wire::id_name::Basis;
+use holdover_wire::{field_name, http1};
 use serde_json::{Map, Value};
 
-use crate::field_name;
-use crate::protocols::http1;
+use crate::body::request_fields;
+use crate::message::Request;
+use crate::request_id::Id;
+use crate::words;
 
 /// Whether the request in these packets has an idempotency key, or the signature, the path or the body of a webhook.
 pub fn expects_redelivery<'a>(packets: impl IntoIterator<Item = &'a [u8]>) -> bool {
-    let is_marker = |word: &String| matches!(&**word, "signature" | "hmac" | "idempotency");
+    let Some(request) = request_in(packets) else { return false };
+    let has_key = || {
+        let fields = request_fields(&request).unwrap_or_default();
+        Id::all_of(&request.headers, &fields).iter().any(|id| id.basis == Basis::Key)
+    };
+    request.headers.iter().any(|(name, _)| words::has_any(name, "signature hmac"))
+        || is_webhook_path(&request.target)
+        || has_key()
+        || serde_json::from_slice(&request.body).is_ok_and(|fields| is_event(&fields))
+}
+
+/// Its body may be incomplete.
+fn request_in<'a>(packets: impl IntoIterator<Item = &'a [u8]>) -> Option<Request> {
     let mut reader = http1::Reader::default();
-    let mut body = Vec::new();
+    let mut request = None;
     for mut bytes in packets {
         while !bytes.is_empty() {
             match reader.read(&mut bytes, http1::Message::Request) {
-                http1::Piece::Head(head) => {
-                    let mut names = head.headers.iter().map(|(name, _)| field_name::split(name));
-                    if names.any(|words| words.iter().any(is_marker))
-                        || is_webhook_path(&head.target)
-                    {
-                        return true;
-                    }
+                http1::Piece::Head(http1::Head { method, target, headers, .. }) => {
+                    request = Some(Request { method, target, headers, body: Vec::new() });
                 }
-                http1::Piece::Body(part) => body.extend_from_slice(part),
-                http1::Piece::NotHttp => return false,
+                http1::Piece::Body(part) => request.as_mut()?.body.extend_from_slice(part),
+                http1::Piece::NotHttp => return request,
                 http1::Piece::Other => {}
             }
         }
     }
-    serde_json::from_slice(&body)
-        .is_ok_and(|fields| is_event(&fields) || has_idempotency_key(&fields))
+    request
 }
 
 /// Whether a path is like `/webhook` or `/hooks/stripe`. One that only ends in the plural manages subscriptions.
@@ -50,12 +60,6 @@ fn is_event(fields: &Map<String, Value>) -> bool {
     let text = |name: &str| fields.get(name).and_then(Value::as_str);
     text("id").is_some()
         && text("type").is_some_and(|kind| kind.contains('.') && kind.split('.').all(is_word))
-}
-
-fn has_idempotency_key(fields: &Map<String, Value>) -> bool {
-    fields.iter().any(|(name, value)| {
-        value.is_string() && field_name::split(name).iter().any(|word| word == "idempotency")
-    })
 }
 
 #[cfg(test)]
@@ -107,6 +111,8 @@ mod tests {
         for body in [
             r#"{"id": "evt_1", "type": "payment.succeeded"}"#,
             r#"{"idempotencyKey": "k1", "amount": 7}"#,
+            r#"{"variables": {"input": {"idempotencyKey": "k1"}}}"#,
+            r#"{"deduplication_id": 17}"#,
         ] {
             assert!(is_marked(body), "{body}");
         }
@@ -116,6 +122,7 @@ mod tests {
             r#"{"id": "a", "type": "application/vnd.api"}"#,
             r#"{"id": "a", "type": "1.5"}"#,
             r#"{"id": "acme", "url": "http://web", "event": "payment.succeeded"}"#,
+            r#"{"idempotent": true, "idempotency_key": null}"#,
             "id=7&type=payment.succeeded",
         ] {
             assert!(!is_marked(body), "{body}");
