@@ -169,3 +169,19 @@ fn mariadb_has_its_versioned_tables_and_foreign_keys_read_with_a_password() {
         shop.assert(keys, transaction, 0, &[HOLDS, "HOLDS", "tables without a grant"]);
     }
 }
+
+/// Neither byte is UTF-8, so a lossy reader would take both for one replacement character.
+#[test]
+fn mariadb_tells_two_binary_values_apart() {
+    if is_installed(MySql::new().locate()) {
+        let schema = "CREATE TABLE orders (id int PRIMARY KEY, token varbinary(16));
+            INSERT INTO orders VALUES (1, X'F0');";
+        let shop = Shop::new(schema, "mariadb --no-defaults --skip-reconnect -h db -u root app -e");
+        let keys = "service = 'mysql'\ninit = 'setup'";
+        let rotate = |token| {
+            format!("INSERT INTO orders VALUES (1, 0) ON DUPLICATE KEY UPDATE token = {token}")
+        };
+        shop.assert(keys, &rotate("char(ascii(token) + 1)"), 1, &[DOUBLED, r"\xf2"]);
+        shop.assert(keys, &rotate("char(241)"), 0, &[HOLDS]);
+    }
+}

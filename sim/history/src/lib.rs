@@ -31,6 +31,8 @@ pub mod rules;
 #[doc(hidden)]
 pub mod state;
 #[doc(hidden)]
+pub mod stored_text;
+#[doc(hidden)]
 pub mod takeover;
 #[cfg(test)]
 mod testing;

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::leaves::{self, Leaf, pattern};
+use crate::stored_text;
 
 /// The most keys of a server, members of a key, or files of a host.
 pub const RECORDS_MAX: usize = 20_000;
@@ -132,7 +133,7 @@ impl Record {
 
     pub fn of_key(role: &Arc<str>, name: &str, content: &Content) -> Self {
         let mut all = vec![Leaf::new(PRESENCE, "exists")];
-        let path = |field: &Bytes| pattern(&String::from_utf8_lossy(field));
+        let path = |field: &Bytes| pattern(&stored_text::of_name(field));
         match content {
             Content::String(value) => leaves::add_value("value", value, &mut all),
             Content::Hash(fields) => {

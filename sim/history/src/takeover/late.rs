@@ -333,7 +333,9 @@ impl<'a> OldAttempt<'a> {
             |text: &str| Words::from_iter(words(&hide_replicas(text, &self.run.history.replicas)));
         let key_words = words_of(key);
         let mut writes = redis::possible_writes(&call.sent.concat(), &call.returned.concat());
-        writes.retain(|write| key_words.is_subset(&words_of(&String::from_utf8_lossy(&write.key))));
+        writes.retain(|write| {
+            key_words.is_subset(&words_of(&crate::stored_text::of_name(&write.key)))
+        });
         writes
     }
 

@@ -2,6 +2,7 @@
 
 use holdover_engine::net::TcpStream;
 use holdover_history::rows::{Extent, Row, Table};
+use holdover_history::stored_text;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::query::{Listed, listed_tables, malformed, without_reader};
@@ -285,7 +286,7 @@ fn row(mut packet: &[u8]) -> Option<Row> {
             _ => &[first],
         };
         let length = length_bytes.iter().rev().fold(0, |high, byte| high << 8 | usize::from(*byte));
-        row.push(Some(String::from_utf8_lossy(packet.split_off(..length)?).into()));
+        row.push(Some(stored_text::of_value(packet.split_off(..length)?)));
     }
     Some(row)
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use holdover_history::state::read_back::Read;
 use holdover_history::state::{FilePath, RECORDS_MAX, Record, Source};
+use holdover_history::stored_text;
 
 use super::{Unread, http, redis, server};
 use crate::database::{Database, Engine};
@@ -131,7 +132,7 @@ impl Records {
                 paths.sort();
                 for path in paths {
                     let bytes = disk.read(&path).unwrap_or_default();
-                    let path = String::from_utf8_lossy(&path);
+                    let path = stored_text::of_name(&path);
                     let path = FilePath::new(&path, &store.project);
                     if !path.is_of_system(|path| disk.read(path.as_bytes())) {
                         self.all.push(Record::of_file(&role, path, bytes));

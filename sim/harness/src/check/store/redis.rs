@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use holdover_engine::net::TcpStream;
 use holdover_history::state::{BYTES_MAX, Content, Omission, RECORDS_MAX, Record, Source};
+use holdover_history::stored_text;
 use resp_rs::resp2::{Frame, Parser, frame_to_bytes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -99,7 +100,7 @@ impl Session {
         let replies = self.pipeline(reads.collect()).await?;
         let mut records = Vec::new();
         for (index, kind) in kinds().enumerate().filter(|(_, kind)| *kind != "none") {
-            let name = String::from_utf8_lossy(&keys[index]);
+            let name = stored_text::of_name(&keys[index]);
             let record = match content(kind, &replies[index]) {
                 Ok(content) => Record::of_key(&self.role, &name, &content),
                 Err(omission) => Record::new(Source::Key, &self.role, &name).omitted(omission),

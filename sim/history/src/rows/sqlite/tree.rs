@@ -1,10 +1,10 @@
 //! The records in a b-tree.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 use super::pages::{Pages, u16_at, u32_at};
 use crate::rows::table::Row;
+use crate::stored_text;
 
 const INDEX_INTERIOR: u8 = 2;
 const TABLE_INTERIOR: u8 = 5;
@@ -114,11 +114,8 @@ fn value(serial_type: usize, body: &mut &[u8]) -> Option<Value> {
         }
         7 => f64::from_be_bytes(bytes.try_into().ok()?).to_string(),
         8 | 9 => (serial_type - 8).to_string(),
-        _ if serial_type % 2 == 1 => String::from_utf8_lossy(bytes).into(),
-        _ => bytes.iter().fold(String::from("\\x"), |mut text, byte| {
-            let _ = write!(text, "{byte:02x}");
-            text
-        }),
+        _ if serial_type % 2 == 1 => stored_text::of_value(bytes),
+        _ => stored_text::of_binary(bytes),
     };
     Some(Value(Some(text)))
 }
