@@ -42,6 +42,8 @@ pub mod near;
 pub mod output;
 mod overtime;
 pub mod picture;
+#[doc(hidden)]
+pub mod plan_owner;
 pub mod progress;
 #[doc(hidden)]
 pub mod recording;

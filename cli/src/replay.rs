@@ -42,7 +42,8 @@ pub struct Arguments {
     #[arg(long)]
     all: bool,
     /// Rewrite the saved plans whose verdict has not changed: refresh their digests, anchor their
-    /// faults to sites, and save a nearby run if only that still fails.
+    /// faults to sites, and save a nearby run if only that still fails. With --system, a plan also gets that
+    /// system's name.
     #[arg(long)]
     update: bool,
     /// Print one JSON object instead of text.

@@ -6,14 +6,15 @@ use std::sync::mpsc::{self, Sender};
 use std::time::{Duration, Instant};
 use std::{fs, panic, thread};
 
-use holdover::events::text::one_line;
-use holdover::plan::{SavedPlan, directory};
+use holdover::events::text::{one_line, printable};
+use holdover::plan::{Expected, SavedPlan, directory};
 use holdover::random::Seed;
 use holdover::report::actions::JobReport;
 use holdover::report::case::{Came, Case};
 use holdover::report::{annotation, once, stream};
 use holdover::sweep::Once;
 use holdover::system::AnySystem;
+use holdover::world::World;
 
 use crate::progress::Watch;
 use crate::{Problem, Verdict, cases, interrupt, note, output, reports, say};
@@ -57,6 +58,8 @@ enum Message {
     Phase(&'static str),
     Header(String),
     Line(String),
+    /// The run has failed, and is being repeated.
+    Unconfirmed(Box<SavedPlan>),
     Report(String),
     Job(JobReport),
 }
@@ -78,7 +81,7 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
     }
     let (stop, name) = (interrupt::flag()?, system.name());
     let (sender, messages) = mpsc::channel();
-    let observed = system.clone();
+    let (observed, target) = (system.clone(), arguments.save.clone());
     let runner = thread::Builder::new().name("run".into()).spawn(move || {
         execute(&arguments, &system, &sender).map_err(|problem| problem.to_string())
     })?;
@@ -86,9 +89,13 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
     let mut printed_at = started_at;
     let mut phase = "preparing the data, and finding the sites of any faults";
     let mut watch = None;
+    let mut unconfirmed = None::<Box<SavedPlan>>;
     loop {
         if stop.load(Ordering::Relaxed) {
             drop(watch);
+            if let Some(failure) = unconfirmed {
+                return report_unconfirmed(&failure, target.as_deref());
+            }
             say(&format!("INCOMPLETE {}: the run was interrupted", one_line(&name)));
             return Ok(Verdict::Found);
         }
@@ -111,13 +118,31 @@ pub fn run(arguments: &Arguments, system: AnySystem) -> Result<Verdict, Problem>
                     return Ok(Verdict::Found);
                 }
             }
-            Ok(Message::Report(report)) => say(&format!("\n{}", report.trim_end())),
+            Ok(Message::Unconfirmed(failure)) => unconfirmed = Some(failure),
+            Ok(Message::Report(report)) => {
+                unconfirmed = None;
+                say(&format!("\n{}", report.trim_end()));
+            }
             Ok(Message::Job(report)) => cases::publish(&report),
             Err(_) if has_ended => break,
             Err(_) => thread::sleep(POLL_INTERVAL),
         }
     }
     Ok(runner.join().unwrap_or_else(|panic| panic::resume_unwind(panic))?)
+}
+
+/// Reports the failure of a run that was interrupted before its report was ready.
+fn report_unconfirmed(failure: &SavedPlan, target: Option<&Path>) -> Result<Verdict, Problem> {
+    let Expected { finding, explanation, .. } = &failure.expected;
+    say(&printable(&format!("\nFAILED {finding}: {explanation}")));
+    if let Some(target) = target {
+        say(&reports::replay_instructions(&save(failure, target)?));
+    }
+    say(&one_line(&format!(
+        "FAILS {}: {finding} is broken; unconfirmed, because the run was interrupted",
+        failure.system
+    )));
+    Ok(Verdict::Found)
 }
 
 /// Sending fails only once the command is ending, so its errors are ignored.
@@ -130,9 +155,11 @@ fn execute(
     let _ = sender.send(Message::Header(once::header(system, &plan, &notes)));
     let _ = sender.send(Message::Phase("running the hosts, and checking their work"));
     let (watched, lines, page) = (plan.clone(), sender.clone(), crate::page());
-    let result = Once::run(system, &plan, target.is_some(), move |world| {
+    let watch = move |world: &mut World| {
         stream::attach(world, &watched, page, move |line| drop(lines.send(Message::Line(line))));
-    })?;
+    };
+    let on_failure = |failure| drop(sender.send(Message::Unconfirmed(Box::new(failure))));
+    let result = Once::run(system, &plan, target.is_some(), watch, on_failure)?;
     let _ = sender.send(Message::Phase("writing the report"));
     let file = target.as_ref().filter(|_| result.tests_its_faults());
     let file = file.map(|target| save(&result.shown.saved, target)).transpose();

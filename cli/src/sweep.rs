@@ -1,6 +1,5 @@
 //! `sweep`: many simulated runs under injected faults.
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
@@ -14,8 +13,8 @@ use holdover::shrink::{self, Effort};
 use holdover::situation::Situation;
 use holdover::sweep::shard::Identity;
 use holdover::sweep::{
-    Asked, ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Replayed, Results, Status,
-    Sweep,
+    Asked, ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Replayed, Results,
+    SkippedPlans, Status, Sweep,
 };
 use holdover::system::Boots;
 
@@ -29,7 +28,7 @@ use crate::resources::Resources;
 use crate::sites::SiteChoice;
 use crate::store::Store;
 use crate::store::journal::Journal;
-use crate::{Problem, Verdict, duration, interrupt, near, overtime};
+use crate::{Problem, Verdict, duration, interrupt, near, overtime, plan_owner};
 
 /// Run the system many times under injected faults, checking its rules on every event.
 #[derive(clap::Args)]
@@ -118,17 +117,17 @@ const UNLIMITED_RUNS: u64 = 1 << 48;
 /// Without `--seeds` or `--duration`, a sweep of programs ends this many runs after its last new failure.
 const PROGRAM_RUNS_AFTER_FAILURE: u64 = 24;
 
-/// The saved plans that a sweep has replayed, and the number of those of each other system.
+/// The saved plans that a sweep has replayed or skipped.
 #[derive(Default)]
 struct Regressions {
     replayed: Vec<Replayed>,
-    other_systems: BTreeMap<String, u64>,
+    skipped: SkippedPlans,
 }
 
 impl Regressions {
     fn add_to(&self, mut results: Results) -> Results {
         results.add_corpus(&self.replayed);
-        results.other_systems.clone_from(&self.other_systems);
+        results.add_skipped(&self.skipped);
         results
     }
 }
@@ -336,7 +335,9 @@ pub fn run(arguments: &Arguments, sweep: Sweep) -> Result<Verdict, Problem> {
     let watch = Watch::telling();
     watch.tell("replaying saved plans".into());
     let regressions = Regressions {
-        other_systems: sweep.other_systems_in(arguments.shard)?,
+        skipped: sweep.skipped_plans_in(arguments.shard, &|file, saved| {
+            plan_owner::mend_command(&sweep.system, file, saved)
+        })?,
         replayed: sweep.replay_corpus_in(arguments.shard)?,
     };
     watch.finish();

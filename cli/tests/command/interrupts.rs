@@ -3,6 +3,7 @@
 #![cfg(unix)]
 
 use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::thread;
 
@@ -12,8 +13,18 @@ use serde_json::Value;
 /// stderr, and its stdout parsed as JSON.
 #[track_caller]
 fn interrupted(arguments: &[&str], after: &str) -> (Option<i32>, String, Value) {
+    interrupted_in(Path::new("."), arguments, after)
+}
+
+#[track_caller]
+pub(super) fn interrupted_in(
+    folder: &Path,
+    arguments: &[&str],
+    after: &str,
+) -> (Option<i32>, String, Value) {
     let mut child = Command::new(env!("CARGO_BIN_EXE_holdover"))
         .args(arguments)
+        .current_dir(folder)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

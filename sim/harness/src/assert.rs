@@ -25,8 +25,8 @@ use crate::search::Shard;
 use crate::shrink::Effort;
 use crate::sweep::shard::{Identity, ShardFile, ShardState};
 use crate::sweep::{
-    ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Results, Shown, Status, Sweep,
-    UnshrunkPlans, from_environment, replay_with,
+    ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Results, Shown, SkippedPlans,
+    Status, Sweep, UnshrunkPlans, from_environment, replay_with,
 };
 use crate::test_output::{TestProgress, print_report, test_name};
 
@@ -67,8 +67,15 @@ fn progress_line(Progress { runs, failures }: Progress, total: u64, elapsed: Dur
 }
 
 fn is_verbose() -> bool {
-    std::env::var_os("HOLDOVER_VERBOSE").is_some_and(|value| value != "0")
+    is_set("HOLDOVER_VERBOSE")
 }
+
+fn is_set(variable: &str) -> bool {
+    std::env::var_os(variable).is_some_and(|value| value != "0")
+}
+
+/// Gives the saved plans of a renamed system its present name.
+const UPDATE: &str = "HOLDOVER_UPDATE";
 
 /// Names a saved plan to run instead of the sweep.
 const REPLAY: &str = "HOLDOVER_REPLAY";
@@ -114,6 +121,7 @@ impl Sweep {
     /// * `HOLDOVER_SHARD` (`I/N` or `auto`) runs one part of the sweep. Its result is written under
     ///   `HOLDOVER_SHARD_RESULTS` or `target/holdover/shards`. Coverage, including required
     ///   situations, is then checked only by `holdover merge`.
+    /// * `HOLDOVER_UPDATE=1` gives the plans that the test has saved the system's name, if that has changed.
     /// * `HOLDOVER_VERBOSE=1` prints the search parameters, and the runs per fault and situation.
     ///
     /// ```
@@ -125,7 +133,7 @@ impl Sweep {
     ///
     /// # Panics
     ///
-    /// Panics if the sweep does not [hold](crate::sweep::Outcome::holds), a saved plan still fails, or
+    /// Panics if the sweep does not [hold](crate::sweep::Outcome::holds), a saved plan still fails or no longer applies, or
     /// an environment variable or saved plan is invalid.
     #[track_caller]
     pub fn assert_holds(self) {
@@ -145,6 +153,7 @@ impl Sweep {
             panic!("{report}");
         }
         let progress = TestProgress::start(sweep.system.name(), "replaying saved plans");
+        let skipped = sweep.skip_or_adopt_plans(shard).unwrap_or_else(|error| fail(error));
         let replayed = sweep.replay_corpus_in(shard).unwrap_or_else(|error| fail(error));
         if let Some(failed) = replayed.iter().find(|replayed| replayed.has_failed()) {
             let file = Some(&*failed.file);
@@ -159,7 +168,6 @@ impl Sweep {
         if !replayed.is_empty() {
             println!("{}", terminal::corpus(&replayed));
         }
-        let other_systems = sweep.other_systems_in(shard).unwrap_or_else(|error| fail(error));
         progress.tell("preparing: listing the faults");
         let mut execution = Execution::new(&sweep, shard);
         let identity = shard.map(|_| Identity::of(&execution, ""));
@@ -176,7 +184,7 @@ impl Sweep {
         let _ = save_new(&execution.status());
         let (outcome, mut results) = execution.finish(false);
         results.add_corpus(&replayed);
-        results.other_systems = other_systems;
+        results.add_skipped(&skipped);
         if !results.questions().is_empty() {
             // A test that passes must not change the checkout, so these plans stay out of the corpus.
             let directory = directory::choose(Some(&default_plan_directory()));
@@ -284,6 +292,21 @@ impl Sweep {
             println!("{}", terminal::example(example, &outcome, &again, Page::default()));
         }
         print_report(&format!("{summary}\n{found}"));
+    }
+
+    /// The plans of other names. Those that this sweep of this test has saved get its system's name on request.
+    fn skip_or_adopt_plans(&self, shard: Option<Shard>) -> Result<SkippedPlans, PlanError> {
+        let test = test_command();
+        let mend_command = |_: &Path, saved: &SavedPlan| {
+            (saved.test_command() == Some(&test)).then(|| format!("{UPDATE}=1 {test}"))
+        };
+        let mut skipped = self.skipped_plans_in(shard, &mend_command)?;
+        if is_set(UPDATE) {
+            for plan in skipped.renamed.drain(..) {
+                SavedPlan::rename_system(&plan.file, &self.system.name())?;
+            }
+        }
+        Ok(skipped)
     }
 
     /// Creates the empty result file of a shard. If the test dies, a merge must not find an old result.

@@ -46,6 +46,21 @@ mod fixture {
 
     #[test]
     #[ignore = "fixture"]
+    fn fails_under_any_name() {
+        let name = std::env::var("NAME").unwrap();
+        let shop = system(&name, |world| {
+            world.client("buyer", || async {
+                holdover::emit("order");
+                holdover::time::sleep(std::time::Duration::from_secs(1)).await;
+                holdover::ensure!("in-stock", std::env::var_os("FIXED").is_some(), "sold out");
+            });
+        });
+        shop.sweep().runs(3).corpus("plans").assert_holds();
+        panic!("the sweep has passed");
+    }
+
+    #[test]
+    #[ignore = "fixture"]
     fn fails_slowly() {
         let wait = |_: &mut _, _: &_| std::thread::sleep(std::time::Duration::from_secs(1));
         let shop = system("shop", |world| world.client("buyer", || async {}));
@@ -149,6 +164,18 @@ fn the_printed_command_replays_exactly_the_failing_test() {
         assert!(replayed.contains("same digest, same verdict"), "{replayed}");
         assert_eq!(replayed.matches("sold out").count(), 1, "{replayed}");
     }
+}
+
+#[test]
+fn the_plan_of_a_renamed_system_fails_its_test_until_the_printed_command_has_run() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = |variables| run(directory.path(), variables, "fails_under_any_name");
+    assert!(run("NAME=shop").contains("FAILS shop: in-stock"));
+    let output = run("NAME=store FIXED=1");
+    assert!(output.contains("FAILS store: a saved plan no longer applies"), "{output}");
+    let mend = format!("NAME=store FIXED=1 {}", after(&output, "  mend with: "));
+    assert!(shell(directory.path(), &mend).contains("the sweep has passed"));
+    assert!(run("NAME=store").contains("FAILED on a saved plan"));
 }
 
 #[test]

@@ -6,6 +6,7 @@ use holdover::accept::{Acceptance, Checklist};
 use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::system::AnySystem;
+use holdover_cli::plan_owner::find_system_file;
 use holdover_cli::{accept, replay, run, sites, sweep};
 use holdover_reference::Reference;
 use holdover_reference::checklist::{CHECKLIST, RACES};
@@ -204,9 +205,11 @@ impl Replay {
                 return Err(failed(replay_in_cargo(plan_path, saved)));
             }
             (None, None) => return Reference::of(saved),
-            (None, Some(recorded)) => find_system_file(plan_path, recorded).ok_or_else(|| {
-                failed(format!("its system file {recorded} was not found; pass --system FILE"))
-            })?,
+            (None, Some(recorded)) => {
+                find_system_file(Path::new(plan_path), recorded).ok_or_else(|| {
+                    failed(format!("its system file {recorded} was not found; pass --system FILE"))
+                })?
+            }
         };
         let system =
             system_file::load(&file, &self.env).map_err(|problem| failed(problem.to_string()))?;
@@ -232,15 +235,6 @@ fn replay_in_cargo(plan_path: &str, saved: &SavedPlan) -> String {
         saved.system,
         shell_word(&plan.to_string_lossy())
     ))
-}
-
-/// The recorded path is relative to the directory of the sweep, which usually contains the plan.
-/// A plan may have the name of its system file, so plans are passed over.
-fn find_system_file(plan_path: &str, recorded: &str) -> Option<PathBuf> {
-    let plan = std::fs::canonicalize(plan_path).ok()?;
-    let directories = plan.ancestors().chain([Path::new("")]);
-    let mut files = directories.map(|directory| directory.join(recorded));
-    files.find(|file| file.is_file() && SavedPlan::load(file).is_err())
 }
 
 /// Run the acceptance checklist and report the result and evidence for each row.

@@ -60,6 +60,14 @@ impl World {
         self.core.borrow().hosts.iter().any(|host| host.lifecycle.has_failed)
     }
 
+    /// The names of those clients.
+    #[doc(hidden)]
+    pub fn failed_clients(&self) -> Vec<String> {
+        let core = self.core.borrow();
+        let failed = core.hosts.iter().filter(|host| host.lifecycle.has_failed);
+        failed.map(|host| host.name.to_string()).collect()
+    }
+
     /// Whether each client may fail or only prepares for another host. Call this before the run.
     #[doc(hidden)]
     pub fn ignores_client_results(&self) -> bool {

@@ -202,6 +202,8 @@ pub use may_fail::WorkloadEnded;
 pub use order::Order;
 pub use pulse::Pulse;
 #[doc(hidden)]
+pub use pulse::Watched;
+#[doc(hidden)]
 pub use receipt_site::{ReceiptSite, ReceiptSites, SiteFlaw, StrayReceipt};
 pub use record::{FiredFault, Record};
 #[doc(hidden)]

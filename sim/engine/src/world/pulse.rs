@@ -2,7 +2,7 @@
 //!
 //! Code that never awaits blocks the engine's thread, so only another thread can report it.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
 
 /// Held for reading during [`Pulse::unwatched`].
@@ -14,11 +14,48 @@ static SLOW_SETUP: RwLock<()> = RwLock::new(());
 pub struct Pulse {
     beats: AtomicU64,
     host: AtomicUsize,
+    is_watched: AtomicBool,
     hosts: Mutex<Vec<Arc<str>>>,
     followed: Mutex<Option<Arc<Self>>>,
 }
 
+/// Ends a period of [`Pulse::watch`] when it is dropped.
+#[doc(hidden)]
+pub struct Watched {
+    pulse: Arc<Pulse>,
+    was_watched: bool,
+}
+
+impl Drop for Watched {
+    fn drop(&mut self) {
+        self.pulse.is_watched.store(self.was_watched, Ordering::Relaxed);
+    }
+}
+
 impl Pulse {
+    /// The pulse of a thread that builds a system, and so has no world yet.
+    #[doc(hidden)]
+    pub fn of_setup() -> Arc<Self> {
+        Arc::new(Self { is_watched: true.into(), ..Self::default() })
+    }
+
+    /// Begins a period in which the code under test may run. Outside those, a lack of beats is no hang: holdover is
+    /// comparing runs, which takes as long as the data demands.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn watch(self: Arc<Self>) -> Watched {
+        let was_watched = self.is_watched.load(Ordering::Relaxed);
+        self.is_watched.store(true, Ordering::Relaxed);
+        Watched { pulse: self, was_watched }
+    }
+
+    /// Returns whether this world, or the one for which it waits, is in such a period.
+    #[doc(hidden)]
+    pub fn is_watched(&self) -> bool {
+        self.is_watched.load(Ordering::Relaxed)
+            || self.followed().is_some_and(|other| other.is_watched())
+    }
+
     /// Returns the current count.
     pub fn beats(&self) -> u64 {
         self.beats.load(Ordering::Relaxed) + self.followed().map_or(0, |other| other.beats())
@@ -36,7 +73,7 @@ impl Pulse {
 
     /// Returns the host that ran last, if any.
     pub fn host(&self) -> Option<Arc<str>> {
-        if let Some(other) = self.followed() {
+        if let Some(other) = self.followed().filter(|other| other.is_watched()) {
             return other.host();
         }
         let hosts = self.hosts.lock().expect("the lock is never poisoned");

@@ -43,6 +43,7 @@ impl World {
     }
 
     pub(super) fn run_until_ns(&mut self, deadline_ns: u64) -> RunEnd {
+        let _watched = self.pulse().watch();
         if self.thread_claim.is_none() {
             self.thread_claim = Some(ThreadClaim::claim());
             machine::prepare_thread(Some(self.core.borrow().seed));

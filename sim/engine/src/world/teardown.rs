@@ -63,6 +63,7 @@ impl World {
 
 impl Drop for World {
     fn drop(&mut self) {
+        let _watched = self.pulse().watch();
         // The run is over, so events from destructors must not be observed.
         self.core.borrow_mut().observers.clear();
         for host in 0..self.machines.len() {

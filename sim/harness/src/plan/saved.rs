@@ -157,6 +157,19 @@ impl SavedPlan {
         file::overwrite(path, &self.to_toml())
     }
 
+    /// Gives the plan in a file to a system with another name, and leaves the rest of the file as it is.
+    pub(crate) fn rename_system(path: &Path, name: &str) -> Result<(), PlanError> {
+        let mut text = file::read(path)?;
+        let document = DeTable::parse(&text).ok();
+        let span = document.and_then(|document| Some(document.get_ref().get("system")?.span()));
+        let Some(span) = span else {
+            let (file, problem) = (path.display().to_string(), "it has no key `system`".into());
+            return Err(PlanError::Malformed { file, problem });
+        };
+        text.replace_range(span, &escape_layout(&toml::Value::from(name).to_string()));
+        file::overwrite(path, &text)
+    }
+
     /// Writes the plan to `SYSTEM-FINDING-SEED.toml` in `directory`, creating the directory if needed.
     ///
     /// Names are shortened and reduced to portable characters. An existing file is never

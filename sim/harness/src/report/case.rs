@@ -9,6 +9,7 @@ use holdover_events::text::printable_json;
 use serde::Serialize;
 
 use super::databases::{self, LeftOut};
+use super::unchecked_plans;
 use super::{Page, core_faults};
 use crate::accept::{Status, Table};
 use crate::count::counted;
@@ -107,6 +108,17 @@ pub fn of_results(results: &Results) -> Vec<Case> {
     let name = &results.definition.system;
     let mut cases: Vec<_> =
         results.corpus.iter().map(|one| of_replay(one, !one.has_failed)).collect();
+    cases.extend(results.renamed_plans.iter().map(|plan| {
+        let text =
+            [unchecked_plans::mending(plan), unchecked_plans::retirement(&plan.file)].join("\n");
+        let came = Came::Failed {
+            why: unchecked_plans::reason(plan),
+            text,
+            file: Some(plan.file.clone()),
+        };
+        let stem = plan.file.file_stem().unwrap_or_default().to_string_lossy();
+        Case::new(&format!("{name}.saved-plans"), &stem, "", came)
+    }));
     cases.extend(of_rules(results, &format!("{name}.rules")));
     if results.is_strict && results.decides_coverage() {
         let meaning = "The chosen sites are finished, and nothing else withholds HOLDS.";
@@ -291,7 +303,12 @@ fn of_replay(replay: &ReplayRecord, is_right: bool) -> Case {
             text: report.clone(),
             file: Some(file.clone()),
         },
-        Some(examined) if matches!(examined.status, PlanStatus::Stale | PlanStatus::Known) => {
+        Some(examined) if examined.status == PlanStatus::Stale => Came::Failed {
+            why: examined.to_string(),
+            text: unchecked_plans::retirement(file),
+            file: Some(file.clone()),
+        },
+        Some(examined) if examined.status == PlanStatus::Known => {
             Came::Skipped { why: examined.to_string() }
         }
         _ => Came::Passed,

@@ -59,5 +59,6 @@ pub mod terminal;
 mod tests;
 pub mod timeline;
 mod transcript;
+mod unchecked_plans;
 
 pub use page::Page;

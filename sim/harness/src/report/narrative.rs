@@ -122,6 +122,10 @@ impl<'a> Narrative<'a> {
     pub(super) fn other_faults(&self) -> Option<String> {
         let faults = self.run.faults_fired.iter().filter(|fired| !is_staging(self.plan, fired));
         match faults.count() - self.faults.len() {
+            // A run that hung has left no record of its faults.
+            0 if matches!(self.finding, Finding::Hang { .. }) && !self.plan.faults.is_empty() => {
+                None
+            }
             0 if self.faults.is_empty() => Some("The run fails without any fault.".into()),
             0 => None,
             more => Some(format!("The other faults ({more}) are further from the evidence.")),

@@ -6,14 +6,14 @@ use super::detail::Detail;
 use super::page::Page;
 use super::summary::{known, notes};
 use super::{clients, terminal};
+use crate::check::wording::remarks::clause;
 use crate::count::counted;
 use crate::fault::{FOR_EVER_US, Fault, Microseconds};
 use crate::plan::Plan;
 use crate::plan::edit::lasts_for_ever;
 use crate::run::Reach;
-use crate::run::staged::is_takeover;
 use crate::search::Origin;
-use crate::stand_in::facts::Fact;
+use crate::stand_in::DefaultRule;
 use crate::sweep::{Once, system_caveats};
 use crate::system::AnySystem;
 use crate::wire::Labels;
@@ -48,7 +48,7 @@ fn open_end(fault: &Fault, heal_at: Microseconds) -> Option<String> {
 
 /// Reports the failure, if any, and then the verdict. `again` says how to replay the run.
 pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> String {
-    let Once { shown, missed, results, skipped_rules, address_advice, unused_hosts } = once;
+    let Once { shown, missed, results, address_advice, unused_hosts, .. } = once;
     let (name, run, plan) = (system.name(), &shown.run, &shown.saved.plan);
     let mut lines = Vec::new();
     let mut text = match (&run.finding, &shown.divergence) {
@@ -76,21 +76,8 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         lines.extend(clients::counts(results, Detail::Full));
         lines.extend(results.warnings().iter().map(|warning| format!("warning: {warning}")));
         lines.extend(results.reach().map(Reach::summary));
-        lines.extend(results.own_rules().into_iter().map(
-            |rule| match results.withheld_reason(rule) {
-                _ if skipped_rules.iter().any(|skipped| skipped == rule) => {
-                    let staged = if is_takeover(plan) { "takeover" } else { "race" };
-                    format!("rule {rule}: not checked, because a {staged} ends the workload early")
-                }
-                Some(reason) => format!("rule {rule}: not checked, because {reason}"),
-                None if results.is_in_question(rule) => {
-                    format!("rule {rule}: has an open question")
-                }
-                None => {
-                    format!("rule {rule}: {}", results.known_of(rule).unwrap_or("holds".into()))
-                }
-            },
-        ));
+        let rules = results.own_rules().into_iter();
+        lines.extend(rules.map(|rule| format!("rule {rule}: {}", rule_status(once, rule))));
     }
     lines.extend(super::databases::unread_stores(results));
     let questions: String =
@@ -101,13 +88,6 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
         count => format!("with {}", counted(count, "fault")),
     };
     let effort = format!("1 run {faults}, {:.1} s simulated", run.simulated.as_secs_f64());
-    let has_unjudged_race = results
-        .stand_in_facts()
-        .any(|(.., fact)| matches!(fact, Fact::UnjudgedRace { .. } | Fact::SerialServer));
-    let has_unjudged_takeover =
-        results.stand_in_facts().any(|(.., fact)| matches!(fact, Fact::UnjudgedTakeover { .. }));
-    let has_unjudged_retry =
-        results.stand_in_facts().any(|(.., fact)| matches!(fact, Fact::UnjudgedRetry { .. }));
     lines.push(match (&run.finding, once.shortfall()) {
         _ if shown.divergence.is_some() => format!("FAILS {name}: the run is nondeterministic"),
         (Some(finding), _) => format!("FAILS {name}: {} is broken in {effort}", finding.class()),
@@ -120,23 +100,6 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
                 "PARTIAL {name}: {effort}; no fault can reach the work in a client's own process"
             )
         }
-        (None, None)
-            if !results.blind_rules().is_empty() || results.missing_receipts().next().is_some() =>
-        {
-            format!("PARTIAL {name}: {effort}; a rule lacks the receipts that it needs")
-        }
-        (None, None) if results.unread_state().next().is_some() => {
-            format!("PARTIAL {name}: {effort}; some of its state could not be read")
-        }
-        (None, None) if has_unjudged_race => {
-            format!("PARTIAL {name}: {effort}; its race was not judged")
-        }
-        (None, None) if has_unjudged_takeover => {
-            format!("PARTIAL {name}: {effort}; its takeover was not judged")
-        }
-        (None, None) if has_unjudged_retry => {
-            format!("PARTIAL {name}: {effort}; the retry of a failed request was not judged")
-        }
         (None, None) if results.held_rules().is_empty() && known(results).next().is_none() => {
             format!("HOLDS {name}: {effort}; only the built-in checks applied")
         }
@@ -144,4 +107,35 @@ pub fn verdict(system: &AnySystem, once: &Once, again: &str, page: Page) -> Stri
     });
     text.extend(lines.iter().map(|line| page.lines(&one_line(line))));
     text
+}
+
+/// What a run without a failure says about a rule. It holds only if it has compared something.
+fn rule_status(once: &Once, rule: &str) -> String {
+    let results = &once.results;
+    if let Some(reason) = once.unjudged_rules.get(rule) {
+        let extent = if results.judged_runs(rule) == Some(1) {
+            "checked only in part"
+        } else {
+            "not checked"
+        };
+        format!("{extent}, because {}", clause(*reason))
+    } else if let Some(reason) = results.withheld_reason(rule) {
+        format!("not checked, because {reason}")
+    } else if results.is_in_question(rule) {
+        "has an open question".into()
+    } else if let Some(known) = results.known_of(rule) {
+        known
+    } else if results.counts.runs_with_faults == 0 && needs_fault(once, rule) {
+        "applies, but compares only runs with faults".into()
+    } else {
+        "holds".into()
+    }
+}
+
+/// A rule of the system's own may have the name of an automatic one.
+fn needs_fault(Once { results, .. }: &Once, rule: &str) -> bool {
+    let is_automatic = |default: DefaultRule| {
+        default.needs_fault() && results.counts.subscriptions.contains_key(&default.subscription())
+    };
+    results.compares_results(rule) || DefaultRule::named(rule).is_some_and(is_automatic)
 }

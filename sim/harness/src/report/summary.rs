@@ -9,7 +9,7 @@ use holdover_events::text::{one_line, printable};
 use holdover_history::check::Harm;
 
 use super::detail::Detail;
-use super::{clients, core_faults, next_step, questions};
+use super::{clients, core_faults, next_step, questions, unchecked_plans};
 use crate::count::counted;
 use crate::rule::{MissingReceipt, is_subscription_of};
 use crate::run::{FailureSite, Reach};
@@ -203,13 +203,18 @@ pub(super) fn known(results: &Results) -> impl Iterator<Item = String> {
     occurred.map(move |(known, runs)| format!("KNOWN {known} in {runs} of {all}: {}", known.reason))
 }
 
-/// A line for each unusable shard, each saved plan that still fails, and each known failure.
+/// A line for each unusable shard, each saved plan that still fails or tests nothing, and each known failure.
 fn problems(results: &Results) -> String {
     let shards = results.shard_problems.iter().map(|problem| format!("INCOMPLETE: {problem}"));
     let failed = results.corpus.iter().filter(|replay| replay.has_failed);
     let plans = failed
         .map(|replay| format!("saved plan {} fails: {}", replay.file.display(), replay.found));
-    shards.chain(plans).chain(known(results)).map(|line| one_line(&line) + "\n").collect()
+    shards
+        .chain(plans)
+        .chain(unchecked_plans::lines(results))
+        .chain(known(results))
+        .map(|line| one_line(&line) + "\n")
+        .collect()
 }
 
 /// The bound on the failure rate of a passing sweep.
@@ -315,8 +320,10 @@ fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) ->
         None => "",
     };
     let test = worst.test.as_ref().map(|test| format!(", in the test {test}")).unwrap_or_default();
+    let doubt =
+        if results.is_unconfirmed(worst.run) { "; unconfirmed, so replay its plan" } else { "" };
     let line = format!(
-        "{} in {} of {} runs, first in {}{}{harm}{test}",
+        "{} in {} of {} runs, first in {}{}{harm}{test}{doubt}",
         worst.finding,
         results.failures_like(&worst.finding, worst.run),
         results.counts.runs,

@@ -30,6 +30,7 @@ pub(crate) mod clues;
 mod conformance;
 #[cfg(feature = "model")]
 mod design_source;
+mod events_only;
 mod evidence;
 mod fields;
 mod invariants;
@@ -79,6 +80,7 @@ pub use witness::Claim;
 use crate::world::guest::IntoGuest;
 use crate::world::{Record, World};
 use addendum::Addendum;
+use events_only::EventsOnly;
 
 /// The rule that ties a model check to the code.
 pub(crate) const AS_DESIGNED: &str = "as-designed";
@@ -148,6 +150,11 @@ pub trait Judge {
     /// Checks the final state.
     fn ends(&mut self) -> Result<(), Broken> {
         Ok(())
+    }
+
+    /// Whether [`ends`](Self::ends) checks the result of the whole workload, although it has no goal.
+    fn checks_result(&self) -> bool {
+        false
     }
 
     /// Whether an operation still lacks its last receipt. Unlike a liveness goal, this prolongs only a run
@@ -375,9 +382,14 @@ impl Rules {
             judge.is_settled().is_some()
                 || judge.wants_inspection()
                 || judge.final_program().is_some()
-                || judge.result_command().is_some()
+                || judge.checks_result()
         });
         self.demands().into_iter().map(|demand| demand.name).collect()
+    }
+
+    /// The same rules for a workload that was cut short, whose end they cannot judge.
+    pub(crate) fn without_final_checks(self) -> Self {
+        self.map(|judge| Box::new(EventsOnly(judge)))
     }
 
     /// Whether every liveness goal is met.
@@ -770,6 +782,10 @@ impl<S: 'static> Judge for Rule<S> {
         let verdict =
             reached.and_then(|()| self.end.as_ref().map_or(Ok(()), |end| end(&mut self.state)));
         verdict.map_err(|explanation| self.broken(explanation))
+    }
+
+    fn checks_result(&self) -> bool {
+        self.end.is_some()
     }
 
     fn is_settled(&self) -> Option<bool> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover_history::check::Remark;
+use holdover_history::check::{NotJudged, Remark};
 use serde::{Deserialize, Serialize};
 
 use super::diagnosis::Diagnosis;
@@ -17,7 +17,6 @@ use crate::world::World;
 
 /// The activity of the system's hosts in one or more runs.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact")]
 pub(crate) struct Activity {
     /// Whether a host sent a packet or evaluated an assertion, or a Rust host wrote a file.
     pub(crate) has_acted: bool,
@@ -64,6 +63,9 @@ pub(crate) struct Activity {
     /// The sites of a sweep's failures, by the index of the run.
     #[serde(default, rename = "offenders")]
     pub(crate) failure_sites: BTreeMap<u64, FailureSite>,
+    /// The indices of the failing runs that were not repeated, because the sweep was interrupted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) unconfirmed_runs: BTreeSet<u64>,
     /// The impact of a single run's failure, if an automatic rule has found it.
     #[serde(skip)]
     pub(crate) impact: Option<Impact>,
@@ -83,9 +85,12 @@ pub(crate) struct Activity {
     /// The number of runs with each [missing receipt](crate::rule::missing_receipt).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) unknown_runs: BTreeMap<String, u64>,
-    /// Whether a single run was a race or a takeover, which ends its workload early.
+    /// The rules by which a single run with faults could not be judged, or only in part.
     #[serde(skip)]
-    pub(crate) is_staged: bool,
+    pub(crate) unjudged_rules: BTreeMap<String, NotJudged>,
+    /// The reason why the race or the takeover of a single run has not taken place.
+    #[serde(skip)]
+    pub(crate) unstaged: Option<NotJudged>,
     /// What the checks of a single run have noted.
     #[serde(skip)]
     pub(crate) remarks: Vec<Remark>,
@@ -114,6 +119,15 @@ impl Activity {
             activity.add_term(rule, term, closest);
         }
         activity
+    }
+
+    /// The reason why a single run says nothing at all about a rule, if so.
+    pub(crate) fn ignorance_of(&self, rule: &str) -> Option<NotJudged> {
+        let has_witness = self.witnesses.has_claim(rule) && self.witnesses.gap(rule).is_none();
+        if self.judged_runs.get(rule) == Some(&1) || has_witness {
+            return self.unstaged;
+        }
+        self.unstaged.or(self.unjudged_rules.get(rule).copied())
     }
 
     /// Names the sites of a single run's failures as the listing of the system's sites does.
@@ -151,6 +165,7 @@ impl Activity {
         self.core_results.extend(other.core_results);
         self.failure_sites.extend(other.failure_sites);
         self.impacts.extend(other.impacts);
+        self.unconfirmed_runs.extend(other.unconfirmed_runs);
         for (index, runs) in other.known_runs {
             *self.known_runs.entry(index).or_default() += runs;
         }

@@ -2,7 +2,8 @@
 //!
 //! A run usually ends seconds after its workload, when a crash loop still looks like a server that
 //! waits for a dependency. So a run in which a server has failed since healing continues until that
-//! server has recovered or has used up the system's settle timeout. Other runs are not extended.
+//! server has recovered or has used up the system's settle timeout. Other runs are not extended. A client
+//! that waits for such a server changes neither the pace of its restarts nor the finding.
 
 use std::time::Duration;
 
@@ -20,6 +21,9 @@ const RESTARTS_PER_TIMEOUT: u32 = 30;
 
 /// The interval at which the servers are examined.
 const STEP: Duration = Duration::from_millis(250);
+
+/// The same while clients wait, which is in most runs.
+const LOOK_STEP: Duration = Duration::from_secs(2);
 
 /// The rule that a program breaks when it exceeds one of its limits.
 const WITHIN_LIMITS: &str = "within-limits";
@@ -76,13 +80,49 @@ pub(super) fn describe(world: &World) -> String {
     streaks.iter().filter(|streak| streak.is_loop(STEP)).map(describe).collect()
 }
 
+/// Runs until the clients have ended, or until `deadline`. Programs that are in a loop meanwhile restart ever less often.
+pub(super) fn wait_for_clients(
+    world: &mut World,
+    deadline: Duration,
+    settles_within: Duration,
+) -> RunEnd {
+    if !world.programs().is_empty() {
+        let delay_max = settles_within / RESTARTS_PER_TIMEOUT;
+        let waits_since = world.now();
+        while world.now() + LOOK_STEP < deadline {
+            let end = world.run_until_clients_end(world.now() + LOOK_STEP);
+            if end != RunEnd::Deadline {
+                return end;
+            }
+            let streaks = world.failing_servers(|server| Streak::of(&server, waits_since));
+            if streaks.iter().any(|streak| streak.is_loop(STEP)) {
+                world.back_off_programs(delay_max);
+                break;
+            }
+        }
+    }
+    world.run_until_clients_end(deadline)
+}
+
+/// The loop of a server that has kept failing for most of the time for which clients have waited in vain.
+pub(super) fn behind_stuck_clients(world: &World, waited: Duration) -> Option<RunEnd> {
+    if has_lost_host(world) {
+        return None;
+    }
+    let since = world.now().saturating_sub(waited);
+    let streaks = world.failing_servers(|server| Streak::of(&server, since));
+    Some(streaks.iter().find(|streak| streak.is_loop(waited / 2))?.finding(world))
+}
+
+/// A server cannot be expected to recover from the permanent loss of its dependency.
+fn has_lost_host(world: &World) -> bool {
+    world.faults_fired().iter().any(|fired| fired.fault.takes_away().is_some())
+}
+
 /// Runs until every server has recovered, or one is in a loop, or its restarts are too slow to tell.
 pub(super) fn watch(world: &mut World, healed_at: Duration, settles_within: Duration) -> RunEnd {
     let streaks = |world: &World| world.failing_servers(|server| Streak::of(&server, healed_at));
-    // A server cannot be expected to recover from the permanent loss of its dependency.
-    if streaks(world).is_empty()
-        || world.faults_fired().iter().any(|fired| fired.fault.takes_away().is_some())
-    {
+    if streaks(world).is_empty() || has_lost_host(world) {
         return RunEnd::Deadline;
     }
     world.back_off_programs(settles_within / RESTARTS_PER_TIMEOUT);

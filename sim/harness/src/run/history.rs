@@ -96,6 +96,7 @@ pub(super) fn of(
     stand_ins: &[StandIn],
     webhook_sources: &WebhookSources,
     file_writes: Vec<RowWrite>,
+    has_failed_client: bool,
 ) -> History {
     let hosts = world.hosts();
     let replicas = replicas(&hosts);
@@ -136,7 +137,7 @@ pub(super) fn of(
         replicas,
         syncs_ns: sights.syncs_ns.clone(),
         stops_ns: sights.stops_ns.clone(),
-        has_failed_client: world.has_failed_client(),
+        has_failed_client,
         start_unix_ns: world.start_unix_ns(),
         clocks: sights.clocks.clone(),
         end_ns: nanoseconds(world.now()),

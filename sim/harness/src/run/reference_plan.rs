@@ -12,6 +12,7 @@ use crate::random::Seed;
 use crate::run::is_inspector;
 use crate::run::timetable::Timetable;
 use crate::system::AnySystem;
+use crate::system::references::Skip;
 use crate::world::{HostFacts, LinkProfile, Order, RecordedRequest};
 
 /// The time that a reference gives jobs which outlast their clients. The settle timeout limits it.
@@ -69,6 +70,8 @@ pub(crate) struct ReferencePlan {
     pub(super) wait: Duration,
     /// The run lasts at least until this time.
     pub(super) until: Duration,
+    /// The skips of the run with which it is compared, up to that time.
+    pub(super) skips: Vec<Skip>,
     /// How far the clocks are set.
     pub(super) clock_step_us: i64,
     /// Whether it runs the commands of `same-result` rules.
@@ -116,6 +119,7 @@ impl ReferencePlan {
             denials: Vec::new(),
             wait: wait + WAIT_STEP * index.into(),
             until: Duration::ZERO,
+            skips: Vec::new(),
             clock_step_us: if let Timing::Clocks { by_us } = timing { by_us } else { 0 },
             has_outputs: true,
             shares_boots: index == 0,
@@ -133,6 +137,7 @@ impl ReferencePlan {
             denials: Vec::new(),
             wait,
             until: Duration::ZERO,
+            skips: Vec::new(),
             clock_step_us: 0,
             has_outputs: false,
             shares_boots: true,

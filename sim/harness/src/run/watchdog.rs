@@ -2,6 +2,8 @@
 //!
 //! A thread that neither returns nor yields cannot be interrupted. The watchdog reports its seed
 //! and host and abandons it. The thread keeps running until the process exits.
+//!
+//! Only the time of the system's setup, its hosts and its own rules counts. holdover's comparisons have no limit.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
@@ -74,7 +76,7 @@ impl Watchdog {
         };
         let is_same = self.pulse.as_ref().is_some_and(|known| Arc::ptr_eq(known, pulse));
         let beats = pulse.beats();
-        if !is_same || beats != self.beats || pulse.awaits_setup() {
+        if !is_same || beats != self.beats || !pulse.is_watched() || pulse.awaits_setup() {
             self.pulse = Some(Arc::clone(pulse));
             self.beats = beats;
             self.since = Instant::now();
@@ -199,7 +201,7 @@ fn guard<T: Default + Send + 'static>(
     run: impl FnOnce(&Busy<()>) -> Result<(Run, T), PlanError> + Send + 'static,
 ) -> Result<(Run, T), PlanError> {
     let busy = Arc::new(Busy::default());
-    busy.begin((), Arc::default());
+    busy.begin((), Pulse::of_setup());
     let (running, ended) = mpsc::channel::<()>();
     let runner = thread::spawn({
         let busy = Arc::clone(&busy);
@@ -215,4 +217,42 @@ fn guard<T: Default + Send + 'static>(
         }
     }
     runner.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rule::Rule;
+    use crate::search::quiet;
+
+    const LIMIT: Duration = Duration::from_secs(1);
+
+    fn shop() -> crate::system::SystemBuilder {
+        crate::system("shop", |world| {
+            world.client("buyer", || async { holdover_engine::emit("paid") })
+        })
+    }
+
+    #[test]
+    fn work_between_the_steps_of_a_world_is_no_hang() {
+        let system = AnySystem::from(shop());
+        let slow_check = |_: &mut World| |_: &mut World, _: &Run| thread::sleep(2 * LIMIT);
+        let (run, checked) =
+            observe(&system, &quiet(system.simplest()), LIMIT, slow_check).unwrap();
+        assert_eq!((run.finding, checked), (None, Some(())));
+    }
+
+    #[test]
+    fn a_rule_that_never_ends_is_a_hang() {
+        let endless = || {
+            Rule::new("endless", "It ends.", ()).at_end(|()| {
+                loop {
+                    thread::park()
+                }
+            })
+        };
+        let system = AnySystem::from(shop().rule(endless));
+        let run = run(&system, &quiet(system.simplest()), LIMIT, |_| ()).unwrap();
+        assert!(matches!(run.finding, Some(Finding::Hang { .. })), "{:?}", run.finding);
+    }
 }

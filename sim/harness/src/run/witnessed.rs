@@ -56,6 +56,7 @@ impl Witnessed {
                         &stand_ins,
                         &sources,
                         Vec::new(),
+                        world.has_failed_client(),
                     );
                     calls.retain(is_own_call);
                     (history, calls, capture.secrets(), Some(Policy::of(world)))

@@ -44,6 +44,7 @@ pub(super) struct Summary {
     advice: Option<String>,
     /// Each event that a rule subscribes to, and whether it was received.
     heard: Vec<(String, bool)>,
+    is_unconfirmed: bool,
 }
 
 impl Summary {
@@ -73,7 +74,13 @@ impl Summary {
             divergence,
             advice: None,
             heard,
+            is_unconfirmed: false,
         }
+    }
+
+    /// Marks a failing run that has yet to be repeated. Another summary of it follows, unless the sweep is interrupted.
+    pub(super) fn unconfirmed(self) -> Self {
+        Self { is_unconfirmed: true, ..self }
     }
 
     pub(super) fn hung(origin: Origin, plan: Plan, host: String, after: Duration) -> Self {
@@ -177,6 +184,8 @@ pub(super) struct Collector {
     mix: Mix,
     out_of_turn: BTreeMap<u64, Summary>,
     failed_out_of_turn: usize,
+    /// These count only if the sweep ends first. A checkpoint omits them, so a resumed sweep makes them again.
+    unconfirmed: BTreeMap<u64, Summary>,
     /// The first failure of each finding and site to arrive, even out of turn.
     pub(super) first_failures: Vec<(Failure, Option<FailureSite>)>,
     /// The number of runs that count after the last failure at a new site, if limited.
@@ -207,6 +216,7 @@ impl Collector {
             mix: sweep.mix,
             out_of_turn: BTreeMap::new(),
             failed_out_of_turn: 0,
+            unconfirmed: BTreeMap::new(),
             first_failures: Vec::new(),
             runs_after_failure: None,
             has_rules: false,
@@ -253,6 +263,11 @@ impl Collector {
             };
             self.first_failures.push((failure, summary.activity.failure_site.clone()));
         }
+        if summary.is_unconfirmed {
+            self.unconfirmed.insert(run, summary);
+            return;
+        }
+        self.unconfirmed.remove(&run);
         self.failed_out_of_turn += usize::from(summary.is_failure());
         self.out_of_turn.insert(run, summary);
         while !self.is_full()
@@ -309,6 +324,9 @@ impl Collector {
             activity.core_faults = 1;
             activity.core_results.insert(index, finding.is_some());
         }
+        if summary.is_unconfirmed {
+            activity.unconfirmed_runs.insert(run);
+        }
         activity.follow_ups = feedback.is_follow_up.into();
         activity.failure_sites.extend(activity.failure_site.take().map(|site| (run, site)));
         activity.impacts.extend(activity.impact.take().map(|impact| (run, impact)));
@@ -352,6 +370,7 @@ impl Collector {
         matrix_cells: u64,
         wall: Duration,
     ) -> (Outcome, Collected) {
+        self.out_of_turn.append(&mut self.unconfirmed);
         for (run, summary) in std::mem::take(&mut self.out_of_turn) {
             if !self.is_full() {
                 self.count(run, summary);

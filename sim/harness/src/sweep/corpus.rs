@@ -3,7 +3,6 @@
 //! A saved plan keeps its meaning when the generator changes, but its exact run may still change
 //! with the code. Only the verdict counts, and a failure that no longer reproduces is examined.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -73,15 +72,6 @@ impl Corpus {
             system.renew(&mut saved.plan.work);
         }
         self
-    }
-
-    /// Counts the plans that [`of`](Self::of) leaves out, by the name of their system.
-    pub fn other_systems(&self, system: &AnySystem) -> BTreeMap<String, u64> {
-        let (own, mut counts) = (system.name(), BTreeMap::new());
-        for (_, saved) in self.plans.iter().filter(|(_, saved)| saved.system != own) {
-            *counts.entry(saved.system.clone()).or_default() += 1;
-        }
-        counts
     }
 
     /// Like [`of`](Self::of), for the reference system under `design`.
@@ -177,12 +167,20 @@ impl Replayed {
 
     /// Rewrites the file if its verdict is unchanged but its digest, format or programs are outdated,
     /// or a fault can be anchored to a site. If only a nearby run fails, that run is saved. Returns
-    /// whether the file was rewritten, which a handwritten one never is.
+    /// whether the file was rewritten. Any plan also gets the system's name, which is the only change to a handwritten one.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn update(&self, system: &AnySystem) -> Result<bool, PlanError> {
+        let is_renamed = self.shown.saved.system != system.name();
+        if is_renamed {
+            SavedPlan::rename_system(&self.file, &system.name())?;
+        }
+        Ok(self.refresh(system)? || is_renamed)
+    }
+
+    fn refresh(&self, system: &AnySystem) -> Result<bool, PlanError> {
         let Shown { saved, run, .. } = &self.shown;
         if !self.standing().is_refound() || saved.is_handwritten() || self.shown.is_known() {
             return Ok(false);

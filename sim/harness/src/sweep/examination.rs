@@ -9,16 +9,18 @@ use std::time::Duration;
 
 use holdover_events::parallel;
 use holdover_events::text::one_line;
+use holdover_history::check::NotJudged;
 use serde::{Deserialize, Serialize};
 
 use super::Install;
+use crate::check::wording::remarks::clause;
 use crate::fault::Trigger;
 use crate::plan::notes::Note;
 use crate::plan::{Expected, NOTHING, Plan, SavedPlan};
 use crate::policy::Policy;
 use crate::rule::witness::Witnesses;
 use crate::rule::{Absence, is_subscription_of};
-use crate::run::{self, Finding, Run, watchdog};
+use crate::run::{self, Activity, Finding, Run, watchdog};
 use crate::search::nearby::{Nearby, Neighbourhood};
 use crate::system::AnySystem;
 use crate::wire::Site;
@@ -36,7 +38,7 @@ pub enum PlanStatus {
     StillFails,
     /// The faults were injected at their sites, and the plan and all nearby ones hold.
     Fixed,
-    /// The plan no longer tests anything, because a fault's site or the broken rule has gone.
+    /// The plan no longer tests anything, because a fault's site or the broken rule has gone, or its run cannot be judged.
     Stale,
     /// The plan fails only in a way that the system lists as a [known failure](crate::rule::KnownFailure).
     Known,
@@ -90,6 +92,11 @@ pub(super) fn is_needed(saved: &SavedPlan, run: &Run) -> bool {
     run.finding.is_none() && saved.expected.finding != NOTHING && has_code_changed
 }
 
+/// The reason why a plan is stale if its run passes for want of a verdict.
+pub(super) fn unjudged(reason: NotJudged) -> String {
+    format!("its run was not judged, because {}", clause(reason))
+}
+
 /// Examines plans of one system.
 pub(super) struct Examiner<'a> {
     pub(super) system: &'a AnySystem,
@@ -101,7 +108,12 @@ pub(super) struct Examiner<'a> {
 
 impl Examiner<'_> {
     /// Tries the plans near `saved`, whose `run` holds. Also returns the one that fails, if any.
-    pub(super) fn examine(&self, saved: &SavedPlan, run: &Run) -> (Examination, Option<Plan>) {
+    pub(super) fn examine(
+        &self,
+        saved: &SavedPlan,
+        run: &Run,
+        activity: &Activity,
+    ) -> (Examination, Option<Plan>) {
         let Self { system, hosts, hang_after, .. } = *self;
         let (count, jobs) = self.budget(&saved.plan);
         let plans =
@@ -141,8 +153,9 @@ impl Examiner<'_> {
             return still_fails(nearby, nearby_runs);
         }
         let finding = &saved.expected.finding;
+        let gap = reach.rule_gap(system, run).or_else(|| reach.site_gap());
         let (status, reason) = if let Some(gap) =
-            reach.rule_gap(system, run).or_else(|| reach.site_gap())
+            gap.or_else(|| activity.ignorance_of(finding).map(unjudged))
         {
             (PlanStatus::Stale, format!("{gap}, so the plan no longer tests `{finding}`"))
         } else {

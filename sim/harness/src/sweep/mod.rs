@@ -46,6 +46,7 @@ mod seeds;
 #[doc(hidden)]
 pub mod shard;
 mod shown;
+pub(crate) mod skipped;
 mod strict;
 mod strikes;
 mod tally;
@@ -53,7 +54,7 @@ mod unshrunk;
 pub(crate) mod verdict;
 mod witnesses;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
@@ -84,6 +85,8 @@ pub use seeds::{Asked, SeedsError, parse_seeds};
 pub use shown::completed;
 pub(crate) use shown::is_unheard;
 pub use shown::{Shown, replay, replay_with, save};
+#[doc(hidden)]
+pub use skipped::SkippedPlans;
 pub use strikes::{Strikes, Tried};
 pub use tally::{Reached, Tally};
 #[doc(hidden)]
@@ -445,18 +448,6 @@ impl Sweep {
         shard: Option<search::Shard>,
     ) -> Result<Vec<Replayed>, PlanError> {
         if is_first(shard) { self.replay_corpus() } else { Ok(Vec::new()) }
-    }
-
-    /// Counts the plans that [`replay_corpus_in`](Self::replay_corpus_in) skips, by their system.
-    #[doc(hidden)]
-    pub fn other_systems_in(
-        &self,
-        shard: Option<search::Shard>,
-    ) -> Result<BTreeMap<String, u64>, PlanError> {
-        let Some(directory) = self.corpus.as_ref().filter(|_| is_first(shard)) else {
-            return Ok(BTreeMap::new());
-        };
-        Ok(Corpus::load(directory)?.other_systems(&self.system))
     }
 
     /// Generates the plan of a random seed.

@@ -1,6 +1,9 @@
 //! A single run with the faults that a user asks for, as `holdover run` makes it.
 
+use std::collections::BTreeMap;
 use std::sync::mpsc;
+
+use holdover_history::check::NotJudged;
 
 use super::completion::Completer;
 use super::counts::Counts;
@@ -9,12 +12,14 @@ use super::injection::Injections;
 use super::results::{Definition, Ending};
 use super::shown::{anchored, repeat, save_run};
 use super::{Results, Shown, Tally};
+use crate::check::wording::remarks::clause;
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
-use crate::plan::{Plan, PlanError};
+use crate::plan::{Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::run::addresses;
 use crate::run::watchdog::{self, HANG_AFTER};
 use crate::search::{BlindSpot, census, in_process, quiet, unused};
+use crate::stand_in::facts::Fact;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::wire::WrittenFault;
@@ -29,8 +34,8 @@ pub struct Once {
     pub(crate) missed: Vec<String>,
     /// The run as a sweep of one, which decides whether a rule was checked.
     pub(crate) results: Results,
-    /// The rules that a race or a takeover leaves out.
-    pub(crate) skipped_rules: Vec<String>,
+    /// The rules that could not judge the run, or only a part of it.
+    pub(crate) unjudged_rules: BTreeMap<String, NotJudged>,
     /// The advice on names and addresses that no host serves.
     pub(crate) address_advice: String,
     /// The notes on hosts that a fault-free run did not use.
@@ -62,7 +67,7 @@ impl Once {
     }
 
     /// Runs a plan, which `watch` may observe. A run that fails or `is_saved` is repeated unobserved, to
-    /// confirm that it replays.
+    /// confirm that it replays. A failure is given to `on_failure` before that.
     ///
     /// # Errors
     ///
@@ -72,6 +77,7 @@ impl Once {
         plan: &Plan,
         is_saved: bool,
         watch: impl FnOnce(&mut World) + Send + 'static,
+        on_failure: impl FnOnce(SavedPlan),
     ) -> Result<Self, PlanError> {
         let (injections, recorder) = (Injections::default(), Recorder::default());
         let observers = (injections.clone(), recorder.clone());
@@ -104,11 +110,7 @@ impl Once {
             situations: Tally::new(&[]),
             ..Counts::default()
         };
-        let skipped_rules = if activity.is_staged {
-            system.rules(&plan.work)?.into_final_rules()
-        } else {
-            Vec::new()
-        };
+        let unjudged_rules = std::mem::take(&mut activity.unjudged_rules);
         counts.situations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;
@@ -128,6 +130,9 @@ impl Once {
         let results =
             Results { definition, counts, ending: Ending::Complete, ..Results::unstarted("") };
         let plan = anchored(plan, &run, &injections.capture);
+        if run.finding.is_some() {
+            on_failure(save_run(system, &plan, &run));
+        }
         let (run, divergence) = if is_saved || run.finding.is_some() {
             let _chore = run.finding.is_some().then(|| system.chores().begin(Chore::Confirmation));
             repeat(recorder.finish(run), system, &plan, |_, _| (), HANG_AFTER)?
@@ -139,7 +144,7 @@ impl Once {
             shown,
             missed,
             results,
-            skipped_rules,
+            unjudged_rules,
             address_advice: advice.try_recv().map(|words| words()).unwrap_or_default(),
             unused_hosts: unused::notes(&[&census]),
         })
@@ -151,7 +156,7 @@ impl Once {
         system.chores().describe()
     }
 
-    /// Whether the run passed, every fault took effect and every required rule was checked.
+    /// Whether the run passed, every fault took effect and every rule that applies could judge it.
     pub fn holds(&self) -> bool {
         self.shown.run.finding.is_none()
             && self.shown.divergence.is_none()
@@ -166,9 +171,34 @@ impl Once {
     /// The reason why a run without a failure still does not pass, if any.
     pub(crate) fn shortfall(&self) -> Option<String> {
         match self.missed.len() {
-            0 => self.results.shortfall(),
+            0 if self.shown.run.finding.is_some() => None,
+            0 => self.results.shortfall().or_else(|| self.unjudged_part()),
             1 => Some("a fault did not take effect".into()),
             count => Some(format!("{count} faults did not take effect")),
+        }
+    }
+
+    /// Names the first part of the run that could not be judged. The report's other lines have the details.
+    fn unjudged_part(&self) -> Option<String> {
+        let results = &self.results;
+        let of_fact = |(.., fact): &(_, _, Fact)| match fact {
+            Fact::UnjudgedRace { .. } | Fact::SerialServer => Some("its race was not judged"),
+            Fact::UnjudgedTakeover { .. } => Some("its takeover was not judged"),
+            Fact::UnjudgedRetry { .. } => Some("the retry of a failed request was not judged"),
+            Fact::NoReference if results.counts.runs_with_faults > 0 => {
+                Some("too few fault-free runs passed to judge its effects")
+            }
+            _ => None,
+        };
+        if !results.blind_rules().is_empty() || results.missing_receipts().next().is_some() {
+            Some("a rule lacks the receipts that it needs".into())
+        } else if results.unread_state().next().is_some() {
+            Some("some of its state could not be read".into())
+        } else if let Some(part) = results.stand_in_facts().find_map(of_fact) {
+            Some(part.into())
+        } else {
+            let (rule, reason) = self.unjudged_rules.first_key_value()?;
+            Some(format!("the rule {rule} could not judge the run, because {}", clause(*reason)))
         }
     }
 }

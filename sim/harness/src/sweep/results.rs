@@ -14,6 +14,7 @@ use super::digests::RunDigests;
 use super::outcome;
 use super::questions::QuestionPlan;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, ReplayRecord};
+use super::skipped::RenamedPlan;
 use super::{EndsAt, Outcome, Replayed, Sweep};
 use crate::fault::FaultName;
 use crate::interface::Interface;
@@ -151,7 +152,9 @@ pub struct Results {
     pub corpus: Vec<ReplayRecord>,
     /// The number of plans in the corpus that belong to each other system.
     #[serde(default)]
-    pub other_systems: BTreeMap<String, u64>,
+    pub(crate) other_systems: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) renamed_plans: Vec<RenamedPlan>,
     /// An example of each class of failures.
     pub classes: Vec<ClassRecord>,
     pub(crate) caveats: Vec<String>,
@@ -180,6 +183,7 @@ impl Results {
             divergences: Vec::new(),
             corpus: Vec::new(),
             other_systems: BTreeMap::new(),
+            renamed_plans: Vec::new(),
             classes: Vec::new(),
             caveats: Vec::new(),
             digest: [0; 32],
@@ -297,6 +301,11 @@ impl Results {
     /// The site of the failure of the run with this index.
     pub(crate) fn failure_site(&self, run: u64) -> Option<&FailureSite> {
         self.counts.situations.failure_site(run)
+    }
+
+    /// Whether an interrupt came before the failing run with this index had been repeated.
+    pub(crate) fn is_unconfirmed(&self, run: u64) -> bool {
+        self.counts.situations.activity().is_some_and(|all| all.unconfirmed_runs.contains(&run))
     }
 
     /// The first failure of each finding and site.

@@ -21,7 +21,7 @@ use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::wire::Capture;
-use crate::world::machine;
+use crate::world::{Pulse, machine};
 
 /// A thread and its watchdog.
 struct Worker {
@@ -69,10 +69,7 @@ pub(super) fn run(
     loop {
         // Returns immediately once all threads have ended.
         match summaries.recv_timeout(watchdog::LOOKS_EVERY) {
-            Ok((run, summary)) => {
-                collector.add(run, summary);
-                collector.extend(summaries.try_iter());
-            }
+            Ok(first) => collector.extend([first].into_iter().chain(summaries.try_iter())),
             Err(_) if workers.iter().all(|worker| worker.thread.is_finished()) => break,
             Err(_) => {}
         }
@@ -140,8 +137,8 @@ impl Shared {
             }
             let (origin, plan) = self.search.plan(run);
             // The system's setup runs before its world has a pulse.
-            busy.begin(run, Arc::default());
-            let Some(summary) = self.run(run, origin, plan, busy) else { return };
+            busy.begin(run, Pulse::of_setup());
+            let Some(summary) = self.run(run, origin, plan, busy, done) else { return };
             busy.end();
             if self.sweep.may_be_disturbed() {
                 return;
@@ -164,7 +161,14 @@ impl Shared {
     }
 
     /// A failure counts even if examining it panics. A pass then does not, so a resumed shard repeats it.
-    fn run(&self, number: u64, origin: Origin, plan: Plan, busy: &Busy<u64>) -> Option<Summary> {
+    fn run(
+        &self,
+        number: u64,
+        origin: Origin,
+        plan: Plan,
+        busy: &Busy<u64>,
+        done: &mpsc::Sender<(u64, Summary)>,
+    ) -> Option<Summary> {
         let sweep = &self.sweep;
         let remarks = RemarkWatch::default();
         let run = |system: &AnySystem, plan: &Plan, capture: Option<&Capture>| {
@@ -201,6 +205,15 @@ impl Shared {
         if let Some(sites) = sweep.guide.survey().map(Survey::sites) {
             let labels: Vec<_> = sites.iter().map(|site| &*site.label).collect();
             activity.name_sites_as_in(&labels);
+        }
+        // A signal during the further runs must not lose the failure.
+        if run.finding.is_some()
+            && (needs_confirmation || sweep.checks_determinism)
+            && !sweep.may_be_disturbed()
+        {
+            let result = (reached.clone(), activity.clone());
+            let summary = Summary::new(origin, plan.clone(), run.clone(), result, None);
+            let _ = done.send((number, summary.unconfirmed()));
         }
         let examined = self.guarded(|| {
             let feedback = self.search.feedback(number, (origin, &plan), &run, recording);

@@ -9,6 +9,7 @@ use super::examination::{self, Examination, Examiner, PlanStatus};
 use super::injection::Injections;
 use super::questions::ReplayedQuestions;
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
+use crate::fault::Trigger;
 use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
@@ -16,7 +17,7 @@ use crate::rule::{KnownFailure, is_subscription_of};
 use crate::run::{Activity, Finding, Run, watchdog};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
-use crate::wire::{Capture, Site};
+use crate::wire::Capture;
 use crate::world::World;
 
 /// A run with everything that a report needs.
@@ -222,7 +223,7 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
     if let Some(reason) = run.finding.is_none().then(|| known_reason(examiner, &saved)).flatten() {
         Examination { status: PlanStatus::Known, nearby_runs: 0, reason }.record_in(&mut saved);
     } else if divergence.is_none() && examination::is_needed(&saved, &run) {
-        let (examination, failing) = examiner.examine(&saved, &run);
+        let (examination, failing) = examiner.examine(&saved, &run, &activity);
         examination.record_in(&mut saved);
         if let Some(plan) = failing {
             (run, divergence, activity) = run_twice(&plan, Injections::default())?;
@@ -232,7 +233,15 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
             (saved, divergence) = (saved.with_plan(plan), divergence.or(unexplained));
         }
     } else if run.finding.is_none() {
-        let reason = gaps(system, &saved, &run, &injections)?.join(", and ");
+        let mut gaps = gaps(system, &saved, &run, &injections)?;
+        if gaps.is_empty() {
+            // No one rule is this plan's, so it is expected to hold by all.
+            let mut rules = activity.unjudged_rules.keys();
+            let reason =
+                activity.unstaged.or_else(|| rules.find_map(|rule| activity.ignorance_of(rule)));
+            gaps.extend(reason.map(examination::unjudged));
+        }
+        let reason = gaps.join(", and ");
         if !reason.is_empty() {
             Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
         }
@@ -282,11 +291,13 @@ fn gaps(
 ) -> Result<Vec<String>, PlanError> {
     let mut missed = injections.missed(&saved.plan, run);
     if !saved.is_handwritten() {
-        // Generated faults often have no effect. Only a site that has gone shows that the plan is stale.
+        // Generated faults often have no effect. Only a request or an event that has gone shows that the plan is stale.
         let unused: Vec<_> = Note::NotInjected.read(&saved.told).collect();
         missed.retain(|index, _| {
-            Site::of(&saved.plan.faults[*index].trigger).is_some()
-                && !is_injected(run, *index)
+            matches!(
+                saved.plan.faults[*index].trigger,
+                Trigger::Point { .. } | Trigger::Event { .. }
+            ) && !is_injected(run, *index)
                 && !unused.contains(&&*(index + 1).to_string())
         });
         return Ok(missed.into_values().collect());

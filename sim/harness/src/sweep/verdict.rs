@@ -3,6 +3,8 @@
 //! A sweep without a failure passes only if it could have failed. [`Outcome`] and [`Results`] share
 //! this one definition.
 
+use std::path::Path;
+
 use holdover_events::invariant::Need;
 use serde::Serialize;
 
@@ -139,6 +141,26 @@ impl Results {
             self.source_change()
                 .or_else(|| self.design_problems())
                 .or_else(|| self.has_failed_replay().then(|| "a saved plan still fails".into()))
+                .or_else(|| self.unchecked_plans())
+        }
+    }
+
+    /// The saved plans that were replayed and have tested nothing, each with the reason.
+    pub(crate) fn stale_plans(&self) -> impl Iterator<Item = (&Path, &str)> {
+        self.corpus.iter().filter_map(|replay| {
+            let stale =
+                replay.examination.as_ref().filter(|one| one.status == PlanStatus::Stale)?;
+            Some((&*replay.file, &*stale.reason))
+        })
+    }
+
+    fn unchecked_plans(&self) -> Option<String> {
+        match self.stale_plans().count() + self.renamed_plans.len() {
+            0 => None,
+            1 => Some("a saved plan no longer applies. Mend or retire it, as shown above".into()),
+            count => Some(format!(
+                "{count} saved plans no longer apply. Mend or retire them, as shown above"
+            )),
         }
     }
 
@@ -577,7 +599,7 @@ impl Results {
         })
     }
 
-    /// Describes the evidence that is missing, and the saved plans that tested nothing.
+    /// Describes the evidence that is missing.
     pub(crate) fn warnings(&self) -> Vec<String> {
         // Without a failure, the change is the verdict.
         let mut warnings = Vec::from_iter(self.source_change().filter(|_| !self.found_nothing()));
@@ -601,12 +623,6 @@ impl Results {
                  too short to meet it"
             )
         }));
-        for replay in &self.corpus {
-            let stale = replay.examination.as_ref().filter(|one| one.status == PlanStatus::Stale);
-            warnings.extend(stale.map(|stale| {
-                format!("saved plan {} is stale: {}", replay.file.display(), stale.reason)
-            }));
-        }
         warnings
     }
 

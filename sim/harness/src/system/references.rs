@@ -67,13 +67,20 @@ pub(crate) struct Rehearsal {
 /// What holdover has done during a stall, and must do in each repetition of it.
 #[derive(Clone, Copy)]
 pub(crate) enum Interlude {
-    Skip { at_ns: u64, by_ns: u64 },
+    Skip(Skip),
     ClientsStop { at_ns: u64 },
+}
+
+/// A jump of all clocks over idle time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Skip {
+    pub(crate) at_ns: u64,
+    pub(crate) by_ns: u64,
 }
 
 impl Interlude {
     pub(crate) fn at_ns(self) -> u64 {
-        let (Self::Skip { at_ns, .. } | Self::ClientsStop { at_ns }) = self;
+        let (Self::Skip(Skip { at_ns, .. }) | Self::ClientsStop { at_ns }) = self;
         at_ns
     }
 }

@@ -17,6 +17,7 @@ use super::not_judged::NotJudged;
 use super::outcome::{Halt, Outcome, Remark};
 use super::rule::{DefaultRule, RuleId};
 use super::table::{self, IfHalted, Setup, Stage};
+use super::takeover::Takeover;
 use crate::rules::missing::Notice;
 use crate::rules::{Doubt, keys};
 
@@ -66,19 +67,13 @@ impl Driver {
     }
 
     pub(super) fn with_checks(checks: Vec<(Stage, Box<dyn Check>)>) -> Self {
-        let ledgers = checks.into_iter().map(|(stage, check)| Ledger {
-            stage,
-            check,
-            rules: BTreeMap::new(),
-            excused: Vec::new(),
-            lacks_write: false,
-            is_settled: false,
-            is_unsure: false,
-            has_looked: false,
-            checked_rules: BTreeSet::new(),
-            remarks: BTreeSet::new(),
-        });
+        let ledgers = checks.into_iter().map(|(stage, check)| Ledger::new(stage, check));
         Self { ledgers: ledgers.collect(), failed: None, has_finished_jobs: false }
+    }
+
+    /// Adds the check of a takeover, which exists only once its experiment is over.
+    pub fn add_takeover(&mut self, takeover: Takeover) {
+        self.ledgers.push(Ledger::new(Stage::Takeover, Box::new(takeover)));
     }
 
     fn of_stage(&self, stage: Stage) -> Vec<usize> {
@@ -321,9 +316,30 @@ impl Driver {
         }
         judged
     }
+
+    /// Each rule by which some check could not judge this run, with the reason.
+    pub fn unjudged_rules(&self) -> impl Iterator<Item = (&RuleId, NotJudged)> {
+        let results = self.ledgers.iter().flat_map(|ledger| &ledger.rules);
+        results.filter_map(|(rule, result)| Some((rule, result.err()?)))
+    }
 }
 
 impl Ledger {
+    fn new(stage: Stage, check: Box<dyn Check>) -> Self {
+        Self {
+            stage,
+            check,
+            rules: BTreeMap::new(),
+            excused: Vec::new(),
+            lacks_write: false,
+            is_settled: false,
+            is_unsure: false,
+            has_looked: false,
+            checked_rules: BTreeSet::new(),
+            remarks: BTreeSet::new(),
+        }
+    }
+
     fn judge(&mut self, look: &Look<'_>) -> Result<Outcome, Halt> {
         let mut outcome = self.check.judge(look, look.run)?;
         // A late look seeks only new damage, so it takes nothing back.

@@ -18,6 +18,10 @@ pub enum NotJudged {
     SeveralOutcomes,
     /// A request that holdover has sent got no response, or its credentials had expired.
     Unanswered,
+    /// A race or a takeover has ended a client, and the rule expects the whole workload.
+    CutWorkload,
+    /// The rule also breaks without faults, if as much time is skipped.
+    SkippedTime,
     /// The fault of a takeover is at no step of a job.
     NoJobStep,
     /// Its plan has another fault too, which cannot be staged with it.

@@ -85,6 +85,11 @@ impl DefaultRule {
         self.definition().unchecked_reason
     }
 
+    /// Whether it only compares a run with references, and so has nothing to do in a run without faults.
+    pub fn needs_fault(self) -> bool {
+        !matches!(self, Self::EffectOnce | Self::OneIntentPerKey | Self::NoStaleEffect)
+    }
+
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|rule| rule.name() == name)
     }

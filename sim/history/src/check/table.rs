@@ -15,7 +15,6 @@ use super::rows::Rows;
 use super::rule::DefaultRule;
 use super::same_result::SameResult;
 use super::state::{FinalState, StateBeforeCleanup};
-use super::takeover::Takeover;
 
 /// What a run has that can be checked.
 #[derive(Default)]
@@ -34,7 +33,6 @@ pub struct Setup {
     /// The names of the `same-result` rules.
     pub result_rules: Vec<String>,
     pub race: Option<Race>,
-    pub takeover: Option<Takeover>,
 }
 
 pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
@@ -63,9 +61,6 @@ pub(super) fn checks(setup: Setup) -> Vec<(Stage, Box<dyn Check>)> {
     }
     if setup.has_retries {
         checks.push((Stage::Retry, Box::<Retry>::default()));
-    }
-    if let Some(takeover) = setup.takeover {
-        checks.push((Stage::Takeover, Box::new(takeover)));
     }
     if let Some(race) = setup.race {
         checks.push((Stage::Race, Box::new(race.clone())));

@@ -59,6 +59,10 @@ pub(crate) fn clause(reason: NotJudged) -> String {
         NotJudged::KnownFailure => "the run had a known failure",
         NotJudged::UnknownSender => "a missing write has no decoded request",
         NotJudged::OutOfTime => "it reached a limit before its work had had its time",
+        NotJudged::CutWorkload => "a race or a takeover ended the workload early",
+        NotJudged::SkippedTime => {
+            "skipping the wait for a long lease breaks it even without faults"
+        }
         NotJudged::NoJobStep => {
             "its fault is at no step that a worker makes after it has claimed a job"
         }

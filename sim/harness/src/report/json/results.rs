@@ -16,6 +16,7 @@ use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
 use crate::sweep::records::{ClassRecord, FailureRecord, ReplayRecord};
 use crate::sweep::shard::{ShardFile, ShardState};
+use crate::sweep::skipped::RenamedPlan;
 use crate::sweep::verdict::Verdict;
 use crate::system::Depth;
 
@@ -47,6 +48,8 @@ struct Report<'a> {
     /// The status of each entry of `corpus`.
     saved_plans: Vec<Examined<PlanFile<'a>>>,
     other_systems: &'a BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    renamed_plans: &'a [RenamedPlan],
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     occurrences: BTreeMap<&'a str, u64>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -66,6 +69,8 @@ struct LocatedFailure<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     test: Option<&'a str>,
     harm: Option<holdover_history::check::Harm>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unconfirmed: bool,
 }
 
 #[derive(Serialize)]
@@ -137,6 +142,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
             first_failing_run: results.probes + failure.run + 1,
             site: results.failure_site(failure.run).map(|site| &*site.label),
             harm: results.harm(failure.run),
+            unconfirmed: results.is_unconfirmed(failure.run),
             failure,
         });
     let failures = failures.collect();
@@ -171,6 +177,7 @@ fn report(results: &Results, shard: Option<&dyn erased_serde::Serialize>) -> Str
         caveats: &results.caveats,
         saved_plans: saved_plans.collect(),
         other_systems: &results.other_systems,
+        renamed_plans: &results.renamed_plans,
         occurrences: results.counts.situations.occurrences().collect(),
         shard_problems: &results.shard_problems,
         shard,

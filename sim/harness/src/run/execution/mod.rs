@@ -1,6 +1,7 @@
 //! A run in progress. An [`Execution`] only advances its world; a [`Trial`](super::trial::Trial) has the checks.
 
 mod commands;
+mod interludes;
 mod observation;
 mod retries;
 mod state;
@@ -30,6 +31,7 @@ use crate::stand_in::facts::{FactWatch, Facts};
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
 use crate::world::{self, Record, RunEnd, World, WorldConfig};
+use interludes::Interludes;
 pub(super) use timetable::RESPONSE;
 pub(super) use workload::Recovery;
 
@@ -48,7 +50,7 @@ pub(super) struct RuleRunner {
     pub(super) rules: RefCell<Rules>,
     pub(super) broken: RefCell<Option<Broken>>,
     ends_when_settled: Cell<bool>,
-    /// The rules that no longer count. `None` until the run looks ahead.
+    /// The rules that no longer count. `None` until the run skips time.
     pub(super) muted: RefCell<Option<BTreeSet<String>>>,
 }
 
@@ -100,6 +102,7 @@ pub(super) struct Execution<'a> {
     pub(super) latest_tables: Option<Tables>,
     /// The reasons why the checks have got no rows from it.
     pub(super) unread_facts: Facts,
+    pub(super) interludes: Interludes,
 }
 
 impl<'a> Execution<'a> {
@@ -184,6 +187,7 @@ impl<'a> Execution<'a> {
             state_readings: 0,
             latest_tables: None,
             unread_facts: Facts::new(),
+            interludes: Interludes::default(),
         })
     }
 

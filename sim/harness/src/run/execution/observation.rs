@@ -20,7 +20,7 @@ use crate::world::{RunEnd, World};
 impl<'a> Execution<'a> {
     pub(in crate::run) fn references(&self) -> References<'a> {
         let references = References::new(self.system, self.plan, self.policy, self.world.pulse());
-        References { hosts: self.world.hosts(), ..references }
+        References { hosts: self.world.hosts(), skips: self.interludes.skips.clone(), ..references }
     }
 
     /// Whether a stand-in has received more than plain reads.
@@ -38,6 +38,7 @@ impl<'a> Execution<'a> {
             &self.settings.stand_ins,
             &self.webhook_sources,
             self.settings.databases.iter().flat_map(Databases::file_writes).collect(),
+            self.has_failed_client(),
         );
         if self.settings.refines_state {
             for call in &mut history.operations {
@@ -95,8 +96,10 @@ impl<'a> Execution<'a> {
         recipe: &ReferencePlan,
         observation: &mut Observation,
     ) -> Result<(), Finding> {
-        let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
-        let result = self.advance(|world| world.wait_for(wait));
+        let result = recipe.skips.iter().try_for_each(|skip| self.skip(*skip)).and_then(|()| {
+            let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
+            self.advance(|world| world.wait_for(wait))
+        });
         observation.calls = self.triage.labelled_calls();
         observation.calls.retain(is_own_call);
         if self.world.has_failed_client() && recipe.denials.is_empty() && recipe.timetable.is_none()

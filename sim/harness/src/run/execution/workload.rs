@@ -35,7 +35,7 @@ impl Execution<'_> {
         &mut self,
         is_reference: bool,
     ) -> Result<Recovery, Finding> {
-        let Self { system, plan, settles_within, .. } = *self;
+        let Self { system, plan, .. } = *self;
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
         let watch = |time| Quiet::watch(&mut self.world, time, heal_at + RECOVER_FOR);
@@ -61,6 +61,22 @@ impl Execution<'_> {
         } else if ends_early {
             self.world.heal();
         }
+        self.await_healing(is_quiet, finished_at)
+    }
+
+    /// Heals the faults of an experiment that has given the work its time.
+    pub(in crate::run) fn heal(&mut self) -> Result<Recovery, Finding> {
+        self.world.heal();
+        self.await_healing(true, Some(self.world.now()))
+    }
+
+    fn await_healing(
+        &mut self,
+        is_quiet: bool,
+        finished_at: Option<Duration>,
+    ) -> Result<Recovery, Finding> {
+        let Self { system, plan, settles_within, .. } = *self;
+        let heal_at = Duration::from_micros(plan.heal_at_us);
         if self.world.has_lingering_faults() {
             // Healing cannot cut these short, so the time for recovery starts after them.
             let grace_us = GRACE_US.max(system.environment().longest_grace_us());
@@ -162,11 +178,17 @@ impl Execution<'_> {
     fn settle_clients(&mut self, deadline: Duration) -> Result<(), Finding> {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
-            self.advance(|world| world.run_until_clients_end(deadline))?;
+            let settles_within = self.settles_within;
+            self.advance(|world| crash_loop::wait_for_clients(world, deadline, settles_within))?;
             // Other clients may have waited for those that are stopped.
             while self.world.stop_hung_clients() {
                 let deadline = self.world.now().saturating_add(within);
                 self.advance(|world| world.run_until_clients_end(deadline))?;
+            }
+            if !self.world.busy_clients().is_empty()
+                && let Some(end) = crash_loop::behind_stuck_clients(&self.world, within)
+            {
+                return self.advance(|_| end);
             }
             self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();

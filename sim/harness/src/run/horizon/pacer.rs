@@ -66,7 +66,8 @@ pub(super) struct Pacer<'a, 'b> {
 
 impl<'a, 'b> Pacer<'a, 'b> {
     pub(super) fn run(mut skipper: Skipper<'a, 'b>, search: &'a Search<'a>) -> Rerun {
-        let names = skipper.rules().demands().into_iter().map(|demand| demand.name);
+        let names =
+            skipper.trial.execution.fresh_rules().demands().into_iter().map(|demand| demand.name);
         for other in names.filter(|name| name != search.rule) {
             skipper.drop_rule(&other);
         }

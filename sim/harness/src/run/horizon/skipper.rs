@@ -122,13 +122,8 @@ impl<'a, 'b> Skipper<'a, 'b> {
         self.trial.execution.world.now()
     }
 
-    pub(super) fn rules(&self) -> Rules {
-        let rules = self.system.rules(&self.plan.work).unwrap_or_default();
-        self.trial.execution.triage.apply(rules, self.system, &self.plan.work)
-    }
-
     fn replayed_rules(&self) -> Rules {
-        let mut rules = self.rules();
+        let mut rules = self.trial.execution.fresh_rules();
         for record in self.trial.execution.world.records().iter() {
             // Earlier violations have been dealt with.
             rules.all_see(record);
@@ -185,7 +180,7 @@ impl<'a, 'b> Skipper<'a, 'b> {
         let watched = &muted - &self.dropped;
         let records = self.trial.execution.world.records();
         if !watched.is_empty() && records.len() > self.judged_records {
-            let mut rules = self.rules();
+            let mut rules = self.trial.execution.fresh_rules();
             for (index, record) in records.iter().enumerate() {
                 let violations = rules.all_see(record);
                 if index >= self.judged_records {
@@ -293,6 +288,7 @@ impl<'a, 'b> Skipper<'a, 'b> {
                     continue;
                 }
             }
+            let _watched = self.trial.execution.world.pulse().watch();
             violations.extend(rules.end().err());
         }
         Ok(violations)

@@ -23,7 +23,7 @@ use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
-use crate::system::references::{Observation, Outputs};
+use crate::system::references::{Observation, Outputs, Skip};
 use crate::wire::{self, Site};
 use crate::world::{HostFacts, Pulse, World};
 
@@ -46,6 +46,8 @@ pub(super) struct References<'a> {
     pub(super) wait: Duration,
     /// The request before which each reference stops, if any.
     pub(super) cleanup: Option<Cleanup>,
+    /// The time that the run has skipped before its final checks. A reference of its age skips the same.
+    pub(super) skips: Vec<Skip>,
 }
 
 /// A reference that has passed.
@@ -93,7 +95,7 @@ impl<'a> References<'a> {
         pulse: Arc<Pulse>,
     ) -> Self {
         let wait = wait_within(settle_time(system, plan, policy));
-        Self { system, plan, hosts: Vec::new(), pulse, wait, cleanup: None }
+        Self { system, plan, hosts: Vec::new(), pulse, wait, cleanup: None, skips: Vec::new() }
     }
 
     /// `None` if that run fails.
@@ -110,7 +112,14 @@ impl<'a> References<'a> {
     /// See [`ReferencePlan::twin`].
     pub(super) fn twin(&self, until: Duration) -> ReferencePlan {
         let whole = ReferencePlan::twin(self.system, self.plan, self.wait, until);
-        ReferencePlan { cleanup: self.cleanup.clone(), ..whole }
+        self.with_skips(ReferencePlan { cleanup: self.cleanup.clone(), ..whole })
+    }
+
+    /// Lets a reference reach its age as the run has.
+    pub(super) fn with_skips(&self, recipe: ReferencePlan) -> ReferencePlan {
+        let mut skips = self.skips.clone();
+        skips.retain(|skip| Duration::from_nanos(skip.at_ns) < recipe.until);
+        ReferencePlan { skips, ..recipe }
     }
 
     pub(super) fn observe(&self, recipe: &ReferencePlan) -> Arc<Observation> {
@@ -121,7 +130,9 @@ impl<'a> References<'a> {
     pub(super) fn following(&self, pulse: &Pulse) -> Self {
         let own = Arc::<Pulse>::default();
         pulse.follow(Some(Arc::clone(&own)));
-        Self { hosts: self.hosts.clone(), pulse: own, cleanup: self.cleanup.clone(), ..*self }
+        let (hosts, cleanup, skips) =
+            (self.hosts.clone(), self.cleanup.clone(), self.skips.clone());
+        Self { hosts, pulse: own, cleanup, skips, ..*self }
     }
 
     /// Makes several references side by side.

@@ -1,7 +1,6 @@
 //! The course of a run in which a worker stalls. Every run of one takeover follows it, so they differ only in its end.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use holdover_history::History;
 use holdover_history::check::NotJudged;
@@ -12,8 +11,8 @@ use holdover_history::takeover::Scenes;
 use crate::fault::{Fault, PlannedFault, Successor, Trigger};
 use crate::plan::DAY_US;
 use crate::run::Finding;
-use crate::run::execution::{Execution, RESPONSE};
-use crate::system::references::{Interlude, Rehearsal};
+use crate::run::execution::Execution;
+use crate::system::references::{Interlude, Rehearsal, Skip};
 use crate::world::nanoseconds;
 
 /// The duration of a fault that the course ends itself.
@@ -21,9 +20,6 @@ pub(super) const HELD_US: u64 = DAY_US;
 
 /// A longer wait for a lease is skipped.
 pub(super) const UNSKIPPED_NS_MAX: u64 = 150_000_000_000;
-
-/// The longest wait for the hosts to come to rest before a skip.
-const REST_MAX: Duration = Duration::from_secs(2);
 
 /// A reading of the state, or the reason why there is none.
 type Reading<T> = Result<Result<T, NotJudged>, Finding>;
@@ -58,7 +54,7 @@ impl Course<'_> {
         // A successor that has timed out during its hold is replaced in turn.
         if released_ns.is_some() && *lease_ns > UNSKIPPED_NS_MAX {
             execution.wait_until(execution.now_ns() + settle_ns)?;
-            skip(execution, *lease_ns)?;
+            execution.skip(Skip { at_ns: execution.now_ns(), by_ns: *lease_ns })?;
         } else if released_ns.is_some() {
             execution.wait_until(execution.now_ns() + lease_ns)?;
         }
@@ -143,7 +139,7 @@ impl Course<'_> {
         }
         execution.wait_until(resume_ns)?;
         // Both ends of the experiment must have the same requests.
-        execution.world.stop_clients();
+        execution.stop_clients();
         read(execution, &Model::default())
     }
 
@@ -175,24 +171,14 @@ fn plan(execution: &mut Execution<'_>, planned: PlannedFault) {
 }
 
 pub(super) fn follow(execution: &mut Execution<'_>, interlude: Interlude) -> Result<(), Finding> {
-    execution.wait_until(interlude.at_ns())?;
     match interlude {
-        Interlude::Skip { by_ns, .. } => skip(execution, by_ns),
-        Interlude::ClientsStop { .. } => {
-            execution.world.stop_clients();
+        Interlude::Skip(skip) => execution.skip(skip),
+        Interlude::ClientsStop { at_ns } => {
+            execution.wait_until(at_ns)?;
+            execution.stop_clients();
             Ok(())
         }
     }
-}
-
-fn skip(execution: &mut Execution<'_>, by_ns: u64) -> Result<(), Finding> {
-    // The system's own rules do not expect time to jump.
-    execution.runner.rules.take();
-    let deadline = execution.world.now() + REST_MAX;
-    while !execution.world.is_at_rest() && execution.world.now() < deadline {
-        execution.advance(|world| world.wait_for(RESPONSE))?;
-    }
-    execution.skip_to(execution.world.now() + Duration::from_nanos(by_ns))
 }
 
 /// Like [`read`], with the answers to the tests' reads. Those may fill a cache, so they come last.

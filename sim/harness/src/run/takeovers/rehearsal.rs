@@ -19,7 +19,7 @@ use crate::run::Finding;
 use crate::run::execution::Execution;
 use crate::run::references::{Made, References, trigger_at};
 use crate::run::staged::has_loss;
-use crate::system::references::{Interlude, Rehearsal};
+use crate::system::references::{Interlude, Rehearsal, Skip};
 
 const SECOND_NS: u64 = 1_000_000_000;
 
@@ -322,7 +322,7 @@ impl Rehearser<'_> {
                 }
                 _ => {
                     let by_ns = (waited_ns / 2).min(last_skip_ns - now_ns);
-                    progress.follow(Interlude::Skip { at_ns: now_ns, by_ns })?;
+                    progress.follow(Interlude::Skip(Skip { at_ns: now_ns, by_ns }))?;
                     look_ns = progress.execution.now_ns() + WAKE_NS;
                 }
             }

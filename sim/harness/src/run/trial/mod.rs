@@ -7,7 +7,7 @@ mod view;
 use std::time::Duration;
 
 use holdover_history::check::{
-    Anomaly, DefaultRule, Driver, Halt, Ids, Moment, Remark, Setup, Stage,
+    Anomaly, DefaultRule, Driver, Halt, Ids, Moment, NotJudged, Remark, Setup, Stage,
 };
 
 use super::absences::check_absences;
@@ -37,6 +37,8 @@ pub(super) struct Trial<'a> {
     race: Option<Race>,
     race_remark: Option<Remark>,
     takeover: Option<Takeover>,
+    /// Whether its takeover has passed, and the run has gone on like any other.
+    is_past_takeover: bool,
     /// See [`Purpose::Isolate`].
     is_isolated: bool,
     lasting_history: LastingHistory,
@@ -94,6 +96,7 @@ impl<'a> Trial<'a> {
             race,
             race_remark,
             takeover,
+            is_past_takeover: false,
             is_isolated: false,
             lasting_history,
             activity: None,
@@ -134,11 +137,15 @@ impl<'a> Trial<'a> {
         if is_only_observed {
             return self.execution.watch_briefly(&recovery);
         }
-        self.check_state(&recovery)?;
+        self.check_all(&recovery)
+    }
+
+    fn check_all(&mut self, recovery: &Recovery) -> Result<(), Finding> {
+        self.check_state(recovery)?;
         for index in 0..self.commands.len() {
             self.check(Stage::Output(index))?;
         }
-        self.check_work(&recovery)
+        self.check_work(recovery)
     }
 
     fn execute_reference(
@@ -190,17 +197,35 @@ impl<'a> Trial<'a> {
         if self.race_remark.is_some() { Ok(()) } else { result }
     }
 
-    /// Whether the run is a staged takeover, in place of the rest of the workload.
+    /// Whether the run is a staged takeover.
     fn is_takeover(&self) -> bool {
         self.takeover.as_ref().is_some_and(|takeover| takeover.obstacle().is_none())
     }
 
+    /// A stale write is the likeliest cause of any other damage, so the takeover's own check comes first.
     fn execute_takeover(&mut self) -> Result<(), Finding> {
         let Some(takeover) = &self.takeover else { return Ok(()) };
-        let takeover = takeover.perform(&mut self.execution)?;
+        let fallible_clients = self.execution.world.fallible_clients();
+        let check = takeover.perform(&mut self.execution)?;
         self.execution.settled_at = self.execution.world.now();
-        self.driver = Driver::new(Setup { takeover, ..Setup::default() });
-        self.check(Stage::Takeover)
+        if self.execution.system.skips_verdict() {
+            return Ok(());
+        }
+        let is_out_of_time =
+            check.as_ref().is_some_and(|check| matches!(check.verdict, Err(NotJudged::OutOfTime)));
+        if let Some(check) = check {
+            self.driver.add_takeover(check);
+        }
+        let stale_write = self.check(Stage::Takeover);
+        let own_rules = self.execution.resume_rules(&fallible_clients);
+        stale_write.and(own_rules)?;
+        if is_out_of_time {
+            return Ok(());
+        }
+        self.is_past_takeover = true;
+        let recovery = self.execution.heal()?;
+        self.execution.recover(&recovery, false)?;
+        self.check_all(&recovery)
     }
 
     /// Waits for delayed work, and checks the effects and the system's own rules.
@@ -214,7 +239,9 @@ impl<'a> Trial<'a> {
         self.activity = Some(self.take_activity());
         self.check(Stage::Effects)?;
         self.check(Stage::Inspection)?;
+        let watched = self.execution.world.pulse().watch();
         self.execution.runner.rules.borrow_mut().end().map_err(Finding::Broken)?;
+        drop(watched);
         check_absences(&self.execution)?;
         programs.into_iter().try_for_each(|(rule, add)| self.check_program(&rule, add))
     }
@@ -271,9 +298,11 @@ impl<'a> Trial<'a> {
         self.check(Stage::Ids).err().unwrap_or(finding)
     }
 
-    /// The runs of a race or a takeover are compared at one time, and have no late retries.
+    /// The runs of a race are compared at one time, and no late retry takes back the stale write of a takeover.
     pub(super) fn looks_ahead(&self) -> bool {
-        self.execution.policy.looks_ahead && self.race.is_none() && !self.is_takeover()
+        self.execution.policy.looks_ahead
+            && self.race.is_none()
+            && (self.is_past_takeover || !self.is_takeover())
     }
 
     pub(super) fn has_recovered(&mut self) -> bool {

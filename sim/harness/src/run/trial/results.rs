@@ -1,6 +1,8 @@
 //! What a run reports of its checks.
 
-use holdover_history::check::{DefaultRule, Evidence, Remark, RuleId};
+use std::collections::BTreeMap;
+
+use holdover_history::check::{DefaultRule, Evidence, NotJudged, Remark, RuleId};
 
 use super::Trial;
 use crate::check::wording::{Wording, remarks};
@@ -67,11 +69,36 @@ impl Trial<'_> {
             for (rule, is_judged) in self.driver.judged_rules() {
                 activity.judged_runs.insert(rule.name().into(), is_judged.into());
             }
+            activity.unjudged_rules = self.unjudged_rules();
         }
+        activity.unstaged = self.unstaged();
         activity.remarks = self.remarks().collect();
-        activity.is_staged = self.race.is_some() || self.is_takeover();
         activity.known_sites = triage.matched.borrow().clone();
         activity.known_runs = activity.known_sites.keys().map(|index| (*index, 1)).collect();
+    }
+
+    fn unjudged_rules(&self) -> BTreeMap<String, NotJudged> {
+        let Execution { system, plan, interludes, .. } = &self.execution;
+        let mut rules = interludes.unjudged_rules.clone();
+        if self.race.is_some() {
+            let own = system.rules(&plan.work).unwrap_or_default().into_final_rules();
+            let all = own.into_iter().chain(self.result_rules());
+            rules.extend(all.map(|rule| (rule, NotJudged::CutWorkload)));
+        }
+        // The user has accepted what a known failure hides.
+        let automatic =
+            self.driver.unjudged_rules().filter(|(_, reason)| *reason != NotJudged::KnownFailure);
+        rules.extend(automatic.map(|(rule, reason)| (rule.name().into(), reason)));
+        rules
+    }
+
+    fn unstaged(&self) -> Option<NotJudged> {
+        let obstacle = self.takeover.as_ref().and_then(Takeover::obstacle);
+        match obstacle.as_ref().or(self.race_remark.as_ref())? {
+            Remark::UnjudgedTakeover { reason, .. } => Some(*reason),
+            Remark::UnjudgedRace { reason, .. } if self.race.is_none() => Some(*reason),
+            _ => None,
+        }
     }
 
     fn remarks(&self) -> impl Iterator<Item = Remark> {
@@ -81,7 +108,11 @@ impl Trial<'_> {
 
     fn facts(&self, run: &Run) -> Facts {
         let Execution { system, settings, world, facts: watch, .. } = &self.execution;
-        let mut facts: Facts = self.remarks().flat_map(|remark| self.facts_of(&remark)).collect();
+        // A late write was not harmless if a later check has failed.
+        let remarks = self
+            .remarks()
+            .filter(|remark| run.finding.is_none() || !matches!(remark, Remark::LateWrite { .. }));
+        let mut facts: Facts = remarks.flat_map(|remark| self.facts_of(&remark)).collect();
         facts.extend(self.execution.unread_facts.iter().cloned());
         // Without any rows, there may be no reference that names the other stores.
         if settings.databases.is_some() && !settings.has_rows() {

@@ -161,7 +161,7 @@ impl<'a, 'b> View<'a, 'b> {
             Diagnosis::new(rule.clone(), site, &reference.recipe, &reference.history, &steps);
         // An expiry could remove a doubled row, and that would be no recovery. But a reconciler may finish a retry's work.
         diagnosis.may_recover = anomaly.cleanup.is_none()
-            && self.scene.is_none()
+            && !matches!(evidence, Evidence::Takeover(_))
             && (*rule != DefaultRule::SameData.into()
                 || anomaly.retry.is_some() && !may_expire(evidence));
         Some(diagnosis)
@@ -292,10 +292,13 @@ impl<'a, 'b> View<'a, 'b> {
             }
             Reference::Prolonged => {
                 let until = self.length(world.now());
-                references.make(ReferencePlan { until, has_outputs: false, ..references.timed(0) })
+                let recipe = ReferencePlan { until, has_outputs: false, ..references.timed(0) };
+                references.make(references.with_skips(recipe))
             }
-            Reference::Aged { plain } => references
-                .make(self.made(plain).recipe.aged(world.now().min(self.length(world.now())))?),
+            Reference::Aged { plain } => {
+                let age = world.now().min(self.length(world.now()));
+                references.make(references.with_skips(self.made(plain).recipe.aged(age)?))
+            }
             Reference::Lasting if policy.looks_ahead => {
                 return (self.lasting_history)(system, plan, &references.pulse);
             }
@@ -327,11 +330,16 @@ impl<'a, 'b> View<'a, 'b> {
 
     /// The time for which a reference must last to show what happens by the time `last`.
     fn length(&self, last: Duration) -> Duration {
-        let Execution { plan, settles_within, .. } = **self.execution.borrow();
-        // Skipped time has a control of its own.
-        let longest = Duration::from_micros(plan.heal_at_us) + 2 * settles_within;
+        let Execution { plan, settles_within, interludes, .. } = &**self.execution.borrow();
+        // The look-ahead has a control of its own.
+        let longest =
+            Duration::from_micros(plan.heal_at_us).max(interludes.ended_at) + 2 * *settles_within;
+        let length = last.min(longest) + WAIT;
+        if !interludes.skips.is_empty() {
+            return length;
+        }
         // Rounding lets the candidates of a shrinking share the run.
-        Duration::from_secs((last.min(longest) + WAIT).as_secs().next_power_of_two())
+        Duration::from_secs(length.as_secs().next_power_of_two())
     }
 
     fn calibration(&self) -> Arc<Calibration> {
@@ -362,7 +370,7 @@ impl check::Run for View<'_, '_> {
         let faults = execution.world.faults_fired();
         Status {
             has_faults: !faults.is_empty(),
-            has_failed_client: execution.world.has_failed_client(),
+            has_failed_client: execution.has_failed_client(),
             has_outside_write: execution.has_outside_write(),
             has_rows: self.settings.has_rows() && !was_quiet,
             outlasts_clients: execution.policy.outlasts_clients,
@@ -396,6 +404,10 @@ impl check::Run for View<'_, '_> {
         let mut history = self.execution.borrow().history();
         // If a client has removed its tables, the plan is repeated up to that moment.
         if let Some(teardown_ns) = teardown_ns(&history) {
+            // A repetition would lack the stall.
+            if self.scene.is_some() {
+                return None;
+            }
             let timetable = Some(Timetable::ending_before(teardown_ns));
             let cut = ReferencePlan::exact(references.plan.clone(), references.wait, timetable);
             return Some(ReadRows { history: references.make(cut)?.history, is_cut_short: true });

@@ -141,6 +141,7 @@ fn sum(shards: Vec<Results>) -> Option<Results> {
         whole.divergences.extend(part.divergences);
         whole.corpus.extend(part.corpus);
         whole.other_systems.extend(part.other_systems);
+        whole.renamed_plans.extend(part.renamed_plans);
         part.classes.into_iter().for_each(|class| keep_smallest(&mut whole, class));
         whole
     })?;
