@@ -75,8 +75,8 @@ fn a_stuck_client_does_not_hide_a_loop() {
         });
         killed(system).finding.unwrap().explanation()
     };
-    assert!(explanation(true).contains("; server keeps failing"));
-    assert!(!explanation(false).contains("keeps failing"));
+    assert!(explanation(true).contains("on server: the server is in a crash loop"));
+    assert!(explanation(false).starts_with("buyer had not finished"));
 }
 
 #[test]

@@ -65,7 +65,7 @@ fn a_corpus_expects_it_to_hold_and_never_rewrites_it() {
 
     write(path, "faults = ['kill till at event refunded']");
     has(&output(path, "replay --all", 1), &["handwritten, NOT CHECKED", "events are paid of till"]);
-    has(&output(path, "sweep --seeds 4 -j1", 0), &["warning: saved plan seeds/mine.toml is stale"]);
+    has(&output(path, "sweep --seeds 4 -j1", 1), &["saved plan seeds/mine.toml is stale"]);
 
     write(path, "");
     fs::write(path.join("events"), "event=shipped\n").unwrap();

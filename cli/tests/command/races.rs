@@ -193,8 +193,8 @@ fn a_rule_that_a_race_leaves_out_is_not_said_to_hold() {
     let path = folder.path().join("holdover.toml");
     let rule = "[[rules]]\nname = 'audit'\ncommand = ['true']\n";
     fs::write(&path, fs::read_to_string(&path).unwrap() + rule).unwrap();
-    let parts = ["rule audit: not checked, because a race ends", "rule same-data: holds"];
-    assert_run(folder.path(), "race user -> web with rival 2 at POST /deposit", 0, &parts);
+    let parts = ["rule audit: not checked, because a race or a", "rule same-data: holds"];
+    assert_run(folder.path(), "race user -> web with rival 2 at POST /deposit", 1, &parts);
 }
 
 #[test]
@@ -203,9 +203,9 @@ fn a_race_with_no_such_rival_says_so() {
     let fault = "race user -> web with rival 9 at POST /deposit";
     let parts = [
         "was not judged, because the workload has no other request or job with that number",
-        "PARTIAL club",
+        "INCOMPLETE club",
     ];
-    assert_run(club("sqlite", "deposit rename").path(), fault, 0, &parts);
+    assert_run(club("sqlite", "deposit rename").path(), fault, 1, &parts);
 }
 
 #[test]

@@ -134,9 +134,9 @@ fn a_claimed_fence_needs_a_takeover_of_a_resource_with_effects() {
     sweep(claim, effect, 1, "set `guarantee.fenced-from`");
     sweep("", effect, 0, "NOT CHECKED: no-stale-effect");
     sweep("", &after_takeover("job/1"), 1, "has the resource `job/1`");
-    let report = output(system(claim, effect).path(), "run", 0);
+    let report = output(system(claim, effect).path(), "run", 1);
     assert!(
-        report.contains("rule no-stale-effect: not checked") && report.contains("PARTIAL"),
+        report.contains("rule no-stale-effect: not checked") && report.contains("INCOMPLETE"),
         "{report}"
     );
 }
@@ -155,7 +155,11 @@ fn a_receipt_that_a_fault_may_have_lost_is_missing_evidence() {
     assert!(output(folder.path(), "run", 1).contains("which the operation had not produced"));
     let run = holdover(folder.path(), &["run", "--fault", "freeze till for 1s at 0s"]);
     let report = text(&run.stdout) + &text(&run.stderr);
-    assert!(run.status.success() && report.contains("receipt-binds-intent"), "{report}");
+    assert_eq!(run.status.code(), Some(1), "{report}");
+    assert!(
+        report.contains("receipt-binds-intent: not checked") && report.contains("INCOMPLETE"),
+        "{report}"
+    );
 }
 
 #[test]

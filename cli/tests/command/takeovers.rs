@@ -223,7 +223,7 @@ fn a_job_that_nobody_takes_over_earns_no_pass() {
     require_python!();
     let fault = stall("worker-1 -> web", "claimed", "/progress");
     let parts = ["no other attempt claimed the job within", "its takeover was not judged"];
-    let report = assert_output(renders("", "1e9").path(), &["run", "--fault", &fault], 0, &parts);
+    let report = assert_output(renders("", "1e9").path(), &["run", "--fault", &fault], 1, &parts);
     assert!(!report.contains(HOLDS), "{report}");
 }
 

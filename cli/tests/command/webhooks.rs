@@ -147,7 +147,12 @@ fn github_neither_repeats_nor_is_blamed_for_a_lost_delivery() {
     let repeated = ["run", "--fault", "duplicate a request api -> web at POST /billing"];
     assert_output(system.path(), &repeated, 2, &["api delivers each webhook once"]);
     let killed = ["run", "--fault", "kill web, restart after 1s before POST /v1/mails"];
-    assert_output(system.path(), &killed, 0, &["api gave up on the webhook `started`"]);
+    assert_output(
+        system.path(),
+        &killed,
+        1,
+        &["api gave up on the webhook `started`", "INCOMPLETE"],
+    );
     assert_output(provided("killed", ", style = 'stripe'").path(), &killed, 1, &["work-finishes"]);
 }
 
@@ -196,8 +201,8 @@ fn a_webhook_is_sent_for_a_test_that_has_given_up() {
     assert_output(
         played("", "Stripe-Signature", &format!("API{MAILED}")).path(),
         &fault,
-        0,
-        &["rule welcome: holds"],
+        1,
+        &["rule welcome: holds", "INCOMPLETE billing: the retry"],
     );
     assert_output(played("", "X-Trace", &format!("API{MAILED}")).path(), &fault, 1, &["welcome"]);
 }

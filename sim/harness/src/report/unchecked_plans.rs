@@ -5,7 +5,7 @@ use std::path::Path;
 use holdover_events::text::{one_line, shell_word};
 
 use crate::sweep::Results;
-use crate::sweep::skipped::RenamedPlan;
+use crate::sweep::records::RenamedPlan;
 
 pub(super) fn lines(results: &Results) -> Vec<String> {
     let mut lines = Vec::new();

@@ -46,7 +46,7 @@ mod seeds;
 #[doc(hidden)]
 pub mod shard;
 mod shown;
-pub(crate) mod skipped;
+mod skipped;
 mod strict;
 mod strikes;
 mod tally;

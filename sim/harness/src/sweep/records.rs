@@ -117,6 +117,15 @@ impl ReplayRecord {
     }
 }
 
+/// A saved plan with an earlier name of the system.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct RenamedPlan {
+    pub(crate) file: PathBuf,
+    pub(crate) system: String,
+    /// The shell command that gives it the present name.
+    pub(crate) mend_command: String,
+}
+
 /// A class of failures and its example.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]

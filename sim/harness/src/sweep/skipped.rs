@@ -5,22 +5,12 @@
 //! not pass.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use serde::{Deserialize, Serialize};
-
+use super::records::RenamedPlan;
 use super::{Corpus, Results, Sweep, is_first};
 use crate::plan::{PlanError, SavedPlan};
 use crate::search::Shard;
-
-/// A plan with an earlier name of the system.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct RenamedPlan {
-    pub(crate) file: PathBuf,
-    pub(crate) system: String,
-    /// The shell command that gives it the present name.
-    pub(crate) mend_command: String,
-}
 
 /// The plans that a sweep has skipped.
 #[derive(Default)]

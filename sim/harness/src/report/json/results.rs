@@ -14,9 +14,8 @@ use crate::run::Reach;
 use crate::search::{BlindSpot, Origin, UndecodedLink};
 use crate::sweep::Results;
 use crate::sweep::depths::Coverage;
-use crate::sweep::records::{ClassRecord, FailureRecord, ReplayRecord};
+use crate::sweep::records::{ClassRecord, FailureRecord, RenamedPlan, ReplayRecord};
 use crate::sweep::shard::{ShardFile, ShardState};
-use crate::sweep::skipped::RenamedPlan;
 use crate::sweep::verdict::Verdict;
 use crate::system::Depth;
 
