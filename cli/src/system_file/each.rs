@@ -201,7 +201,10 @@ fn printed(
         });
         let problem = match world.run_until_clients_end(LISTING_TIME) {
             RunEnd::Broken { explanation, .. } => explanation,
-            _ if world.busy_clients().is_empty() => return Ok(lines.take()),
+            _ if world.busy_clients().is_empty() => {
+                // Plans name their tests.
+                return Ok(lines.take().iter().map(|test| variables.mask(test)).collect());
+            }
             _ => format!("it did not finish{}", world.last_output(name)),
         };
         Err(variables

@@ -246,12 +246,13 @@ pub(super) struct ToolCall {
 )]
 #[serde(deny_unknown_fields, expecting = "a table such as { file = \".env\", name = \"API_KEY\" }")]
 pub(super) struct Reference {
-    pub(super) file: String,
+    /// Without one, the variable is holdover's own.
+    pub(super) file: Option<String>,
     /// The variable's name in that file.
     pub(super) name: String,
     /// The service that has the variable, if it is a Compose file.
     pub(super) service: Option<String>,
-    /// The dialect of a dotenv file. The default is Compose's.
+    /// The syntax of the file. The default is Compose's.
     pub(super) format: Option<EnvFormat>,
     /// Takes only this part of the value.
     pub(super) part: Option<ValuePart>,
@@ -268,6 +269,8 @@ pub(super) enum EnvFormat {
     Dotenv,
     /// Like "dotenv", with backticks and quotes within quotes.
     Node,
+    /// A Procfile, whose processes are the names and whose commands are the values.
+    Procfile,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, Deserialize, JsonSchema)]

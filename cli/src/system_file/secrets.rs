@@ -1,30 +1,29 @@
 //! Variables whose values stay out of system files, saved plans and reports.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::env::{self, VarError};
 use std::path::Path;
 
 use holdover::evidence::Secrets;
+use holdover::system::private_values;
 use holdover::world::World;
 use serde_json::Value;
 
-use super::convert::ReferenceReader;
+use super::convert::{ReferenceReader, git};
 use super::env_file;
 use super::error::Invalid;
 use super::schema::{Command, Host, Reference, Scalar, SystemFile};
 use crate::mcp_config::Server;
 
-/// A shorter value in a file's `env` is more likely a name than a credential.
-const FILE_CHARS_MIN: usize = 8;
-
 /// A host's `env-file` and `env-from`, whose values may refer to those files.
 type Sources = (Vec<String>, BTreeMap<String, Reference>);
 
-/// The values of a file's `secrets`, its env-files, and the credentials in those and in `env` tables.
+/// The values of a file's `secrets`, its env-files and its references.
 #[derive(Clone, Default)]
 pub(super) struct Variables {
     secrets: BTreeMap<String, String>,
-    credentials: Vec<(String, String)>,
+    /// All that reports mask.
+    masked: Secrets,
     /// The variables of each env-file, by its path in the system file.
     files: BTreeMap<String, BTreeMap<String, String>>,
     /// The values of `env-from`.
@@ -38,7 +37,12 @@ impl Variables {
     }
 
     /// Finds the value of each secret that a file names, and reads its env-files from `directory`.
-    pub(super) fn resolve(&self, file: &SystemFile, directory: &Path) -> Result<Self, Invalid> {
+    pub(super) fn resolve(
+        &self,
+        file: &SystemFile,
+        path: &Path,
+        directory: &Path,
+    ) -> Result<Self, Invalid> {
         let mut resolved = Self::default();
         for (section, name, host) in file.host_tables() {
             resolved
@@ -51,17 +55,20 @@ impl Variables {
                 .add(self, &host, directory)
                 .map_err(|error| error.within(index).within("rules"))?;
         }
-        let of_hosts = file.host_tables().flat_map(|(.., host)| &host.env);
-        let of_tables = of_hosts.chain(file.rules.iter().flat_map(|rule| &rule.env));
-        let of_tables = of_tables.map(|(name, value)| (name, value.to_string()));
-        let of_files = resolved
-            .files
-            .values()
-            .chain(resolved.referred.values())
-            .flatten()
-            .map(|(name, value)| (name, value.clone()));
-        for (name, value) in of_tables.chain(of_files) {
-            resolved.credentials.extend(credentials_in(name, &value));
+        // A value gets the name under which it is added first.
+        let of_files = resolved.files.values().chain(resolved.referred.values()).flatten();
+        for (name, value) in of_files {
+            private_values::add_entry(&mut resolved.masked, name, value);
+        }
+        let is_ignored = git::ignores(path);
+        let of_rules: Vec<_> = file.rules.iter().filter_map(|rule| rule.host()).collect();
+        let mut directories = BTreeSet::from([directory.to_owned()]);
+        for host in file.host_tables().map(|(.., host)| host).chain(&of_rules) {
+            add_literals(&mut resolved.masked, host, is_ignored);
+            directories.extend(host.cwd.iter().map(|cwd| directory.join(cwd)));
+        }
+        for directory in directories {
+            private_values::add_dotenv_files(&mut resolved.masked, &directory);
         }
         Ok(resolved)
     }
@@ -74,26 +81,17 @@ impl Variables {
             self.files.insert(path.clone(), variables);
         }
         self.add_references(given, host, directory)?;
-        for Command::Arguments(words) in host.command.iter().chain(&host.upgrade).chain(&host.setup)
-        {
-            // In an inline script, `token = response.json()` is code.
-            let plain = words.iter().filter(|word| !word.contains(['\n', '(', '$', '<']));
-            self.credentials.extend(plain.flat_map(|word| credentials_in("command", word)));
-        }
-        if let Some(password) = host.store_login.as_ref().and_then(|login| login.password.as_ref())
-        {
-            self.credentials.extend(credentials_in("password", &password.to_string()));
-        }
         let of_files = self.of_files(host);
         for name in host.secrets.iter() {
             let locate = |message| Invalid::at("secrets", message);
             if host.env.contains_key(name) {
                 return Err(locate(format!("{name} is in both `env` and `secrets`; keep one")));
             }
-            if let Some(value) = of_files.get(name).cloned() {
-                self.credentials.push((name.clone(), value));
+            if let Some(value) = of_files.get(name) {
+                self.masked.add(name, value);
             } else {
                 let value = given.secret(name, host, directory).map_err(locate)?;
+                self.masked.add(name, &value);
                 self.secrets.insert(name.clone(), value);
             }
         }
@@ -118,12 +116,15 @@ impl Variables {
             } else if host.env.contains_key(name) {
                 return Err(locate("it is in `env` too; keep one"));
             }
-            let value = match reader.value(reference) {
-                // Another machine lacks the files that Git ignores.
-                Err(problem) if !directory.join(&reference.file).exists() => {
-                    given.value(name).map_err(|unset| format!("{problem}; {unset}"))
-                }
-                value => value,
+            let value = match &reference.file {
+                None => given.value(&reference.name).and_then(|value| reference.part_of(&value)),
+                Some(file) => match reader.value(reference) {
+                    // Another machine lacks the files that Git ignores.
+                    Err(problem) if !directory.join(file).exists() => {
+                        given.value(name).map_err(|unset| format!("{problem}; {unset}"))
+                    }
+                    value => value,
+                },
             };
             values.insert(name.clone(), value.map_err(|problem| locate(&problem))?);
         }
@@ -196,19 +197,13 @@ impl Variables {
         })
     }
 
-    fn all(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.secrets.iter().chain(self.credentials.iter().map(|(name, value)| (name, value)))
-    }
-
     pub(super) fn add_to(&self, world: &mut World) {
-        self.all().for_each(|(name, value)| world.secret(name, value));
+        world.add_secrets(&self.masked);
     }
 
     /// Masks a message that was made outside a run.
     pub(super) fn mask(&self, text: &str) -> String {
-        let mut secrets = Secrets::default();
-        self.all().for_each(|(name, value)| secrets.add(name, value));
-        secrets.mask(text).into_owned()
+        self.masked.mask(text).into_owned()
     }
 
     /// The text that distinguishes two sweeps of one file. Only a hash of it is stored.
@@ -233,15 +228,20 @@ impl Variables {
     }
 }
 
-/// The parts of a value that are masked without being listed in `secrets`, each with `name`.
-fn credentials_in(name: &str, value: &str) -> Vec<(String, String)> {
-    let parts = if Secrets::is_credential(name) {
-        vec![value]
-    } else {
-        Secrets::credentials_in(name, value)
-    };
-    let long = parts.into_iter().filter(|text| text.chars().count() >= FILE_CHARS_MIN);
-    long.map(|text| (name.into(), text.into())).collect()
+/// Adds the values that the system file itself has for a host. They are private only if Git ignores that file.
+fn add_literals(masked: &mut Secrets, host: &Host, is_ignored: bool) {
+    let password = host.store_login.as_ref().and_then(|login| login.password.as_ref());
+    let variables = host.env.iter().map(|(name, value)| (name.as_str(), value));
+    for (name, value) in variables.chain(password.map(|value| ("password", value))) {
+        if is_ignored {
+            masked.add_private(name, &value.to_string());
+        } else {
+            masked.add_setting(name, &value.to_string());
+        }
+    }
+    for Command::Arguments(words) in host.command.iter().chain(&host.upgrade).chain(&host.setup) {
+        words.iter().for_each(|word| masked.add_argument(word));
+    }
 }
 
 /// Replaces the longest match at each position, and never searches a replacement.

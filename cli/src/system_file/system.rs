@@ -253,7 +253,7 @@ impl ProgramSystem {
         }
         let directory =
             path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
-        let variables = Variables::given(given).resolve(&file, directory)?;
+        let variables = Variables::given(given).resolve(&file, path, directory)?;
         variables.expand_keys(&mut file);
         // `holdover mcp` may have learnt an API's name from a secret.
         for host in file.hosts.values_mut() {

@@ -184,8 +184,8 @@ services:
         stop-grace = "10s"
         volumes = ["/one"]
         mounts = { "/lib" = "lib", "/two" = "lib" }
-        env = { BASE = "1", FLAGS = "onset", PRICE = "6", SHELL_WINS = "shell" }
-        env-from = { B = { file = ".env", name = "B" }, NESTED = { file = ".env", name = "B" } }
+        env = { BASE = "1", FLAGS = "onset", PRICE = "6" }
+        env-from = { B = { file = ".env", name = "B" }, NESTED = { file = ".env", name = "B" }, SHELL_WINS = { name = "A" } }
     };
     assert_eq!(system(folder.path()).1["hosts"], Value::from(expected));
 }
@@ -232,8 +232,8 @@ services:
 
 #[test]
 fn a_secret_that_compose_would_split_is_listed() {
-    let folder = project(&[("compose.yaml", "services: {a: {image: a, command: serve $FLAGS}}")]);
-    let report = run(folder.path(), "init --from .", &[("FLAGS", "-v --password=hidden")]);
+    let folder = project(&[("compose.yaml", "services: {a: {image: a, command: serve -$FLAGS}}")]);
+    let report = run(folder.path(), "init --from .", &[("FLAGS", "v --password=hidden")]);
     assert_has(&report, "command of a: a secret stays one word");
     assert!(!system(folder.path()).0.contains("hidden"));
 }

@@ -97,9 +97,10 @@ print('event=read found=%d' % ask(b'r'))
 #[test]
 fn variables_come_from_a_file_and_expand_only_on_request() {
     let variables = "# A comment\nexport A='a b'\nB=file\nURL=\"http://${HOSTNAME}/${B}\"\n";
-    for (expand, expected) in
-        [(true, "a b,table,http://till-1/table,till-1,${A}"), (false, "${B},${HOSTNAME},$${A}")]
-    {
+    for (expand, expected) in [
+        (true, "a b,table,http://till-1/table,till-1,${A}"),
+        (false, "<env:URL>,${HOSTNAME},$${A}"),
+    ] {
         let system = format!(
             "[clients.till]
             command = ['sh', '-c', 'echo $A,$B,$URL,$0,$1; exit 1', '${{HOSTNAME}}', '$${{A}}']

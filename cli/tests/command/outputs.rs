@@ -85,8 +85,14 @@ fn credentials_in_connection_strings_are_masked() {
         E=redis://a,redis://:fake-five@b
         CHAT_WEBHOOK=https://chat.example/services/fakeABC123456
         OWN_WEBHOOK=http://shop/hooks/order-payments?routing_key=invoices";
-    let system = "[clients.till]\nenv-file = 'variables'
-        command = ['sh', '-c', 'echo event=up; echo $0; cat variables', '--password=fake-seven']";
+    // Every long value of an env-file would be masked whole.
+    let table = variables.lines().filter_map(|line| line.trim().split_once('='));
+    let table: Vec<_> = table.map(|(name, value)| format!("env.{name} = {value:?}")).collect();
+    let system = &format!(
+        "[clients.till]\n{}
+        command = ['sh', '-c', 'echo event=up; echo $0; cat variables', '--password=fake-seven']",
+        table.join("\n")
+    );
     let report = output(project(system, &[("variables", variables)]).path(), "run", 0);
     assert!(!report.contains("fake"), "{report}");
     for kept in ["'<env:A>' user=ann", "<env:B>&ssl=true", "order-payments?routing_key=invoices"] {

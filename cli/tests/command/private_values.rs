@@ -116,6 +116,40 @@ fn no_way_through_a_compose_file_copies_a_value() {
 }
 
 #[test]
+fn an_ignored_procfile_is_referred_to() {
+    for (line, expected) in [
+        ("A=zq1 sh show.sh --zq 'zq 2'", "<zq1><><><><--zq><zq 2>"),
+        ("B=zq; export B; sh show.sh $B", "<><zq><><><zq>"),
+    ] {
+        let procfile = format!("web: {line}");
+        let folder = convert(".", &[("Procfile", &procfile), (".gitignore", "Procfile")], &[]);
+        assert_prints(&folder, SHOW, expected);
+    }
+}
+
+#[test]
+fn the_last_line_of_a_key_is_no_variable() {
+    for last in ["zqLine0a1b==", "zqLine0a1b2="] {
+        let text = format!("A=zq1\n{last}\nB=\"{{\"zq\": 1}}\"");
+        let folder = convert(".", &[PROCFILE, (".env", &text), ("package.json", "{}")], &[]);
+        assert_prints(&folder, SHOW, "<zq1><{\"zq\": 1}><><>");
+    }
+}
+
+#[test]
+fn a_value_of_the_shell_is_referred_to() {
+    let compose =
+        "services: {web: {build: ., command: sh show.sh, environment: {A: $X, B: 'b${X}'}}}";
+    let folder = project(&[("compose.yaml", compose), ("requirements.txt", "")]);
+    let report = run(folder.path(), "init --from .", &[("X", MARK)]);
+    assert_has(&report, "Export these variables from this shell before each run: X");
+    let web = &json!(system(folder.path()).1)["hosts"]["web"];
+    assert_eq!(web["env-from"], json!({ "A": { "name": "X" }, "REF_X": { "name": "X" } }));
+    assert_eq!(web["env"]["B"], "b${REF_X}");
+    assert_has(&output(folder.path(), "run", 2), "the variable X is not set");
+}
+
+#[test]
 fn a_preset_gets_private_names_and_settings() {
     let compose = "services: {db: {image: 'postgres:$TAG', command: -c cluster_name=$TAG, environment: [POSTGRES_USER]}}";
     let variables =

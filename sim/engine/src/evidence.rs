@@ -19,6 +19,8 @@
 mod credential;
 mod field;
 mod marker;
+mod pattern;
+mod private;
 mod secret;
 mod transfer;
 
@@ -91,45 +93,29 @@ impl fmt::Debug for Printed {
     }
 }
 
-/// The display form of an event that contains a secret.
-#[derive(Serialize)]
-#[serde(transparent)]
+/// The display form of an event, without its secrets and the fields that are credentials. It is computed on
+/// demand, because most runs are never displayed.
 struct Masked {
-    #[serde(skip)]
     original: Evidence,
-    #[serde(skip)]
-    text: String,
-    data: serde_json::Value,
-}
-
-impl fmt::Debug for Masked {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
-}
-
-/// The display form of any event, without the fields that are credentials. It is computed on demand,
-/// because most runs are never displayed.
-struct Concealed {
-    original: Evidence,
+    secrets: Secrets,
     /// The serialized form, if it differs from the original's.
     data: OnceLock<Option<serde_json::Value>>,
 }
 
-impl fmt::Debug for Concealed {
+impl fmt::Debug for Masked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match conceal(&self.original.to_string()) {
-            Cow::Owned(text) => f.write_str(&text),
-            Cow::Borrowed(_) => fmt::Debug::fmt(&self.original, f),
-        }
+        let plain = self.original.to_string();
+        let shown = self.secrets.mask_displayed(&plain);
+        if shown == plain { fmt::Debug::fmt(&self.original, f) } else { f.write_str(&shown) }
     }
 }
 
-impl Serialize for Concealed {
+impl Serialize for Masked {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let changed = self.data.get_or_init(|| {
             let plain = serde_json::to_value(&self.original).ok()?;
-            Some(field::conceal_json("", "", &plain)).filter(|data| *data != plain)
+            let shown = field::conceal_json("", "", &self.secrets.mask_json(&plain));
+            (shown != plain).then_some(shown)
         });
         match changed {
             Some(data) => data.serialize(serializer),
@@ -194,48 +180,43 @@ impl Evidence {
             .downcast_ref()
             .or_else(|| event.downcast_ref::<Transferred>()?.get())
             .or_else(|| event.downcast_ref::<Masked>()?.original.get())
-            .or_else(|| event.downcast_ref::<Concealed>()?.original.get())
     }
 
     /// Removes secrets, and the fields that are credentials, from the event's text and serialized form.
     #[doc(hidden)]
     pub fn mask(&mut self, secrets: &Secrets) {
-        self.mask_secrets(secrets);
-        // No field of a built-in event is a credential.
-        if let Self::Own(own) = self {
-            let original = Self::Own(own.clone());
-            own.event = Arc::new(Concealed { original, data: OnceLock::new() });
+        // No field of a built-in event is a credential, and few have a secret.
+        if let Self::Known(event) = &*self {
+            if secrets.is_empty() || secrets.markers_in(&self.write(Vec::new())).is_empty() {
+                return;
+            }
+            if let Some(masked) = secrets.mask_data(event) {
+                *self = Self::Known(masked);
+                return;
+            }
         }
+        let masked =
+            Masked { original: self.clone(), secrets: secrets.clone(), data: OnceLock::new() };
+        *self = Self::Own(OwnEvent { kind: self.kind(), event: Arc::new(masked) });
     }
 
-    /// Restores the fields that [`mask`](Self::mask) has concealed, for a rule that judges a finished run again.
+    /// Restores what [`mask`](Self::mask) has hidden, for a rule that judges a finished run again.
     #[doc(hidden)]
     pub fn reveal_fields(&mut self) {
-        while let Self::Own(own) = self
-            && let Some(Concealed { original, .. }) = (*own.event).as_any().downcast_ref()
-        {
-            *self = original.clone();
+        while let Some(masked) = self.as_masked() {
+            *self = masked.original.clone();
         }
     }
 
-    fn mask_secrets(&mut self, secrets: &Secrets) {
-        // A program may log a request with its `Authorization` header.
-        if secrets.is_empty() && self.get::<Printed>().is_none() {
-            return;
-        }
-        let (plain_text, plain_data) =
-            (self.to_string(), serde_json::to_value(&*self).unwrap_or_default());
-        let (text, data) = (secrets.mask(&plain_text).into_owned(), secrets.mask_json(&plain_data));
-        if text == plain_text && data == plain_data {
-            return;
-        }
-        *self = self.known().and_then(|event| secrets.mask_data(event)).map_or_else(
-            || {
-                let event = Arc::new(Masked { original: self.clone(), text, data });
-                Self::Own(OwnEvent { kind: self.kind(), event })
-            },
-            Self::Known,
-        );
+    /// Returns the secrets that [`reveal_fields`](Self::reveal_fields) would show.
+    #[doc(hidden)]
+    pub fn secrets(&self) -> Option<&Secrets> {
+        self.as_masked().map(|masked| &masked.secrets)
+    }
+
+    fn as_masked(&self) -> Option<&Masked> {
+        let Self::Own(own) = self else { return None };
+        (*own.event).as_any().downcast_ref()
     }
 
     /// Returns the event if it is a built-in one.

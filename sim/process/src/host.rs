@@ -13,7 +13,7 @@ use std::process::{Command, ExitStatus};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use holdover_engine::evidence::conceal;
+use holdover_engine::evidence::{Secrets, conceal};
 use holdover_engine::world::guest::{
     FrozenPart, Guest, IntoGuest, Kernel, OutputLine, Preset, SeveralTasks, SourceLine,
     StopsAtOnce, Upgradable, Visitable,
@@ -231,6 +231,16 @@ impl Guest for ProgramHost {
         });
     }
 
+    fn add_credentials(&self, secrets: &mut Secrets) {
+        let Program { environment, arguments, next_arguments, setup, .. } = &self.program;
+        for (name, value) in environment {
+            secrets.add_setting(&name.to_string_lossy(), &value.to_string_lossy());
+        }
+        for word in arguments.iter().chain(next_arguments.iter().chain(setup).flatten()) {
+            secrets.add_argument(&word.to_string_lossy());
+        }
+    }
+
     fn fingerprints(&self) -> Vec<(String, [u8; 32])> {
         if !self.is_program() {
             return Vec::new();
@@ -399,8 +409,8 @@ impl ProgramHost {
 
     fn print(&mut self, kernel: &Kernel, lines: &[(usize, Vec<u8>)]) {
         for (stream, line) in lines {
-            let exact = kernel.mask(&String::from_utf8_lossy(line)).into_owned();
-            let mut line = OutputLine::new(exact, *stream == 1);
+            let mut line = OutputLine::new(String::from_utf8_lossy(line).into(), *stream == 1);
+            line.text = kernel.mask(&line.exact).into_owned();
             if line.text.contains('\x1b') {
                 // A colour code may have split a secret.
                 line.text = kernel.mask(&prose::plain(&line.text)).into_owned();

@@ -121,6 +121,12 @@ impl Route {
         let ([method, path] | [method, path, _]) = words[..] else {
             return fail("needs a method and a path, such as \"POST /v1/charges/{id}/refunds\"");
         };
+        // A report that suggests a route masks the secrets in it. Like an id, each then matches any value.
+        let path = &if path.contains("<env:") {
+            path.replace("<env:", "{").replace('>', "}")
+        } else {
+            path.to_owned()
+        };
         let (method, pattern) = (method.to_ascii_uppercase(), Pattern::new(path));
         let is_malformed = |segment: &String| match parameter(segment) {
             Some((_, name, _)) => name.is_empty() || segment.matches(['{', '}', '$']).count() != 2,

@@ -26,7 +26,8 @@ impl Request {
             return None;
         }
         let route = with_actions(&self.target, self.shape.split(' ').next()?);
-        if route == self.target {
+        // An action comes from the shape, which is not masked.
+        if route == self.target || self.has_secret() {
             return None;
         }
         let mut request = self.clone();

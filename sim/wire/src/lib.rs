@@ -65,4 +65,5 @@ pub use self::{
     transaction::TransactionFacts,
     transcript::{Answer, Segment, Transcriber, Transcript, Turn},
     vocabulary::Vocabulary,
+    words::ID,
 };

@@ -51,6 +51,8 @@ pub(crate) struct Aside {
     /// The request as release 84503030 labelled it, if that differs. Plans store labels, so it must still be found
     /// that way.
     released: Option<Arc<Request>>,
+    /// The request before it was [masked](Request::masked), if it has a secret.
+    unmasked: Option<Arc<Request>>,
     pub(crate) address: Option<Arc<Address>>,
     pub(crate) parameters: Option<Arc<Parameters>>,
     refusals: Vec<Refusal>,
@@ -206,13 +208,45 @@ impl Request {
         self.aside.released.as_deref().unwrap_or(self)
     }
 
+    /// Replaces the secrets in its labels. Its shape and target stay, so rules still tell it from other requests.
+    #[must_use]
+    pub fn masked(self, mask: &dyn Fn(&str) -> String) -> Self {
+        let mut masked = self.clone();
+        for text in masked.longer_texts.iter_mut().chain([&mut masked.text]) {
+            *text = mask(text);
+        }
+        if let Some(released) = &mut masked.aside.released {
+            *released = Arc::new(Self::clone(released).masked(mask));
+        }
+        if masked != self || masked.released() != self.released() || mask(&self.shape) != self.shape
+        {
+            masked.aside.unmasked = Some(Arc::new(self));
+        }
+        masked
+    }
+
+    /// The request with the labels that it had before it was masked. They are compared, but never shown.
+    pub fn unmasked(&self) -> &Self {
+        self.aside.unmasked.as_deref().unwrap_or(self)
+    }
+
+    pub(crate) fn has_secret(&self) -> bool {
+        self.aside.unmasked.is_some()
+    }
+
     /// Combines requests that were sent together, and makes the labels printable.
     pub fn pipeline(parts: Vec<Self>) -> Option<Self> {
+        let unmasked = if parts.iter().any(Self::has_secret) {
+            Self::pipeline(parts.iter().map(|part| part.unmasked().clone()).collect()).map(Arc::new)
+        } else {
+            None
+        };
         let is_refined = parts.iter().any(|part| part.aside.released.is_some());
         let released = parts.iter().filter(|_| is_refined).map(|part| part.released().clone());
         let released = Self::join(released.collect()).map(Arc::new);
         let change = Self::joint_change(&parts);
-        Some(Self { aside: Aside { released, change, ..Aside::default() }, ..Self::join(parts)? })
+        let aside = Aside { released, unmasked, change, ..Aside::default() };
+        Some(Self { aside, ..Self::join(parts)? })
     }
 
     /// A removal of tables, or else the first change that is known to write, or that of the first part after the set-up.

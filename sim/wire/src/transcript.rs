@@ -16,7 +16,6 @@ use crate::request::Request;
 use crate::response::{Response, ResponseClass};
 use crate::store_error::{Occasion, StoreError};
 use crate::transaction::{Session, TransactionFacts};
-use crate::vocabulary::Vocabulary;
 
 /// The data of one packet. A transcript refers to segments by their index.
 #[derive(Clone, Debug)]
@@ -135,10 +134,10 @@ impl Transcriber {
         }
     }
 
-    /// The transcript so far, with the labels of a vocabulary.
-    pub fn transcript(&self, vocabulary: &Vocabulary) -> Transcript {
+    /// The transcript so far, with each request as `label` returns it.
+    pub fn transcript(&self, label: impl Fn(Request) -> Request) -> Transcript {
         let mut transcript = self.draft.clone().arranged(&self.connection);
-        transcript.relabel(vocabulary);
+        transcript.relabel(label);
         transcript
     }
 }
@@ -151,7 +150,7 @@ impl Transcript {
             transcriber.push(segment);
         }
         let mut transcript = transcriber.draft.arranged(&transcriber.connection);
-        transcript.add_outcomes(|request| request);
+        transcript.relabel(|request| request);
         transcript
     }
 
@@ -169,11 +168,6 @@ impl Transcript {
     /// Each request and push, before they are combined into turns.
     pub fn requests(&self) -> impl Iterator<Item = &Request> {
         self.messages.iter().map(|message| &message.request)
-    }
-
-    /// Labels the turns again, with what a whole run has shown.
-    pub fn relabel(&mut self, vocabulary: &Vocabulary) {
-        self.add_outcomes(|request| vocabulary.operation(request));
     }
 
     /// The segments with some bytes of a side. An empty range counts as the byte before it.
@@ -325,7 +319,8 @@ impl Transcript {
         self.turns = turns;
     }
 
-    fn add_outcomes(&mut self, label: impl Fn(Request) -> Request) {
+    /// Labels the turns, with each request as `label` returns it, and adds their outcomes.
+    pub fn relabel(&mut self, label: impl Fn(Request) -> Request) {
         let mut sessions = BTreeMap::<_, Session>::new();
         for turn in &mut self.turns {
             let messages = turn.messages.iter().map(|id| &self.messages[self.indices[id]]);

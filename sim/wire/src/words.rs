@@ -1,7 +1,7 @@
 //! Telling the names in a path or key from its values.
 
 /// Stands for a segment of a path or key that may be a value.
-pub(crate) const ID: &str = "{id}";
+pub const ID: &str = "{id}";
 
 /// A longer run of letters is more likely a token than a word.
 const WORD_CHARS_MAX: usize = 24;

@@ -9,7 +9,8 @@ fn operations(requests: impl IntoIterator<Item = String>) -> Vec<Request> {
     let segment =
         |(at_ns, text): (u64, String)| Segment { from: Side::Client, at_ns, data: text.into() };
     let mut transcript = Transcript::of((0..).zip(requests).map(segment).collect());
-    transcript.relabel(&Vocabulary::learn(transcript.requests()));
+    let vocabulary = Vocabulary::learn(transcript.requests());
+    transcript.relabel(|request| vocabulary.operation(request));
     transcript.turns.iter().map(|turn| turn.request.as_deref().unwrap().clone()).collect()
 }
 

@@ -20,7 +20,7 @@ pub(super) fn read(
     let file = shown(path);
     interpolator.charge(text.len())?;
     let quoting = match format {
-        None | Some(EnvFormat::Dotenv) => Quoting::Compose,
+        None | Some(EnvFormat::Dotenv | EnvFormat::Procfile) => Quoting::Compose,
         Some(EnvFormat::Raw) => Quoting::Raw,
         Some(EnvFormat::Node) => Quoting::Node,
     };
@@ -31,7 +31,7 @@ pub(super) fn read(
             let value = interpolator.private_text(&template, (&file, &name), &[outer, variables]);
             let value = value.map_err(|problem| format!("{file}:{line}: {problem}"))?;
             let source = Reference {
-                file: file.clone(),
+                file: Some(file.clone()),
                 name: name.clone(),
                 format,
                 ..Reference::default()

@@ -93,6 +93,7 @@ impl Environment {
             omissions.extend(entry.rest(NO_EQUIVALENT));
             files.push(path);
         }
+        of_files.retain(|name, variable| !env_file::is_end_of_key(name, &variable.value));
         let inherited = of_files.values().filter(|variable| !own.contains_key(&variable.name));
         let mut values: BTreeMap<_, _> = inherited
             .map(|variable| (variable.name.clone(), interpolator.value(variable)))
@@ -101,7 +102,7 @@ impl Environment {
         Ok(Self { values, files, ..Self::default() })
     }
 
-    /// Rewrites `words` for a system file in `directory`. `exports` collects the secrets that the shell must provide.
+    /// Rewrites `words` for a system file in `directory`. `exports` collects the variables that the shell must provide.
     pub(super) fn refer(
         &self,
         words: Vec<&mut String>,
@@ -177,20 +178,18 @@ impl Referrer<'_> {
             };
             self.host.env_from.insert(name.into(), reference);
         }
-        self.mask(name, secret);
         true
-    }
-
-    fn mask(&mut self, name: &str, secret: &Variable) {
-        if self.interpolator.is_credential(secret) {
-            self.host.secrets.insert(name.into());
-        }
     }
 
     /// Returns a reference only if following it gives the same value.
     fn reference(&mut self, secret: &Variable) -> Option<Reference> {
         let source = secret.source.clone()?;
-        let file = relative(&std::path::absolute(&source.file).ok()?, self.directory);
+        let Some(file) = &source.file else {
+            let value = std::env::var(&source.name).ok()?;
+            self.exports.insert(source.name.clone(), Variable::of_shell(&source.name, &value));
+            return Some(source);
+        };
+        let file = Some(relative(&std::path::absolute(file).ok()?, self.directory));
         let reference = Reference { file, ..source };
         (self.reader.value(&reference).ok()? == secret.value).then_some(reference)
     }
@@ -228,7 +227,6 @@ impl Referrer<'_> {
                 && self.host.env_from.get(name).is_none_or(|known| *known == reference)
         });
         self.host.env_from.insert(name.clone(), reference);
-        self.mask(&name, secret);
         name
     }
 

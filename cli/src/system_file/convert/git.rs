@@ -6,7 +6,7 @@ use ignore::gitignore::{GitignoreBuilder, gitconfig_excludes_path};
 
 /// Whether a pattern matches the file or a directory above it. Those around the current directory do not count,
 /// because nothing in them is committed.
-pub(super) fn ignores(file: &Path) -> bool {
+pub(in crate::system_file) fn ignores(file: &Path) -> bool {
     let here = std::env::current_dir().unwrap_or_default();
     let file = here.join(file);
     let target = file.canonicalize().unwrap_or_else(|_| file.clone());

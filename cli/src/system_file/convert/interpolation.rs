@@ -1,13 +1,10 @@
 //! Replaces `${NAME}` in a Compose file. A secret is replaced by a placeholder, not its value.
 //!
-//! Every value of an env-file or of a file that Git ignores is a secret. One of the shell is a secret if it looks like a
-//! credential. For the others, that look only decides whether reports mask them.
+//! Every value of an env-file, of a file that Git ignores or of the shell is a secret.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover::evidence::Secrets;
-use holdover_wire::field_name::{has_random_run, may_name_credential};
 use serde_json::Value;
 
 use super::super::schema::{Reference, ValuePart};
@@ -26,7 +23,7 @@ const WORK_BYTES_MAX: usize = 16 << 20;
 pub(super) struct Variable {
     pub(super) name: String,
     pub(super) value: String,
-    /// Where a file sets it, unless the shell does. The path starts at the current directory.
+    /// Where it is set, if that is private. The path starts at the current directory.
     pub(super) source: Option<Reference>,
 }
 
@@ -35,8 +32,13 @@ impl Variable {
         Self { name: name.into(), value: value.into(), source: None }
     }
 
+    pub(super) fn of_shell(name: &str, value: &str) -> Self {
+        let source = Reference { name: name.into(), ..Reference::default() };
+        Self { source: Some(source), ..Self::plain(name, value) }
+    }
+
     pub(super) fn origin(&self) -> &str {
-        self.source.as_ref().map_or("this shell", |source| &source.file)
+        self.source.as_ref().and_then(|source| source.file.as_deref()).unwrap_or("this shell")
     }
 }
 
@@ -44,7 +46,7 @@ pub(super) type Scope = BTreeMap<String, Variable>;
 
 pub(super) fn shell() -> Scope {
     let variables = std::env::vars_os()
-        .filter_map(|(name, value)| Some(Variable::plain(name.to_str()?, value.to_str()?)));
+        .filter_map(|(name, value)| Some(Variable::of_shell(name.to_str()?, value.to_str()?)));
     variables.map(|variable| (variable.name.clone(), variable)).collect()
 }
 
@@ -55,8 +57,6 @@ pub(super) enum Part<'a> {
 
 #[derive(Default)]
 pub(super) struct Interpolator {
-    /// The variables that are used as credentials somewhere.
-    pub(super) credentials: BTreeSet<String>,
     /// The variables that were needed, but have no value.
     pub(super) unset: BTreeSet<String>,
     /// A fresh checkout lacks its dotenv files, so their examples are read instead.
@@ -72,27 +72,17 @@ pub(super) struct Interpolator {
     work_bytes: usize,
 }
 
-/// The surroundings of a reference, which can show that it is a credential.
+/// The place of a reference.
 #[derive(Clone, Copy)]
 struct Context<'a> {
     scopes: &'a [&'a Scope],
     key: &'a str,
-    after: &'a str,
     depth: usize,
 }
 
 impl Interpolator {
     pub(super) fn for_checkout() -> Self {
         Self { is_for_checkout: true, ..Self::default() }
-    }
-
-    /// Starts again, and hides each credential even before the use that revealed it as one.
-    pub(super) fn restart(self) -> Self {
-        Self {
-            credentials: self.credentials,
-            is_for_checkout: self.is_for_checkout,
-            ..Self::default()
-        }
     }
 
     pub(super) fn charge(&mut self, bytes: usize) -> Result<(), String> {
@@ -117,11 +107,8 @@ impl Interpolator {
                     self.text(text, key, &[scope]).map_err(|error| format!("{path}: {error}"))?;
             }
             Value::Array(items) => {
-                let mut flag = String::new();
                 for item in items {
-                    self.tree(item, (path, &flag), scope)?;
-                    let word = item.as_str().filter(|word| !word.contains('='));
-                    flag = word.filter(|word| word.starts_with('-')).unwrap_or_default().into();
+                    self.tree(item, (path, ""), scope)?;
                 }
             }
             Value::Object(table) => {
@@ -143,7 +130,7 @@ impl Interpolator {
         scopes: &[&Scope],
     ) -> Result<String, String> {
         let mut result = String::new();
-        self.append(&mut result, text, Context { scopes, key, after: "", depth: 0 })?;
+        self.append(&mut result, text, Context { scopes, key, depth: 0 })?;
         Ok(result)
     }
 
@@ -157,11 +144,7 @@ impl Interpolator {
         let outer = self.private_file.replace(file.into());
         let result = self.text(text, name, scopes);
         self.private_file = outer;
-        let result = result?;
-        if self.secrets_in(&result).any(|secret| self.is_credential(secret)) {
-            self.credentials.insert(name.into());
-        }
-        Ok(self.reveal(&result))
+        Ok(self.reveal(&result?))
     }
 
     fn append(
@@ -174,7 +157,7 @@ impl Interpolator {
             return Err(format!("variables are nested more than {DEPTH_MAX} deep"));
         }
         while let Some((before, after)) = rest.split_once('$') {
-            self.charge(result.len() + rest.len() + context.after.len())?;
+            self.charge(result.len() + rest.len())?;
             result.push_str(before);
             let (name, modifier);
             if let Some(inside) = after.strip_prefix('{') {
@@ -190,8 +173,7 @@ impl Interpolator {
                     continue;
                 }
             }
-            let after = if context.depth == 0 { rest } else { context.after };
-            let context = Context { after, depth: context.depth + 1, ..context };
+            let context = Context { depth: context.depth + 1, ..context };
             self.substitute(result, name, modifier, context)?;
         }
         result.push_str(rest);
@@ -237,36 +219,16 @@ impl Interpolator {
             (_, None) => {}
             (_, Some(variable)) => {
                 self.charge(variable.value.len())?;
-                if may_name_credential(context.key) || expects_credential(result, context.after) {
-                    self.credentials.insert(name.into());
-                }
                 result.push_str(&self.value(variable));
             }
         }
         Ok(())
     }
 
-    pub(super) fn is_credential(&self, Variable { name, value, source }: &Variable) -> bool {
-        let is_random =
-            has_random_run(value) && value.contains(|letter: char| letter.is_ascii_digit());
-        self.credentials.contains(name)
-            || may_name_credential(name)
-            || contains_credential(value)
-            || source.is_some() && is_random
-    }
-
-    /// Takes the word `name` of a command for a credential if it follows an option such as `--token`.
-    pub(super) fn note_option(&mut self, previous: &str, name: &str) {
-        if previous.starts_with('-') && !previous.contains('=') && may_name_credential(previous) {
-            self.credentials.insert(name.into());
-        }
-    }
-
     /// Returns a variable's value, or a placeholder if it is a secret.
     pub(super) fn value(&mut self, variable: &Variable) -> String {
-        let is_secret = variable.source.is_some() || self.is_credential(variable);
         let is_hidden = variable.value.split(PLACEHOLDER).step_by(2).all(str::is_empty);
-        if is_hidden || !is_secret {
+        if is_hidden || variable.source.is_none() {
             return variable.value.clone();
         }
         let secret = Variable { value: self.reveal(&variable.value), ..variable.clone() };
@@ -277,7 +239,7 @@ impl Interpolator {
         format!("{PLACEHOLDER}{index}{PLACEHOLDER}")
     }
 
-    /// Returns a part of a URL, with a placeholder for whatever comes from a file's secret.
+    /// Returns a part of a URL, with a placeholder for whatever comes from a secret.
     pub(super) fn url_part(&mut self, url: &str, part: &ValuePart) -> Option<String> {
         let value = value_part::of(&self.reveal(url), part)?;
         let direct = value_part::of(url, part).filter(|text| self.reveal(text) == value);
@@ -297,19 +259,12 @@ impl Interpolator {
         }
     }
 
-    /// Splits a word that is only a file's secret, such as `$FLAGS`, as Compose would.
+    /// Splits a word that is only a secret, such as `$FLAGS`, as Compose would.
     pub(super) fn split(&mut self, word: &str) -> Option<Vec<String>> {
-        let whole = self.only_secret(word).filter(|secret| secret.source.is_some())?.clone();
+        let whole = self.only_secret(word)?.clone();
         let (words, _) = super::words::split(&whole.value)?;
-        let mut previous = String::new();
-        let mut hidden = Vec::new();
-        for (index, value) in words.into_iter().enumerate() {
-            let variable = part_of(&whole, &ValuePart::Word(index), value);
-            self.note_option(&previous, &variable.name);
-            hidden.push(self.value(&variable));
-            previous = variable.value;
-        }
-        Some(hidden)
+        let hide = |(index, value)| self.value(&part_of(&whole, &ValuePart::Word(index), value));
+        Some(words.into_iter().enumerate().map(hide).collect())
     }
 
     pub(super) fn parts<'a>(&'a self, text: &'a str) -> Vec<Part<'a>> {
@@ -357,13 +312,11 @@ impl Interpolator {
         self.reveal(text)
     }
 
-    /// Reveals the secrets whose values are public, apart from credentials.
+    /// Reveals the secrets whose values are public.
     pub(super) fn reveal_if(&self, text: &str, is_public: impl Fn(&str) -> bool) -> String {
         let pieces = self.parts(text).into_iter().map(|part| match part {
             Part::Text(text) => text.into(),
-            Part::Secret(secret) if is_public(&secret.value) && !self.is_credential(secret) => {
-                secret.value.clone()
-            }
+            Part::Secret(secret) if is_public(&secret.value) => secret.value.clone(),
             Part::Secret(secret) => format!("{PLACEHOLDER}{}{PLACEHOLDER}", self.indices[secret]),
         });
         pieces.collect()
@@ -402,25 +355,4 @@ fn closing_brace(text: &str) -> Option<usize> {
         depth == 0
     });
     balanced.or_else(|| text.rfind('}'))
-}
-
-/// Recognises a URL with a password, a private key, and settings such as `user=a password=b`.
-fn contains_credential(value: &str) -> bool {
-    let mut settings =
-        value.split([' ', ';', '&', '?', ',']).filter_map(|word| word.split_once('='));
-    Secrets::password_in(value).is_some()
-        || value.contains("PRIVATE KEY")
-        || settings.any(|(name, _)| may_name_credential(name))
-}
-
-/// Recognises the place after `PASSWORD=` or `--token `, and that of a URL's password.
-fn expects_credential(before: &str, after: &str) -> bool {
-    let is_name = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
-    let label = before.trim_end_matches(['=', ':', ' ', '"', '\'']);
-    let last_word = label.rsplit(|letter| !is_name(letter)).next().unwrap_or_default();
-    let assigned = before.split_once('=').filter(|(name, _)| name.chars().all(is_name));
-    let url = before.rsplit_once("://").map(|(_, start)| format!("://{start}\n{after}"));
-    may_name_credential(last_word)
-        || assigned.is_some_and(|(name, _)| may_name_credential(name))
-        || url.as_deref().and_then(Secrets::password_in).is_some_and(|text| text.contains('\n'))
 }

@@ -9,7 +9,7 @@
 mod checkout;
 mod dotenv;
 mod environment;
-mod git;
+pub(super) mod git;
 mod interpolation;
 mod keys;
 mod known_image;
@@ -18,6 +18,7 @@ mod long_syntax;
 mod output;
 mod preset;
 mod private_compose;
+mod procfile;
 mod project;
 mod reference;
 mod service;

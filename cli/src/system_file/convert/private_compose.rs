@@ -64,14 +64,11 @@ pub(super) fn hide(
         let further = ["ports", "volumes", "hostname", "container_name", "networks", "links"];
         let further = further.iter().filter(|key| keys.get(key).is_some());
         interpolator.copied.get_mut().extend(further.map(|key| format!("`{key}` in {file}")));
-        let mut previous = String::new();
         for Entry { name, text, start } in entries(keys) {
             let value = interpolator.private_text(&text[start..], (file, &name), &[scope]);
             let value = value.map_err(|error| format!("services.{service}: {name}: {error}"))?;
-            interpolator.note_option(&previous, &name);
-            previous.clone_from(&value);
             let source = Reference {
-                file: file.into(),
+                file: Some(file.into()),
                 name: name.clone(),
                 service: Some(service.clone()),
                 ..Reference::default()

@@ -5,12 +5,22 @@ use std::path::{Path, PathBuf};
 
 use super::super::schema::{EnvFormat, Reference};
 use super::interpolation::{self, Interpolator, Scope, Variable};
-use super::{dotenv, private_compose, value_part, yaml};
+use super::{dotenv, private_compose, procfile, value_part, yaml};
 
 type Values = BTreeMap<String, String>;
 
 /// A file with its service or format.
 type Place = (PathBuf, Option<String>, Option<EnvFormat>);
+
+impl Reference {
+    /// Applies its `part` to the variable's value.
+    pub(in crate::system_file) fn part_of(&self, value: &str) -> Result<String, String> {
+        let Some(part) = &self.part else { return Ok(value.into()) };
+        let (name, place) = (&self.name, self.file.as_deref().unwrap_or("the environment"));
+        value_part::of(value, part)
+            .ok_or_else(|| format!("the value of {name} in {place} lacks this `part`"))
+    }
+}
 
 /// Follows the references of one host. An error never quotes a value.
 pub(in crate::system_file) struct ReferenceReader<'a> {
@@ -34,20 +44,22 @@ impl<'a> ReferenceReader<'a> {
         &mut self,
         reference: &Reference,
     ) -> Result<String, String> {
-        let Reference { file, name, service, format, part } = reference;
+        let Reference { file, name, service, format, .. } = reference;
+        let file = file.as_ref().ok_or("expected a `file`")?;
         let key = (self.directory.join(file), service.clone(), *format);
         if !self.read.contains_key(&key) {
             let values = match service {
                 Some(service) => self.of_service(&key.0, service),
+                None if *format == Some(EnvFormat::Procfile) => {
+                    procfile::read(&key.0).map(Values::from_iter)
+                }
                 None => self.of_dotenv(&key.0, *format),
             };
             self.read.insert(key.clone(), values);
         }
         let values = self.read[&key].as_ref()?;
         let value = values.get(name).ok_or_else(|| format!("{file} does not set {name}"))?;
-        let Some(part) = part else { return Ok(value.clone()) };
-        value_part::of(value, part)
-            .ok_or_else(|| format!("the value of {name} in {file} lacks this `part`"))
+        reference.part_of(value)
     }
 
     /// The variables to which a file's values can refer, besides its own.

@@ -46,9 +46,6 @@ impl System {
         profiles: &[String],
         mut interpolator: Interpolator,
     ) -> Result<(Self, Interpolator), String> {
-        // The first pass only finds the variables that are used as credentials.
-        Self::read(files, profiles, &mut interpolator)?;
-        let mut interpolator = interpolator.restart();
         Ok((Self::read(files, profiles, &mut interpolator)?, interpolator))
     }
 
@@ -94,11 +91,11 @@ impl System {
         }
     }
 
-    /// A system file cannot refer to the commands of a Procfile, a Dockerfile or a manifest.
-    pub(super) fn warn_if_ignored(&mut self, file: &Path) {
+    /// A system file cannot refer to the commands of a Dockerfile, a manifest or uWSGI's settings.
+    pub(super) fn note_if_ignored(&mut self, file: &Path) {
         if file.is_file() && git::ignores(file) {
             self.note(format!(
-                "Git ignores {}, but its commands may be copied. Check them for credentials.",
+                "Git ignores {}, so its commands and variables are not copied. Check those of the hosts.",
                 shown(file)
             ));
         }
@@ -307,7 +304,7 @@ impl System {
             names.push(if *name == secret.name { name.clone() } else { renamed });
         }
         remarks.extend(by_source.iter().map(|(source, names)| {
-            format!("Export these secrets from {source} before each run: {}", names.join(", "))
+            format!("Export these variables from {source} before each run: {}", names.join(", "))
         }));
         let count: usize = self.services.iter().map(|service| service.replicas).sum();
         if count >= HOSTS_MAX {

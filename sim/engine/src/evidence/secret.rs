@@ -1,11 +1,15 @@
 //! Values that must not appear in reports or saved plans.
 //!
+//! A value is a secret because the user says so, because of its [origin](Secrets::add_private), or else because
+//! [its name](Secrets::add_setting) suggests a credential.
+//!
 //! Masking applies only to copies that are made for display. Hosts, rules and the digest see the
 //! real values, so a mask cannot change a verdict.
 
 use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use holdover_wire::field_name;
@@ -14,34 +18,26 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::marker::{self, replace};
+use super::pattern::{Pattern, Patterns};
+use super::private::{self, CHARS_MIN};
 use super::{credential, field};
 
-/// A shorter value, such as `1`, `true` or `8000`, also occurs in unrelated text.
-const CHARS_MIN: usize = 6;
-
-/// The limit for a variable whose name says that it is a credential.
+/// The limit for a declared secret whose name says that it is a credential.
 const CREDENTIAL_CHARS_MIN: usize = 3;
 
-/// Enough for a string that was escaped four times.
-const BACKSLASHES_MAX: usize = 31;
+/// A shorter value in a committed file is more likely a name than a credential.
+const SETTING_CHARS_MIN: usize = 8;
 
 /// The secrets of a world. See [`World::secret`](crate::world::World::secret).
 #[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct Secrets {
-    /// The longest first, so that a value that contains another is masked whole.
-    patterns: Vec<Pattern>,
-}
-
-#[derive(Clone)]
-struct Pattern {
-    text: String,
-    marker: String,
+    patterns: Arc<Patterns>,
 }
 
 impl fmt::Debug for Secrets {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.patterns.iter().map(|pattern| &pattern.marker)).finish()
+        f.debug_list().entries(self.patterns.all().iter().map(|pattern| &pattern.marker)).finish()
     }
 }
 
@@ -61,11 +57,6 @@ impl Secrets {
         Some(credential::user_info(url)?.split_once(':')?.1)
     }
 
-    /// Returns the passwords and tokens within a variable's value, such as a URL or a connection string.
-    pub fn credentials_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
-        credential::in_value(name, value)
-    }
-
     /// Returns whether a value is distinctive enough to be masked.
     pub fn can_mask(name: &str, value: &str) -> bool {
         let chars_min = if Self::is_credential(name) { CREDENTIAL_CHARS_MIN } else { CHARS_MIN };
@@ -73,26 +64,88 @@ impl Secrets {
             >= chars_min
     }
 
-    /// Adds a value, and the parts of it that programs print alone: its lines and credentials.
+    /// Adds a value that the user calls a secret, and the parts of it that programs print alone.
     pub fn add(&mut self, name: &str, value: &str) {
         let lines = value.lines().filter(|line| Self::can_mask("", line));
-        for text in lines.chain(Self::credentials_in(name, value)).chain([value]).map(str::trim) {
-            if Self::can_mask(name, text) && self.patterns.iter().all(|known| known.text != text) {
-                let index = self.patterns.partition_point(|known| known.text.len() >= text.len());
-                let pattern = Pattern { text: text.into(), marker: Self::marker(name) };
-                self.patterns.insert(index, pattern);
-            }
+        for text in lines.chain(credential::in_value(name, value)).chain([value]) {
+            self.insert(name, text, true);
+        }
+        self.add_private(name, value);
+    }
+
+    /// Adds a value from an env-file, a file that Git ignores or the shell, unless it is short and ordinary.
+    pub fn add_private(&mut self, name: &str, value: &str) {
+        if private::is_local_path(value) {
+            return;
+        }
+        for text in private::secret_parts(value) {
+            self.insert(name, &text, false);
+        }
+        self.add_setting(name, value);
+        if field_name::is_credential_setting(name) && value.chars().count() >= CHARS_MIN {
+            self.insert(name, value, false);
+        }
+    }
+
+    /// Adds the credentials in a variable that has no private origin. Only names tell them from other values.
+    pub fn add_setting(&mut self, name: &str, value: &str) {
+        let mut parts = credential::in_value(name, value);
+        if Self::is_credential(name) && !private::is_local_path(value) {
+            parts.extend(value.lines().chain([value]));
+        }
+        for text in parts.into_iter().filter(|text| text.chars().count() >= SETTING_CHARS_MIN) {
+            self.insert(name, text, false);
+        }
+    }
+
+    /// Like [`add_setting`](Self::add_setting), for a word of a command, such as `--password=hunter2`.
+    pub fn add_argument(&mut self, word: &str) {
+        // In an inline script, `token = response.json()` is code.
+        if !word.contains(['\n', '(', '$', '<']) {
+            self.add_setting("command", word);
+        }
+    }
+
+    fn insert(&mut self, name: &str, text: &str, is_declared: bool) {
+        let forms = [text.trim().to_owned()].into_iter().chain(private::percent_decoded(text));
+        for text in forms.filter(|form| Self::can_mask(name, form)) {
+            let pattern = Pattern { text, marker: Self::marker(name), is_declared };
+            Arc::make_mut(&mut self.patterns).insert(pattern);
+        }
+    }
+
+    /// Adds all of `other`.
+    pub(crate) fn extend(&mut self, other: &Self) {
+        if self.is_empty() {
+            self.clone_from(other);
+            return;
+        }
+        for pattern in other.patterns.all() {
+            Arc::make_mut(&mut self.patterns).insert(pattern.clone());
+        }
+    }
+
+    /// Stops masking what the system's definition shows anyway, unless the user calls it a secret.
+    pub(crate) fn keep_readable(&mut self, public: &str) {
+        let is_kept = |pattern: &Pattern| pattern.is_declared || !public.contains(&pattern.text);
+        if !self.patterns.all().iter().all(is_kept) {
+            Arc::make_mut(&mut self.patterns).retain(is_kept);
         }
     }
 
     /// Returns whether no value has been added.
     pub fn is_empty(&self) -> bool {
-        self.patterns.is_empty()
+        self.patterns.all().is_empty()
+    }
+
+    /// Returns the marker of each secret in a payload.
+    pub fn markers_in(&self, bytes: &[u8]) -> Vec<&str> {
+        self.patterns.find(bytes).into_iter().map(|(_, marker)| marker).collect()
     }
 
     /// Replaces each secret, and the credential of each `Authorization` header, with its marker.
     pub fn mask<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        let text = replace(text.into(), self.find(text.as_bytes()));
+        let text = replace(text.into(), self.patterns.find(text.as_bytes()));
         let headers = credential::in_headers(text.as_bytes());
         replace(text, headers.into_iter().map(|range| (range, marker::CREDENTIAL)))
     }
@@ -136,37 +189,22 @@ impl Secrets {
         serde_json::from_value(self.mask_json(&serde_json::to_value(data).ok()?)).ok()
     }
 
-    /// Overwrites the secrets in payloads with asterisks, which preserves the protocols' framing.
+    /// Overwrites the secrets in payloads with asterisks, and the headers and fields that are credentials.
     ///
     /// Payloads with equal keys form one stream, because a secret may span several of them.
-    pub fn mask_streams<'a, K: Ord>(&self, payloads: impl Iterator<Item = (K, &'a mut Bytes)>) {
-        if !self.is_empty() {
-            self.overwrite(payloads, |_| Vec::new());
-        }
-    }
-
-    /// Like [`mask_streams`](Self::mask_streams), and also overwrites the headers and fields that are credentials.
-    /// The search needs those to tell requests apart, so this is for payloads that are only displayed.
     pub fn mask_displayed_streams<'a, K: Ord>(
         &self,
         payloads: impl Iterator<Item = (K, &'a mut Bytes)>,
-    ) {
-        self.overwrite(payloads, |bytes| {
-            [credential::in_headers(bytes), field::in_text(bytes)].concat()
-        });
-    }
-
-    fn overwrite<'a, K: Ord>(
-        &self,
-        payloads: impl Iterator<Item = (K, &'a mut Bytes)>,
-        find_more: fn(&[u8]) -> Vec<Range<usize>>,
     ) {
         let mut payloads: Vec<_> = payloads.collect();
         payloads.sort_by(|(one, _), (other, _)| one.cmp(other));
         for stream in payloads.chunk_by_mut(|(one, _), (other, _)| one == other) {
             let mut bytes = stream.iter().map(|(_, data)| &data[..]).collect::<Vec<_>>().concat();
-            let values = self.find(&bytes).into_iter().map(|(range, _)| range);
-            for range in values.chain(find_more(&bytes)) {
+            let mut ranges: Vec<Range<usize>> =
+                self.patterns.find(&bytes).into_iter().map(|(range, _)| range).collect();
+            ranges.extend(credential::in_headers(&bytes));
+            ranges.extend(field::in_text(&bytes));
+            for range in ranges {
                 bytes[range].fill(b'*');
             }
             let mut bytes = Bytes::from(bytes);
@@ -175,109 +213,6 @@ impl Secrets {
             }
         }
     }
-
-    /// The bytes with which a marker or a secret can start, in any encoding. A secret's own backslashes may be missing.
-    fn first_bytes(&self) -> [bool; 256] {
-        let texts = self.patterns.iter().flat_map(|pattern| [&pattern.text, &pattern.marker]);
-        let own = texts.filter_map(|text| text.trim_start_matches('\\').bytes().next());
-        let mut table = [false; 256];
-        for byte in own.chain(*b"\\%+") {
-            table[usize::from(byte)] = true;
-        }
-        table
-    }
-
-    /// Returns the position and marker of each secret.
-    fn find(&self, bytes: &[u8]) -> Vec<(Range<usize>, &str)> {
-        let (mut found, mut start) = (Vec::new(), 0);
-        if self.is_empty() {
-            return found;
-        }
-        let may_start = self.first_bytes();
-        while let Some(skipped) =
-            bytes[start..].iter().position(|byte| may_start[usize::from(*byte)])
-        {
-            start += skipped;
-            let (rest, mut patterns) = (&bytes[start..], self.patterns.iter());
-            // Text may be masked twice, and a marker may contain a value.
-            if let Some(own) = patterns.clone().find(|own| rest.starts_with(own.marker.as_bytes()))
-            {
-                start += own.marker.len();
-            } else if let Some((length, pattern)) =
-                patterns.find_map(|pattern| Some((pattern.length_in(rest)?, pattern)))
-            {
-                found.push((start..start + length, pattern.marker.as_str()));
-                start += length;
-            } else {
-                start += 1;
-            }
-        }
-        found
-    }
-}
-
-impl Pattern {
-    /// Returns the length of the secret at the start of `bytes`, where each character may be escaped.
-    fn length_in(&self, bytes: &[u8]) -> Option<usize> {
-        if bytes.starts_with(self.text.as_bytes()) {
-            return Some(self.text.len());
-        }
-        let mut rest = bytes;
-        for (index, letter) in self.text.chars().enumerate() {
-            let unescaped = without_backslashes(rest);
-            let is_escaped = unescaped.len() < rest.len();
-            rest = match letter {
-                '\\' => percent_encoded(rest, letter).unwrap_or(rest),
-                _ => percent_encoded(rest, letter)
-                    .or_else(|| backslash_escaped(unescaped, letter).filter(|_| is_escaped))
-                    .or_else(|| {
-                        // A backslash before the secret belongs to the text around it.
-                        let start = if index == 0 { rest } else { unescaped };
-                        start.strip_prefix(letter.encode_utf8(&mut [0; 4]).as_bytes())
-                    })?,
-            };
-        }
-        Some(bytes.len() - rest.len())
-    }
-}
-
-fn without_backslashes(bytes: &[u8]) -> &[u8] {
-    &bytes[bytes.iter().take(BACKSLASHES_MAX).take_while(|byte| **byte == b'\\').count()..]
-}
-
-/// Removes `prefix` and then `number` as this many hexadecimal digits.
-fn hexadecimal<'a>(bytes: &'a [u8], prefix: &[u8], number: u32, width: usize) -> Option<&'a [u8]> {
-    let (digits, rest) = bytes.strip_prefix(prefix)?.split_at_checked(width)?;
-    digits.eq_ignore_ascii_case(format!("{number:0width$x}").as_bytes()).then_some(rest)
-}
-
-/// Removes a character as URLs and forms encode it.
-fn percent_encoded(bytes: &[u8], letter: char) -> Option<&[u8]> {
-    let mut encoded = [0; 4];
-    let mut units = letter.encode_utf8(&mut encoded).bytes();
-    let plus = bytes.strip_prefix(b"+").filter(|_| letter == ' ');
-    plus.or_else(|| units.try_fold(bytes, |rest, unit| hexadecimal(rest, b"%", unit.into(), 2)))
-}
-
-/// Removes a character as JSON, Python or Rust writes it after a backslash.
-fn backslash_escaped(bytes: &[u8], letter: char) -> Option<&[u8]> {
-    let short = match letter {
-        '\n' => bytes.strip_prefix(b"n"),
-        '\r' => bytes.strip_prefix(b"r"),
-        '\t' => bytes.strip_prefix(b"t"),
-        _ => None,
-    };
-    let utf16 = || {
-        letter.encode_utf16(&mut [0; 2]).iter().try_fold(bytes, |rest, unit| {
-            hexadecimal(without_backslashes(rest), b"u", (*unit).into(), 4)
-        })
-    };
-    let utf8 = || {
-        letter.encode_utf8(&mut [0; 4]).bytes().try_fold(bytes, |rest, unit| {
-            hexadecimal(without_backslashes(rest), b"x", unit.into(), 2)
-        })
-    };
-    short.or_else(utf16).or_else(utf8)
 }
 
 #[cfg(test)]
@@ -327,12 +262,61 @@ mod tests {
         assert_eq!(secrets.mask(&masked), masked);
     }
 
+    fn private(value: &str) -> Secrets {
+        let mut secrets = Secrets::default();
+        secrets.add_private("A", value);
+        secrets
+    }
+
+    #[test]
+    fn short_ordinary_values_and_local_paths_stay_readable() {
+        let here = env!("CARGO_MANIFEST_DIR");
+        let search = format!("/no/such/directory:{here}");
+        let words =
+            "8000 3600000 30000ms email_queue us-east-1 127.0.0.1:8000 Europe/Berlin worker2";
+        for value in words.split(' ').chain([here, &search]) {
+            assert!(private(value).is_empty(), "{value}");
+        }
+    }
+
+    #[test]
+    fn any_other_private_value_is_masked() {
+        for value in ["aZ3kQ9", "4242424242424242", "correct horse battery", "ann:DUMMYlogin"] {
+            assert_eq!(private(value).mask(&format!("got {value}")), "got <env:A>");
+        }
+    }
+
+    #[test]
+    fn the_long_parts_of_a_url_are_masked_alone() {
+        let secrets = private(
+            "https://ann:p%40ss-w0rd@Dummy0host1234.example/hooks/a1b2c3/d4e5f6?application_name=shop&x=dummyQuery1",
+        );
+        for (text, masked) in [
+            ("p@ss-w0rd", "<env:A>"),
+            ("dummy0host1234.example", "<env:A>.example"),
+            ("POST /hooks/a1b2c3/d4e5f6", "POST /<env:A>"),
+            ("application_name=shop&x=dummyQuery1", "application_name=shop&x=<env:A>"),
+            ("cut at dummyQuer...", "cut at <env:A>..."),
+        ] {
+            assert_eq!(secrets.mask(text), masked);
+        }
+    }
+
+    #[test]
+    fn only_a_declared_secret_hides_a_public_name() {
+        let host = "order-notifications";
+        for (mut secrets, shown) in [(private(host), host), (secrets(&[("A", host)]), "<env:A>")] {
+            secrets.keep_readable("order-notifications-1");
+            assert_eq!(secrets.mask(host), shown);
+        }
+    }
+
     #[test]
     fn a_value_may_span_the_payloads_of_a_stream() {
         let mut payloads = [(1, "a hun"), (2, "hunter"), (1, "ter2 b")]
             .map(|(stream, text)| (stream, Bytes::from(text)));
         secrets(&[("A", "hunter2")])
-            .mask_streams(payloads.iter_mut().map(|(stream, data)| (*stream, data)));
+            .mask_displayed_streams(payloads.iter_mut().map(|(stream, data)| (*stream, data)));
         assert_eq!(payloads.map(|(_, data)| data), ["a ***", "hunter", "**** b"]);
     }
 }

@@ -11,6 +11,9 @@ impl World {
     /// its log mapping does not list. A value below six characters is not masked, unless it has at
     /// least three and `name` suggests a credential. Call this while building the system.
     ///
+    /// A test needs this only for a short value, or for one that is neither in its environment nor in
+    /// a `.env` file. The others are masked anyway.
+    ///
     /// ```
     /// let shop = holdover::system("shop", |world| {
     ///     world.secret("API_KEY", "not-a-real-key");
@@ -21,6 +24,17 @@ impl World {
     /// ```
     pub fn secret(&mut self, name: &str, value: &str) {
         self.core.borrow_mut().settings.secrets.add(name, value);
+    }
+
+    /// Adds secrets. The names of the hosts so far stay readable, even if a private variable has one.
+    #[doc(hidden)]
+    pub fn add_secrets(&mut self, secrets: &Secrets) {
+        let core = &mut *self.core.borrow_mut();
+        core.settings.secrets.extend(secrets);
+        let hosts = core.hosts.iter().map(|host| &*host.name);
+        for name in hosts.chain(core.network.aliases.keys().map(String::as_str)) {
+            core.settings.secrets.keep_readable(name);
+        }
     }
 
     /// Returns the secrets, for masking the observations of watchers and taps.

@@ -8,7 +8,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
 use super::{Broken, Rules};
-use crate::evidence::conceal;
+use crate::evidence::Secrets;
 use crate::world::Record;
 
 /// The most events fed to rules while minimising. At the limit, the result still breaks the rule
@@ -24,14 +24,17 @@ impl Rules {
     ///
     /// `rules` must create the run's rules with fresh state.
     pub fn grounds(rules: &dyn Fn() -> Self, records: &[Record], broken: &Broken) -> Vec<usize> {
+        let secrets = &secrets_of(records);
         let records: &Vec<_> = &records.iter().map(revealed).collect();
         let all: Vec<_> = (0..records.len()).collect();
         // An accepted violation may precede this one.
         let later = || {
             let mut all = Self::violations(rules, records, &broken.rule).take(EARLIER_MAX);
-            all.find(|(found, _)| is_same(found, broken)).map(|(_, evidence)| evidence)
+            all.find(|(found, _)| is_same(found, broken, secrets)).map(|(_, evidence)| evidence)
         };
-        Self::evidence_among(rules, records, &all, broken).or_else(later).unwrap_or_default()
+        Self::evidence_among(rules, records, &all, broken, secrets)
+            .or_else(later)
+            .unwrap_or_default()
     }
 
     fn evidence_among(
@@ -39,6 +42,7 @@ impl Rules {
         records: &[Record],
         among: &[usize],
         broken: &Broken,
+        secrets: &Secrets,
     ) -> Option<Vec<usize>> {
         let (mut asked, select) = (0, |places: &[usize]| -> Vec<_> {
             places.iter().map(|place| among[*place]).collect()
@@ -48,7 +52,7 @@ impl Rules {
             asked <= ASKED_MAX
                 && quietly(|| rules().only(&broken.rule).check_subset(records, &select(places)))
                     .flatten()
-                    .is_some_and(|found| is_same(&found, broken))
+                    .is_some_and(|found| is_same(&found, broken, secrets))
         };
         minimize(among.len(), suffices).map(|places| select(&places))
     }
@@ -60,11 +64,13 @@ impl Rules {
         records: &[Record],
         rule: &str,
     ) -> impl Iterator<Item = (Broken, Vec<usize>)> {
+        let secrets = secrets_of(records);
         let mut remaining = Some((0..records.len()).collect::<Vec<_>>());
         std::iter::from_fn(move || {
             let mut kept = remaining.take()?;
             let broken = quietly(|| rules().only(rule).check_subset(records, &kept))??;
-            let evidence = Self::evidence_among(rules, records, &kept, &broken).unwrap_or_default();
+            let evidence =
+                Self::evidence_among(rules, records, &kept, &broken, &secrets).unwrap_or_default();
             remaining = evidence.last().map(|last| {
                 kept.retain(|index| index != last);
                 kept
@@ -76,9 +82,9 @@ impl Rules {
     /// The goals that are open after a finished run's events, in the form for reports. `None` if a rule rejects them.
     pub(crate) fn open_goals_after(mut self, records: &[Record]) -> Option<Vec<Broken>> {
         records.iter().try_for_each(|record| self.sees(&revealed(record))).ok()?;
-        let mut open = self.open_goals();
+        let (mut open, secrets) = (self.open_goals(), secrets_of(records));
         for goal in &mut open {
-            goal.explanation = conceal(&goal.explanation).into_owned();
+            goal.explanation = secrets.mask_displayed(&goal.explanation);
         }
         Some(open)
     }
@@ -129,9 +135,15 @@ fn revealed(record: &Record) -> Record {
     record
 }
 
-/// A run's finding has its credentials concealed.
-fn is_same(one: &Broken, other: &Broken) -> bool {
-    one.rule == other.rule && conceal(one.own_explanation()) == conceal(other.own_explanation())
+/// The secrets with which a finished run's events were masked.
+fn secrets_of(records: &[Record]) -> Secrets {
+    records.iter().find_map(|record| record.event.secrets()).cloned().unwrap_or_default()
+}
+
+/// A run's finding is masked.
+fn is_same(one: &Broken, other: &Broken, secrets: &Secrets) -> bool {
+    let shown = |broken: &Broken| secrets.mask_displayed(broken.own_explanation());
+    one.rule == other.rule && shown(one) == shown(other)
 }
 
 /// A minimal subset of `0..count` that is enough, or `None` if the whole range is not. Prefers

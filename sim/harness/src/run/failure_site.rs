@@ -8,6 +8,7 @@ use holdover_history::check::Stake;
 use serde::{Deserialize, Serialize};
 
 use super::behind::Behind;
+use crate::evidence::Secrets;
 use crate::wire::listed::names_of;
 use crate::wire::{Call, Capture, site_role};
 use crate::world::Record;
@@ -48,8 +49,8 @@ impl FailureSite {
     }
 
     /// The site of rows that are wrong.
-    pub(super) fn of_table(name: &str) -> Self {
-        Self::of_data(format!("table {name}"))
+    pub(super) fn of_table(name: &str, secrets: &Secrets) -> Self {
+        Self::of_data(format!("table {}", secrets.mask(name)))
     }
 
     /// The site of any data that is wrong, such as `key order:*`.
@@ -58,13 +59,13 @@ impl FailureSite {
     }
 
     /// The site of a race that has gone wrong.
-    pub(super) fn of_stake(stake: &Stake) -> Self {
+    pub(super) fn of_stake(stake: &Stake, secrets: &Secrets) -> Self {
         let (label, server) = match stake {
-            Stake::Table { name, .. } => return Self::of_table(name),
-            Stake::Write(write) => (write.write.operation.clone(), &write.host),
-            Stake::Response { server, request } => (request.clone(), server),
+            Stake::Table { name, .. } => return Self::of_table(name, secrets),
+            Stake::Write(write) => (&write.write.operation, &write.host),
+            Stake::Response { server, request } => (request, server),
         };
-        let server = Some(site_role(server).into());
+        let (label, server) = (secrets.mask(label).into_owned(), Some(site_role(server).into()));
         Self { label, server, names: Vec::new(), is_missing: false, released: None }
     }
 

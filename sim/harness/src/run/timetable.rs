@@ -9,7 +9,7 @@ pub(super) fn recorded(call: &Call) -> RecordedRequest {
     RecordedRequest {
         hosts: [call.client.to_string(), call.server.to_string()],
         addresses: [client, server],
-        bytes: call.with_secrets(&call.data),
+        bytes: call.data.clone(),
         prefers_replica: false,
     }
 }

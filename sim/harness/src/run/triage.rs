@@ -104,10 +104,7 @@ impl Triage {
 
     /// Like [`calls`](Self::calls), with the operations that the whole run shows. Their labels may differ in another run.
     pub(super) fn labelled_calls(&self) -> Vec<Call> {
-        self.capture
-            .iter()
-            .flat_map(|capture| capture.keeping_secrets(capture.calls(&capture.labels())))
-            .collect()
+        self.capture.iter().flat_map(|capture| capture.calls(&capture.labels())).collect()
     }
 
     pub(super) fn anchors(&self) -> Anchors {
@@ -126,7 +123,10 @@ impl Triage {
 
     /// Whether a violation at this site is known.
     pub(super) fn accepts_at(&self, rule: &str, site: Option<&FailureSite>) -> bool {
-        let is_named = |words: &String| site.is_some_and(|site| site.is_named(words));
+        // An entry may spell out a private value that the site's label masks.
+        let secrets = self.capture.as_ref().map(Capture::secrets).unwrap_or_default();
+        let is_named =
+            |words: &String| site.is_some_and(|site| site.is_named(&secrets.mask(words)));
         let mut is_known = false;
         for (index, known) in self.known.iter().enumerate() {
             if known.rule == rule && known.site.as_ref().is_none_or(is_named) {

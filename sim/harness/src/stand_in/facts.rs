@@ -397,6 +397,7 @@ impl FactWatch {
             if let Fact::Question(question) = &mut fact {
                 question.evidence = secrets.mask_displayed(&question.evidence);
             }
+            let fact = secrets.mask_data(&fact).unwrap_or(fact);
             (host, secrets.mask(&operation).into(), fact)
         });
         masked.collect()

@@ -16,9 +16,11 @@ use super::calibrations::Calibrations;
 use super::design_verdict::DesignVerdict;
 use super::horizon::Horizon;
 use super::memo::Memo;
+use super::private_values;
 use super::references::ReferenceCache;
 use super::{Environment, Scope, Switches, System, isolation, probe};
 use crate::database::Database;
+use crate::evidence::Secrets;
 use crate::fault::{Microseconds, PlannedFault};
 use crate::interface::Interface;
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
@@ -40,6 +42,8 @@ pub(super) const TEST: &str = "test";
 #[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct AnySystem {
     erased: Arc<dyn Erased>,
+    /// The values that hosts can take from the test's process. A system file adds its own.
+    private_values: Secrets,
     pub(super) is_isolated: bool,
     /// Whether each run has the boot seed of its seed. A system file keeps it in the workload instead.
     pub(super) shares_boots: bool,
@@ -253,8 +257,13 @@ fn all_rules<S: System>(system: &S, work: &S::Work) -> Rules {
 impl<S: System> From<S> for AnySystem {
     fn from(system: S) -> Self {
         let settings = RunSettings::default();
+        let private_values = match Erased::interface(&system) {
+            Interface::Rust => private_values::of_test(),
+            Interface::SystemFile => Secrets::default(),
+        };
         Self {
             erased: Arc::new(system),
+            private_values,
             is_isolated: false,
             shares_boots: false,
             omits_default_stores: false,
@@ -516,7 +525,9 @@ impl AnySystem {
         if self.is_isolated {
             isolation::isolate(world);
         }
-        self.applicable(self.erased.build(world, &plan.work))
+        let rules = self.erased.build(world, &plan.work);
+        world.add_secrets(&self.private_values);
+        self.applicable(rules)
     }
 
     /// Removes faults on hosts that this workload does not create.

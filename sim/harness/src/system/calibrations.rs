@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::memo::Memo;
+use crate::evidence::Secrets;
 use crate::rule::Reference;
 
 pub(crate) struct Calibration {
@@ -12,6 +13,8 @@ pub(crate) struct Calibration {
     pub(crate) wait: Duration,
     /// For each rule, its reference or the reason why there is none.
     pub(crate) rules: BTreeMap<String, Result<Arc<Reference>, String>>,
+    /// Those of its runs, whose output a note quotes.
+    pub(crate) secrets: Secrets,
 }
 
 /// The calibration of each workload.
@@ -43,7 +46,8 @@ impl Calibrations {
                     }
                     (Some(_), _) => drop(gaps.insert(rule.clone())),
                     (None, Ok(reference)) if is_main && !reference.ignored().is_empty() => {
-                        let ignored = reference.ignored().join("; ");
+                        let ignored =
+                            calibration.secrets.mask_displayed(&reference.ignored().join("; "));
                         let text = format!("{rule} ignores what varies without faults: {ignored}.");
                         notes.push(Note { text, unchecked: None });
                     }

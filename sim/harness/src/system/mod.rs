@@ -39,10 +39,14 @@ mod builder;
 pub(crate) mod calibrations;
 pub(crate) mod chores;
 pub(crate) mod design_verdict;
+#[doc(hidden)]
+pub mod env_file;
 mod environment;
 pub(crate) mod horizon;
 mod isolation;
 mod memo;
+#[doc(hidden)]
+pub mod private_values;
 mod probe;
 mod proxy_model;
 mod read_back;

@@ -9,6 +9,7 @@ use holdover_history::takeover::Succession;
 use holdover_history::{Baseline, History};
 
 use super::memo::Memo;
+use crate::evidence::Secrets;
 use crate::fault::{ClockRange, PlannedFault, Trigger};
 use crate::stand_in::facts::Facts;
 use crate::wire::{Anchors, Call};
@@ -29,6 +30,7 @@ pub(crate) struct Observation {
     pub(crate) triggers: BTreeMap<usize, Trigger>,
     /// The sites of its packets.
     pub(crate) anchors: Anchors,
+    pub(crate) secrets: Secrets,
     /// Whether it has a database server or a SQLite file whose rows are compared.
     pub(crate) has_databases: bool,
     /// The databases that it could not read, and the settings that named nothing.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::conversation::{Conversation, Entry};
 use super::excerpt::shortened;
 use super::{Log, Place, Trace};
+use crate::evidence::Secrets;
 use crate::wire::{PacketId, http1};
 
 /// The level of a mark. Its text is a remark on the entry.
@@ -25,6 +26,7 @@ pub(super) fn annotate(
     trace: &mut Trace,
     packets: Vec<Option<PacketId>>,
     conversation: &Conversation,
+    secrets: &Secrets,
 ) {
     let messages: BTreeMap<_, _> =
         packets.into_iter().zip(0..).filter_map(|(packet, index)| Some((packet?, index))).collect();
@@ -45,7 +47,7 @@ pub(super) fn annotate(
             if let Some(statement) = call.statement() {
                 let is_new = is_relevant || conversation.first_of_series(index) == index;
                 request.data = shortened(
-                    statement,
+                    &secrets.mask(statement),
                     if is_new { STATEMENT_CHARS_MAX } else { REPEAT_CHARS_MAX },
                 );
             }

@@ -133,6 +133,7 @@ impl Trace {
                 &mut trace,
                 packets,
                 &Conversation::new(recording, plan, run, &evidence, &labels),
+                &recorder.capture.secrets(),
             );
         }
         trace

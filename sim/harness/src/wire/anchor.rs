@@ -10,7 +10,7 @@ use holdover_wire::{Connection, FrameKind, Paired, Request, Side};
 
 use super::call::ConnectionId;
 use super::site::{SentSite, Site};
-use super::{Label, PacketId, sender};
+use super::{Label, PacketId, masked, sender};
 use crate::evidence::Secrets;
 use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::world::{SentPacket, UnknownHost, World};
@@ -19,8 +19,10 @@ use crate::world::{SentPacket, UnknownHost, World};
 const MESSAGES_MAX: usize = 1 << 10;
 
 /// Finds the site of each packet as it is sent.
-#[derive(Default)]
-struct LiveSites(BTreeMap<ConnectionId, LiveLabels>);
+struct LiveSites {
+    connections: BTreeMap<ConnectionId, LiveLabels>,
+    secrets: Secrets,
+}
 
 #[derive(Default)]
 struct LiveLabels {
@@ -29,6 +31,8 @@ struct LiveLabels {
     messages: BTreeMap<usize, Message>,
     /// The last message in the client's latest packet.
     latest: Option<usize>,
+    /// The markers of the secrets in that message's first packet.
+    markers: Arc<[String]>,
 }
 
 struct Message {
@@ -38,15 +42,24 @@ struct Message {
 }
 
 impl LiveSites {
+    fn new(secrets: Secrets) -> Self {
+        Self { connections: BTreeMap::new(), secrets }
+    }
+
     fn site(&mut self, packet: &SentPacket) -> Option<SentSite> {
-        let label =
-            self.0.entry(packet.connection?).or_default().label(sender(packet), &packet.data)?;
-        Some(SentSite { from: Arc::clone(&packet.from), to: Arc::clone(&packet.to), label })
+        let labels = self.connections.entry(packet.connection?).or_default();
+        let label = labels.label(sender(packet), &packet.data, &self.secrets)?;
+        if packet.is_from_client && !label.is_continuation {
+            labels.markers =
+                self.secrets.markers_in(&packet.data).into_iter().map(String::from).collect();
+        }
+        let (from, to) = (Arc::clone(&packet.from), Arc::clone(&packet.to));
+        Some(SentSite { from, to, label, markers: Arc::clone(&labels.markers) })
     }
 }
 
 impl LiveLabels {
-    fn label(&mut self, from: Side, data: &[u8]) -> Option<Label> {
+    fn label(&mut self, from: Side, data: &[u8], secrets: &Secrets) -> Option<Label> {
         let (mut numbers, continued) = self.read(from, data);
         let continued = || continued.or_else(|| self.connection.unfinished(from)?.message);
         let is_multiplexed = self.connection.protocol()?.is_multiplexed;
@@ -64,8 +77,8 @@ impl LiveLabels {
         if is_request {
             self.latest = numbers.last().copied();
         }
-        let parts =
-            numbers.iter().filter_map(|number| Some(self.messages.get(number)?.request.clone()));
+        let messages = numbers.iter().filter_map(|number| self.messages.get(number));
+        let parts = messages.map(|message| masked(message.request.clone(), secrets));
         let request = Arc::new(Request::pipeline(parts.collect())?);
         let label = Label { request, is_response: false, is_continuation };
         for number in &numbers {
@@ -107,7 +120,7 @@ impl LiveLabels {
 pub(crate) fn schedule(world: &mut World, planned: &PlannedFault) -> Result<usize, UnknownHost> {
     let Some((site, nth)) = Site::of(&planned.trigger) else { return world.plan(planned.clone()) };
     let trigger = Trigger::BeforePacket { from: site.from.clone(), to: site.to.clone(), nth };
-    let mut sites = LiveSites::default();
+    let mut sites = LiveSites::new(world.secrets());
     world.plan_with_filter(PlannedFault { trigger, fault: planned.fault.clone() }, move |packet| {
         sites.site(packet).is_some_and(|sent| site.includes(&sent))
     })
@@ -133,7 +146,7 @@ pub(crate) fn schedule_among(
     (from_ns, nth): (u64, u64),
 ) -> Result<usize, UnknownHost> {
     let trigger = Trigger::BeforePacket { from, to, nth };
-    let mut sites = LiveSites::default();
+    let mut sites = LiveSites::new(world.secrets());
     world.plan_with_filter(PlannedFault { trigger, fault }, move |packet| {
         let sent = sites.site(packet);
         packet.at_ns >= from_ns
@@ -152,14 +165,10 @@ pub(crate) fn schedule_among(
 pub(crate) struct Anchors(BTreeMap<PacketId, SentSite>);
 
 impl Anchors {
-    /// A site is left out if its label contains a secret, because plans are committed.
     pub(super) fn of(packets: &[SentPacket], secrets: &Secrets) -> Self {
-        let mut sites = LiveSites::default();
+        let mut sites = LiveSites::new(secrets.clone());
         let site = |(nth, packet): (u64, &SentPacket)| {
-            let site = sites
-                .site(packet)
-                .filter(|site| !may_show_secret(&site.label.request.text, secrets))?;
-            Some(((packet.from.clone(), packet.to.clone(), nth), site))
+            Some(((packet.from.clone(), packet.to.clone(), nth), sites.site(packet)?))
         };
         Self(super::numbered(packets).filter_map(site).collect())
     }
@@ -206,9 +215,4 @@ impl Anchors {
         let anchored = site.trigger(occurrence);
         (Site::of(&anchored) == Some((site, occurrence))).then_some(anchored)
     }
-}
-
-/// A label that was shortened may end in the start of a secret.
-fn may_show_secret(label: &str, secrets: &Secrets) -> bool {
-    !secrets.is_empty() && (label.ends_with("...") || secrets.mask(label) != label)
 }

@@ -1,7 +1,8 @@
 //! A run's packets, seen through `holdover_wire`: labels and exchanges for the search, anchors for plans, and
 //! calls for reports.
 //!
-//! Labels are assigned after the run, because a request's first packet may not identify it.
+//! Labels are assigned after the run, because a request's first packet may not identify it. The real bytes
+//! are decoded, and only the labels are masked, so a secret changes neither the sites nor what rules compare.
 
 mod anchor;
 mod call;
@@ -46,7 +47,6 @@ pub(crate) struct Capture {
     arrivals: Arc<Mutex<Vec<(usize, ArrivedPacket)>>>,
     secrets: Arc<Mutex<Secrets>>,
     unlabelled: Arc<Mutex<Decoded>>,
-    unmasked: Arc<Mutex<Decoded>>,
 }
 
 fn is_captured(packet: &SentPacket) -> bool {
@@ -83,18 +83,11 @@ impl Capture {
     }
 
     pub(crate) fn labels(&self) -> Labels {
-        Labels::of(&self.masked_packets())
+        Labels::of(&self.packets(), self.secrets())
     }
 
-    fn masked_packets(&self) -> Vec<SentPacket> {
-        let mut packets = self.packets.lock().expect("the lock is never poisoned").clone();
-        self.mask(packets.iter_mut());
-        packets
-    }
-
-    fn mask<'a>(&self, packets: impl Iterator<Item = &'a mut SentPacket>) {
-        let requests = packets.filter(|packet| packet.is_from_client);
-        self.secrets().mask_streams(requests.map(|packet| (packet.connection, &mut packet.data)));
+    fn packets(&self) -> Vec<SentPacket> {
+        self.packets.lock().expect("the lock is never poisoned").clone()
     }
 
     /// The calls of the run, named as in `labels`.
@@ -104,36 +97,7 @@ impl Capture {
 
     /// The calls of the run, with labels that no other traffic affects.
     pub(crate) fn unlabelled_calls(&self) -> Vec<Call> {
-        self.keeping_secrets(self.selected_unlabelled_calls(|_| true))
-    }
-
-    /// Lets HTTP/1 requests be [sent again](Call::with_secrets) as they were.
-    pub(crate) fn keeping_secrets(&self, mut calls: Vec<Call>) -> Vec<Call> {
-        if self.secrets().is_empty() {
-            return calls;
-        }
-        let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for call in
-            calls.iter_mut().filter(|call| call.protocol == Some(&holdover_wire::http1::PROTOCOL))
-        {
-            requests.entry(call.connection).or_default().push(call);
-        }
-        let packets = self.packets.lock().expect("the lock is never poisoned").clone();
-        let arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
-        let is_wanted =
-            |packet: &SentPacket| packet.connection.is_some_and(|id| requests.contains_key(&id));
-        let mut decoded = self.unmasked.lock().unwrap_or_else(PoisonError::into_inner);
-        for clear in
-            call::of(&packets, &arrivals, &Labels::default(), is_wanted, Some(&mut decoded))
-        {
-            let mut own = requests.get_mut(&clear.connection).into_iter().flatten();
-            if let Some(call) =
-                own.find(|call| call.sent_ns == clear.sent_ns && call.unmasked.is_none())
-            {
-                call.unmasked = Some(clear.data);
-            }
-        }
-        calls
+        self.selected_unlabelled_calls(|_| true)
     }
 
     /// The calls from or to one host, with labels that no other traffic affects. Only those are decoded.
@@ -144,15 +108,16 @@ impl Capture {
     fn selected_unlabelled_calls(&self, is_wanted: impl Fn(&SentPacket) -> bool) -> Vec<Call> {
         // A codec's panic leaves the other connections intact.
         let mut decoded = self.unlabelled.lock().unwrap_or_else(PoisonError::into_inner);
-        self.selected_calls(&Labels::default(), is_wanted, Some(&mut decoded))
+        let labels = Labels { secrets: self.secrets(), ..Labels::default() };
+        self.selected_calls(&labels, is_wanted, Some(&mut decoded))
     }
 
     /// Like [`calls_of`](Self::calls_of), with the operations that a host's requests show together.
     pub(crate) fn operations_of(&self, host: &str) -> Vec<Call> {
         let is_own = |packet: &SentPacket| *packet.from == *host || *packet.to == *host;
-        let mut packets = self.masked_packets();
+        let mut packets = self.packets();
         packets.retain(is_own);
-        self.selected_calls(&Labels::of(&packets), is_own, None)
+        self.selected_calls(&Labels::of(&packets, self.secrets()), is_own, None)
     }
 
     fn selected_calls(
@@ -161,11 +126,11 @@ impl Capture {
         is_wanted: impl Fn(&SentPacket) -> bool,
         decoded: Option<&mut Decoded>,
     ) -> Vec<Call> {
-        let mut arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
-        self.mask(arrivals.iter_mut().map(|(_, arrival)| &mut arrival.packet));
-        let mut calls = call::of(&self.masked_packets(), &arrivals, labels, is_wanted, decoded);
+        let arrivals = self.arrivals.lock().expect("the lock is never poisoned").clone();
+        let mut calls = call::of(&self.packets(), &arrivals, labels, is_wanted, decoded);
         let secrets = self.secrets();
         for call in &mut calls {
+            call.title = call.title.as_ref().map(|title| secrets.mask(title).into_owned());
             for response in call.response.iter_mut().chain(&mut call.received) {
                 response.kind = secrets.mask(&response.kind).into_owned();
             }
@@ -205,6 +170,13 @@ fn numbered(packets: &[SentPacket]) -> impl Iterator<Item = (u64, &SentPacket)> 
     })
 }
 
+fn masked(request: Request, secrets: &Secrets) -> Request {
+    if secrets.is_empty() {
+        return request;
+    }
+    request.masked(&|text| secrets.mask(text).into_owned())
+}
+
 fn sender(packet: &SentPacket) -> Side {
     if packet.is_from_client { Side::Client } else { Side::Server }
 }
@@ -242,10 +214,11 @@ pub(crate) struct Labels {
     anchored: BTreeMap<Trigger, u64>,
     names: Names,
     vocabulary: Vocabulary,
+    secrets: Secrets,
 }
 
 impl Labels {
-    fn of(packets: &[SentPacket]) -> Self {
+    fn of(packets: &[SentPacket], secrets: Secrets) -> Self {
         let mut connections = BTreeMap::<_, Vec<_>>::new();
         for (nth, packet) in numbered(packets) {
             if let Some(connection) = packet.connection {
@@ -254,12 +227,17 @@ impl Labels {
         }
         let transcripts: Vec<_> = connections.values().map(|packets| transcribe(packets)).collect();
         let vocabulary = Vocabulary::learn(transcripts.iter().flat_map(Transcript::requests));
-        let mut labels = Self { vocabulary, ..Self::default() };
+        let mut labels = Self { vocabulary, secrets, ..Self::default() };
         for (packets, mut transcript) in connections.values().zip(transcripts) {
-            transcript.relabel(&labels.vocabulary);
+            transcript.relabel(|request| labels.operation(request));
             labels.add_connection(packets, &transcript);
         }
         labels
+    }
+
+    /// A request with the labels that the whole run gives it.
+    fn operation(&self, request: Request) -> Request {
+        masked(self.vocabulary.operation(request), &self.secrets)
     }
 
     fn add_connection(&mut self, packets: &[(u64, &SentPacket)], transcript: &Transcript) {

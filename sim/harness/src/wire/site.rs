@@ -6,7 +6,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use holdover_wire::{SHAPE_HASH_BYTES, SHAPE_MARK};
+use holdover_wire::{ID, SHAPE_HASH_BYTES, SHAPE_MARK};
 
 use super::{Label, Request};
 use crate::fault::Trigger;
@@ -70,13 +70,22 @@ impl Site {
         Trigger::Point { host: self.from.clone(), name, nth }
     }
 
-    /// The current and released forms of a packet's request that have this label, if it is the same part.
-    fn forms<'a>(&self, SentSite { label, .. }: &'a SentSite) -> impl Iterator<Item = &'a Request> {
+    /// The forms of a packet's request that have this label, if it is the same part. Released plans have older
+    /// labels, and did not mask every private value.
+    fn forms<'a>(&self, sent: &'a SentSite) -> impl Iterator<Item = &'a Request> {
+        let SentSite { label, markers, .. } = sent;
         let is_same_part =
             (self.is_response, self.is_continuation) == (label.is_response, label.is_continuation);
-        [&*label.request, label.request.released()]
+        let (masked, unmasked) = (&*label.request, label.request.unmasked());
+        [masked, masked.released(), unmasked, unmasked.released()]
             .into_iter()
-            .filter(move |form| is_same_part && form.text == self.request)
+            .filter(move |form| is_same_part && self.has_label(&form.text, markers))
+    }
+
+    /// A rotated secret may look like an id, which a label leaves out. `markers` are those of the request's secrets.
+    fn has_label(&self, text: &str, markers: &[String]) -> bool {
+        self.request == text
+            || markers.iter().any(|marker| self.request.replace(marker, ID) == text)
     }
 
     /// Whether both are the same part of requests with one label, on any hosts.
@@ -106,6 +115,8 @@ pub(crate) struct SentSite {
     pub(super) from: Arc<str>,
     pub(super) to: Arc<str>,
     pub(super) label: Label,
+    /// The markers of the secrets in its request.
+    pub(super) markers: Arc<[String]>,
 }
 
 impl fmt::Display for Site {

@@ -40,7 +40,7 @@ fn labels(parts: &[(u32, &[u8])]) -> Vec<Option<Label>> {
         is_from_client: true,
         data: Bytes::copy_from_slice(data),
     });
-    let labels = Labels::of(&packets.collect::<Vec<_>>());
+    let labels = Labels::of(&packets.collect::<Vec<_>>(), Secrets::default());
     (1..=parts.len() as u64).map(|nth| labels.get("worker", "db", nth).cloned()).collect()
 }
 
@@ -257,7 +257,7 @@ fn exchanges(parts: &[&[u8]]) -> Vec<Exchange> {
         let (connection, data) = (Some((address, address, 0)), Bytes::copy_from_slice(data));
         SentPacket { at_ns, from: from.into(), to: to.into(), connection, is_from_client, data }
     });
-    let labels = Labels::of(&packets.collect::<Vec<_>>());
+    let labels = Labels::of(&packets.collect::<Vec<_>>(), Secrets::default());
     (1..).map_while(|nth| labels.exchange("worker", "db", nth).cloned()).collect()
 }
 

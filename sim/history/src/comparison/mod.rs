@@ -169,7 +169,7 @@ impl Reference {
         let examples = &self.expected.examples;
         let quoted = examples.values().take(EXAMPLES_MAX);
         let mut parts: Vec<_> =
-            quoted.map(|line| format!("the values in <> in `{line:.LINE_CHARS_MAX$}`")).collect();
+            quoted.map(|line| format!("the values in <> in `{}`", shortened(line))).collect();
         if examples.len() > EXAMPLES_MAX {
             parts.push(format!("values in {} more kinds of row", examples.len() - EXAMPLES_MAX));
         }
@@ -221,9 +221,9 @@ impl Reference {
             if count != *wanted {
                 let value = if value == serial::MASK { "distinct ids" } else { value };
                 return Err(format!(
-                    "{DIFFERS}: the count of {value:.LINE_CHARS_MAX$} is {count} instead of \
-                     {wanted} in rows such as\n    {:.LINE_CHARS_MAX$}",
-                    expected.examples[shape]
+                    "{DIFFERS}: the count of {} is {count} instead of {wanted} in rows such as\n    {}",
+                    shortened(value),
+                    shortened(&expected.examples[shape])
                 )
                 .into());
             }
@@ -332,8 +332,9 @@ impl Masked {
             {
                 self.wrong_time = Some(format!(
                     "a time is {} instead of {expected}, which is further than this run's delays \
-                     and clock faults can move it, in the row\n    {line:.LINE_CHARS_MAX$}",
-                    cell.value
+                     and clock faults can move it, in the row\n    {}",
+                    cell.value,
+                    shortened(&line)
                 ));
             }
             self.other_masks += usize::from(!mask.is_time_or_id);
@@ -409,8 +410,13 @@ fn diff(heading: &str, before: &[String], after: &[String]) -> Difference {
         if let Some(rows) = rows {
             rows.push(line.into());
         }
-        let cut = if line.chars().count() > LINE_CHARS_MAX { "..." } else { "" };
-        let _ = write!(difference.text, "\n  {sign} {line:.LINE_CHARS_MAX$}{cut}");
+        let _ = write!(difference.text, "\n  {sign} {}", shortened(line));
     }
     if lines.next().is_some() { (difference.text + "\n    ...").into() } else { difference }
+}
+
+/// The ellipsis also lets a report recognise a secret that was cut.
+fn shortened(line: &str) -> String {
+    let cut = if line.chars().count() > LINE_CHARS_MAX { "..." } else { "" };
+    format!("{line:.LINE_CHARS_MAX$}{cut}")
 }

@@ -199,6 +199,7 @@ fn without_launchers(line: &str, manifest: &Manifest, depth: usize) -> String {
         let words: Vec<_> = step.split(' ').collect();
         if let ["npm" | "yarn" | "pnpm", "run", name] | ["npm" | "yarn" | "pnpm", name] = words[..]
             && let Some(script) = manifest.script(name)
+            && !manifest.has_private_scripts
             && depth < SCRIPT_DEPTH_MAX
             && !is_migration(step)
             && manifest.script(&format!("pre{name}")).is_none()

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use holdover_wire::field_name::{may_name_credential, split};
 
+use super::super::git;
 use super::super::interpolation::Interpolator;
 use super::super::location::shown;
 use super::super::service::{Build, Condition, Role, Runner, Service};
@@ -157,7 +158,10 @@ fn convert(
     interpolator: &Interpolator,
 ) -> Option<Process> {
     let text = read_text(&build.dockerfile).unwrap_or_default();
-    let stage = Stage::parse(&text, build);
+    let mut stage = Stage::parse(&text, build);
+    if git::ignores(&build.dockerfile) {
+        stage = stage.only_port();
+    }
     if application.is_rust_service()
         && (text.contains("--features") || text.contains("--all-features"))
     {
@@ -166,7 +170,7 @@ fn convert(
             shown(&build.dockerfile)
         ));
     }
-    system.warn_if_ignored(&build.dockerfile);
+    system.note_if_ignored(&build.dockerfile);
     service.omissions.retain(|omission| omission.key == "env_file");
     let words = words(&mut service, build, &stage, application, interpolator);
     let mut line = private_line::join(&words, &application.manifest, interpolator);

@@ -86,6 +86,11 @@ impl Stage {
         }
     }
 
+    /// Drops the commands and variables.
+    pub(super) fn only_port(self) -> Self {
+        Self { port: self.port, ..Self::default() }
+    }
+
     fn is_named(&self, name: &str) -> bool {
         self.name.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(name))
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use holdover_wire::field_name::split;
 use serde::Deserialize;
 
+use super::super::git;
 use super::super::location::{relative, shown};
 use super::cargo_workspace::Workspace;
 use super::text::{parse_toml, read_text};
@@ -37,6 +38,8 @@ pub(super) struct Manifest {
     /// Those of its own packages.
     pub(super) names: Vec<String>,
     pub(super) node: PackageJson,
+    /// Whether Git ignores its `package.json`, whose scripts must then not be copied.
+    pub(super) has_private_scripts: bool,
     /// The directories that npm adds to a script's `PATH`.
     pub(super) script_path: Vec<String>,
     pub(super) cargo: Workspace,
@@ -62,7 +65,8 @@ impl Manifest {
         is_cargo_member: bool,
         notes: &mut Vec<String>,
     ) -> Result<Self, String> {
-        let mut manifest = Self::default();
+        let has_private_scripts = git::ignores(&directory.join("package.json"));
+        let mut manifest = Self { has_private_scripts, ..Self::default() };
         let has = |name: &str| directory.join(name).is_file();
         let mut python_installer = None;
         for (name, installer) in

@@ -15,14 +15,14 @@ mod listening;
 mod manifest;
 mod missing_files;
 mod private_line;
-mod process_files;
 mod processes;
 mod rust_service;
 mod sdks;
 mod shared_file;
 mod source_code;
 mod sql_migrations;
-mod text;
+pub(super) mod text;
+mod uwsgi;
 mod variables;
 
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ pub(super) fn read(
     let (mut system, mut interpolator) = read_compose(&compose_files, profiles);
     system.name = root.file_name().map_or("app".into(), |name| name.to_string_lossy().into());
     let mut applications = Application::find(&root, &mut system.notes)?;
-    let mut processes = processes::find(&root, &mut applications, &mut system, &interpolator)?;
+    let mut processes = processes::find(&root, &mut applications, &mut system, &mut interpolator)?;
     if processes.iter().all(|process| process.role == Role::Migration) {
         return Ok(None);
     }

@@ -1,14 +1,47 @@
 //! Lets `command_line` adapt a command that has placeholders for secrets.
 
-use super::super::interpolation::{Interpolator, Part};
+use std::path::Path;
+
+use super::super::super::schema::{EnvFormat, Reference};
+use super::super::interpolation::{Interpolator, Part, Variable};
+use super::super::location::shown;
 use super::command_line;
 use super::manifest::Manifest;
 
 /// The words by which a command is adapted. They are holdover's own, so they tell nothing private.
-const KNOWN_WORDS: &str = "sh /bin/sh -c uv poetry pipenv npm yarn pnpm run dev fastapi flask uvicorn uwsgi \
+const KNOWN_WORDS: &str = "sh /bin/sh -c exec uv poetry pipenv npm yarn pnpm run dev fastapi flask uvicorn uwsgi \
                            runserver worker --app --reload --noreload --host --bind -b --port";
 
 const KNOWN_HOSTS: [&str; 3] = ["0.0.0.0", "127.0.0.1", "localhost"];
+
+/// Only a shell can run a line with one of these.
+const SHELL_SYNTAX: &str = "$`<>|&;(){}[]*?~#\\";
+
+/// Hides the line of a process in a Procfile that Git ignores. If it needs no shell, each word gets a placeholder.
+pub(super) fn of_procfile(
+    path: &Path,
+    process: &str,
+    line: String,
+    manifest: &Manifest,
+    interpolator: &mut Interpolator,
+) -> String {
+    let needs_shell = line.contains(|letter| SHELL_SYNTAX.contains(letter));
+    let sets_variable = line.split_whitespace().next().is_some_and(|word| word.contains('='));
+    let source = Reference {
+        file: Some(shown(path)),
+        name: process.into(),
+        format: Some(EnvFormat::Procfile),
+        ..Reference::default()
+    };
+    let whole =
+        interpolator.value(&Variable { name: process.into(), value: line, source: Some(source) });
+    let words = if needs_shell { None } else { interpolator.split(&whole) };
+    let Some(mut words) = words else { return whole };
+    if sets_variable {
+        words.insert(0, "env".into());
+    }
+    join(&words, manifest, interpolator)
+}
 
 /// Returns the line that runs `words`. It reveals known words, the names of scripts, local addresses and the port.
 pub(super) fn join(words: &[String], manifest: &Manifest, interpolator: &Interpolator) -> String {

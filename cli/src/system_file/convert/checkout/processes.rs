@@ -8,13 +8,12 @@ use super::super::keys::Omission;
 use super::super::location::{relative, shown};
 use super::super::service::{Dependency, Local, Role, Runner, Service};
 use super::super::system::{SERVICES_MAX, System};
+use super::super::{git, procfile};
 use super::application::{Application, Applications, Process};
 use super::cargo_project::is_worker_name;
 use super::conventions::{self, Convention};
 use super::text::read_text;
-use super::{
-    command_line, containers, listening, missing_files, private_line, process_files, shared_file,
-};
+use super::{command_line, containers, listening, missing_files, private_line, shared_file, uwsgi};
 
 const UWSGI_FILES: [&str; 2] = ["uwsgi.ini", "docker/uwsgi.ini"];
 
@@ -23,7 +22,7 @@ pub(super) fn find(
     root: &Path,
     applications: &mut Applications,
     system: &mut System,
-    interpolator: &Interpolator,
+    interpolator: &mut Interpolator,
 ) -> Result<Vec<Process>, String> {
     let ranked = applications.values().filter_map(|application| {
         Some((
@@ -46,8 +45,7 @@ pub(super) fn find(
     let application = applications.get_mut(&main).expect("the root is always listed");
     if application.has_file("Procfile") {
         application.files.push(main.join("Procfile"));
-        system.warn_if_ignored(&main.join("Procfile"));
-        apply_procfile(application, &mut processes, system)?;
+        apply_procfile(application, &mut processes, system, interpolator)?;
     }
     for process in &mut processes {
         let manifest = &applications[&process.directory].manifest;
@@ -61,7 +59,7 @@ pub(super) fn find(
         if is_used || application.directory == main && application.server_rank().is_some() {
             complete(application, &mut processes, system)?;
             for name in UWSGI_FILES.into_iter().chain(["package.json"]) {
-                system.warn_if_ignored(&application.directory.join(name));
+                system.note_if_ignored(&application.directory.join(name));
             }
         } else if application.server_rank().is_some() {
             let reason =
@@ -81,9 +79,10 @@ fn apply_procfile(
     application: &Application,
     processes: &mut Vec<Process>,
     system: &mut System,
+    interpolator: &mut Interpolator,
 ) -> Result<(), String> {
     let path = application.directory.join("Procfile");
-    let entries = process_files::procfile(&path)?;
+    let entries = procfile::read(&path)?;
     if entries.len() > SERVICES_MAX {
         return Err(format!("{}: expected at most {SERVICES_MAX} processes", shown(&path)));
     }
@@ -111,6 +110,11 @@ fn apply_procfile(
         }
         let role = role_of(&name);
         let old = replaced.iter().find(|old| is_same(old, &name, &line));
+        let line = if git::ignores(&path) {
+            private_line::of_procfile(&path, &name, line, &application.manifest, interpolator)
+        } else {
+            line
+        };
         let name = free_name(&name, processes, system);
         let mut process = sibling(&name, role, line, application, &replaced);
         if let Some(old) = old {
@@ -221,9 +225,10 @@ fn workers(application: &Application, processes: &[Process]) -> Result<Vec<Conve
     let mut workers = Vec::new();
     let settings = UWSGI_FILES.into_iter().find(|name| application.has_file(name));
     if let Some(name) = settings
+        && !git::ignores(&application.directory.join(name))
         && !processes.iter().any(|process| process.line.contains("uwsgi"))
     {
-        let daemons = process_files::uwsgi_daemons(&read_text(&application.directory.join(name))?);
+        let daemons = uwsgi::daemons(&read_text(&application.directory.join(name))?);
         let portable = daemons.into_iter().filter(|line| command_line::is_portable(line));
         workers
             .extend(portable.take(SERVICES_MAX).map(|line| Convention { line, sign: name.into() }));

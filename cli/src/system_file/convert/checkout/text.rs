@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use super::super::location::shown;
 
 /// Reads a file with any line endings.
-pub(super) fn read_text(path: &Path) -> Result<String, String> {
+pub(in crate::system_file::convert) fn read_text(path: &Path) -> Result<String, String> {
     if !path.is_file() {
         return Err(format!("{}: expected a file", shown(path)));
     }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::super::super::env_file::is_end_of_key;
 use super::super::super::schema::EnvFormat;
 use super::super::dotenv;
 use super::super::interpolation::{Interpolator, Scope};
@@ -33,6 +34,7 @@ pub(super) fn add_dotenv(
             &Scope::new(),
             interpolator,
         )?;
+        variables.retain(|name, variable| !is_end_of_key(name, &variable.value));
         for (name, variable) in variables {
             environment.values.entry(name).or_insert_with(|| interpolator.value(&variable));
         }

@@ -18,6 +18,7 @@ pub use super::network::LOOPBACK_NS;
 pub use super::readiness::Ready;
 pub use super::tls::TLS_AUTHORITY_PATH;
 use super::{HostOptions, TlsTerminator, World};
+use crate::evidence::Secrets;
 use crate::random::Seed;
 pub use kernel::{Clocks, Kernel};
 #[doc(hidden)]
@@ -46,6 +47,9 @@ pub trait Guest {
     fn fingerprints(&self) -> Vec<(String, [u8; 32])> {
         Vec::new()
     }
+
+    /// Adds the credentials in its variables and arguments.
+    fn add_credentials(&self, _secrets: &mut Secrets) {}
 
     /// The last output lines, as a suffix for a finding.
     fn last_output(&self) -> String;
@@ -155,13 +159,13 @@ pub struct OutputLine {
     pub text: String,
     /// Whether it went to standard error.
     pub is_error: bool,
-    /// The line for rules to compare. Only its secrets are masked.
+    /// The line as it was printed, for rules to compare. It is never shown.
     #[doc(hidden)]
     pub exact: String,
 }
 
 impl OutputLine {
-    /// Creates a line.
+    /// Creates a line, whose `text` may then be masked.
     pub fn new(text: String, is_error: bool) -> Self {
         Self { exact: text.clone(), text, is_error }
     }
@@ -297,6 +301,7 @@ impl World {
         let start_unix_ns = self.core.borrow().settings.start_unix_ns;
         guest.set_name(&self.core.borrow().hosts[host].name);
         guest.set_start_time(start_unix_ns);
+        guest.add_credentials(&mut self.core.borrow_mut().settings.secrets);
         if let Some(terminator) = guest.tls() {
             self.core.borrow_mut().accept_tls(host, terminator);
         }

@@ -97,6 +97,7 @@ impl<'a> Execution<'a> {
     ) -> Result<(), Finding> {
         let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
         let result = self.advance(|world| world.wait_for(wait));
+        observation.secrets = self.world.secrets();
         observation.calls = self.triage.labelled_calls();
         observation.calls.retain(is_own_call);
         if self.world.has_failed_client() && recipe.denials.is_empty() && recipe.timetable.is_none()

@@ -71,7 +71,7 @@ impl Execution<'_> {
                 role: Arc::clone(&server.role),
                 address: format!("{}:{}", server.name, call.connection.1.port()),
                 label: Arc::clone(&call.request),
-                request: Message::of_request(&call.with_secrets(&call.data))?,
+                request: Message::of_request(&call.data)?,
                 response: call
                     .response
                     .as_ref()

@@ -74,8 +74,7 @@ impl Arrangement {
             let bytes = if Disorder::of(held, call, rival).is_some() && start.webhook.is_some() {
                 scene.recorded(own.first).bytes
             } else {
-                scene.observation.calls[own.first]
-                    .with_secrets(&race::bytes_beside(own, sides[1 - index].1)?)
+                race::bytes_beside(own, sides[1 - index].1)?
             };
             // A server with one worker would only queue the rival. A file is on one replica, and so may a cache be.
             let prefers_replica = index == 1

@@ -71,7 +71,8 @@ fn calibrate(
         let observations = references.observe_all(&recipes, pulse);
         let runs: Vec<_> = recipes.into_iter().zip(observations).collect();
         let rules = rules.iter().map(|rule| (rule.clone(), learn(references, &runs, rule)));
-        Calibration { wait, rules: rules.collect() }
+        let secrets = runs[0].1.secrets.clone();
+        Calibration { wait, rules: rules.collect(), secrets }
     };
     let calibration = after(references.wait);
     if long_wait <= references.wait {

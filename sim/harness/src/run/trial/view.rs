@@ -111,6 +111,7 @@ impl<'a, 'b> View<'a, 'b> {
         let broken = Wording { settings, world, interface: system.interface(), contenders }
             .failure(&anomaly, &history, redelivery);
         let impact = Impact::of(&anomaly, redelivery, contenders);
+        let impact = world.secrets().mask_data(&impact).unwrap_or(impact);
         triage.impacts.borrow_mut().insert((broken.rule.clone(), self.site(&anomaly)), impact);
         Failure {
             broken,
@@ -178,6 +179,7 @@ impl<'a, 'b> View<'a, 'b> {
 
     fn site(&self, Anomaly { evidence, cleanup, .. }: &Anomaly) -> Option<FailureSite> {
         let Execution { world, triage, .. } = &**self.execution.borrow();
+        let secrets = &world.secrets();
         match evidence {
             // These writes are those of a repetition of the run.
             Evidence::Writes { pair, .. } if cleanup.is_some() => {
@@ -196,29 +198,31 @@ impl<'a, 'b> View<'a, 'b> {
                 let calls = &self.made(reference).observation.calls;
                 Some(FailureSite::of_call(&calls[stop.site], calls))
             }
-            Evidence::Race { stake, .. } => Some(FailureSite::of_stake(stake)),
+            Evidence::Race { stake, .. } => Some(FailureSite::of_stake(stake, secrets)),
             Evidence::Ids(violation) => {
                 let KeyedRequest { receiver, label, .. } = violation.pair[1].clone();
-                Some(FailureSite::of_stake(&Stake::Response {
-                    server: receiver.role,
-                    request: label,
-                }))
+                Some(FailureSite::of_stake(
+                    &Stake::Response { server: receiver.role, request: label },
+                    secrets,
+                ))
             }
             Evidence::InspectedWrite { write, .. } => {
-                Some(FailureSite::of_stake(&Stake::Write(write.clone())))
+                Some(FailureSite::of_stake(&Stake::Write(write.clone()), secrets))
             }
             Evidence::Takeover(effect) => {
                 if let Some(collection) = &effect.collection {
-                    let label = takeover::site_label(collection, &world.secrets());
+                    let label = takeover::site_label(collection, secrets);
                     return Some(FailureSite::of_data(label));
                 }
                 let server = Arc::clone(&effect.write.peer.as_ref()?.role);
                 let request = effect.write.label().into();
-                Some(FailureSite::of_stake(&Stake::Response { server, request }))
+                Some(FailureSite::of_stake(&Stake::Response { server, request }, secrets))
             }
-            Evidence::Rows { .. } => evidence.table().map(FailureSite::of_table),
+            Evidence::Rows { .. } => {
+                evidence.table().map(|name| FailureSite::of_table(name, secrets))
+            }
             Evidence::State { violation, .. } => {
-                Some(FailureSite::of_data(site_label(&violation.difference.id, &world.secrets())))
+                Some(FailureSite::of_data(site_label(&violation.difference.id, secrets)))
             }
             Evidence::Write(_) | Evidence::Output(_) | Evidence::Inspection(_) => None,
         }
@@ -275,7 +279,7 @@ impl<'a, 'b> View<'a, 'b> {
                 let Made { recipe, observation, .. } = self.made(plain);
                 let retries = requests.iter().map(|(request, variant)| {
                     let call = &observation.calls[*request];
-                    RecordedRequest { bytes: call.with_secrets(variant), ..recorded(call) }
+                    RecordedRequest { bytes: variant.clone(), ..recorded(call) }
                 });
                 references.make(ReferencePlan {
                     retries: retries.collect(),

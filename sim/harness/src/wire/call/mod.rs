@@ -39,8 +39,6 @@ pub(crate) struct Call {
     pub(crate) title: Option<String>,
     /// The request as it was sent. It contains values, so it is searched and compared, but never shown.
     pub(crate) data: Bytes,
-    /// The same without the asterisks that replace secrets, if the system has any.
-    pub(super) unmasked: Option<Bytes>,
     /// See [`Delivery::preamble`](holdover_history::Delivery::preamble).
     pub(crate) preamble: Vec<Bytes>,
     /// The numbers of the request's packets. `None` for a copy that a proxy has sent.
@@ -76,27 +74,13 @@ pub(crate) struct Response {
 }
 
 impl Call {
-    /// Restores the secrets in its data, or in a variant that has them in the same order. The result is only for sending.
-    pub(crate) fn with_secrets(&self, variant: &Bytes) -> Bytes {
-        let Some(unmasked) = &self.unmasked else { return variant.clone() };
-        if *variant == self.data {
-            return unmasked.clone();
-        }
-        let mut originals = self.data.iter().zip(unmasked).filter(|(masked, _)| **masked == b'*');
-        let restore = |byte: &u8| match byte {
-            b'*' => originals.next().map_or(*byte, |(_, original)| *original),
-            _ => *byte,
-        };
-        variant.iter().map(restore).collect()
-    }
-
     /// Whether holdover has sent it again, for a client that saw it fail.
     pub(crate) fn is_retry(&self) -> bool {
         self.packets.is_none()
             && crate::world::RecordedRequest::is_source_of_retry(self.connection.0)
     }
 
-    /// The text of an SQL statement, without its values.
+    /// The text of an SQL statement, without its values. A name in it may be a secret.
     pub(crate) fn statement(&self) -> Option<&str> {
         let is_sql = self.protocol?.has_statements && !self.request.is_setup;
         Some(&*self.request.shape).filter(|shape| is_sql && !shape.is_empty())
@@ -154,19 +138,16 @@ impl DecodedConnection {
     fn updated(mut self, id: ConnectionId, traffic: &Traffic<'_>, labels: &Labels) -> Self {
         let mut has_changed = self.end != traffic.end;
         for (side, packets) in self.sides.iter_mut().zip(&traffic.seen) {
-            // An earlier payload changes when a later one completes a secret, which is then masked.
-            let earlier =
-                packets.iter().take(side.segments().len()).map(|(_, packet)| &packet.data);
-            if !side.segments().iter().map(|segment| &segment.data).eq(earlier) {
-                *side = Transcriber::default();
-            }
             for (_, packet) in &packets[side.segments().len()..] {
                 side.push(segment(packet));
                 has_changed = true;
             }
         }
         if has_changed {
-            let transcripts = self.sides.each_ref().map(|side| side.transcript(&labels.vocabulary));
+            let transcripts = self
+                .sides
+                .each_ref()
+                .map(|side| side.transcript(|request| labels.operation(request)));
             self.calls = traffic.calls(id, &transcripts, labels);
             self.end = traffic.end;
         }
@@ -256,7 +237,6 @@ impl Traffic<'_> {
                     response = as_the_stores_own(response, received.as_ref());
                 }
                 calls.push(Call {
-                    unmasked: None,
                     preamble: preamble(own, &turn, calls.last()),
                     client: Arc::clone(&first.from),
                     server: Arc::clone(&first.to),

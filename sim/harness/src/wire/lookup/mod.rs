@@ -101,6 +101,7 @@ impl KnownSites {
 
     /// The trigger of the numbered packet, if it is the named request in this run too.
     pub(crate) fn exact_packet(&self, written: &WrittenSite) -> Option<Trigger> {
+        let written = &self.masked(written);
         let ((from, to), nth) = (written.link.as_ref()?, written.packet?);
         let label = self.labels.get(from, to, nth)?;
         let site = Site::new(from, to, label);
@@ -108,6 +109,11 @@ impl KnownSites {
         let fits = self.reported.fits(&site, written)
             || self.released.fits(&Site::new(from, to, &released), written);
         fits.then(|| self.packet_trigger(&site, nth))
+    }
+
+    /// Words may spell out a private value that labels mask.
+    fn masked(&self, written: &WrittenSite) -> WrittenSite {
+        WrittenSite { label: self.labels.secrets.mask(&written.label).into(), ..written.clone() }
     }
 
     fn packet_trigger(&self, Site { from, to, .. }: &Site, nth: u64) -> Trigger {
@@ -146,6 +152,7 @@ impl KnownSites {
     /// Replaces the hosts as a listing has them, by their roles and in the direction of the request, with the
     /// sender and recipient of a packet. Among replicas, those of the fault are preferred.
     fn with_actual_hosts(&self, written: &WrittenSite, fault: &Fault) -> WrittenSite {
+        let written = &self.masked(written);
         let Some((from, to)) = &written.link else { return written.clone() };
         if written.packet.is_some() || self.knows(written, fault) {
             return written.clone();
@@ -485,7 +492,7 @@ fn listed_packets(capture: &Capture, labels: &Labels, names: &Names) -> Vec<List
     }
     // Datagrams have no connection, so the host that sends first is taken for the client.
     let mut askers = BTreeSet::new();
-    let all = capture.masked_packets();
+    let all = capture.packets();
     for (nth, packet) in numbered(&all).filter(|(_, packet)| packet.connection.is_none()) {
         let is_response = packet.from != packet.to && askers.contains(&(&packet.to, &packet.from));
         if !is_response {

@@ -1,12 +1,12 @@
-//! The commands in a Procfile and in uWSGI's settings.
+//! The commands in a Procfile.
 
 use std::path::Path;
 
-use super::super::location::shown;
-use super::text::read_text;
+use super::checkout::text::read_text;
+use super::location::shown;
 
 /// Returns each process's name and its line for the shell.
-pub(super) fn procfile(path: &Path) -> Result<Vec<(String, String)>, String> {
+pub(super) fn read(path: &Path) -> Result<Vec<(String, String)>, String> {
     let mut entries: Vec<(String, String)> = Vec::new();
     for (number, line) in (1..).zip(read_text(path)?.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
@@ -29,19 +29,4 @@ pub(super) fn procfile(path: &Path) -> Result<Vec<(String, String)>, String> {
         entries.push((name.into(), command.trim().into()));
     }
     Ok(entries)
-}
-
-/// Returns the workers that uWSGI always starts beside its server.
-pub(super) fn uwsgi_daemons(text: &str) -> Vec<String> {
-    let mut daemons = Vec::new();
-    let mut is_conditional = false;
-    for line in text.lines() {
-        let (key, value) = line.split_once('=').unwrap_or((line, ""));
-        match key.trim() {
-            "attach-daemon" if !is_conditional => daemons.push(value.trim().into()),
-            "endif" => is_conditional = false,
-            key => is_conditional |= key.starts_with("if-"),
-        }
-    }
-    daemons
 }
