@@ -142,7 +142,7 @@ fn a_value_of_the_shell_is_referred_to() {
         "services: {web: {build: ., command: sh show.sh, environment: {A: $X, B: 'b${X}'}}}";
     let folder = project(&[("compose.yaml", compose), ("requirements.txt", "")]);
     let report = run(folder.path(), "init --from .", &[("X", MARK)]);
-    assert_has(&report, "Export these variables from this shell before each run: X");
+    assert_has(&report, "Export these secrets from this shell before each run: X");
     let web = &json!(system(folder.path()).1)["hosts"]["web"];
     assert_eq!(web["env-from"], json!({ "A": { "name": "X" }, "REF_X": { "name": "X" } }));
     assert_eq!(web["env"]["B"], "b${REF_X}");

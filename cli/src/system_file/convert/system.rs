@@ -304,7 +304,7 @@ impl System {
             names.push(if *name == secret.name { name.clone() } else { renamed });
         }
         remarks.extend(by_source.iter().map(|(source, names)| {
-            format!("Export these variables from {source} before each run: {}", names.join(", "))
+            format!("Export these secrets from {source} before each run: {}", names.join(", "))
         }));
         let count: usize = self.services.iter().map(|service| service.replicas).sum();
         if count >= HOSTS_MAX {
