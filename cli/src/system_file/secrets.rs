@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::convert::{ReferenceReader, git};
 use super::env_file;
 use super::error::Invalid;
-use super::schema::{Command, Host, Reference, Scalar, SystemFile};
+use super::schema::{Command, Host, Reference, Rule, Scalar, SystemFile};
 use crate::mcp_config::Server;
 
 /// A host's `env-file` and `env-from`, whose values may refer to those files.
@@ -61,7 +61,7 @@ impl Variables {
             private_values::add_entry(&mut resolved.masked, name, value);
         }
         let is_ignored = git::ignores(path);
-        let of_rules: Vec<_> = file.rules.iter().filter_map(|rule| rule.host()).collect();
+        let of_rules: Vec<_> = file.rules.iter().filter_map(Rule::host).collect();
         let mut directories = BTreeSet::from([directory.to_owned()]);
         for host in file.host_tables().map(|(.., host)| host).chain(&of_rules) {
             add_literals(&mut resolved.masked, host, is_ignored);
@@ -240,7 +240,9 @@ fn add_literals(masked: &mut Secrets, host: &Host, is_ignored: bool) {
         }
     }
     for Command::Arguments(words) in host.command.iter().chain(&host.upgrade).chain(&host.setup) {
-        words.iter().for_each(|word| masked.add_argument(word));
+        for word in words {
+            masked.add_argument(word);
+        }
     }
 }
 

@@ -301,7 +301,7 @@ fn a_route_and_a_known_failure_can_name_a_masked_site() {
 
 #[test]
 fn a_comparison_of_outputs_tells_apart_the_parts_of_one_variable() {
-    let system = r#"[clients.app]
+    let system = r"[clients.app]
         command = ['bash', 'app.sh']
         env-file = 'private.env'
         after = 'chat'
@@ -314,7 +314,7 @@ fn a_comparison_of_outputs_tells_apart_the_parts_of_one_variable() {
         [[rules]]
         name = 'same-key'
         same-result = ['bash', 'show.sh']
-        env-file = 'private.env'"#;
+        env-file = 'private.env'";
     // It prints the other part if the request was repeated.
     let show = r#"exec 3<>/dev/tcp/chat.example/80; printf 'GET /notes HTTP/1.0\r\n\r\n' >&3
         if [ $(timeout 1 cat <&3 | grep -o '"id":"[0-9]*' | sort -u | wc -l) = 1 ]; then echo ${BOTH%,*}; else echo ${BOTH#*,}; fi"#;

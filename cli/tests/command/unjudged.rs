@@ -113,6 +113,15 @@ fn a_stale_plan_fails_a_sweep_until_it_is_retired() {
 }
 
 #[test]
+fn a_plan_for_a_host_that_has_gone_comes_with_the_command_that_retires_it() {
+    let folder = till(PAYS_TWICE);
+    let file = folder.path().join("holdover.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("clients.app", "clients.till"))
+        .unwrap();
+    assert_has(&output(folder.path(), SWEEP, 2), "retire it with: rm 'seeds/my plan.toml'");
+}
+
+#[test]
 fn the_plan_of_a_renamed_system_fails_a_sweep_until_it_is_mended() {
     let folder = till(PAYS_TWICE);
     let path = folder.path();

@@ -30,8 +30,7 @@ impl Id {
 
     fn new(name: &str, value: &str, is_header: bool) -> Option<Self> {
         let basis = basis(name).filter(|basis| !is_header || *basis != Basis::Other)?;
-        // Asterisks stand for a secret, and equal ones need not be equal values.
-        let is_value = !matches!(value.trim_matches('*'), "" | "null" | "true" | "false");
+        let is_value = !matches!(value, "" | "null" | "true" | "false");
         is_value.then(|| Self { name: name.into(), value: value.into(), is_header, basis })
     }
 

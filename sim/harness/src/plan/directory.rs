@@ -160,6 +160,14 @@ impl Entry {
     }
 }
 
+/// The shell command that deletes a plan.
+pub(crate) fn retire_command(file: &Path) -> String {
+    // A leading dash would be an option.
+    let file =
+        if file.to_string_lossy().starts_with('-') { &Path::new(".").join(file) } else { file };
+    format!("rm {}", holdover_events::text::shell_word(&file.to_string_lossy()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

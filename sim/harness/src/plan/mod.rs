@@ -113,6 +113,14 @@ pub enum PlanError {
         /// The underlying error.
         error: Box<PlanError>,
     },
+    /// A sweep's saved plan does not fit its system, as after a host was renamed.
+    #[error("{error}. If the plan no longer applies, retire it with: {command}")]
+    Inapplicable {
+        /// The underlying error, with its file.
+        error: Box<PlanError>,
+        /// The shell command that deletes the plan.
+        command: String,
+    },
     /// The input is not a valid saved plan.
     #[error("{file}: not a saved plan: {problem}")]
     Malformed {
@@ -169,6 +177,7 @@ impl PlanError {
             Self::Malformed { .. }
             | Self::Altered { .. }
             | Self::File { .. }
+            | Self::Inapplicable { .. }
             | Self::InFile { .. } => return self,
             Self::Work { problem: Misfit { field: Some(field), .. }, .. } => {
                 Some(format!("plan.work.{field}"))

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use holdover_events::text::{one_line, shell_word};
+use holdover_events::text::one_line;
 
+use crate::plan::directory::retire_command;
 use crate::sweep::Results;
 use crate::sweep::records::RenamedPlan;
 
@@ -34,8 +35,5 @@ pub(super) fn mending(plan: &RenamedPlan) -> String {
 }
 
 pub(super) fn retirement(file: &Path) -> String {
-    // A leading dash would be an option.
-    let file =
-        if file.to_string_lossy().starts_with('-') { &Path::new(".").join(file) } else { file };
-    format!("  retire with: rm {}", shell_word(&file.to_string_lossy()))
+    format!("  retire with: {}", retire_command(file))
 }

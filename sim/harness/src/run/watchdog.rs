@@ -229,7 +229,7 @@ mod tests {
 
     fn shop() -> crate::system::SystemBuilder {
         crate::system("shop", |world| {
-            world.client("buyer", || async { holdover_engine::emit("paid") })
+            world.client("buyer", || async { holdover_engine::emit("paid") });
         })
     }
 
@@ -247,7 +247,7 @@ mod tests {
         let endless = || {
             Rule::new("endless", "It ends.", ()).at_end(|()| {
                 loop {
-                    thread::park()
+                    thread::park();
                 }
             })
         };

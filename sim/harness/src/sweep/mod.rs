@@ -438,7 +438,14 @@ impl Sweep {
         let corpus = Corpus::load(directory)?.of(&self.system);
         let cached = self.system.cached_for_one_seed();
         let system = |_: &_| Ok(cached.clone());
-        corpus.replay_in_jobs(&system, self.hosts, self.hang_after, Some(self.jobs))
+        let replayed = corpus.replay_in_jobs(&system, self.hosts, self.hang_after, Some(self.jobs));
+        replayed.map_err(|error| match &error {
+            PlanError::InFile { file, .. } => {
+                let command = crate::plan::directory::retire_command(file.as_ref());
+                PlanError::Inapplicable { error: error.into(), command }
+            }
+            _ => error,
+        })
     }
 
     /// Like [`replay_corpus`](Self::replay_corpus), but only the first shard replays anything.

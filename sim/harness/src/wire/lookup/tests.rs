@@ -171,7 +171,7 @@ fn an_action_is_found_by_its_name_and_by_its_released_words_and_trigger() {
 fn every_fault_line_finds_its_packet() {
     let capture = capture();
     let known = KnownSites::of(&capture);
-    let packets = capture.masked_packets();
+    let packets = capture.packets();
     let mut faults = words::fault_samples();
     // That sample has a single group, and so is no valid fault.
     faults.retain(|fault| !matches!(fault, Fault::PartitionGroups { .. }));
