@@ -22,9 +22,15 @@ pub fn find_system_file(plan: &Path, recorded: &str) -> Option<PathBuf> {
 pub(crate) fn mend_command(system: &AnySystem, plan: &Path, saved: &SavedPlan) -> Option<String> {
     let work = system.simplest();
     let own = work["system_file"].as_str()?;
+    // The sweeps of several projects may share a directory outside them, and each has its own `holdover.toml`.
+    if !fs::canonicalize(plan).ok()?.starts_with(fs::canonicalize(".").ok()?) {
+        return None;
+    }
     let is_of_other_file = match saved.plan.work["system_file"].as_str() {
-        Some(recorded) => find_system_file(plan, recorded)
-            .is_some_and(|file| fs::canonicalize(file).ok() != fs::canonicalize(own).ok()),
+        Some(recorded) => match fs::canonicalize(recorded) {
+            Ok(file) => fs::canonicalize(own).ok()? != file,
+            Err(_) => find_system_file(plan, recorded).is_some(),
+        },
         // A handwritten plan need not name its file.
         None if saved.is_handwritten() && saved.plan.work.get("design").is_none() => {
             is_named_beside(Path::new(own), &saved.system)

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use holdover::plan::{SavedPlan, directory};
+use holdover::plan::{PlanError, SavedPlan, directory};
 use holdover::random::Seed;
 use holdover::report::actions::JobReport;
 use holdover::report::case::{self, Case};
@@ -42,7 +42,7 @@ pub struct Arguments {
     #[arg(long)]
     all: bool,
     /// Rewrite the saved plans whose verdict has not changed: refresh their digests, anchor their
-    /// faults to sites, and save a nearby run if only that still fails. With --system, a plan also gets that
+    /// faults to sites, and save a nearby run if only that still fails. With --system, a single plan also gets that
     /// system's name.
     #[arg(long)]
     update: bool,
@@ -137,7 +137,8 @@ pub fn run(
     let receipts =
         arguments.receipts.as_ref().map_or(Ok(()), |directory| write_receipts(directory, &shown));
     let replayed = [Replayed { file: file.unwrap_or(Path::new(target)).to_owned(), shown }];
-    let update = if arguments.update { replayed[0].update(&of_run) } else { Ok(false) };
+    let mend = |one: &Replayed| Ok::<_, PlanError>(one.adopt(&of_run)? | one.update(&of_run)?);
+    let update = if arguments.update { mend(&replayed[0]) } else { Ok(false) };
     if matches!(update, Ok(true)) {
         crate::note("plans updated: 1");
     }

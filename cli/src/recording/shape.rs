@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use holdover_wire::field_name;
+use holdover_wire::{field_name, id_name};
 use regex::{Match, Regex};
 
 /// An untraced value of this length may open a door, as the token in a link does.
@@ -201,7 +201,7 @@ pub(super) fn may_be_credential(name: &str, value: &str) -> bool {
         && (is_code() || !UUID.is_match(value) && (!is_id(name) || noun(name).as_deref() == Some("session")))
         // This names a function in a build of Next.js.
         && !name.eq_ignore_ascii_case("next-action")
-        && !name.to_ascii_lowercase().contains("idempoten")
+        && !id_name::is_key(name)
 }
 
 /// Whether a value has enough digits in a row to be a reference, such as `ORD-48213`. A date is none.

@@ -1,12 +1,13 @@
 //! `each`: the independent tests of a client, of which a run executes one.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use holdover::events::text::one_line;
+use holdover::evidence::Secrets;
 use holdover::random::Seed;
 use holdover::system::Boots;
 use holdover::world::guest::OutputLine;
@@ -26,8 +27,10 @@ const EXAMPLES_MAX: usize = 5;
 #[derive(Clone)]
 pub(super) struct Tests {
     pub(super) client: String,
-    /// There is at least one.
+    /// The names in plans and reports, which have no private value. There is at least one.
     pub(super) names: Arc<[String]>,
+    /// The text that the client gets for each.
+    arguments: Arc<[String]>,
     pub(super) warning: Option<String>,
 }
 
@@ -49,19 +52,30 @@ impl Tests {
             let locate = |problem| {
                 Invalid::at("each", format!("`each`: {problem}")).within(name).within("clients")
             };
-            let names = names.map_err(locate)?;
+            let arguments = names.map_err(locate)?;
+            let names = masked(&arguments, context);
             let warning = client
                 .command
                 .as_ref()
                 .and_then(|Command::Arguments(words)| script_warning(words, &names));
-            found = Some(Self { client: name.clone(), names, warning });
+            found = Some(Self { client: name.clone(), names, arguments, warning });
         }
         Ok(found)
     }
 
+    /// The text that the client gets for a test. Its name may have been masked with other private values, or with none.
+    pub(super) fn argument(&self, test: &str) -> Option<&str> {
+        let place = |all: &[String]| all.iter().position(|name| name == test);
+        let elsewhere = || self.names.iter().position(|name| Secrets::could_become(name, test));
+        Some(
+            &self.arguments
+                [place(&self.names).or_else(|| place(&self.arguments)).or_else(elsewhere)?],
+        )
+    }
+
     /// Checks the name of a test.
     pub(super) fn check(&self, test: &str) -> Result<(), String> {
-        if self.names.iter().any(|name| name == test) {
+        if self.argument(test).is_some() {
             return Ok(());
         }
         let near = near::word(test, self.names.iter().map(String::as_str));
@@ -70,6 +84,19 @@ impl Tests {
             "{test}: no such test{near}; expected one of `each`, such as {examples}"
         )))
     }
+}
+
+/// Names that masking makes equal are numbered, so that each test still runs.
+fn masked(arguments: &[String], context: &Context<'_>) -> Arc<[String]> {
+    let mut counts = BTreeMap::<String, usize>::new();
+    let name = |argument: &String| {
+        let name = context.variables.mask(argument);
+        match *counts.entry(name.clone()).and_modify(|count| *count += 1).or_insert(1) {
+            1 => name,
+            count => format!("{name} ({count})"),
+        }
+    };
+    arguments.iter().map(name).collect()
 }
 
 /// Warns if a name would be read as code. It is not quoted for the user, because a file may list several arguments as
@@ -132,11 +159,10 @@ fn names(
         Each::Names(names) => names.clone(),
         Each::Printed { command, matching } => {
             let mut lines = printed(command, name, client, context)?;
-            let first = one_line(
-                lines
-                    .first()
-                    .ok_or("its command printed nothing; expected one test on each line")?,
-            );
+            let first = lines
+                .first()
+                .ok_or("its command printed nothing; expected one test on each line")?;
+            let first = one_line(&context.variables.mask(first));
             let text = matching.as_deref().unwrap_or_default();
             lines.retain(|line| line.contains(text));
             if lines.is_empty() {
@@ -201,10 +227,7 @@ fn printed(
         });
         let problem = match world.run_until_clients_end(LISTING_TIME) {
             RunEnd::Broken { explanation, .. } => explanation,
-            _ if world.busy_clients().is_empty() => {
-                // Plans name their tests.
-                return Ok(lines.take().iter().map(|test| variables.mask(test)).collect());
-            }
+            _ if world.busy_clients().is_empty() => return Ok(lines.take()),
             _ => format!("it did not finish{}", world.last_output(name)),
         };
         Err(variables

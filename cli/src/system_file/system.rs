@@ -458,7 +458,8 @@ impl System for ProgramSystem {
         self.variables.add_to(world);
         for group in self.groups.iter() {
             if let Some(tests) = self.tests.as_ref().filter(|tests| tests.client == group.name) {
-                group.with_test(work.test.as_ref().unwrap_or(&tests.names[0])).add_to(world);
+                let test = work.test.as_ref().unwrap_or(&tests.names[0]);
+                group.with_test(tests.argument(test).unwrap_or(test)).add_to(world);
                 continue;
             }
             match group.preset {
@@ -553,7 +554,7 @@ impl System for ProgramSystem {
 
     /// The text in a released plan contains the values of `--env`, which reports would repeat.
     fn renew(&self, work: &mut Work) {
-        if work.system.is_some() {
+        if work.system.is_some() || work.system_file.is_some() {
             work.system_file.clone_from(&self.work.system_file);
             work.system.clone_from(&self.work.system);
         }

@@ -164,7 +164,7 @@ fn an_open_rule_does_not_hide_a_failing_server() {
     let folder = with_redis("settle-timeout = '10s'", &[failing, POLLER, ANSWERED].concat());
     Report::of(folder.path(), &["kill mailer, restart after 1s at 1s"]).has_in_order(&[
         "FAILED answered",
-        "; mailer keeps failing",
+        "; mailer is in a crash loop",
         "verdict answered",
     ]);
 }

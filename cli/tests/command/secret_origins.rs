@@ -368,3 +368,66 @@ fn a_rust_test_masks_the_credentials_of_its_programs() {
     let finding = shop.sweep().run_seed(holdover::random::Seed(0)).finding.unwrap();
     assert_has(&finding.explanation(), "got <env:API_KEY>");
 }
+
+#[test]
+fn the_reason_why_outputs_are_not_compared_has_no_secret() {
+    let system = "clients.app.command = ['echo', 'event=done']
+        [[rules]]
+        name = 'same'
+        same-result = ['bash', 'show.sh']
+        env-file = 'private.env'";
+    // The rows vary in number, so no part of them can be ignored.
+    let show = "for word in $(tr -dc a-z </dev/urandom | head -c $((RANDOM % 9 + 1)) | fold -w1); do echo row $HOOK $word; done";
+    let folder = project(system, &[("show.sh", show), ("private.env", "HOOK=DUMMYhookPathAbCd")]);
+    let run = holdover(folder.path(), &["run"]);
+    let report = text(&run.stdout) + &text(&run.stderr);
+    assert!(report.contains("print different rows") && !report.contains("DUMMY"), "{report}");
+}
+
+#[test]
+fn the_name_of_a_collection_of_files_has_no_secret() {
+    let system = "clients.app = { command = ['echo', 'event=done'], after = 'web' }
+        [hosts.web]
+        command = ['bash', '-c', 'echo 7 > /data/$TOPIC; echo ready; exec sleep infinity']
+        volumes = '/data'
+        ready.line = 'ready'
+        env-file = 'private.env'";
+    let folder = project(system, &[("private.env", "TOPIC=dummy-horse-battery-staple-42")]);
+    let report = output(folder.path(), "run", 0);
+    assert!(report.contains("/data/<env:TOPIC>") && !report.contains("horse"), "{report}");
+}
+
+#[test]
+fn a_plan_replays_where_the_dotenv_file_that_masked_its_site_is_absent() {
+    let folder = with_variables("post /hooks/first a; post /hooks/order_notifications b", "");
+    let dotenv = folder.path().join(".env");
+    fs::write(&dotenv, "QUEUE_NAME=order_notifications").unwrap();
+    let fault = format!("{LOST}order_notifications");
+    assert_exits(
+        &holdover(folder.path(), &["run", "--save", "plan.toml", "--fault", &fault]),
+        1,
+        "run",
+    );
+    assert_has(
+        &fs::read_to_string(folder.path().join("plan.toml")).unwrap(),
+        "/hooks/<env:QUEUE_NAME>",
+    );
+    fs::remove_file(dotenv).unwrap();
+    assert_has(
+        &output(folder.path(), "replay plan.toml", 1),
+        "`POST /hooks/order_notifications` took effect 2 times",
+    );
+}
+
+#[test]
+fn a_test_whose_name_has_a_private_value_runs_under_its_real_name() {
+    let system = "[clients.app]
+        command = ['sh', '${test}']
+        each.command = ['sh', '-c', 'ls test_*']";
+    let files = [
+        ("test_payment_service_api.sh", "echo event=ran"),
+        (".env", "SERVICE=payment_service_api"),
+    ];
+    let report = output(project(system, &files).path(), "run", 0);
+    assert!(report.contains("| ran") && !report.contains("payment_service_api"), "{report}");
+}

@@ -78,7 +78,7 @@ fn a_key_counts_wherever_it_is() {
 #[test]
 fn another_field_and_an_issued_client_token_are_no_keys() {
     require_python!();
-    for mode in ["nowhere", "client-token logs-in"] {
+    for mode in ["nowhere", "client-token logs-in", "fixed-token"] {
         assert_run(bank(mode).path(), LOSS, 0, &["HOLDS shop"]);
     }
 }
@@ -144,4 +144,32 @@ fn the_plan_of_a_renamed_system_fails_a_sweep_until_it_is_mended() {
     let mend = ["replay", "seeds/my plan.toml", "--system", "holdover.toml", "--update"];
     assert_output(path, &mend, 0, &["plans updated: 1"]);
     assert_has(&output(path, SWEEP, 0), "my plan");
+}
+
+#[test]
+fn a_mended_plan_follows_its_renamed_file() {
+    let folder = till(PAYS_TWICE);
+    let path = folder.path();
+    fs::write(path.join("app.sh"), "echo event=opened; echo event=paid; sleep 9").unwrap();
+    let system = fs::read_to_string(path.join("holdover.toml")).unwrap();
+    fs::write(path.join("store.toml"), system.replace("'shop'", "'store'")).unwrap();
+    fs::remove_file(path.join("holdover.toml")).unwrap();
+    assert_has(&output(path, &format!("{SWEEP} store.toml"), 1), "--system store.toml --update");
+    assert_output(
+        path,
+        &["replay", "seeds/my plan.toml", "--system", "store.toml", "--update"],
+        0,
+        &[],
+    );
+    assert_output(path, &["replay", "seeds/my plan.toml"], 0, &["fixed: "]);
+}
+
+#[test]
+fn projects_may_share_a_directory_of_plans() {
+    let first = till(PAYS_TWICE);
+    let system = fs::read_to_string(first.path().join("holdover.toml")).unwrap();
+    let second = project("", &[("app.sh", "echo event=paid; sleep 9")]);
+    fs::write(second.path().join("holdover.toml"), system.replace("'shop'", "'store'")).unwrap();
+    let sweep = format!("{SWEEP} --save {}", first.path().join("seeds").display());
+    assert_has(&output(second.path(), &sweep, 0), "note: skipped 1 saved plan of `shop`");
 }

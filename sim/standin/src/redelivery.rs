@@ -122,7 +122,7 @@ mod tests {
             r#"{"id": "a", "type": "application/vnd.api"}"#,
             r#"{"id": "a", "type": "1.5"}"#,
             r#"{"id": "acme", "url": "http://web", "event": "payment.succeeded"}"#,
-            r#"{"idempotent": true, "idempotency_key": null}"#,
+            r#"{"idempotent": true, "idempotency_key": null, "dedupe": 0}"#,
             "id=7&type=payment.succeeded",
         ] {
             assert!(!is_marked(body), "{body}");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use holdover_wire::field_name;
-use holdover_wire::id_name::{Basis, basis};
+use holdover_wire::id_name::{Basis, basis, is_flag};
 
 /// The value by which a server may recognise a request.
 #[derive(Clone, Debug)]
@@ -30,7 +30,7 @@ impl Id {
 
     fn new(name: &str, value: &str, is_header: bool) -> Option<Self> {
         let basis = basis(name).filter(|basis| !is_header || *basis != Basis::Other)?;
-        let is_value = !matches!(value, "" | "null" | "true" | "false");
+        let is_value = !matches!(value, "" | "null") && !is_flag(name, value);
         is_value.then(|| Self { name: name.into(), value: value.into(), is_header, basis })
     }
 

@@ -13,6 +13,12 @@ const ID_WORDS: [&str; 6] = ["id", "uuid", "key", "token", "ref", "reference"];
 const OPERATION_WORDS: [&str; 8] =
     ["operation", "op", "command", "cmd", "intent", "mutation", "request", "req"];
 
+/// The further words that may end the name of a key, as in `X-Idempotency-Nonce`.
+const VALUE_WORDS: [&str; 6] = ["code", "digest", "hash", "nonce", "string", "value"];
+
+/// The values of an option such as `dedupe=0`.
+const FLAGS: [&str; 6] = ["0", "1", "no", "off", "on", "yes"];
+
 /// Why a value is taken for the id of an operation. The strongest reason comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Basis {
@@ -32,14 +38,18 @@ pub fn basis(name: &str) -> Option<Basis> {
     let is_whole_key = |word: &&str| {
         last.strip_prefix(word).is_some_and(|rest| rest.is_empty() || ID_WORDS.contains(&rest))
     };
-    if KEY_WORDS.iter().any(is_whole_key) {
+    let is_ending =
+        |word: &&String| ID_WORDS.contains(&word.as_str()) || VALUE_WORDS.contains(&word.as_str());
+    let subject = words.iter().rev().find(|word| !is_ending(word));
+    if KEY_WORDS.iter().any(is_whole_key)
+        || subject.is_some_and(|word| KEY_WORDS.contains(&word.as_str()))
+    {
         return Some(Basis::Key);
     }
     if !ID_WORDS.contains(&last.as_str()) {
         return None;
     }
     Some(match earlier.last().map(String::as_str) {
-        Some(word) if KEY_WORDS.contains(&word) => Basis::Key,
         Some(word) if OPERATION_WORDS.contains(&word) || is_client_token(name) => Basis::Operation,
         _ => Basis::Other,
     })
@@ -48,6 +58,13 @@ pub fn basis(name: &str) -> Option<Basis> {
 /// Whether a name is that of an idempotency key.
 pub fn is_key(name: &str) -> bool {
     basis(name) == Some(Basis::Key)
+}
+
+/// Whether a field only turns deduplication on or off.
+pub fn is_flag(name: &str, value: &str) -> bool {
+    let is_bare = split(name).last().is_some_and(|word| KEY_WORDS.contains(&word.as_str()));
+    let value = value.to_ascii_lowercase();
+    matches!(&*value, "true" | "false") || is_bare && FLAGS.contains(&&*value)
 }
 
 /// Whether a name is AWS's for an idempotency key. Other APIs give it to a credential that their server issues.
@@ -71,6 +88,8 @@ mod tests {
             "deduplication_id",
             "MessageDeduplicationId",
             "dedupe",
+            "X-Idempotency-Nonce",
+            "idempotency_key_hash",
         ] {
             assert!(is_key(name), "{name}");
         }

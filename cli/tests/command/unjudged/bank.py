@@ -17,6 +17,7 @@ PLACES = {
     "nested": ("", {}, json.dumps({"variables": {"idempotencyKey": KEY}})),
     "dedup": ("", {}, json.dumps({"deduplication_id": KEY})),
     "client-token": ("", {}, json.dumps({"ClientToken": KEY})),
+    "fixed-token": ("?dedupe=0", {}, json.dumps({"clientToken": "pub-web-app"})),
     "nowhere": ("", {}, json.dumps({"note": KEY})),
 }
 

@@ -40,11 +40,29 @@ pub(super) fn secret_parts(value: &str) -> Vec<String> {
     // A token may be spread over short segments.
     let paths = value.split_whitespace().filter_map(url_path);
     let paths = paths.filter(|path| !is_plain(path) && !pieces(path).iter().any(is_secret));
-    let parts = paths.chain(pieces(value)).filter(is_secret);
+    let stems = pieces(value).into_iter().flat_map(without_numbered_words);
+    let parts = paths.chain(pieces(value)).chain(stems).filter(is_secret);
     whole.chain(parts).map(String::from).collect()
 }
 
-fn is_ordinary(text: &str, chars_min: usize) -> bool {
+/// The texts between the words that have a digit. Reports name a collection of keys or files with `*` for such words.
+fn without_numbered_words(piece: &str) -> Vec<&str> {
+    let is_gap = |letter: char| !letter.is_alphanumeric();
+    let (mut texts, mut start, mut end) = (Vec::new(), 0, 0);
+    for word in piece.split_inclusive(is_gap) {
+        if word.contains(char::is_numeric) {
+            texts.push(&piece[start..end]);
+            start = end + word.len();
+        }
+        end += word.len();
+    }
+    if start > 0 {
+        texts.push(&piece[start..]);
+    }
+    texts.into_iter().map(|text| text.trim_matches(is_gap)).collect()
+}
+
+pub(super) fn is_ordinary(text: &str, chars_min: usize) -> bool {
     let length = text.chars().count();
     length < chars_min || (length < PHRASE_CHARS_MIN && is_plain(text))
 }

@@ -133,6 +133,27 @@ impl Secrets {
         }
     }
 
+    /// Returns whether a text would become `masked` with other private values. A plan that was saved beside a `.env`
+    /// file must also replay where that file is absent, and its value is the program's default.
+    pub fn could_become(text: &str, masked: &str) -> bool {
+        let Some((start, rest)) = masked.split_once(marker::VARIABLE_START) else {
+            return text == masked;
+        };
+        let (Some(text), Some((_, after))) = (text.strip_prefix(start), rest.split_once('>'))
+        else {
+            return false;
+        };
+        let own_marker = &masked[start.len()..masked.len() - after.len()];
+        if let Some(text) = text.strip_prefix(own_marker) {
+            return Self::could_become(text, after);
+        }
+        let values = text.char_indices().take_while(|(_, letter)| *letter != '<');
+        let mut splits = values.map(|(index, letter)| text.split_at(index + letter.len_utf8()));
+        splits.any(|(value, rest)| {
+            Self::could_become(rest, after) && !private::is_ordinary(value, CHARS_MIN)
+        })
+    }
+
     /// Returns whether no value has been added.
     pub fn is_empty(&self) -> bool {
         self.patterns.all().is_empty()

@@ -188,9 +188,17 @@ fn rules(results: &Results) -> String {
     }
     // A failure ends its run before the other rules, which is no gap.
     let passed = results.counts.runs_with_faults.saturating_sub(results.failures.len() as u64);
-    let names = results.held_rules().into_iter().map(|rule| match results.judged_runs(rule) {
-        Some(judged) if judged < passed => format!("{rule} (in {judged} of {passed} passing runs)"),
-        _ => rule.into(),
+    let unskipped_runs = |rule| {
+        let skipped = results.counts.situations.activity()?.skipped_runs.get(rule)?;
+        Some(passed.saturating_sub(*skipped))
+    };
+    let names = results.held_rules().into_iter().map(|rule| {
+        match results.judged_runs(rule).or(unskipped_runs(rule)) {
+            Some(judged) if judged < passed => {
+                format!("{rule} (in {judged} of {passed} passing runs)")
+            }
+            _ => rule.into(),
+        }
     });
     let names = one_line(&names.collect::<Vec<_>>().join(", "));
     if names.is_empty() { names } else { format!("rules checked without a failure: {names}\n") }

@@ -82,6 +82,9 @@ pub(crate) struct Activity {
     /// For each rule that compares with references, the number of runs with faults that it could judge.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) judged_runs: BTreeMap<String, u64>,
+    /// For each rule of the system's own, the number of passing races and takeovers that it could not judge.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) skipped_runs: BTreeMap<String, u64>,
     /// The number of runs with each [missing receipt](crate::rule::missing_receipt).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) unknown_runs: BTreeMap<String, u64>,
@@ -174,6 +177,9 @@ impl Activity {
         }
         for (rule, runs) in other.judged_runs {
             *self.judged_runs.entry(rule).or_default() += runs;
+        }
+        for (rule, runs) in other.skipped_runs {
+            *self.skipped_runs.entry(rule).or_default() += runs;
         }
         for (entry, runs) in other.unknown_runs {
             *self.unknown_runs.entry(entry).or_default() += runs;

@@ -22,7 +22,7 @@ const RESTARTS_PER_TIMEOUT: u32 = 30;
 /// The interval at which the servers are examined.
 const STEP: Duration = Duration::from_millis(250);
 
-/// The same while clients wait, which is in most runs.
+/// The same while the workload settles, which is in most runs.
 const LOOK_STEP: Duration = Duration::from_secs(2);
 
 /// The rule that a program breaks when it exceeds one of its limits.
@@ -75,14 +75,16 @@ impl Streak {
 /// Names the servers that keep failing, which is the likely reason why a client cannot finish.
 pub(super) fn describe(world: &World) -> String {
     let streaks = world.failing_servers(|server| Streak::of(&server, Duration::ZERO));
-    let describe =
-        |streak: &Streak| format!("; {} keeps failing, {}", streak.host, streak.last_exit(world));
+    let describe = |streak: &Streak| {
+        format!("; {} is in a crash loop, {}", streak.host, streak.last_exit(world))
+    };
     streaks.iter().filter(|streak| streak.is_loop(STEP)).map(describe).collect()
 }
 
-/// Runs until the clients have ended, or until `deadline`. Programs that are in a loop meanwhile restart ever less often.
-pub(super) fn wait_for_clients(
+/// Waits with `run_until` for the clients or the goals. Programs that are in a loop meanwhile restart ever less often.
+pub(super) fn wait(
     world: &mut World,
+    run_until: fn(&mut World, Duration) -> RunEnd,
     deadline: Duration,
     settles_within: Duration,
 ) -> RunEnd {
@@ -90,7 +92,7 @@ pub(super) fn wait_for_clients(
         let delay_max = settles_within / RESTARTS_PER_TIMEOUT;
         let waits_since = world.now();
         while world.now() + LOOK_STEP < deadline {
-            let end = world.run_until_clients_end(world.now() + LOOK_STEP);
+            let end = run_until(world, world.now() + LOOK_STEP);
             if end != RunEnd::Deadline {
                 return end;
             }
@@ -101,7 +103,7 @@ pub(super) fn wait_for_clients(
             }
         }
     }
-    world.run_until_clients_end(deadline)
+    run_until(world, deadline)
 }
 
 /// The loop of a server that has kept failing for most of the time for which clients have waited in vain.

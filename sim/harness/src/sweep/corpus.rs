@@ -165,22 +165,35 @@ impl Replayed {
         self.shown.run.finding.is_some() || self.shown.divergence.is_some()
     }
 
+    /// Gives the plan to a system with another name, whatever its verdict. Returns whether the name has changed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file cannot be read or written.
+    #[doc(hidden)]
+    pub fn adopt(&self, system: &AnySystem) -> Result<bool, PlanError> {
+        if self.shown.saved.system == system.name() {
+            return Ok(false);
+        }
+        SavedPlan::rename_system(&self.file, &system.name())?;
+        // The system's file may have a new name too.
+        let saved = SavedPlan::load(&self.file)?;
+        let mut plan = saved.plan.clone();
+        system.renew(&mut plan.work);
+        if !saved.is_handwritten() && plan != saved.plan {
+            saved.with_plan(plan).save_again(&self.file)?;
+        }
+        Ok(true)
+    }
+
     /// Rewrites the file if its verdict is unchanged but its digest, format or programs are outdated,
     /// or a fault can be anchored to a site. If only a nearby run fails, that run is saved. Returns
-    /// whether the file was rewritten. Any plan also gets the system's name, which is the only change to a handwritten one.
+    /// whether the file was rewritten, which a handwritten one never is.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn update(&self, system: &AnySystem) -> Result<bool, PlanError> {
-        let is_renamed = self.shown.saved.system != system.name();
-        if is_renamed {
-            SavedPlan::rename_system(&self.file, &system.name())?;
-        }
-        Ok(self.refresh(system)? || is_renamed)
-    }
-
-    fn refresh(&self, system: &AnySystem) -> Result<bool, PlanError> {
         let Shown { saved, run, .. } = &self.shown;
         if !self.standing().is_refound() || saved.is_handwritten() || self.shown.is_known() {
             return Ok(false);

@@ -41,6 +41,7 @@ impl Calibrations {
             for (rule, reference) in &calibration.rules {
                 match (gap(reference), reference) {
                     (Some(gap), _) if is_main => {
+                        let gap = calibration.secrets.mask_displayed(gap);
                         let text = format!("{rule} is not checked, because {gap}");
                         notes.push(Note { text, unchecked: Some(rule.clone()) });
                     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use holdover_wire::{ID, SHAPE_HASH_BYTES, SHAPE_MARK};
 
 use super::{Label, Request};
+use crate::evidence::Secrets;
 use crate::fault::Trigger;
 
 const PREFIX: &str = "site: ";
@@ -77,9 +78,11 @@ impl Site {
         let is_same_part =
             (self.is_response, self.is_continuation) == (label.is_response, label.is_continuation);
         let (masked, unmasked) = (&*label.request, label.request.unmasked());
+        let lacks_secret = is_same_part && Secrets::could_become(&masked.text, &self.request);
         [masked, masked.released(), unmasked, unmasked.released()]
             .into_iter()
             .filter(move |form| is_same_part && self.has_label(&form.text, markers))
+            .chain(lacks_secret.then_some(masked))
     }
 
     /// A rotated secret may look like an id, which a label leaves out. `markers` are those of the request's secrets.

@@ -7,6 +7,7 @@ use crate::fault::catalogue::GRACE_US;
 use crate::rule::Broken;
 use crate::run::quiet::{self, Quiet};
 use crate::run::{EVERYTHING_SETTLES, Finding, crash_loop, witnessed};
+use crate::world::World;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
 const WATCH_FOR: Duration = Duration::from_millis(1500);
@@ -179,18 +180,19 @@ impl Execution<'_> {
         let within = deadline.saturating_sub(self.world.now());
         if self.has_clients {
             let settles_within = self.settles_within;
-            self.advance(|world| crash_loop::wait_for_clients(world, deadline, settles_within))?;
+            self.advance(|world| {
+                crash_loop::wait(world, World::run_until_clients_end, deadline, settles_within)
+            })?;
             // Other clients may have waited for those that are stopped.
             while self.world.stop_hung_clients() {
                 let deadline = self.world.now().saturating_add(within);
                 self.advance(|world| world.run_until_clients_end(deadline))?;
             }
-            if !self.world.busy_clients().is_empty()
-                && let Some(end) = crash_loop::behind_stuck_clients(&self.world, within)
-            {
-                return self.advance(|_| end);
+            if let Err(stuck) = self.has_ended(within) {
+                let in_loop = crash_loop::behind_stuck_clients(&self.world, within);
+                let in_loop = in_loop.and_then(|end| self.advance(|_| end).err());
+                return Err(self.open_rule(within).or(in_loop).unwrap_or(stuck));
             }
-            self.has_ended(within).map_err(|stuck| self.open_rule(within).unwrap_or(stuck))?;
             self.settled_at = self.world.now();
         }
         Ok(())
@@ -199,7 +201,9 @@ impl Execution<'_> {
     fn settle_goals(&mut self, deadline: Duration) -> Result<(), Finding> {
         if !self.runner.rules.borrow().are_settled() {
             self.runner.ends_when_settled.set(true);
-            let end = self.advance(|world| world.run_until(deadline));
+            let within = self.settles_within;
+            let end =
+                self.advance(|world| crash_loop::wait(world, World::run_until, deadline, within));
             self.runner.ends_when_settled.set(false);
             end?;
         }

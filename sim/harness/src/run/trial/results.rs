@@ -70,6 +70,11 @@ impl Trial<'_> {
                 activity.judged_runs.insert(rule.name().into(), is_judged.into());
             }
             activity.unjudged_rules = self.unjudged_rules();
+            for rule in activity.unjudged_rules.keys() {
+                if run.finding.is_none() && !activity.judged_runs.contains_key(rule) {
+                    activity.skipped_runs.insert(rule.clone(), 1);
+                }
+            }
         }
         activity.unstaged = self.unstaged();
         activity.remarks = self.remarks().collect();

@@ -164,7 +164,7 @@ fn messages(calls: &[&Operation]) -> Vec<Option<Message>> {
     sent.iter().copied().map(message).collect()
 }
 
-/// Whether a call to a server has an idempotency key. A client token is one unless a server has issued it.
+/// Whether a call to a server has an idempotency key. A client token is one if its sender has generated it.
 pub(crate) fn has_key(run: &History, call: &Operation) -> bool {
     if call.delivery.store.is_some() {
         return false;
@@ -186,7 +186,10 @@ pub(crate) fn has_key(run: &History, call: &Operation) -> bool {
         let first = earlier().find(|other| has_value(&other.sent) || has_value(&other.returned));
         first.is_some_and(|first| !has_value(&first.sent))
     };
-    let is_key = |id: &Id| id.basis == Basis::Key || is_client_token(&id.name) && !is_issued(id);
+    let is_key = |id: &Id| {
+        id.basis == Basis::Key
+            || is_client_token(&id.name) && is_generated(&id.value) && !is_issued(id)
+    };
     Id::all_of(&headers, &fields(message).unwrap_or_default()).iter().any(is_key)
 }
 
