@@ -399,23 +399,23 @@ fn the_name_of_a_collection_of_files_has_no_secret() {
 
 #[test]
 fn a_plan_replays_where_the_dotenv_file_that_masked_its_site_is_absent() {
-    let folder = with_variables("post /hooks/first a; post /hooks/order_notifications b", "");
+    let folder = with_variables("post /v1/first a; post /v1/order_notifications b", "");
     let dotenv = folder.path().join(".env");
     fs::write(&dotenv, "QUEUE_NAME=order_notifications").unwrap();
-    let fault = format!("{LOST}order_notifications");
+    let fault = "lose a response chat -> app at POST /v1/order_notifications";
     assert_exits(
-        &holdover(folder.path(), &["run", "--save", "plan.toml", "--fault", &fault]),
+        &holdover(folder.path(), &["run", "--save", "plan.toml", "--fault", fault]),
         1,
         "run",
     );
     assert_has(
         &fs::read_to_string(folder.path().join("plan.toml")).unwrap(),
-        "/hooks/<env:QUEUE_NAME>",
+        "/v1/<env:QUEUE_NAME>",
     );
     fs::remove_file(dotenv).unwrap();
     assert_has(
         &output(folder.path(), "replay plan.toml", 1),
-        "`POST /hooks/order_notifications` took effect 2 times",
+        "`POST /v1/order_notifications` took effect 2 times",
     );
 }
 
@@ -429,5 +429,5 @@ fn a_test_whose_name_has_a_private_value_runs_under_its_real_name() {
         (".env", "SERVICE=payment_service_api"),
     ];
     let report = output(project(system, &files).path(), "run", 0);
-    assert!(report.contains("| ran") && !report.contains("payment_service_api"), "{report}");
+    assert!(report.contains("| event=ran") && !report.contains("payment_service_api"), "{report}");
 }

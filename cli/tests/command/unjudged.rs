@@ -115,6 +115,7 @@ fn a_stale_plan_fails_a_sweep_until_it_is_retired() {
 #[test]
 fn a_plan_for_a_host_that_has_gone_comes_with_the_command_that_retires_it() {
     let folder = till(PAYS_TWICE);
+    fs::write(folder.path().join("app.sh"), "echo event=opened; echo event=paid; sleep 9").unwrap();
     let file = folder.path().join("holdover.toml");
     fs::write(&file, fs::read_to_string(&file).unwrap().replace("clients.app", "clients.till"))
         .unwrap();
