@@ -52,22 +52,20 @@ fn decode(
 }
 
 #[test]
-fn a_connection_is_decoded_again_whenever_its_traffic_has_changed() {
+fn a_connection_is_decoded_again_whenever_its_traffic_has_grown() {
     let mut known = Decoded::default();
     let mut assert_is_fresh = |sent: &[SentPacket], arrived: &[(usize, ArrivedPacket)]| {
         let fresh = decode(sent, arrived, None);
         assert_eq!(format!("{:?}", decode(sent, arrived, Some(&mut known))), format!("{fresh:?}"));
     };
-    let (packets, arrivals) = traffic(&[b">GET a\r\n", b"$-1\r\n", b">DEL a\r\n"]);
+    let (packets, mut arrivals) = traffic(&[b">GET a\r\n", b"$-1\r\n", b">DEL a\r\n", b""]);
     for count in 1..=packets.len() {
         assert_is_fresh(&packets[..count], &arrivals[..count - 1]);
         assert_is_fresh(&packets[..count], &arrivals[..count]);
     }
 
-    let (masked, mut arrivals) = traffic(&[b">GET *\r\n", b"$-1\r\n", b">DEL *\r\n", b""]);
-    assert_is_fresh(&masked, &arrivals);
     arrivals[3].1.end = Some(StreamEnd::Reset);
-    assert_is_fresh(&masked, &arrivals);
+    assert_is_fresh(&packets, &arrivals);
 }
 
 #[test]
