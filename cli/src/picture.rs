@@ -101,7 +101,6 @@ impl Pictures {
         if !self.are_wanted() {
             return Ok(());
         }
-        let system = &system.as_saved(&shown.saved);
         let plan = &shown.saved.plan;
         let trace = Trace::of(system, plan)?;
         let trace = Trace { explanation: explanation::of(system, shown), ..trace };
@@ -110,7 +109,7 @@ impl Pictures {
             Some(NEAREST) => beside_the_nearest(system, plan, &trace),
             Some(file) => {
                 let saved = SavedPlan::load(Path::new(file))?;
-                let other = Trace::of(&system_of(file, &saved)?.as_saved(&saved), &saved.plan)?;
+                let other = Trace::of(&system_of(file, &saved)?, &saved.plan)?;
                 Ok(html::side_by_side(("This run", &trace), (file, &other)))
             }
         })

@@ -114,7 +114,6 @@ pub fn run(
             SavedPlan::load(file).map_err(|error| format!("{error}{}", near::file(file)))?;
         if let Some(host) = exec_host {
             let system = system(target, &saved).map_err(|error| error.in_file(file))?;
-            let system = system.as_saved(&saved);
             let plan =
                 holdover::sweep::completed(&system, &saved).map_err(|error| error.in_file(file))?;
             match arguments.exec.run(host, &system, &plan, Some(&saved))? {}

@@ -33,34 +33,28 @@ const SECOND_US: u64 = 1_000_000;
 const HEAL_AT: Duration = Duration::from_secs(50);
 const OPTIONS: HostOptions = HostOptions { plain_timers: false };
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Work {
-    boot_seed: Option<u64>,
-    quiet_us: Option<u64>,
-}
-
 #[derive(Debug, Serialize)]
 struct Charged;
 
-/// A system with the workload of a system file, whose hosts may also be closures.
+/// A system that counts as that of a system file, whose hosts may also be closures.
 struct Shop(Arc<dyn Fn(&mut World) + Send + Sync>, Environment);
 
 impl System for Shop {
-    type Work = Work;
+    type Work = ();
 
     fn name(&self) -> String {
         "shop".into()
     }
 
-    fn work(&self) -> impl Strategy<Value = Work> {
-        Just(Work { boot_seed: Some(0), quiet_us: None })
+    fn work(&self) -> impl Strategy<Value = ()> {
+        Just(())
     }
 
-    fn build(&self, world: &mut World, _: &Work) {
+    fn build(&self, world: &mut World, (): &()) {
         (self.0)(world);
     }
 
-    fn rules(&self, _: &Work) -> Rules {
+    fn rules(&self, (): &()) -> Rules {
         let once = Rule::new("charged-once", "The order is charged once.", 0);
         Rules::none().with(once.on(|count, _: &Charged| {
             *count += 1;
@@ -95,8 +89,9 @@ fn kill(at_us: u64, restart_after_us: u64) -> PlannedFault {
 }
 
 fn run_with(shop: Shop, faults: Vec<PlannedFault>) -> Run {
-    let work = json!({ "boot_seed": 0, "quiet_us": 34 * SECOND_US });
-    run(&shop.into(), &Plan { faults, heal_at_us: 50 * SECOND_US, ..quiet(work) }).unwrap()
+    let plan =
+        Plan { faults, quiet_us: Some(34 * SECOND_US), ..Plan::new(().into(), 50 * SECOND_US) };
+    run(&shop.into(), &plan).unwrap()
 }
 
 fn worker(script: &str) -> Program {
@@ -270,7 +265,7 @@ fn a_held_host_is_released_and_acts() {
 
 #[test]
 fn only_a_measured_takeover_shortens_runs() {
-    let quiet_us = |sweep: &Sweep| sweep.plan(Seed(0)).work["quiet_us"].as_u64();
+    let quiet_us = |sweep: &Sweep| sweep.plan(Seed(0)).quiet_us;
     let buggy = Sweep::new(leasing(false));
     assert!((33 * SECOND_US..40 * SECOND_US).contains(&quiet_us(&buggy).unwrap()));
     assert_eq!(buggy.runs(40).first_failure().unwrap().finding.class(), "charged-once");
@@ -281,7 +276,7 @@ fn only_a_measured_takeover_shortens_runs() {
 #[test]
 fn blocks_of_seeds_share_a_boot_seed() {
     let sweep = Sweep::new(shop(|world| world.host_with("worker", OPTIONS, || async {})));
-    let boot_seed = |plan: &Plan| plan.work["boot_seed"].as_u64();
+    let boot_seed = |plan: &Plan| plan.start_ups.boot_seed().map(|seed| seed.0);
     let all: Vec<_> = (0..1_024).map(|seed| boot_seed(&sweep.plan(Seed(seed)))).collect();
     assert!((0..).zip(&all).all(|(seed, one)| one.is_none_or(|one| one == seed / 256)));
     assert!((40..90).contains(&all.iter().filter(|one| one.is_none()).count()));

@@ -148,11 +148,7 @@ def run_exact_faults(case: Case, project: Project) -> Observation:
 
 
 def fault_kinds(saved_plan: str) -> list[str]:
-    """A plan lists each proxy fault among its roles, as `proxy: NAME`."""
-    expected = tomllib.loads(saved_plan)["expected"]
-    roles = expected.get("roles", [])
-    proxies = [role.removeprefix("proxy: ") for role in roles if role.startswith("proxy: ")]
-    return [*expected.get("fault_kinds", []), *proxies]
+    return list(tomllib.loads(saved_plan)["expected"]["fault_kinds"])
 
 
 def decode_sweep(report: dict[str, Any], cpu_s: float) -> Observation:

@@ -136,8 +136,16 @@ fn corpus(saved: &SavedPlan) -> (tempfile::TempDir, PathBuf) {
 }
 
 fn site() -> Trigger {
-    let name = "site: response to shop: POST /charge".into();
-    Trigger::Point { host: "bank-1".into(), name, nth: 1 }
+    let (from, to, request) = ("bank-1".into(), "shop".into(), "POST /charge".into());
+    Trigger::Site {
+        from,
+        to,
+        request,
+        shape: None,
+        is_response: true,
+        is_continuation: false,
+        nth: 1,
+    }
 }
 
 #[test]

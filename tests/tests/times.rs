@@ -16,7 +16,7 @@ use holdover_model::design::Design;
 use holdover_reference::Reference;
 use serde_json::{Value, json};
 
-use crate::faults::sample::sample;
+use crate::faults::sample::{general_kinds, sample};
 
 /// A run of this many steps takes at most a second.
 const STEPS_MAX: u64 = 300_000;
@@ -77,7 +77,7 @@ fn with_faults(plan: &Plan, from: &str, to: &str) -> Vec<Plan> {
         let trigger = Trigger::At { at_us: 10_000 };
         vec![PlannedFault { trigger, fault: sample(*kind, from, to, 200_000) }]
     };
-    let faults = FaultKind::ALL.iter().map(planned);
+    let faults = general_kinds().map(planned);
     faults.map(|faults| Plan { faults, ..plan.clone() }).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use holdover::accept::Acceptance;
-use holdover::fault::FaultName;
+use holdover::fault::FaultKind;
 use holdover::process::Assertion;
 use holdover::row::{Judge, Row, Verdict};
 use holdover::run::{Finding, is_inspector};
@@ -83,7 +83,7 @@ pub(super) fn of(sweep: Sweep, uncompared: &[&str]) -> Acceptance {
 
     let (matrix, mut by_kind) = (sweep.guide.matrix(), BTreeMap::new());
     for plan in (0..CELLS).map_while(|cell| matrix.plan(cell)) {
-        if let Some(kind) = plan.faults.first().map(|planned| FaultName::of(&planned.fault)) {
+        if let Some(kind) = plan.faults.first().map(|planned| planned.fault.kind()) {
             let row = by_kind.entry(kind).or_insert_with(|| fault_row(kind).unless_broken(&all));
             row.runs.push((plan.work, plan.faults));
         }
@@ -110,9 +110,9 @@ fn is_activity(sight: &Sight<'_>) -> bool {
     }
 }
 
-fn fault_row(kind: FaultName) -> Row {
+fn fault_row(kind: FaultKind) -> Row {
     let step = Situation::new(kind.name(), &format!("Inject {kind}."), move || {
-        move |sight: &Sight<'_>| matches!(sight, Sight::Struck { fault, .. } if FaultName::of(fault) == kind)
+        move |sight: &Sight<'_>| matches!(sight, Sight::Struck { fault, .. } if fault.kind() == kind)
     });
     row(&step, FAULT_EVIDENCE).in_section("Faults")
 }

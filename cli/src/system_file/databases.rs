@@ -16,8 +16,6 @@ use super::store_server::{Account, Server, administrator};
 pub(super) struct Databases {
     /// PostgreSQL and MySQL. Reading them is a part of a run.
     pub(super) servers: Vec<Database>,
-    /// The presets among them, as the plans of earlier releases read them.
-    pub(super) presets: Vec<Database>,
     /// Any program may turn out to have a SQLite file.
     pub(super) files: Vec<Database>,
     /// Redis, and the other files and the answers of each program.
@@ -45,7 +43,7 @@ pub(super) fn all(
         added.map_err(|error| error.within(name).within(section))?;
     }
     // Agents compare the state through the tools that read it.
-    if file.clients.values().any(|client| client.mcp.is_some()) {
+    if file.has_agents() {
         return Ok(Databases::default());
     }
     Ok(all)
@@ -84,14 +82,12 @@ impl Databases {
             accounts = server.accounts(store);
         } else if store == Store::Redis {
             accounts = server.accounts(store);
-        } else {
-            self.presets.push(database.clone());
         }
         let given = host.store_login.clone().unwrap_or_default();
         let database = with_login(database, store, given, accounts)
             .map_err(|error| error.within("store-login"))?;
         let list = if store == Store::Redis { &mut self.records } else { &mut self.servers };
-        list.push(database.read_all(true));
+        list.push(database);
         Ok(())
     }
 }

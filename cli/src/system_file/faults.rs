@@ -1,6 +1,6 @@
 //! The `[faults]` table as a fault model.
 
-use holdover::fault::ProxyFaultKind;
+use holdover::fault::{FaultKind, ProxyFaultKind};
 use holdover::system::Environment;
 use holdover::world;
 
@@ -9,22 +9,19 @@ use super::fault_name::Kind;
 use super::names::HostNames;
 use super::schema::{Filesystem, SystemFile, Time};
 
+fn kinds(names: &[Kind]) -> impl Iterator<Item = FaultKind> {
+    names.iter().map(|name| name.0)
+}
+
 pub(super) fn environment(file: &SystemFile, names: &HostNames) -> Result<Environment, Invalid> {
     type Assume = fn(Environment, &str) -> Environment;
     let (faults, mut environment) = (&file.faults, Environment::default());
     match faults.only.as_deref() {
         Some([]) => return Err(Invalid::at("only", "`only` needs at least one kind of fault")),
-        Some(only) => {
-            environment =
-                environment.only(Kind::plain(only)).with_proxy_faults(Kind::of_proxies(only));
-        }
+        Some(only) => environment = environment.only(kinds(only)),
         None => environment = environment.with_proxy_faults(ProxyFaultKind::ALL.iter().copied()),
     }
-    let without = Kind::plain(&faults.without);
-    if !without.is_empty() {
-        environment = environment.without(without);
-    }
-    environment = environment.without_proxy_faults(Kind::of_proxies(&faults.without));
+    environment = environment.without(kinds(&faults.without));
     for server in file.clients.values().filter_map(|client| client.mcp.as_ref()?.stdio.clone()) {
         // The client's own table reports an unknown server.
         let hosts = names.expand("stdio", &[server]).unwrap_or_default();
@@ -42,11 +39,7 @@ pub(super) fn environment(file: &SystemFile, names: &HostNames) -> Result<Enviro
         for host in
             names.expand(name, std::slice::from_ref(name)).map_err(|error| error.within("never"))?
         {
-            let (plain, of_proxies) = (Kind::plain(excluded), Kind::of_proxies(excluded));
-            if !plain.is_empty() || of_proxies.is_empty() {
-                environment = environment.never(host, plain);
-            }
-            environment = environment.never_proxy_faults(host, of_proxies);
+            environment = environment.never(host, kinds(excluded));
         }
     }
     for (name, host) in &file.hosts {

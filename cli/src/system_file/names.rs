@@ -26,6 +26,10 @@ pub(super) struct HostNames {
 }
 
 impl SystemFile {
+    pub(super) fn has_agents(&self) -> bool {
+        self.clients.values().any(|client| client.mcp.is_some())
+    }
+
     /// Returns the section, name and table of each host and client.
     pub(super) fn host_tables(&self) -> impl Iterator<Item = (&'static str, &str, &Host)> {
         let sections = [("hosts", &self.hosts), ("clients", &self.clients)].into_iter();

@@ -9,8 +9,9 @@ use super::schema::{ReadBack, SystemFile};
 pub(super) fn of_clients(
     file: &SystemFile,
     names: &HostNames,
-    mut environment: Environment,
+    original: Environment,
 ) -> Result<Environment, Invalid> {
+    let mut environment = original.clone();
     for (name, client) in file.clients.iter().filter(|(_, client)| !client.prepare) {
         let further = match &client.read_back {
             Some(ReadBack::Switch(false)) => continue,
@@ -27,5 +28,6 @@ pub(super) fn of_clients(
             }
         }
     }
-    Ok(environment)
+    // Agents compare the state through the tools that read it.
+    Ok(if file.has_agents() { original } else { environment })
 }

@@ -13,7 +13,7 @@ use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{KnownFailure, Rule, Rules};
 use holdover::situation::Situation;
 use holdover::stand_in::StandIn;
-use holdover::system::{Boots, Environment, Switches, System};
+use holdover::system::{Boots, Environment, System};
 use holdover::world::World;
 use holdover_mcp_agents::{Call, Judging, OnTimeout};
 use serde::{Deserialize, Serialize};
@@ -66,57 +66,12 @@ pub(super) struct ProgramSystem {
 /// Programs define their own workload, so a plan only records where to find them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a key of the plan format")]
 pub(super) struct Work {
     #[serde(skip_serializing_if = "Option::is_none")]
     system_file: Option<PathBuf>,
     /// The text of a system file that exists nowhere else.
     #[serde(skip_serializing_if = "Option::is_none")]
     system: Option<String>,
-    /// The seed of the programs' start-ups. It also aligns their starts and lets restarts back off.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    boot_seed: Option<u64>,
-    /// Replaces the boot seed for the clients' random values.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    client_seed: Option<u64>,
-    /// Whether start-ups last until programs talk to other hosts. Earlier releases' plans have shorter ones.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    long_startups: bool,
-    /// Whether a late retry may finish the workload. Earlier releases' plans keep failing without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    late_recovery: bool,
-    /// Whether a run queries its database servers at the end. Earlier releases' plans keep their digests without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    reads_rows: bool,
-    /// Whether those are all SQL servers, with every table. Earlier releases' plans read only presets, with other queries.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    reads_all_stores: bool,
-    /// Whether Redis wakes twice a second instead of ten times. Earlier releases' plans keep their timing without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    slows_redis: bool,
-    /// Whether a test's signed webhooks are delivered again. Earlier releases' plans keep their digests without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    redelivers_webhooks: bool,
-    /// Whether the writes that a client saw fail are sent again. Earlier releases' plans keep their digests without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    retries_failed: bool,
-    /// Whether the clients' reads are sent again, and Redis and files are read. Earlier releases' plans keep their digests and
-    /// verdicts without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    reads_state: bool,
-    /// Turns on [`Switches::refines_state`] and the check of ids, and judges paths from the project's directory. Earlier
-    /// releases' plans keep their digests and verdicts without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    refines_state: bool,
-    /// Whether stand-ins follow their providers' current APIs. Earlier releases' plans keep their packets without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    current_apis: bool,
-    /// Whether stand-ins may have public addresses. Earlier releases' plans keep their packets without it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    public_addresses: bool,
-    /// The time without any activity after which the run may end before its faults heal.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    quiet_us: Option<u64>,
     /// A plan keeps it when the file changes, because the failure may depend on it. Without one, a
     /// plan takes the file's first.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -133,9 +88,6 @@ pub(super) struct Work {
     /// Whether the calls may have links, and the agents' rules use the survey of the tools.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     surveyed: bool,
-    /// Whether faults continue after the agents have finished. In earlier releases' plans they end there.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    waits_for_jobs: bool,
     /// Whether there is a second agent, although the file has one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     second_agent: bool,
@@ -229,6 +181,10 @@ impl ProgramSystem {
         })
     }
 
+    fn has_jobs_of_agents(&self) -> bool {
+        self.agents.as_ref().is_some_and(|agents| agents.workload.has_jobs())
+    }
+
     fn has_own_rules(&self) -> bool {
         self.event_rules.len() + self.command_rules.len() + self.assertions.len() > 0
             || self.has_stand_in_rules
@@ -265,7 +221,7 @@ impl ProgramSystem {
         let environment =
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
         let environment = super::webhooks::of_clients(file, &names, environment)?;
-        let (environment, retries_failed) = with_retries(file, &names, environment);
+        let environment = with_retries(file, &names, environment);
         let environment = super::read_back::of_clients(file, &names, environment)?;
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
@@ -301,7 +257,6 @@ impl ProgramSystem {
             discovery: discovery.cloned(),
         };
         let agents = Agents::new(file, directory, &names, &variables, &mut groups, surroundings)?;
-        let waits_for_jobs = agents.as_ref().is_some_and(|agents| agents.workload.has_jobs());
         // Agents cannot tell a lost job from one whose failure is recorded, or that is retried much later.
         if !has_stand_in_rules
             && agents.as_ref().is_some_and(|one| one.workload.has_deferred_writes())
@@ -315,21 +270,6 @@ impl ProgramSystem {
             source: (source.to_owned() + &variables.identity()).into(),
             work: Work {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
-                // The search replaces it in random and mutated plans.
-                boot_seed: Some(0),
-                long_startups: true,
-                // Without jobs, only an agent's own retry can finish its call.
-                late_recovery: agents.is_none() || waits_for_jobs,
-                waits_for_jobs,
-                reads_rows: !databases.servers.is_empty(),
-                reads_all_stores: !databases.servers.is_empty(),
-                slows_redis: groups.iter().any(|group| group.preset == Some(Preset::Redis)),
-                redelivers_webhooks: file.clients.values().any(|client| client.may_fail),
-                retries_failed,
-                reads_state: agents.is_none(),
-                refines_state: agents.is_none(),
-                current_apis: stand_ins.iter().any(StandIn::has_provider),
-                public_addresses: !stand_ins.is_empty(),
                 start_time: file.start_time.0.first().copied(),
                 test: tests.as_ref().map(|tests| tests.names[0].clone()),
                 surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
@@ -376,22 +316,16 @@ fn destinations(file: &SystemFile) -> Result<Vec<String>, Invalid> {
     Ok(named.map(|(name, _)| name.clone()).collect())
 }
 
-/// Has the clients' failed writes sent again, and returns whether any are. Agents retry by themselves.
-fn with_retries(
-    file: &SystemFile,
-    names: &HostNames,
-    environment: Environment,
-) -> (Environment, bool) {
-    if file.clients.values().any(|client| client.mcp.is_some()) {
-        return (environment, false);
+/// Has the clients' failed writes sent again. Agents retry by themselves.
+fn with_retries(file: &SystemFile, names: &HostNames, environment: Environment) -> Environment {
+    if file.has_agents() {
+        return environment;
     }
     let clients = file.clients.iter();
     let retried =
         clients.filter(|(_, client)| !client.prepare && client.retry_failed != Some(false));
-    let hosts: Vec<_> =
-        retried.flat_map(|(name, _)| names.replicas(name)).map(String::as_str).collect();
-    let has_retries = !hosts.is_empty();
-    (hosts.into_iter().fold(environment, Environment::with_retries_of_failed_writes), has_retries)
+    let hosts = retried.flat_map(|(name, _)| names.replicas(name)).map(String::as_str);
+    hosts.fold(environment, Environment::with_retries_of_failed_writes)
 }
 
 impl System for ProgramSystem {
@@ -452,9 +386,6 @@ impl System for ProgramSystem {
         if let Some(time) = work.start_time.or(self.work.start_time) {
             world.set_start_time(time.into());
         }
-        if work.long_startups {
-            world.use_long_startups();
-        }
         self.variables.add_to(world);
         for group in self.groups.iter() {
             if let Some(tests) = self.tests.as_ref().filter(|tests| tests.client == group.name) {
@@ -464,11 +395,11 @@ impl System for ProgramSystem {
             }
             match group.preset {
                 // The times of commits tell a run's own rows from the prepared ones.
-                Some(Preset::Postgres) if work.reads_rows => {
+                Some(Preset::Postgres) if !self.databases.servers.is_empty() => {
                     group.with_arguments(&["-ctrack_commit_timestamp=on"]).add_to(world);
                 }
                 // Clients such as BullMQ give up on a blocking command that is a whole second late.
-                Some(Preset::Redis) if work.slows_redis => {
+                Some(Preset::Redis) => {
                     group.with_arguments(&["--hz", "2"]).add_to(world);
                 }
                 _ => group.add_to(world),
@@ -488,7 +419,7 @@ impl System for ProgramSystem {
         let judging = Judging {
             is_surveyed: work.surveyed,
             is_required: self.is_single_run && !self.has_own_rules(),
-            waits_for_jobs: work.waits_for_jobs,
+            waits_for_jobs: self.has_jobs_of_agents(),
         };
         let of_agents = self.agents.iter().map(|agents| agents.rules(&work.calls, judging));
         events.chain(of_agents).chain(commands).chain(assertions).fold(built_in, Rules::with)
@@ -498,13 +429,10 @@ impl System for ProgramSystem {
         self.stand_ins.clone()
     }
 
-    fn databases(&self, work: &Work) -> Vec<Database> {
-        let Databases { servers, presets, files, records, project } = &self.databases;
-        let servers = if work.reads_all_stores { servers } else { presets };
-        let records = if work.reads_state { &records[..] } else { &[] };
-        let project = if work.refines_state { project } else { Path::new("") };
+    fn databases(&self, _: &Work) -> Vec<Database> {
+        let Databases { servers, files, records, project } = &self.databases;
         let records = records.iter().map(|store| store.clone().in_project(project));
-        servers.iter().filter(|_| work.reads_rows).chain(files).cloned().chain(records).collect()
+        servers.iter().chain(files).cloned().chain(records).collect()
     }
 
     fn destinations(&self) -> Vec<String> {
@@ -527,21 +455,17 @@ impl System for ProgramSystem {
         self.settle_timeout.unwrap_or(SETTLE_TIMEOUT)
     }
 
-    fn switches(&self, work: &Work) -> Switches {
-        Switches {
-            allows_late_recovery: work.late_recovery && self.settle_timeout.is_none(),
-            redelivers_webhooks: work.redelivers_webhooks,
-            omits_retries: !work.retries_failed,
-            omits_read_back: !work.reads_state,
-            refines_state: work.refines_state,
-            omits_ids: !work.refines_state,
-            uses_current_apis: work.current_apis,
-            omits_public_addresses: !work.public_addresses,
-        }
+    fn allows_late_recovery(&self) -> bool {
+        // Without jobs, only an agent's own retry can finish its call.
+        self.settle_timeout.is_none() && (self.agents.is_none() || self.has_jobs_of_agents())
     }
 
-    fn has_background_jobs(&self, work: &Work) -> bool {
-        work.waits_for_jobs
+    fn checks_ids(&self) -> bool {
+        self.agents.is_none()
+    }
+
+    fn has_background_jobs(&self, _: &Work) -> bool {
+        self.has_jobs_of_agents()
     }
 
     fn has_settle_timeout(&self) -> bool {
@@ -569,29 +493,6 @@ impl System for ProgramSystem {
     }
 
     fn fixed(&self) -> &[&str] {
-        &[
-            "system_file",
-            "system",
-            "boot_seed",
-            "client_seed",
-            "current_apis",
-            "late_recovery",
-            "long_startups",
-            "public_addresses",
-            "quiet_us",
-            "reads_all_stores",
-            "reads_rows",
-            "reads_state",
-            "redelivers_webhooks",
-            "refines_state",
-            "retries_failed",
-            "slows_redis",
-            "start_time",
-            "on_timeout",
-            "surveyed",
-            "test",
-            "waits_for_jobs",
-            "second_agent",
-        ]
+        &["system_file", "system", "start_time", "on_timeout", "surveyed", "test", "second_agent"]
     }
 }

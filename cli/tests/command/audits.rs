@@ -285,18 +285,14 @@ fn a_worker_that_retakes_its_expired_lease_fits_the_design() {
 fn the_plan_of_a_cargo_test_gets_its_command() {
     let folder = folder();
     let plan = holdover::search::quiet(Value::Null);
-    for (note, command) in
-        [("", "cargo test TEST"), ("saved by: cargo test -p shop", "cargo test -p shop")]
+    let saved = holdover::plan::SavedPlan::new("shop", "", plan, "paid", "", [0; 32]);
+    for (provenance, command) in
+        [("", "cargo test TEST"), ("test = 'cargo test -p shop'", "cargo test -p shop")]
     {
-        let saved = holdover::plan::SavedPlan::new(
-            "shop",
-            note,
-            plan.clone(),
-            "paid",
-            String::new(),
-            [0; 32],
-        );
-        saved.save_again(&folder.path().join("plan.toml")).unwrap();
+        let text_of_plan = saved
+            .to_toml()
+            .replace("[expected]", &format!("[provenance]\n{provenance}\n[expected]"));
+        std::fs::write(folder.path().join("plan.toml"), text_of_plan).unwrap();
         let output = holdover(folder.path(), &["replay", "plan.toml", "--receipts", "out"]);
         let error = text(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{error}");

@@ -45,7 +45,7 @@ fn an_unknown_site_lists_the_known_ones() {
     write(
         path,
         "heal_at_us = 9000000\nwork.system_file = 'holdover.toml'\n[[plan.faults]]\n\
-         trigger.point = { host = 'anna', name = 'site: request to store: PUT /sofa', nth = 1 }\n\
+         trigger.site = { from = 'anna', to = 'store', request = 'PUT /sofa', nth = 1 }\n\
          fault.freeze = { host = 'anna', for_us = 1000 }",
     );
     let report = output(path, &format!("replay {PLAN}"), 1);

@@ -165,13 +165,14 @@ fn a_visibility_timeout_meets_a_goal_unless_there_is_a_limit() {
 }
 
 #[test]
-fn a_plan_of_an_earlier_release_gets_no_late_recovery() {
+fn a_plan_of_an_earlier_release_gets_late_recovery_too() {
     require_python!();
     let jobs = Jobs::new("lease=3600", &[EVENTUALLY]);
     let plan = jobs.save(LOST_CLAIM, 0);
-    jobs.edit(&plan, "late_recovery = true", "");
+    jobs.edit(&plan, "format = 3", "format = 2");
+    jobs.edit(&plan, "[plan.work]", "[plan.work]\nboot_seed = 0\nlate_recovery = false");
     jobs.edit(&plan, "plan_sha256", "# plan_sha256");
-    jobs.expect(&["replay", &plan], 1, &["never followed"]);
+    jobs.expect(&["replay", &plan], 0, &["same digest, same verdict"]);
 }
 
 #[test]

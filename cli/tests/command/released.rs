@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use holdover::fault::{Trigger, words};
+use holdover::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger, words};
 use holdover::model::design::Design;
-use holdover::plan::{PlanError, SavedPlan, as_data};
+use holdover::plan::{Plan, PlanError, SavedPlan, as_data};
 use holdover::reference::{Reference, Work};
 use holdover::sweep::{Corpus, Standing, Sweep, replay};
 use holdover::trace::Trace;
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::{ONE_TAKEOVER, assert_exits, folder, holdover, json as json_of, text};
 
-/// A plan that misses its race on the current TCP model unless it is retimed.
+/// A plan that misses its race on the current TCP model in the saved run, but not in one near it.
 const NARROW_RACE: &str = "seeds/caller-dated-lease-no-stale-effect-11.toml";
 
 pub(super) fn sample(name: &str) -> PathBuf {
@@ -49,6 +49,150 @@ pub(super) fn assert_keeps(new: &Value, old: &Value, path: &str) {
     }
 }
 
+fn assert_survives_rewriting(saved: &SavedPlan) {
+    let mut rewritten = SavedPlan::from_toml("", &saved.to_toml()).unwrap();
+    assert_eq!(rewritten.format, 3);
+    rewritten.format = saved.format;
+    assert_eq!(rewritten, *saved);
+}
+
+/// Asserts that a plan has every value of its `old` form in format 2, apart from the switches.
+fn assert_keeps_plan(plan: &Plan, mut old: Value, name: &str) {
+    if let Some(work) = old["work"].as_object_mut().filter(|work| !work.contains_key("design")) {
+        let start_ups = json!(plan.start_ups);
+        for key in ["boot_seed", "client_seed"] {
+            assert_eq!(
+                start_ups["shared"][key],
+                work.remove(key).unwrap_or_default(),
+                "{name}: {key}"
+            );
+        }
+        assert_eq!(json!(plan.quiet_us), work.remove("quiet_us").unwrap_or_default(), "{name}");
+        work.retain(|key, value| *value != true || ["surveyed", "second_agent"].contains(&&**key));
+        assert!(plan.work.as_object().unwrap().keys().all(|key| work.contains_key(key)), "{name}");
+    }
+    if let Some(json) = old["work"].as_str().and_then(|text| text.strip_prefix("json:")) {
+        old["work"] = json.parse().unwrap();
+    }
+    for (old, new) in old["faults"].as_array_mut().unwrap().iter_mut().zip(&plan.faults) {
+        if let Trigger::Site { from, to, request, shape, is_response, is_continuation, nth } =
+            &new.trigger
+        {
+            let rest = if *is_continuation { "rest of " } else { "" };
+            let part = if *is_response { "response" } else { "request" };
+            let shape = shape.iter().fold(String::new(), |_, hash| format!(" #{hash}"));
+            let site = format!("site: {rest}{part} to {to}: {request}{shape}");
+            assert_eq!(
+                old["trigger"].take(),
+                json!({ "point": { "host": from, "name": site, "nth": nth } })
+            );
+            old["trigger"] = json!({});
+        }
+        if let Trigger::BlockingEvent { kind, .. } = &new.trigger {
+            let mut event = old["trigger"]["event"].take();
+            assert_eq!(event["kind"], format!("blocking: {kind}"));
+            event["kind"] = json!(kind);
+            old["trigger"] = json!({ "blocking-event": event });
+        }
+        // `faults_and_triggers_in_words_keep_their_meaning` checks the numbers of each kind.
+        if let Fault::Proxy(proxy) = &new.fault {
+            let stored = std::mem::replace(&mut old["fault"], json!({}));
+            assert_keeps(
+                &stored["lose-message"],
+                &json!({ "from": proxy.from, "to": proxy.to }),
+                name,
+            );
+            let kind = stored["lose-message"]["kind"].as_str().unwrap();
+            assert_eq!(kind.split(' ').nth(1), Some(new.fault.name()), "{name}");
+        }
+    }
+    assert_keeps(&json!(plan), &old, name);
+}
+
+fn toml_files(directory: &Path) -> Vec<PathBuf> {
+    let paths = directory.read_dir().unwrap().map(|entry| entry.unwrap().path());
+    let all = paths.flat_map(|path| if path.is_dir() { toml_files(&path) } else { vec![path] });
+    all.filter(|path| path.extension().is_some_and(|extension| extension == "toml")).collect()
+}
+
+#[test]
+fn format_2_plans_lose_nothing() {
+    let mut files = toml_files(&sample(""));
+    files.retain(|file| read(file).contains("\nformat = 2\n") && read(file).contains("[expected]"));
+    assert!(files.len() > 70, "{files:?}");
+    for file in files {
+        let (saved, text, name) =
+            (SavedPlan::load(&file).unwrap(), read(&file), file.display().to_string());
+        let mut old: Value = toml::from_str(&text).unwrap();
+        assert_eq!(old["system"], saved.system);
+        assert_keeps_plan(&saved.plan, old["plan"].take(), &name);
+
+        let expected = old["expected"].as_object_mut().unwrap();
+        assert_eq!(expected.remove("plan_sha256").is_some(), saved.expected.plan_sha256.is_some());
+        let names = |list: &Value| -> Vec<String> { serde_json::from_value(list.clone()).unwrap() };
+        let mut kinds = names(&expected.remove("fault_kinds").unwrap());
+        let (of_proxies, roles): (Vec<_>, Vec<_>) =
+            names(&expected["roles"]).into_iter().partition(|role| role.starts_with("proxy: "));
+        kinds.extend(of_proxies.iter().map(|role| role.replace("proxy: ", "")));
+        let mut new_kinds = saved.expected.class().fault_names();
+        kinds.sort_unstable();
+        new_kinds.sort_unstable();
+        assert_eq!(new_kinds, kinds, "{name}");
+        expected["roles"] = roles.into();
+        assert_keeps(&json!(saved.expected), &old["expected"], &name);
+
+        let new = json!(saved);
+        let entries = new["provenance"]["programs"].as_array().into_iter().flatten();
+        let line = |entry: &Value| {
+            format!("program: {} on {} sha256:{}", entry["file"], entry["host"], entry["sha256"])
+                .replace('"', "")
+        };
+        let mut lines: Vec<_> =
+            entries.map(line).chain(saved.told.lines().map(Into::into)).collect();
+        lines.extend(saved.test_command().map(|command| format!("saved by: {command}")));
+        lines.extend(
+            new["provenance"]["architecture"].as_str().map(|name| format!("architecture: {name}")),
+        );
+        lines.extend(
+            saved
+                .expected
+                .not_injected
+                .iter()
+                .map(|number| format!("not injected: fault {number}")),
+        );
+        for comment in text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim_start) {
+            assert!(
+                comment.starts_with("compares: ") || lines.iter().any(|line| line == comment),
+                "{name}: {comment}"
+            );
+        }
+        assert!(!saved.told.contains(" sha256:"), "{name}");
+        assert_survives_rewriting(&saved);
+    }
+}
+
+#[test]
+fn damage_to_a_format_2_plan_is_detected() {
+    let plan = read(sample("46d47f6c/jobs/seeds/checklist-with-crash.toml"));
+    for (from, to) in [
+        ("nth = 1", "nth = 2"),
+        ("takeover finished", "takeover working"),
+        ("boot_seed = 0", "boot_seed = 1"),
+        ("reads_state = true\n", ""),
+        ("fault.crash]", "fault.kill]"),
+    ] {
+        let result = SavedPlan::from_toml("", &plan.replacen(from, to, 1));
+        assert!(matches!(result, Err(PlanError::Altered { .. })), "{to}");
+    }
+}
+
+#[test]
+fn a_rust_workload_keeps_keys_that_a_system_file_would_lose() {
+    let text = "system = 'shop'\nplan.work = { buyers = 2, boot_seed = 7, reads_rows = true }";
+    let work = SavedPlan::from_toml("", text).unwrap().plan.work;
+    assert_eq!(work, json!({ "buyers": 2, "boot_seed": 7, "reads_rows": true }));
+}
+
 #[test]
 fn format_1_plans_lose_nothing() {
     let release = first_release();
@@ -58,8 +202,7 @@ fn format_1_plans_lose_nothing() {
     let corpus = Corpus::load(&seeds).unwrap();
     assert_eq!(corpus.plans().len(), 79);
     for (file, saved) in corpus.plans() {
-        let rewritten = SavedPlan::from_toml("", &saved.to_toml()).unwrap();
-        assert_eq!(rewritten, SavedPlan { format: 2, ..saved.clone() });
+        assert_survives_rewriting(saved);
 
         let mut old: Value = toml::from_str(&read(file)).unwrap();
         let plan = old["plan"].as_object_mut().unwrap();
@@ -89,10 +232,7 @@ fn format_1_plans_keep_their_verdicts_and_are_rewritten() {
     assert_eq!(replay_all(&[], "same_digest"), 78);
 
     let corpus = Corpus::load(&release.path().join("seeds")).unwrap();
-    assert!(corpus.plans().iter().all(|(_, saved)| saved.format == 2));
-    let retimed = corpus.plans().iter().filter(|(_, saved)| saved.told.contains("retimed"));
-    let systems: Vec<_> = retimed.map(|(_, saved)| &saved.system).collect();
-    assert_eq!(systems, ["blind-retry", "caller-dated-lease", "completion-by-id"]);
+    assert!(corpus.plans().iter().all(|(_, saved)| saved.format == 3));
 }
 
 #[test]
@@ -112,10 +252,10 @@ fn format_1_plans_do_not_block_a_sweep() {
 }
 
 #[test]
-fn retiming_is_reported_and_spares_edited_plans_and_fixed_designs() {
+fn a_race_is_found_near_its_plan_unless_that_is_edited_or_the_design_is_fixed() {
     let release = first_release();
-    let output = text(&holdover(release.path(), &["replay", NARROW_RACE]).stdout);
-    assert!(output.contains("retimed from format 1"), "{output}");
+    let report = json_of(&holdover(release.path(), &["replay", NARROW_RACE, "--json"]));
+    assert!(report["finding"] == "no-stale-effect" && report["nearby_runs"] != 0, "{report}");
 
     let edited = read(release.path().join(NARROW_RACE)).replace("plan_sha256", "#");
     let edited = SavedPlan::from_toml("", &edited).unwrap();
@@ -151,9 +291,8 @@ fn damage_to_a_format_1_plan_is_detected_and_located() {
 }
 
 #[test]
-fn a_format_2_plan_loses_nothing_and_keeps_its_verdict() {
+fn a_format_2_plan_keeps_its_verdict() {
     let saved = SavedPlan::load(&sample("plan-2.toml")).unwrap();
-    assert_keeps(&json!(saved), &toml::from_str(&read(sample("plan-2.toml"))).unwrap(), "");
     assert_eq!(replay(&Reference::of(&saved).unwrap(), saved).unwrap().found(), "no-stale-effect");
 }
 
@@ -164,20 +303,6 @@ fn a_plan_of_a_rust_test_keeps_its_command_and_its_blocking_trigger() {
     assert_eq!(saved.test_command(), Some(command));
     let event = Trigger::Event { kind: "dispatched".into(), nth: 1, host: Some("worker-1".into()) };
     assert_eq!(saved.plan.faults[0].trigger, event.blocking());
-}
-
-/// `tests/manual` replays these plans.
-#[test]
-fn plans_of_a_rust_test_with_a_preset_lose_nothing() {
-    for name in ["rows", "takeover"] {
-        let file = sample(&format!("46d47f6c/rust-test/{name}.toml"));
-        let saved = SavedPlan::load(&file).unwrap();
-        let mut old: Value = toml::from_str(&read(file)).unwrap();
-        // TOML has no null, so the file has `json:null`.
-        old["plan"]["work"] = Value::Null;
-        assert_keeps(&json!(saved), &old, name);
-        assert!(saved.test_command().unwrap().starts_with("cargo test -p holdover-manual-tests"));
-    }
 }
 
 #[test]
@@ -234,9 +359,13 @@ fn format_1_receipts_show_their_stale_write() {
 #[test]
 fn format_1_traces_lose_nothing() {
     for name in ["trace-1.json", "84503030/trace.json", "46d47f6c/trace.json"] {
-        let old = read(sample(name));
-        let new = Trace::from_json("", &old).unwrap().to_json();
-        assert_keeps(&new.parse().unwrap(), &old.parse().unwrap(), name);
+        let text = read(sample(name));
+        let (trace, mut old) =
+            (Trace::from_json("", &text).unwrap(), text.parse::<Value>().unwrap());
+        assert_keeps_plan(trace.plan.as_ref().unwrap(), old["plan"].take(), name);
+        old["plan"] = json!({});
+        assert_keeps(&trace.to_json().parse().unwrap(), &old, name);
+        assert_eq!(Trace::from_json("", &trace.to_json()).unwrap(), trace);
     }
 }
 
@@ -249,8 +378,21 @@ fn faults_and_triggers_in_words_keep_their_meaning() {
     for line in lines.lines() {
         let old: Value = line.parse().unwrap();
         let text = old["words"].as_str().unwrap();
-        assert_eq!(json!(words::fault(text)), old["fault"], "{text}");
+        let fault = old.get("fault").map(|fault| {
+            let planned = json!({ "trigger": { "at": { "at_us": 0 } }, "fault": fault });
+            let file = json!({ "format": 2, "system": "shop", "plan": { "faults": [planned] } });
+            let saved = SavedPlan::from_toml("", &toml::to_string(&file).unwrap()).unwrap();
+            let [PlannedFault { fault, .. }] = &saved.plan.faults[..] else { panic!("{text}") };
+            fault.clone()
+        });
+        assert_eq!(words::fault(text), fault, "{text}");
         assert_eq!(json!(words::trigger(text)), old["trigger"], "{text}");
+    }
+    for (rival, kind) in
+        [(10_002, ProxyFaultKind::RaceWithRead(2)), (20_003, ProxyFaultKind::RaceWithJob(3))]
+    {
+        let fault = words::fault(&format!("race web -> db with rival {rival}")).unwrap();
+        assert_eq!(fault.as_proxy().unwrap().kind, kind);
     }
 }
 

@@ -25,7 +25,7 @@ pub(super) fn copy_of(directory: &str) -> tempfile::TempDir {
     folder
 }
 
-/// Asserts that a plan is read whole, and that it ends with `finding` or else passes. Returns
+/// Asserts that a plan ends with `finding` or else passes. Returns
 /// the report of its replay.
 #[track_caller]
 fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) -> Value {
@@ -35,10 +35,6 @@ fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) -> Value {
 #[track_caller]
 fn assert_replays_in(folder: &Path, plan: &str, finding: Option<&str>, flags: &[&str]) -> Value {
     let file = format!("seeds/{plan}.toml");
-    let path = folder.join(&file);
-    let old: Value = toml::from_str(&read(&path)).unwrap();
-    assert_keeps(&json!(SavedPlan::load(&path).unwrap()), &old, &file);
-
     let output = holdover(folder, &[&["replay", &file, "--json"], flags].concat());
     let all = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(finding.is_some().into()), "{file}: {all}");
@@ -367,7 +363,6 @@ fn rejected_writes_and_plans_of_a_checklist_keep_their_verdicts() {
     assert_injects("46d47f6c/jobs", "checklist-with-crash", None);
 }
 
-/// Without its `refines_state`, the release reports this plan as `same-data`.
 #[test]
 fn a_plan_keeps_its_check_of_ids() {
     require_python!();

@@ -95,7 +95,7 @@ fn a_failure_is_reported_and_saved_and_its_fault_line_can_be_pasted() {
     let report = run(path, &[LOST_RESPONSE], &["--save", "plans/lost.toml"], 1);
     has(&report, &["FAILED once", "timeline", "replay plans/lost.toml", "FAILS shop: once"]);
     let plan = fs::read_to_string(path.join("plans/lost.toml")).unwrap();
-    assert!(plan.contains("site: response to anna: PUT /seat"), "{plan}");
+    assert!(plan.contains(r#"to = "anna", request = "PUT /seat", is_response = true"#), "{plan}");
     has(&output(path, "replay plans/lost.toml", 1), &["same digest, same verdict"]);
 
     let line = &report[report.rfind("fault: ").unwrap()..report.find(" This breaks").unwrap()];

@@ -240,7 +240,7 @@ fn a_damaged_or_truncated_plan_is_refused_and_kept() {
         String::new(),
         "\u{0}\u{1}garbage".to_owned(),
         whole.replacen("seed = ", "seed = 9", 1),
-        whole.replacen("format = 2", "format = 99", 1),
+        whole.replacen("format = 3", "format = 99", 1),
     ] {
         fs::write(&path, &damaged).unwrap();
         is_refused(folder.path(), &["replay", name], &[name]);

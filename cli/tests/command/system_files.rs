@@ -364,5 +364,6 @@ fn a_new_plan_has_a_boot_seed_and_images_change_no_digest() {
     fs::write(folder.path().join("events"), "event=lost\n").unwrap();
     output(folder.path(), "sweep holdover.toml --seeds 1", 1);
     let plan = fs::read_dir(folder.path().join("seeds")).unwrap().next().unwrap().unwrap().path();
-    assert!(fs::read_to_string(plan).unwrap().contains("boot_seed = 0"));
+    let saved = holdover::plan::SavedPlan::load(&plan).unwrap();
+    assert_eq!(saved.plan.start_ups.boot_seed().map(|seed| seed.0), Some(0));
 }

@@ -15,7 +15,7 @@ use crate::operation::SiteName;
 use crate::outside::{OutsideWrite, effects, lasting};
 use crate::rows::housekeeping;
 use crate::rows::kinds::WriteKinds;
-use crate::rows::layout::{Layout, RacingTables};
+use crate::rows::layout::Layout;
 use crate::rows::mask::{TableId, id_of};
 use crate::rows::table::Table;
 use crate::state::layout::Layout as StateLayout;
@@ -44,18 +44,13 @@ pub struct Baseline {
 impl Baseline {
     /// Compares the runs with each other.
     pub fn learn(runs: Vec<Arc<History>>) -> Self {
-        Self::learn_with(runs, RacingTables::Compared)
-    }
-
-    /// Like [`learn`](Self::learn), for a plan that may be of an earlier release.
-    pub fn learn_with(runs: Vec<Arc<History>>, racing_tables: RacingTables) -> Self {
         let duplicated = duplicate::outlines(&runs);
         let writes: Vec<_> =
             runs.iter().map(|run| duplicate::without_copies(run, &duplicated)).collect();
         let writes: Vec<_> = writes.iter().map(Vec::as_slice).collect();
         let guessed: Vec<_> = runs.iter().map(|run| &run.guessed[..]).collect();
         let housekeeping = housekeeping::tables(&runs);
-        let mut layout = Layout::learn(&runs, racing_tables);
+        let mut layout = Layout::learn(&runs);
         layout.compared.retain(|table, _| !housekeeping.contains(table));
         Self {
             effects: Classes::learn(&writes),

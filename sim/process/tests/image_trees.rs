@@ -15,7 +15,6 @@ const CRASH: &str = "crash = { host = 'a', restart_after_us = 1000 }";
 fn compare(seed: u64, cache: &BootCache, build: impl Fn(Scene) -> Scene) -> Vec<String> {
     let [booted, cached] = [None, Some(cache)].map(|cache| {
         let mut scene = Scene::booting(seed, Some(0), cache);
-        scene.world.use_long_startups();
         scene.world.align_starts(Duration::MAX);
         let mut scene = build(scene);
         let end = scene.world.run_until_clients_end(Duration::from_secs(60));

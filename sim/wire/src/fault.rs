@@ -128,17 +128,6 @@ impl RequestFault {
         if let Self::Refuse(error) = self { Some(error) } else { None }
     }
 
-    /// The inverse of [`name`](Self::name) and [`status`](Self::status).
-    pub fn named(name: &str, status: Option<u16>) -> Option<Self> {
-        let candidates = match status {
-            Some(status) => vec![Self::Reject(status), Self::Replace(status)],
-            None => {
-                StoreError::ALL.map(Self::Refuse).into_iter().chain([Self::Duplicate]).collect()
-            }
-        };
-        candidates.into_iter().find(|fault| fault.name() == name)
-    }
-
     /// The general failure.
     pub fn harm(self) -> Harm {
         match self {

@@ -1,7 +1,10 @@
 //! Outages: a request fails, and so do its retries.
 
+use serde::{Deserialize, Serialize};
+
 /// The way in which each attempt of an [`Outage`] fails.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum OutageKind {
     /// Every attempt receives HTTP 503, with `Retry-After`.
@@ -22,8 +25,7 @@ pub enum OutageKind {
 /// A fault that lasts for several attempts of one request.
 ///
 /// It ends at either of its bounds, or once the client has moved on to another request of the same path.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Outage {
     /// The failure of each attempt.
     pub kind: OutageKind,
@@ -53,7 +55,7 @@ impl OutageKind {
         if self.delivers_first() { "outage-after" } else { "outage" }
     }
 
-    /// What the client sees. It is a part of the stored form.
+    /// What the client sees.
     fn symptom(self) -> &'static str {
         match self {
             Self::Errors | Self::ErrorsAfter => "errors",
@@ -73,24 +75,6 @@ impl Outage {
     /// An outage of a minute. Its attempts exhaust a client that retries 20 times.
     pub const fn typical(kind: OutageKind) -> Self {
         Self::new(kind, 24, 60_000_000)
-    }
-
-    /// The text in a plan.
-    #[doc(hidden)]
-    pub fn stored(self) -> String {
-        let Self { kind, attempts, for_us } = self;
-        format!("{} {} {attempts} {for_us}", kind.name(), kind.symptom())
-    }
-
-    /// The inverse of [`stored`](Self::stored).
-    #[doc(hidden)]
-    pub fn parse(text: &str) -> Option<Self> {
-        let [name, symptom, attempts, for_us] = text.split(' ').collect::<Vec<_>>()[..] else {
-            return None;
-        };
-        let is_named = |kind: &&OutageKind| (kind.name(), kind.symptom()) == (name, symptom);
-        let kind = OutageKind::ALL.iter().find(is_named)?;
-        Some(Self::new(*kind, attempts.parse().ok()?, for_us.parse().ok()?))
     }
 
     /// The duration follows these words.

@@ -75,8 +75,8 @@ def differences(sdk: Sdk) -> Iterator[tuple[str, str]]:
     yield from (("events", f"-{name}") for name in set(names(CATALOG, "event_types")) - sdk.events)
     for name, kind in CATALOG["kinds"].items():
         fields = sdk.objects.get(name, {})
-        sample = dict.fromkeys(names(kind, "nulls", "requires", "computed")) | kind["defaults"] | kind.get("current_defaults", {})
-        missing = set(sdk.missing(fields, sample)) - {"id", "object", *names(kind, "current_nulls")}
+        sample = dict.fromkeys(names(kind, "nulls", "requires", "computed")) | kind["defaults"]
+        missing = set(sdk.missing(fields, sample)) - {"id", "object", *names(kind, "nested_nulls")}
         yield from ((name, f"+{path}") for path in missing)
         yield from ((name, f"-{field}") for field in sample if field not in fields)
         usual = [{"request": VERBS[verb].format(kind["path"]), "does": verb} for verb in names(kind, "verbs") if verb in VERBS]

@@ -145,7 +145,6 @@ fn databases() -> [Database; 3] {
     let rows = Database::postgres("db")
         .login("shop", "test")
         .port(6543)
-        .read_all(true)
         .ignore("audit_log")
         .failed_states("orders.status", ["declined"])
         .needs_operator("orders.status", ["review"])
@@ -181,7 +180,7 @@ fn stand_ins(description: Value) -> Fallible<[StandIn; 4]> {
         .exact_data(true);
     Ok([
         api,
-        StandIn::stripe("stripe").current_api(true),
+        StandIn::stripe("stripe"),
         StandIn::model("model").reply(ModelReply::new().user("refund").say("Done.")),
         StandIn::smtp("mail").route(Route::mail()),
     ])
@@ -228,7 +227,6 @@ fn presets(world: &mut World) -> Fallible {
 
 fn hosts(world: &mut World) {
     world.set_start_time(SystemTime::UNIX_EPOCH);
-    world.use_long_startups();
     world.host_with("timers", HostOptions { plain_timers: false }, inside_a_host);
     holdover::process::isolate(world, Limits::default());
     world.blocking_host("unit", || ());
@@ -274,7 +272,7 @@ fn one_run_as_in_turmoil() {
 fn plans_and_traces(system: SystemBuilder, saved: SavedPlan, trigger: Trigger) -> Fallible {
     let system = system.into();
     let _ = holdover::sweep::replay(&system, saved.clone())?.examination();
-    holdover::run::run(&system.as_saved(&saved), &saved.plan)?;
+    holdover::run::run(&system, &saved.plan)?;
     Trace::from_json("trace.json", &Trace::of(&system, &saved.plan)?.to_json())?;
     let _ = (saved.changed_programs(), trigger.blocking());
     Ok(())

@@ -31,7 +31,7 @@ fn chaos(seed: u64) -> ([u8; 32], usize, Vec<Entry>) {
         });
     }
     let transient: Vec<_> =
-        FaultKind::ALL.iter().copied().filter(|kind| !kind.is_for_good()).collect();
+        super::sample::general_kinds().copied().filter(|kind| !kind.is_for_good()).collect();
     for _ in 0..between(&mut random, 1, 12) {
         let [a, b, c, d] = [(); 4].map(|()| *choose(&mut random, &names));
         let kind = *choose(&mut random, &transient);

@@ -43,7 +43,12 @@ fn every_kind_has_a_unique_name_and_description() {
         let trigger = Trigger::At { at_us: 0 };
         let planned = PlannedFault { trigger, fault };
         let text = serde_json::to_string(&planned).unwrap();
-        let path = kind.name().replace('.', r#"":{""#);
+        let name = match kind {
+            FaultKind::OutageAfter => "proxy.outage".into(),
+            _ if kind.as_proxy().is_some() => format!("proxy.{kind}"),
+            _ => kind.to_string(),
+        };
+        let path = name.replace('.', r#"":{""#);
         assert!(text.contains(&format!(r#""fault":{{"{path}":{{"#)), "{text}");
         assert_eq!(serde_json::from_str::<PlannedFault>(&text).unwrap(), planned);
         assert!(planned.fault.to_string().contains("here"), "{}", planned.fault);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use holdover::fault::ProxyFaultKind::{
     self, DuplicateRequest, ForgetConnection, HttpErrorAfter, HttpErrorBefore,
 };
-use holdover::fault::{Fault, FaultName, Outage, OutageKind, ProxyFault, Trigger};
+use holdover::fault::{Fault, FaultKind, Outage, OutageKind, ProxyFault, Trigger};
 use holdover::net::{TcpListener, TcpSocket, TcpStream};
 use holdover::random::Seed;
 use holdover::system::Environment;
@@ -307,16 +307,14 @@ fn a_time_trigger_forgets_an_idle_pool() {
 
 #[test]
 fn an_invalid_proxy_fault_ends_the_run_with_its_reason() {
-    for (kind, times, expected) in [
-        ("proxy: teapot", 1, "unknown proxy fault `proxy: teapot`"),
-        ("proxy: http-error-after", 1, "`http-error-after STATUS`"),
-        ("proxy: http-error-after 200", 1, "expected 400 to 599"),
-        ("proxy: duplicate-request", 2, "`times` must be 1"),
+    for (kind, expected) in [
+        (HttpErrorAfter(200), "invalid status 200 in `http-error-after`; expected 400 to 599"),
+        (ProxyFaultKind::QuietPeriod(0), "invalid length 0"),
+        (ProxyFaultKind::RaceWithRead(0), "invalid rival 0"),
     ] {
         let mut scene = Scene::new();
         scene.host("server", serve);
-        let (from, to, kind) = ("server".into(), "server".into(), kind.into());
-        scene.at(1, Fault::LoseMessage { from, to, kind, times });
+        scene.at(1, ProxyFault::new("server", "server", kind).into());
         let end = scene.world.run_until(Duration::from_secs(1));
         assert!(
             matches!(&end, RunEnd::Broken { explanation, .. } if explanation.contains(expected)),
@@ -334,8 +332,9 @@ fn random_seeds_draw_proxy_faults_only_if_they_are_enabled() {
         });
         let sweep = system.environment(environment).sweep();
         let faults = (0..300).flat_map(|seed| sweep.plan(Seed(seed)).faults);
-        let names = faults.map(|planned| FaultName::of(&planned.fault));
-        names.filter_map(FaultName::proxy_kind).collect::<std::collections::BTreeSet<_>>()
+        faults
+            .filter_map(|planned| planned.fault.kind().as_proxy())
+            .collect::<std::collections::BTreeSet<_>>()
     };
     assert!(drawn(Environment::default()).is_empty());
     let all = ProxyFaultKind::ALL.iter().copied();
@@ -344,6 +343,9 @@ fn random_seeds_draw_proxy_faults_only_if_they_are_enabled() {
     assert_eq!(drawn(Environment::default().with_proxy_faults(all)), sampled.collect());
     let only = Environment::default().only([]).with_proxy_faults([DuplicateRequest]);
     assert_eq!(drawn(only), [DuplicateRequest].into());
+    let named =
+        Environment::default().only([FaultKind::DuplicateRequest, FaultKind::ForgetConnection]);
+    assert_eq!(drawn(named.without([FaultKind::ForgetConnection])), [DuplicateRequest].into());
 }
 
 /// Notes the outcome of one attempt, which may wait for `patience_ms`.

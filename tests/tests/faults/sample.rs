@@ -1,6 +1,6 @@
 //! A sample fault of each kind.
 
-use holdover::fault::{Cut, DiskFault, ExecutionUnit, Fault, FaultKind, GoneFault};
+use holdover::fault::{Cut, DiskFault, ExecutionUnit, Fault, FaultKind, GoneFault, ProxyFault};
 
 /// A fault of this kind on the host `from`, or on its traffic to `to`. It assumes the failpoint `before-work` and
 /// messages of the kind `job`.
@@ -77,5 +77,11 @@ pub(crate) fn sample(kind: FaultKind, from: &str, to: &str, for_us: u64) -> Faul
         FaultKind::GoneFreeze => Fault::Gone(GoneFault::Freeze { host }),
         FaultKind::GoneCutOff => Fault::Gone(GoneFault::CutOff { host }),
         FaultKind::GoneStall => Fault::Gone(GoneFault::Stall { host, point: "before-work".into() }),
+        _ => ProxyFault::new(from, to, kind.as_proxy().unwrap()).into(),
     }
+}
+
+/// The kinds that need no particular protocol.
+pub(crate) fn general_kinds() -> impl Iterator<Item = &'static FaultKind> {
+    FaultKind::ALL.iter().filter(|kind| kind.as_proxy().is_none())
 }

@@ -14,7 +14,7 @@ use holdover_model::event::{Event, EventKind};
 use holdover_model::lease::Epoch;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::faults::sample::sample;
+use crate::faults::sample::{general_kinds, sample};
 
 const FOR_US: u64 = 300_000;
 
@@ -156,7 +156,7 @@ fn without_effect(trigger: Trigger) -> (Trigger, Fault) {
 fn every_trigger_works_with_every_fault() {
     for trigger in triggers() {
         let without = digest(false, Some(without_effect(trigger.clone())));
-        for kind in FaultKind::ALL {
+        for kind in general_kinds() {
             let fault = sample(*kind, "worker", "server", FOR_US);
             let with = digest(false, Some((trigger.clone(), fault)));
             if !UNOBSERVED.contains(kind) {
@@ -172,7 +172,7 @@ fn packets_trigger_every_fault_on_code_without_any_annotation() {
     // These need failpoints or message kinds.
     let annotated =
         [FaultKind::Stall, FaultKind::LoseMessage, FaultKind::Redeliver, FaultKind::GoneStall];
-    for kind in FaultKind::ALL {
+    for kind in general_kinds() {
         let fault = sample(*kind, "worker", "server", FOR_US);
         let with = digest(true, Some((before_packet(), fault)));
         let has_effect = !UNOBSERVED.contains(kind) && !annotated.contains(kind);

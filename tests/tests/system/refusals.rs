@@ -152,9 +152,9 @@ fn a_saved_plan_of_another_system_or_of_another_version_of_its_work() {
 fn a_saved_plan_of_another_format() {
     let text = saved().to_toml();
     assert_eq!(SavedPlan::from_toml("plan.toml", &text).unwrap(), saved());
-    let error = SavedPlan::from_toml("plan.toml", &text.replace("format = 2", "format = 3"));
+    let error = SavedPlan::from_toml("plan.toml", &text.replace("format = 3", "format = 4"));
     assert_contains(
         &error.unwrap_err().to_string(),
-        &["plan.toml", "format 3", "reads formats 1 to 2"],
+        &["plan.toml", "format 4", "reads formats 1 to 3"],
     );
 }

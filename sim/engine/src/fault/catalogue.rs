@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use super::{FaultKind, ProxyFaultKind};
+use super::FaultKind;
 
 /// The inclusive range from which generated plans sample a fault parameter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -121,34 +121,28 @@ pub fn entry(kind: FaultKind) -> Entry {
         FaultKind::GoneFreeze => GONE_FREEZE,
         FaultKind::GoneCutOff => GONE_CUT_OFF,
         FaultKind::GoneStall => GONE_STALL,
-    }
-}
-
-/// Returns the entry for a proxy fault.
-pub fn proxy_entry(kind: ProxyFaultKind) -> Entry {
-    match kind {
-        ProxyFaultKind::HttpErrorBefore(_) => HTTP_ERROR_BEFORE,
-        ProxyFaultKind::HttpErrorAfter(_) => HTTP_ERROR_AFTER,
-        ProxyFaultKind::DuplicateRequest => DUPLICATE_REQUEST,
-        ProxyFaultKind::ForgetConnection => FORGET_CONNECTION,
-        ProxyFaultKind::Outage(outage) if outage.kind.delivers_first() => OUTAGE_AFTER,
-        ProxyFaultKind::Outage(_) => OUTAGE,
-        ProxyFaultKind::CutResponse => CUT_RESPONSE,
-        ProxyFaultKind::EndStream(_) => END_STREAM,
-        ProxyFaultKind::SqlDeadlock => SQL_DEADLOCK,
-        ProxyFaultKind::SqlSerializationFailure => SQL_SERIALIZATION_FAILURE,
-        ProxyFaultKind::SqlShutdown => SQL_SHUTDOWN,
-        ProxyFaultKind::SqlLockTimeout => SQL_LOCK_TIMEOUT,
-        ProxyFaultKind::RedisLoading => REDIS_LOADING,
-        ProxyFaultKind::RedisReadOnly => REDIS_READ_ONLY,
-        ProxyFaultKind::ConcurrentRequest => CONCURRENT_REQUEST,
-        ProxyFaultKind::RetryRequest => RETRY_REQUEST,
-        ProxyFaultKind::QuietPeriod(_) => QUIET_PERIOD,
-        ProxyFaultKind::ReplicaLag(_) => REPLICA_LAG,
-        ProxyFaultKind::Race(_) => RACE,
-        ProxyFaultKind::SavedError => SAVED_ERROR,
-        ProxyFaultKind::HoldRequest(_) => HOLD_REQUEST,
-        ProxyFaultKind::Takeover(_) => TAKEOVER,
+        FaultKind::HttpErrorBefore => HTTP_ERROR_BEFORE,
+        FaultKind::HttpErrorAfter => HTTP_ERROR_AFTER,
+        FaultKind::DuplicateRequest => DUPLICATE_REQUEST,
+        FaultKind::ForgetConnection => FORGET_CONNECTION,
+        FaultKind::OutageAfter => OUTAGE_AFTER,
+        FaultKind::Outage => OUTAGE,
+        FaultKind::CutResponse => CUT_RESPONSE,
+        FaultKind::EndStream => END_STREAM,
+        FaultKind::SqlDeadlock => SQL_DEADLOCK,
+        FaultKind::SqlSerializationFailure => SQL_SERIALIZATION_FAILURE,
+        FaultKind::SqlShutdown => SQL_SHUTDOWN,
+        FaultKind::SqlLockTimeout => SQL_LOCK_TIMEOUT,
+        FaultKind::RedisLoading => REDIS_LOADING,
+        FaultKind::RedisReadOnly => REDIS_READ_ONLY,
+        FaultKind::ConcurrentRequest => CONCURRENT_REQUEST,
+        FaultKind::RetryRequest => RETRY_REQUEST,
+        FaultKind::QuietPeriod => QUIET_PERIOD,
+        FaultKind::ReplicaLag => REPLICA_LAG,
+        FaultKind::Race => RACE,
+        FaultKind::SavedError => SAVED_ERROR,
+        FaultKind::HoldRequest => HOLD_REQUEST,
+        FaultKind::Takeover => TAKEOVER,
     }
 }
 
@@ -170,9 +164,8 @@ pub fn to_markdown() -> String {
          This page is generated from `sim/engine/src/fault/catalogue.rs`: `HOLDOVER_RENDER=1 cargo test -p \
          holdover-tests\n--test world faults::data`.\n",
     );
-    let plain = FaultKind::ALL.iter().map(|kind| (kind.name(), entry(*kind)));
-    let of_proxies = ProxyFaultKind::ALL.iter().map(|kind| (kind.name(), proxy_entry(*kind)));
-    for (kind, Entry { meaning, ranges, real_case }) in plain.chain(of_proxies) {
+    for kind in FaultKind::ALL {
+        let Entry { meaning, ranges, real_case } = entry(*kind);
         let _ = write!(page, "\n## `{kind}`\n\n{meaning}\n\n");
         for (field, Range { min, max }) in ranges {
             let _ = writeln!(page, "* `{field}`: {min} to {max}");

@@ -28,10 +28,8 @@ impl fmt::Display for Microseconds {
 impl fmt::Display for Fault {
     #[expect(clippy::too_many_lines, reason = "one arm per fault")]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(proxy) = self.as_proxy() {
-            return proxy.fmt(f);
-        }
         match self {
+            Self::Proxy(fault) => fault.fmt(f),
             Self::Freeze { host, for_us } => {
                 write!(f, "freeze {host} for {}", Us(*for_us))
             }

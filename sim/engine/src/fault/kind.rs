@@ -4,13 +4,14 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DiskFault, Fault, GoneFault};
+use super::{DiskFault, Fault, GoneFault, ProxyFaultKind};
 
 macro_rules! kinds {
     (
         $($kind:ident = $name:literal),* $(,)?;
         disk: $($disk:ident = $disk_name:literal),* $(,)?;
-        gone: $($gone:ident, $gone_kind:ident = $gone_name:literal),* $(,)?
+        gone: $($gone:ident, $gone_kind:ident = $gone_name:literal),* $(,)?;
+        proxy: $($proxy:ident = $proxy_name:literal for $pattern:pat $(if $guard:expr)?),* $(,)?
     ) => {
         /// A kind of fault, without its target and parameters.
         #[derive(
@@ -20,13 +21,14 @@ macro_rules! kinds {
         pub enum FaultKind {
             $(#[serde(rename = $name)] $kind,)*
             $(#[serde(rename = $disk_name)] $disk,)*
-            $(#[serde(rename = $gone_name)] $gone_kind),*
+            $(#[serde(rename = $gone_name)] $gone_kind,)*
+            $(#[serde(rename = $proxy_name)] $proxy),*
         }
 
         impl FaultKind {
             /// Every kind.
             pub const ALL: &'static [Self] =
-                &[$(Self::$kind,)* $(Self::$disk,)* $(Self::$gone_kind),*];
+                &[$(Self::$kind,)* $(Self::$disk,)* $(Self::$gone_kind,)* $(Self::$proxy),*];
 
             /// The kinds in which a machine loses power.
             pub const POWER_LOSSES: [Self; 6] = [
@@ -43,7 +45,8 @@ macro_rules! kinds {
                 match self {
                     $(Self::$kind => $name,)*
                     $(Self::$disk => $disk_name,)*
-                    $(Self::$gone_kind => $gone_name),*
+                    $(Self::$gone_kind => $gone_name,)*
+                    $(Self::$proxy => $proxy_name),*
                 }
             }
 
@@ -60,6 +63,7 @@ macro_rules! kinds {
                     $(Self::$kind { .. } => FaultKind::$kind,)*
                     Self::Disk(fault) => fault.kind(),
                     Self::Gone(fault) => fault.kind(),
+                    Self::Proxy(fault) => fault.kind.kind(),
                 }
             }
         }
@@ -75,6 +79,14 @@ macro_rules! kinds {
             /// Returns the fault's kind.
             pub fn kind(&self) -> FaultKind {
                 match self { $(Self::$gone { .. } => FaultKind::$gone_kind),* }
+            }
+        }
+
+        impl ProxyFaultKind {
+            /// Returns the kind without its status, length or rival.
+            pub fn kind(self) -> FaultKind {
+                use ProxyFaultKind::*;
+                match self { $($pattern $(if $guard)? => FaultKind::$proxy),* }
             }
         }
     };
@@ -131,7 +143,38 @@ kinds! {
     Crash, GoneCrash = "gone.crash",
     Freeze, GoneFreeze = "gone.freeze",
     CutOff, GoneCutOff = "gone.cut-off",
-    Stall, GoneStall = "gone.stall",
+    Stall, GoneStall = "gone.stall";
+
+    proxy:
+    HttpErrorBefore = "http-error-before" for HttpErrorBefore(_),
+    HttpErrorAfter = "http-error-after" for HttpErrorAfter(_),
+    DuplicateRequest = "duplicate-request" for DuplicateRequest,
+    ForgetConnection = "forget-connection" for ForgetConnection,
+    SqlDeadlock = "sql-deadlock" for SqlDeadlock,
+    SqlSerializationFailure = "sql-serialization-failure" for SqlSerializationFailure,
+    SqlShutdown = "sql-shutdown" for SqlShutdown,
+    RedisLoading = "redis-loading" for RedisLoading,
+    RedisReadOnly = "redis-readonly" for RedisReadOnly,
+    ConcurrentRequest = "concurrent-request" for ConcurrentRequest,
+    QuietPeriod = "quiet-period" for QuietPeriod(_),
+    ReplicaLag = "replica-lag" for ReplicaLag(_),
+    Outage = "outage" for Outage(outage) if !outage.kind.delivers_first(),
+    OutageAfter = "outage-after" for Outage(_),
+    CutResponse = "cut-response" for CutResponse,
+    EndStream = "end-stream" for EndStream(_),
+    SqlLockTimeout = "sql-lock-timeout" for SqlLockTimeout,
+    RetryRequest = "retry-request" for RetryRequest,
+    Race = "race" for Race(_) | RaceWithRead(_) | RaceWithJob(_),
+    SavedError = "saved-error" for SavedError,
+    HoldRequest = "hold-request" for HoldRequest(_),
+    Takeover = "takeover" for Takeover(_),
+}
+
+impl FaultKind {
+    /// Returns a [proxy fault](super::ProxyFault) of this kind with a typical status or length, if this is such a kind.
+    pub fn as_proxy(self) -> Option<ProxyFaultKind> {
+        ProxyFaultKind::ALL.iter().copied().find(|typical| typical.kind() == self)
+    }
 }
 
 impl fmt::Display for FaultKind {

@@ -42,9 +42,9 @@ mod describe;
 mod disk;
 mod gone;
 mod kind;
-mod name;
 mod past;
 mod proxy;
+mod proxy_table;
 #[doc(hidden)]
 pub mod simpler;
 mod trigger;
@@ -65,7 +65,6 @@ pub use holdover_wire::RACE_HOLD_US;
 #[doc(hidden)]
 pub use holdover_wire::{Outage, OutageKind};
 pub use kind::FaultKind;
-pub use name::FaultName;
 pub use proxy::{ProxyFault, ProxyFaultKind, Successor};
 pub use trigger::Trigger;
 pub use unit::ExecutionUnit;
@@ -266,8 +265,6 @@ pub enum Fault {
 
     // Messages that the code under test declares. See `crate::message`.
     /// Silently drops the next [messages](crate::message) of one kind. The connection stays open.
-    ///
-    /// Kinds that start with `proxy: ` are reserved for [`ProxyFault`].
     LoseMessage {
         /// The sender.
         from: String,
@@ -289,12 +286,13 @@ pub enum Fault {
         /// The delay before the second delivery.
         after_us: u64,
     },
+    /// A fault of a proxy, a database or the timing of requests.
+    Proxy(ProxyFault),
     /// A disk fault.
     Disk(DiskFault),
     /// A permanent failure.
     Gone(GoneFault),
 
-    // A saved plan's hash includes the variant index, so add new variants at the end.
     /// Starves the process of CPU, like a container over its quota. Whenever it becomes runnable it
     /// waits, then handles everything pending. The kernel keeps running.
     Throttle {
@@ -465,6 +463,7 @@ macro_rules! named_hosts {
             | Fault::DuplicateDatagrams { from, to, .. }
             | Fault::ReorderDatagrams { from, to, .. }
             | Fault::LoseMessage { from, to, .. }
+            | Fault::Proxy(ProxyFault { from, to, .. })
             | Fault::Redeliver { from, to, .. } => vec![from, to],
             Fault::Disk(fault) => vec![fault.$host()],
             Fault::Gone(fault) => vec![fault.$host()],

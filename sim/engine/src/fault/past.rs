@@ -7,10 +7,8 @@ impl Fault {
     /// Describes the fault as a past-tense clause, such as `shop was frozen for 2 s`.
     #[expect(clippy::too_many_lines, reason = "one arm per fault")]
     pub fn past(&self) -> String {
-        if let Some(proxy) = self.as_proxy() {
-            return proxy.past();
-        }
         match self {
+            Self::Proxy(fault) => fault.past(),
             Self::Freeze { host, for_us } => format!("{host} was frozen for {}", Us(*for_us)),
             Self::Crash { host, restart_after_us: FOR_EVER_US } => format!("{host} crashed"),
             Self::Crash { host, restart_after_us } => {

@@ -1,20 +1,13 @@
 //! Faults of the proxies, load balancers and NATs between a client and its server.
-//!
-//! [`Fault`] cannot gain a variant, so each of these is stored as a message fault with a reserved kind.
 
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use holdover_wire::{Harm, Outage, OutageKind, RACE_HOLD_US, RequestFault, StoreError};
+use serde::{Deserialize, Serialize};
 
 use super::{DiskFault, FOR_EVER_US, Fault, FaultKind, Microseconds};
-
-const PREFIX: &str = "proxy: ";
-
-const HOLD_REQUEST: &str = "hold-request";
-
-const TAKEOVER: &str = "takeover";
 
 const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
 
@@ -27,7 +20,7 @@ const RACE_WRITE_US: u64 = 100_000;
 /// A failure of the infrastructure between two hosts. It applies to the client's next request.
 ///
 /// Convert it [into](From) a [`Fault`] to plan it.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub struct ProxyFault {
     /// The client, which opened the connection.
@@ -39,7 +32,7 @@ pub struct ProxyFault {
 }
 
 /// The ways in which a proxy fails.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum ProxyFaultKind {
     /// The server never sees the HTTP request. The client receives this status, with `Retry-After`.
@@ -81,12 +74,15 @@ pub enum ProxyFaultKind {
     /// server accepts connections. The client receives the second response.
     RetryRequest,
     /// A write is held back while the rival with this number runs. The rivals are the clients' HTTP/1 requests that
-    /// write, in order and from 1, and then the jobs that send statements. Their `GET` requests count from 10,001, and
-    /// all jobs from 20,001.
+    /// write, in order and from 1, and then the jobs that send statements.
     ///
     /// If `from` is a client, the writes of `to` to its own files are slow instead. The rival is brought forward only
     /// in a system whose state is compared, and if the plan has no other fault.
     Race(u16),
+    /// A [race](Self::Race) whose rival is the clients' `GET` request with this number, from 1.
+    RaceWithRead(u16),
+    /// A [race](Self::Race) whose rival is the job with this number, from 1, whichever store it uses.
+    RaceWithJob(u16),
     /// A stand-in carries out the next write, but answers with a 500 of its own. It saves that under the request's
     /// idempotency key, so a retry gets it too.
     SavedError,
@@ -101,7 +97,8 @@ pub enum ProxyFaultKind {
 }
 
 /// How far the successor has got when a [replaced worker](ProxyFaultKind::Takeover) resumes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Successor {
     /// It holds its claim, and has not yet written its result.
@@ -113,13 +110,6 @@ pub enum Successor {
 impl Successor {
     /// Both moments, in order.
     pub const ALL: [Self; 2] = [Self::Working, Self::Finished];
-
-    fn stored(self) -> &'static str {
-        match self {
-            Self::Working => "working",
-            Self::Finished => "finished",
-        }
-    }
 
     fn progress(self) -> &'static str {
         match self {
@@ -136,7 +126,8 @@ enum Mechanism {
     ForgetConnection,
     ConcurrentRequest,
     RetryRequest,
-    Race(u16),
+    /// The word for the rival, and its number.
+    Race(&'static str, u16),
     SavedError,
     HoldRequest(u64),
     Takeover(Successor),
@@ -171,11 +162,6 @@ impl ProxyFaultKind {
         Self::Takeover(Successor::Working),
     ];
 
-    /// Returns the kind with this [name](Self::name), with a typical status.
-    pub(super) fn named(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|kind| kind.name() == name)
-    }
-
     /// Its entry in the table of request faults. `None` if no relay rewrites a request for it.
     #[doc(hidden)]
     pub fn request_fault(self) -> Option<RequestFault> {
@@ -203,7 +189,9 @@ impl ProxyFaultKind {
             Self::ForgetConnection => Mechanism::ForgetConnection,
             Self::ConcurrentRequest => Mechanism::ConcurrentRequest,
             Self::RetryRequest => Mechanism::RetryRequest,
-            Self::Race(rival) => Mechanism::Race(rival),
+            Self::Race(number) => Mechanism::Race("rival", number),
+            Self::RaceWithRead(number) => Mechanism::Race("read", number),
+            Self::RaceWithJob(number) => Mechanism::Race("job", number),
             Self::SavedError => Mechanism::SavedError,
             Self::HoldRequest(for_us) => Mechanism::HoldRequest(for_us),
             Self::Takeover(successor) => Mechanism::Takeover(successor),
@@ -256,7 +244,7 @@ impl ProxyFaultKind {
             },
             Mechanism::ForgetConnection => &[FaultKind::Reset, FaultKind::Partition],
             Mechanism::ConcurrentRequest | Mechanism::RetryRequest => &[FaultKind::Redeliver],
-            Mechanism::Race(_) | Mechanism::HoldRequest(_) => &[FaultKind::Late],
+            Mechanism::Race(..) | Mechanism::HoldRequest(_) => &[FaultKind::Late],
             Mechanism::SavedError => &[FaultKind::LoseResponse],
             Mechanism::QuietPeriod(_) | Mechanism::Takeover(_) => &[FaultKind::Freeze],
             Mechanism::ReplicaLag(_) => &[FaultKind::Delay],
@@ -265,18 +253,7 @@ impl ProxyFaultKind {
 
     /// The name in system files and reports, such as `http-error-after`.
     pub fn name(self) -> &'static str {
-        match self.mechanism() {
-            Mechanism::Request(fault) => fault.name(),
-            Mechanism::ForgetConnection => "forget-connection",
-            Mechanism::ConcurrentRequest => "concurrent-request",
-            Mechanism::RetryRequest => "retry-request",
-            Mechanism::Race(_) => "race",
-            Mechanism::SavedError => "saved-error",
-            Mechanism::HoldRequest(_) => HOLD_REQUEST,
-            Mechanism::Takeover(_) => TAKEOVER,
-            Mechanism::QuietPeriod(_) => "quiet-period",
-            Mechanism::ReplicaLag(_) => "replica-lag",
-        }
+        self.kind().name()
     }
 
     /// The length of a fault that lasts or of a shortened stream, in its own unit.
@@ -300,28 +277,36 @@ impl ProxyFaultKind {
         }
     }
 
-    /// The status, length, rival or number of attempts, which follows the name in the stored form.
-    fn number(mut self) -> Option<u16> {
-        match self {
-            Self::Outage(outage) => Some(outage.attempts),
-            Self::Race(rival) => Some(rival),
-            _ => self.length_mut().copied().or(self.status()),
-        }
-    }
-
-    fn with_number(mut self, number: u16) -> Option<Self> {
-        if let Self::Race(_) = self {
-            return Some(Self::Race(number));
-        }
-        let Some(length) = self.length_mut() else {
-            return RequestFault::named(self.name(), Some(number)).map(Self::of_request);
+    /// Fails if its status, length, rival or number of attempts is out of range.
+    #[doc(hidden)]
+    pub fn check(self) -> Result<(), String> {
+        let (what, number, range) = match self {
+            Self::HttpErrorBefore(status) | Self::HttpErrorAfter(status) => {
+                ("status", status, ERROR_STATUSES)
+            }
+            Self::Outage(outage) => ("number of attempts", outage.attempts, 1..=u16::MAX),
+            Self::Race(rival) | Self::RaceWithRead(rival) | Self::RaceWithJob(rival) => {
+                ("rival", rival, 1..=u16::MAX)
+            }
+            Self::QuietPeriod(length) | Self::ReplicaLag(length) => ("length", length, LENGTHS),
+            _ => return Ok(()),
         };
-        *length = number;
-        Some(self)
+        if range.contains(&number) {
+            return Ok(());
+        }
+        let (name, min, max) = (self.name(), range.start(), range.end());
+        Err(format!("invalid {what} {number} in `{name}`; expected {min} to {max}"))
     }
 
-    fn status(self) -> Option<u16> {
-        self.request_fault()?.status()
+    /// The race with a rival's number as plans before format 3 have it. They count the reads from 10,001, and the jobs
+    /// with any store from 20,001.
+    #[doc(hidden)]
+    pub fn race_in_format_2(rival: u16) -> Self {
+        match rival {
+            ..=10_000 => Self::Race(rival),
+            10_001..=20_000 => Self::RaceWithRead(rival - 10_000),
+            _ => Self::RaceWithJob(rival - 20_000),
+        }
     }
 }
 
@@ -367,7 +352,7 @@ impl ProxyFault {
             Mechanism::RetryRequest => {
                 format!("a proxy kept the request from {from} to {to} for a second delivery")
             }
-            Mechanism::Race(_) => {
+            Mechanism::Race(..) => {
                 format!("other work raced the request from {from} to {to}")
             }
             Mechanism::SavedError => {
@@ -414,7 +399,9 @@ impl fmt::Display for ProxyFault {
             Mechanism::RetryRequest => {
                 write!(f, "retry an unanswered request {from} -> {to}")
             }
-            Mechanism::Race(rival) => write!(f, "race {from} -> {to} with rival {rival}"),
+            Mechanism::Race(rival, number) => {
+                write!(f, "race {from} -> {to} with {rival} {number}")
+            }
             Mechanism::SavedError => {
                 write!(f, "save an error for a request {from} -> {to}")
             }
@@ -440,99 +427,31 @@ impl fmt::Display for ProxyFault {
 }
 
 impl From<ProxyFault> for Fault {
-    fn from(ProxyFault { from, to, kind }: ProxyFault) -> Self {
-        let kind = match (kind, kind.number()) {
-            (ProxyFaultKind::Outage(outage), _) => format!("{PREFIX}{}", outage.stored()),
-            (ProxyFaultKind::HoldRequest(for_us), _) => format!("{PREFIX}{HOLD_REQUEST} {for_us}"),
-            (ProxyFaultKind::Takeover(successor), _) => {
-                format!("{PREFIX}{TAKEOVER} {}", successor.stored())
-            }
-            (_, Some(number)) => format!("{PREFIX}{} {number}", kind.name()),
-            (_, None) => format!("{PREFIX}{}", kind.name()),
-        };
-        Self::LoseMessage { from, to, kind, times: 1 }
+    fn from(fault: ProxyFault) -> Self {
+        Self::Proxy(fault)
     }
 }
 
 impl Fault {
-    /// Returns the proxy fault that this fault stands for, if any.
-    pub fn as_proxy(&self) -> Option<ProxyFault> {
-        let Self::LoseMessage { from, to, kind, .. } = self else { return None };
-        let text = kind.strip_prefix(PREFIX)?;
-        if let Some(outage) = Outage::parse(text) {
-            return Some(ProxyFault::new(from, to, ProxyFaultKind::Outage(outage)));
-        }
-        let kind = match text.split_once(' ') {
-            Some((HOLD_REQUEST, for_us)) => ProxyFaultKind::HoldRequest(for_us.parse().ok()?),
-            Some((TAKEOVER, moment)) => ProxyFaultKind::Takeover(
-                Successor::ALL.into_iter().find(|successor| successor.stored() == moment)?,
-            ),
-            None if [HOLD_REQUEST, TAKEOVER].contains(&text) => return None,
-            Some((name, number)) => {
-                ProxyFaultKind::named(name)?.with_number(number.parse().ok()?)?
-            }
-            None => ProxyFaultKind::named(text).filter(|kind| kind.number().is_none())?,
-        };
-        Some(ProxyFault::new(from, to, kind))
+    /// Returns the proxy fault, if this is one.
+    pub fn as_proxy(&self) -> Option<&ProxyFault> {
+        if let Self::Proxy(fault) = self { Some(fault) } else { None }
     }
 
-    /// Returns the outage that this fault stands for, if any.
+    /// Returns the outage, if this is one.
     #[doc(hidden)]
     pub fn as_outage(&self) -> Option<Outage> {
         if let ProxyFaultKind::Outage(outage) = self.as_proxy()?.kind { Some(outage) } else { None }
     }
 
-    /// Returns the duration of the [hold of a request](ProxyFaultKind::HoldRequest) that this fault stands for, if any.
+    /// Returns the duration of the [hold of a request](ProxyFaultKind::HoldRequest), if this is one.
     #[doc(hidden)]
     pub fn request_hold_us(&self) -> Option<u64> {
         if let ProxyFaultKind::HoldRequest(us) = self.as_proxy()?.kind { Some(us) } else { None }
     }
 
-    /// Like [`as_proxy`](Self::as_proxy), but fails if a reserved message kind is invalid.
-    #[doc(hidden)]
-    pub fn check_proxy(&self) -> Result<Option<ProxyFault>, String> {
-        let Self::LoseMessage { kind, times, .. } = self else { return Ok(None) };
-        let (what, range) = match self.as_proxy().map(|proxy| proxy.kind) {
-            Some(ProxyFaultKind::Outage(_)) => ("number of attempts", 1..=u16::MAX),
-            Some(ProxyFaultKind::Race(_)) => ("rival", 1..=u16::MAX),
-            Some(ProxyFaultKind::EndStream(_)) => ("number of events", 0..=u16::MAX),
-            Some(kind) if kind.held_us().is_some() => ("length", LENGTHS),
-            _ => ("status", ERROR_STATUSES),
-        };
-        let form = |kind: &ProxyFaultKind| {
-            if let ProxyFaultKind::Outage(outage) = kind {
-                let others = if outage.kind.delivers_first() { "" } else { "|refusals|silence" };
-                return format!("`{} errors|timeouts{others} ATTEMPTS MICROSECONDS`", kind.name());
-            }
-            if let ProxyFaultKind::Race(_) = kind {
-                return format!("`{} RIVAL`", kind.name());
-            }
-            if let ProxyFaultKind::HoldRequest(_) = kind {
-                return format!("`{HOLD_REQUEST} MICROSECONDS`");
-            }
-            if let ProxyFaultKind::Takeover(_) = kind {
-                return format!("`{TAKEOVER} working|finished`");
-            }
-            let number = kind.number().map(|_| kind.status().map_or(" LENGTH", |_| " STATUS"));
-            format!("`{}{}`", kind.name(), number.unwrap_or_default())
-        };
-        match self.as_proxy().map(|proxy| proxy.kind.number()) {
-            None if kind.starts_with(PREFIX) => Err(format!(
-                "unknown proxy fault `{kind}`; expected `{PREFIX}` followed by one of {}",
-                ProxyFaultKind::ALL.iter().map(form).collect::<Vec<_>>().join(", ")
-            )),
-            Some(Some(number)) if !range.contains(&number) => Err(format!(
-                "invalid {what} in `{kind}`; expected {} to {}",
-                range.start(),
-                range.end()
-            )),
-            Some(_) if *times != 1 => Err(format!("`times` must be 1 for `{kind}`")),
-            _ => Ok(self.as_proxy()),
-        }
-    }
-
-    /// The name in system files and reports. Unlike [`kind`](Self::kind), it tells proxy faults apart.
+    /// The name of its [kind](Self::kind) in system files and reports.
     pub fn name(&self) -> &'static str {
-        self.as_proxy().map_or_else(|| self.kind().name(), |proxy| proxy.kind.name())
+        self.kind().name()
     }
 }

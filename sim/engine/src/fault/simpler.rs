@@ -143,6 +143,7 @@ pub fn one_step(fault: &Fault) -> Vec<Fault> {
         | Fault::DnsDelay { .. }
         | Fault::LoseDatagrams { .. }
         | Fault::LoseMessage { .. }
+        | Fault::Proxy(_)
         | Fault::Redeliver { .. } => vec![],
     }
 }

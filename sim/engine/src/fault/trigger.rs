@@ -1,6 +1,6 @@
-//! Fault triggers: a time, a failpoint, a packet or an event.
+//! Fault triggers: a time, a failpoint, a packet, a request or an event.
 //!
-//! The last three follow the system's progress, so they hit the same step regardless of latency.
+//! All but the first follow the system's progress, so they hit the same step regardless of latency.
 
 use std::fmt;
 
@@ -8,9 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::describe::Microseconds;
 use crate::evidence::EventName;
-
-/// The start of the reserved kind of a [blocking](Trigger::blocking) trigger.
-const BLOCKING: &str = "blocking: ";
 
 /// The moment at which a planned fault is injected. Counts start at 1.
 ///
@@ -44,9 +41,6 @@ pub enum Trigger {
         at_us: u64,
     },
     /// At a host's `nth` arrival at a failpoint.
-    ///
-    /// In a plan, a name that starts with `site: ` stands for a request or response that the host
-    /// is about to send, such as `site: request to db: UPDATE jobs`.
     Point {
         /// The host.
         host: String,
@@ -69,6 +63,29 @@ pub enum Trigger {
         /// The occurrence, counted from 1.
         nth: u64,
     },
+    /// Just before one host sends another the `nth` request with a label, or the response to it.
+    ///
+    /// Unlike a packet's number, this keeps its place when other traffic is added. It needs decoded traffic, so it
+    /// fires in a plan, but not with [`World::plan`](crate::world::World::plan).
+    Site {
+        /// The sender of the packet. For a response, that is the server.
+        from: String,
+        /// The receiver.
+        to: String,
+        /// The label of the request, such as `UPDATE jobs`.
+        request: String,
+        /// A hash that tells apart the statements with one label. `None` matches all of them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        shape: Option<String>,
+        /// Whether the packet belongs to the response.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_response: bool,
+        /// Whether it is a later packet of its request or response.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_continuation: bool,
+        /// The occurrence, counted from 1.
+        nth: u64,
+    },
     /// Right after the `nth` event of a kind is recorded.
     ///
     /// The emitting task runs on to its next `await`. If its host freezes or crashes, it sends
@@ -83,13 +100,27 @@ pub enum Trigger {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         host: Option<String>,
     },
-    // A saved plan's hash includes the variant index, so add new variants at the end.
+    /// An [event](Self::Event) at which a freeze [blocks](Self::blocking) the code that emits it.
+    BlockingEvent {
+        /// The kind.
+        kind: EventName,
+        /// The occurrence, counted from 1.
+        nth: u64,
+        /// Only events of this host count; all if `None`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        host: Option<String>,
+    },
     /// After everything up to and including a time has happened. [Manually
     /// injected](crate::world::World::by_hand) faults are recorded with this trigger.
     After {
         /// The time since the start, or `None` for before the hosts boot.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         at_us: Option<u64>,
+    },
+    /// The moment of a handwritten fault. A replay looks it up in a run, and replaces it with another trigger.
+    Written {
+        /// The fault and its moment, such as `kill web after COMMIT`.
+        words: String,
     },
 }
 
@@ -100,10 +131,8 @@ impl Trigger {
     /// It matters only to in-process hosts with `holdover-unchanged`. Such a freeze does not end when the clients do.
     #[must_use]
     pub fn blocking(self) -> Self {
-        match self.without_blocking() {
-            Self::Event { kind, nth, host } => {
-                Self::Event { kind: format!("{BLOCKING}{kind}").as_str().into(), nth, host }
-            }
+        match self {
+            Self::Event { kind, nth, host } => Self::BlockingEvent { kind, nth, host },
             other => other,
         }
     }
@@ -112,31 +141,58 @@ impl Trigger {
     #[doc(hidden)]
     #[must_use]
     pub fn without_blocking(&self) -> Self {
-        if let Self::Event { kind, nth, host } = self
-            && let Some(kind) = kind.as_str().strip_prefix(BLOCKING)
-        {
-            return Self::Event { kind: kind.into(), nth: *nth, host: host.clone() };
+        match self.clone() {
+            Self::BlockingEvent { kind, nth, host } => Self::Event { kind, nth, host },
+            other => other,
         }
-        self.clone()
     }
 
     pub(crate) fn blocks(&self) -> bool {
-        matches!(self, Self::Event { kind, .. } if kind.as_str().starts_with(BLOCKING))
+        matches!(self, Self::BlockingEvent { .. })
+    }
+
+    /// The occurrence that it waits for, if it counts any.
+    #[doc(hidden)]
+    pub fn nth_mut(&mut self) -> Option<&mut u64> {
+        match self {
+            Self::Point { nth, .. }
+            | Self::BeforePacket { nth, .. }
+            | Self::Site { nth, .. }
+            | Self::Event { nth, .. }
+            | Self::BlockingEvent { nth, .. } => Some(nth),
+            Self::At { .. } | Self::After { .. } | Self::Written { .. } => None,
+        }
+    }
+
+    /// Mutable references to every host name in the trigger.
+    #[doc(hidden)]
+    pub fn hosts_mut(&mut self) -> Vec<&mut String> {
+        match self {
+            Self::At { .. } | Self::After { .. } | Self::Written { .. } => vec![],
+            Self::Point { host, .. } => vec![host],
+            Self::Event { host, .. } | Self::BlockingEvent { host, .. } => {
+                host.iter_mut().collect()
+            }
+            Self::BeforePacket { from, to, .. } | Self::Site { from, to, .. } => vec![from, to],
+        }
     }
 
     /// Every host that this trigger names.
     pub fn hosts(&self) -> Vec<&str> {
         match self {
-            Self::At { .. } | Self::After { .. } | Self::Event { host: None, .. } => vec![],
-            Self::Point { host, .. } | Self::Event { host: Some(host), .. } => vec![host],
-            Self::BeforePacket { from, to, .. } => vec![from, to],
+            Self::At { .. } | Self::After { .. } | Self::Written { .. } => vec![],
+            Self::Point { host, .. } => vec![host],
+            Self::Event { host, .. } | Self::BlockingEvent { host, .. } => {
+                host.as_deref().into_iter().collect()
+            }
+            Self::BeforePacket { from, to, .. } | Self::Site { from, to, .. } => vec![from, to],
         }
     }
 }
 
 impl fmt::Display for Trigger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.without_blocking() {
+        match self {
             Self::At { at_us } => write!(f, "at {}", Microseconds(*at_us)),
             Self::After { at_us: Some(at_us) } => write!(f, "after {}", Microseconds(*at_us)),
             Self::After { at_us: None } => write!(f, "before the start"),
@@ -144,10 +200,16 @@ impl fmt::Display for Trigger {
             Self::BeforePacket { from, to, nth } => {
                 write!(f, "before data packet {nth} {from} -> {to}")
             }
-            Self::Event { kind, nth, host: None } => write!(f, "at event {kind} {nth}"),
-            Self::Event { kind, nth, host: Some(host) } => {
-                write!(f, "at event {kind} {nth} of {host}")
+            Self::Site { from, to, request, is_response, is_continuation, nth, .. } => {
+                let position = if *is_continuation { "during" } else { "before" };
+                let response = if *is_response { " the response to" } else { "" };
+                write!(f, "{position}{response} `{request}` (occurrence {nth} {from} -> {to})")
             }
+            Self::Event { kind, nth, host } | Self::BlockingEvent { kind, nth, host } => {
+                write!(f, "at event {kind} {nth}")?;
+                host.iter().try_for_each(|host| write!(f, " of {host}"))
+            }
+            Self::Written { words } => write!(f, "as in `{words}`"),
         }
     }
 }

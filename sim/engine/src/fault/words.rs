@@ -25,7 +25,15 @@ const COUNT: u16 = 904;
 /// Parses a fault. Without its final `for TIME`, it lasts until everything heals.
 pub fn fault(text: &str) -> Option<Fault> {
     let samples = fault_samples();
-    parse(&samples, text).or_else(|| parse(&samples, &format!("{text} for ever")))
+    let mut fault =
+        parse(&samples, text).or_else(|| parse(&samples, &format!("{text} for ever")))?;
+    // A handwritten plan has no format, so its words keep their meaning.
+    if let Fault::Proxy(proxy) = &mut fault
+        && let ProxyFaultKind::Race(rival) = proxy.kind
+    {
+        proxy.kind = ProxyFaultKind::race_in_format_2(rival);
+    }
+    Some(fault)
 }
 
 /// Parses a trigger. Without its count, an event or failpoint means the first occurrence.
@@ -126,6 +134,8 @@ fn network_samples() -> Vec<Fault> {
         ProxyFaultKind::QuietPeriod(COUNT),
         ProxyFaultKind::ReplicaLag(COUNT),
         ProxyFaultKind::Race(COUNT),
+        ProxyFaultKind::RaceWithRead(COUNT),
+        ProxyFaultKind::RaceWithJob(COUNT),
         ProxyFaultKind::SavedError,
         ProxyFaultKind::HoldRequest(for_us),
         ProxyFaultKind::Takeover(Successor::Working),
@@ -256,16 +266,9 @@ fn read(parts: &[Part<'_>], text: &str, given: &[Range<usize>]) -> Option<Vec<(V
 }
 
 fn fill(data: &mut Value, fields: &[(Value, Value)]) {
-    let value_of = |wanted: &Value| fields.iter().find(|(placeholder, _)| placeholder == wanted);
-    match (value_of(data), data) {
+    match (fields.iter().find(|(placeholder, _)| placeholder == data), data) {
         (Some((_, value)), data) => *data = value.clone(),
         (None, Value::Object(inner)) => inner.values_mut().for_each(|data| fill(data, fields)),
-        // A proxy fault keeps its numbers in the name of a message kind.
-        (None, Value::String(kind)) => {
-            for (placeholder, value) in [json!(COUNT), json!(TIME_US)].iter().filter_map(value_of) {
-                *kind = kind.replace(&placeholder.to_string(), &value.to_string());
-            }
-        }
         _ => {}
     }
 }

@@ -59,7 +59,7 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
         | Fault::DnsDelay { for_us, .. }
         | Fault::Throttle { for_us, .. } => Some(for_us),
         Fault::Disk(ref fault) => Some(fault.lasts_us()),
-        Fault::LoseMessage { .. } => fault.as_outage().map(|outage| outage.for_us),
+        Fault::Proxy(_) => fault.as_outage().map(|outage| outage.for_us),
         Fault::Stall { .. }
         | Fault::Terminate { .. }
         | Fault::Upgrade { .. }
@@ -69,6 +69,7 @@ fn lasts_us(fault: &Fault) -> Option<u64> {
         | Fault::LoseResponse { .. }
         | Fault::Late { .. }
         | Fault::Reset { .. }
+        | Fault::LoseMessage { .. }
         | Fault::Redeliver { .. }
         | Fault::Gone(_) => None,
     }
@@ -253,9 +254,9 @@ impl Core {
                 let reordering = (*percent, capped_ns(*extra_us));
                 self.link_between(from, to).datagrams.reordering.push(reordering);
             }
-            Fault::LoseMessage { .. } | Fault::Redeliver { .. } => match fault.check_proxy() {
-                Ok(Some(proxy)) => self.begin_proxy(&proxy, cause),
-                Ok(None) => self.await_message(fault),
+            Fault::LoseMessage { .. } | Fault::Redeliver { .. } => self.await_message(fault),
+            Fault::Proxy(proxy) => match proxy.kind.check() {
+                Ok(()) => self.begin_proxy(proxy, cause),
                 Err(problem) => self.reject_proxy(fault, problem),
             },
             Fault::Gone(fault) => return self.begin_permanent(fault),
@@ -305,7 +306,7 @@ impl Core {
             }
             Fault::Disk(fault) => self.end_disk(fault),
             Fault::Stall { .. } => self.end_stall(&active.state),
-            Fault::LoseMessage { .. } => {
+            Fault::Proxy(_) => {
                 self.end_outage(active.id);
                 self.end_hold(active.id);
             }
@@ -353,6 +354,7 @@ impl Core {
             | Fault::ClockStep { .. }
             | Fault::Late { .. }
             | Fault::Reset { .. }
+            | Fault::LoseMessage { .. }
             | Fault::Redeliver { .. }
             | Fault::Gone(_) => {}
         }

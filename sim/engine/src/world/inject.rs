@@ -134,7 +134,7 @@ impl Core {
             Trigger::After { at_us } => {
                 self.queue.push_last(in_ns(at_us.unwrap_or(0)), Last::Begins, event);
             }
-            Trigger::Point { .. } | Trigger::BeforePacket { .. } | Trigger::Event { .. } => {}
+            _ => {}
         }
         plan_index
     }

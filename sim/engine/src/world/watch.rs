@@ -42,15 +42,19 @@ impl Plans {
     /// Adds a fault and returns its index. The caller schedules time triggers.
     pub(super) fn add(&mut self, planned: PlannedFault, host_of: impl Fn(&str) -> usize) -> usize {
         let plan_index = self.planned.len();
-        let waits_for = match &planned.trigger.without_blocking() {
-            Trigger::At { .. } | Trigger::After { .. } => None,
+        let waits_for = match &planned.trigger {
+            // The harness turns the last two into other triggers.
+            Trigger::At { .. }
+            | Trigger::After { .. }
+            | Trigger::Site { .. }
+            | Trigger::Written { .. } => None,
             Trigger::Point { host, name, nth } => {
                 Some((Action::Point { host: host_of(host), name: name.as_str().into() }, *nth))
             }
             Trigger::BeforePacket { from, to, nth } => {
                 Some((Action::Packet { from: host_of(from), to: host_of(to) }, *nth))
             }
-            Trigger::Event { kind, nth, host } => {
+            Trigger::Event { kind, nth, host } | Trigger::BlockingEvent { kind, nth, host } => {
                 let host = host.as_deref().map(host_of);
                 Some((Action::Event { kind: kind.clone(), host }, *nth))
             }

@@ -15,8 +15,6 @@ pub(crate) struct Settings {
     /// Those with keys or plain files.
     pub(crate) record_stores: Vec<Database>,
     pub(crate) read_back: Readers,
-    /// See [`Switches::refines_state`](crate::system::Switches::refines_state).
-    pub(crate) refines_state: bool,
     /// The clients whose failed writes are sent again.
     pub(crate) retried_clients: BTreeSet<String>,
 }

@@ -24,7 +24,7 @@ use crate::policy::Policy;
 use crate::rule::witness::Witnesses;
 use crate::run::staged::is_staging;
 use crate::run::takeovers::{self, Candidate};
-use crate::run::witnessed::{JOBS_SEED, Witnessed};
+use crate::run::witnessed::Witnessed;
 use crate::run::{Finding, Run};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet, with_faults};
 use crate::system::{AnySystem, Environment};
@@ -294,7 +294,7 @@ impl<'a> Runs<'a> {
     ) -> Result<Option<Rc<Trial>>, PlanError> {
         let mut plan = Plan { heal_at_us: PROGRAM_WORKLOAD_US, ..quiet(work.clone()) };
         if !self.interface().is_file() && !self.system.has_background_jobs(work) {
-            plan.seed = JOBS_SEED;
+            plan.waits_for_jobs = true;
         }
         self.run(row, plan)
     }

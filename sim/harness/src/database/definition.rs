@@ -30,7 +30,6 @@ pub struct Database {
     pub(crate) engine: Engine,
     pub(crate) port: u16,
     pub(crate) login: Login,
-    pub(crate) reads_all: bool,
     pub(super) ignored: Vec<String>,
     /// Each column with the values that wait for a person.
     pub(super) waiting: Vec<(String, Vec<String>)>,
@@ -49,7 +48,6 @@ impl Database {
             engine,
             port,
             login: Login::default(),
-            reads_all: false,
             ignored: Vec::new(),
             waiting: Vec::new(),
             failed: Vec::new(),
@@ -98,23 +96,17 @@ impl Database {
         Self { port, ..self }
     }
 
-    /// Sets the account with which a server is read. The password may be empty. This implies [`read_all`](Self::read_all).
+    /// Sets the account with which a server is read. The password may be empty.
     pub fn login(mut self, user: &str, password: &str) -> Self {
         self.login.user = Some(user.into());
         self.login.password = password.into();
-        self.read_all(true)
+        self
     }
 
     /// Sets the database in which PostgreSQL is asked for the others, if the user may not connect to `postgres`.
     pub fn login_database(mut self, name: &str) -> Self {
         self.login.database = Some(name.into());
         self
-    }
-
-    /// Also reads a primary that has replicas, large partitioned tables, MariaDB's versioned tables and MySQL's foreign
-    /// keys, as a system file does. It is off by default, because its queries change the digests of saved plans.
-    pub fn read_all(self, reads_all: bool) -> Self {
-        Self { reads_all, ..self }
     }
 
     /// Leaves out a table, such as `audit_log`, or a column, such as `jobs.attempts`. A table's name may start

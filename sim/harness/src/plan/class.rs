@@ -5,34 +5,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{FaultKind, FaultName, simpler};
+use crate::fault::{FaultKind, simpler};
 use crate::plan::Plan;
 use crate::wire::role_of;
 
 /// The finding that is saved for a passing run.
 pub const NOTHING: &str = "none";
-
-/// An entry of [`Class::roles`]. [`FaultKind`] cannot gain a variant, so plans store proxy faults there.
-#[derive(PartialEq)]
-enum Entry<'a> {
-    Role(&'a str),
-    ProxyFault(&'a str),
-}
-
-impl<'a> Entry<'a> {
-    const PROXY: &'static str = "proxy: ";
-
-    fn decode(stored: &'a str) -> Self {
-        stored.strip_prefix(Self::PROXY).map_or(Self::Role(stored), Self::ProxyFault)
-    }
-
-    fn encode(self) -> String {
-        match self {
-            Self::Role(role) => role.into(),
-            Self::ProxyFault(name) => [Self::PROXY, name].concat(),
-        }
-    }
-}
 
 /// A kind of failure: the finding, the kinds of fault and the affected roles.
 ///
@@ -42,10 +20,9 @@ impl<'a> Entry<'a> {
 pub struct Class {
     /// The name of the broken rule, or another finding such as `panic`.
     pub finding: String,
-    /// The kinds of fault in the plan, apart from proxy faults. See [`fault_names`](Self::fault_names).
+    /// The kinds of fault in the plan.
     pub faults: BTreeSet<FaultKind>,
-    /// The roles that the faults affect, and an entry such as `proxy: http-error-after` for each
-    /// kind of proxy fault.
+    /// The roles that the faults affect.
     pub roles: BTreeSet<String>,
 }
 
@@ -53,35 +30,16 @@ impl Class {
     /// Classifies a run of `plan` that produced `finding`.
     pub fn new<W>(finding: &str, plan: &Plan<W>) -> Self {
         let hosts = plan.faults.iter().flat_map(|planned| planned.fault.hosts());
-        let names = || plan.faults.iter().map(|planned| FaultName::of(&planned.fault));
-        let proxies =
-            names().filter(|name| name.kind().is_none()).map(|name| Entry::ProxyFault(name.name()));
         Self {
             finding: finding.into(),
-            faults: names().filter_map(FaultName::kind).collect(),
-            roles: hosts.map(role_of).map(Entry::Role).chain(proxies).map(Entry::encode).collect(),
+            faults: plan.faults.iter().map(|planned| planned.fault.kind()).collect(),
+            roles: hosts.map(|host| role_of(host).into()).collect(),
         }
     }
 
-    /// Returns the names of the kinds of fault, proxy faults included.
+    /// Returns the names of the kinds of fault.
     pub fn fault_names(&self) -> Vec<&'static str> {
-        let is_present = |name: &FaultName| match name.kind() {
-            Some(kind) => self.faults.contains(&kind),
-            None => self.entries().any(|entry| entry == Entry::ProxyFault(name.name())),
-        };
-        FaultName::all().filter(is_present).map(FaultName::name).collect()
-    }
-
-    /// Returns the roles of the affected hosts.
-    pub fn host_roles(&self) -> impl Iterator<Item = &str> {
-        self.entries().filter_map(|entry| match entry {
-            Entry::Role(role) => Some(role),
-            Entry::ProxyFault(_) => None,
-        })
-    }
-
-    fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
-        self.roles.iter().map(|stored| Entry::decode(stored))
+        self.faults.iter().map(|kind| kind.name()).collect()
     }
 
     /// The words that follow the finding, such as `by freeze on worker`.
@@ -90,7 +48,7 @@ impl Class {
         if faults.is_empty() {
             return "without any fault".into();
         }
-        let roles: Vec<_> = self.host_roles().collect();
+        let roles: Vec<_> = self.roles.iter().map(String::as_str).collect();
         let link = if self.finding == NOTHING { "in spite of" } else { "by" };
         format!("{link} {} on {}", faults.join(", "), roles.join(", "))
     }
@@ -112,7 +70,7 @@ impl Class {
 
 impl fmt::Display for Class {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let has_survived = self.finding == NOTHING && !self.fault_names().is_empty();
+        let has_survived = self.finding == NOTHING && !self.faults.is_empty();
         write!(f, "{} {}", if has_survived { "nothing" } else { &self.finding }, self.cause())
     }
 }

@@ -1,26 +1,14 @@
 //! Edits that apply to every kind of fault.
 
-use holdover_wire::RequestFault;
 use serde_json::Value;
 
-use crate::fault::{FOR_EVER_US, Fault, PlannedFault, ProxyFaultKind, Trigger};
-use crate::wire::Site;
+use crate::fault::{FOR_EVER_US, Fault, PlannedFault};
 use crate::world::machine;
 
 /// Renames the hosts of a fault and its trigger.
 pub(crate) fn rename_hosts(planned: &mut PlannedFault, rename: &dyn Fn(&mut String)) {
     let PlannedFault { trigger, fault } = planned;
-    fault.hosts_mut().into_iter().for_each(rename);
-    if let Some((mut site, nth)) = Site::of(trigger) {
-        [&mut site.from, &mut site.to].into_iter().for_each(rename);
-        *trigger = site.trigger(nth);
-        return;
-    }
-    match trigger {
-        Trigger::At { .. } | Trigger::After { .. } | Trigger::Event { host: None, .. } => {}
-        Trigger::Point { host, .. } | Trigger::Event { host: Some(host), .. } => rename(host),
-        Trigger::BeforePacket { from, to, .. } => [from, to].into_iter().for_each(rename),
-    }
+    fault.hosts_mut().into_iter().chain(trigger.hosts_mut()).for_each(rename);
 }
 
 /// Makes a freeze at an event stop an in-process host where it would stop a process. Saved plans and random seeds
@@ -37,10 +25,7 @@ pub(crate) fn lasts_for_ever(fault: &Fault) -> bool {
         fields["for_us"] == FOR_EVER_US
             || fields.as_object().is_some_and(|fields| fields.values().any(visit))
     }
-    match fault.as_proxy().and_then(|proxy| proxy.kind.request_fault()) {
-        Some(RequestFault::Outage(outage)) => outage.for_us == FOR_EVER_US,
-        _ => fault.request_hold_us() == Some(FOR_EVER_US) || visit(&serde_json::json!(fault)),
-    }
+    visit(&serde_json::json!(fault))
 }
 
 /// Changes each finite duration of a fault. `change` also receives the name of the field.
@@ -54,14 +39,6 @@ pub(crate) fn change_durations(fault: &mut Fault, change: &dyn Fn(&str, u64) -> 
                 _ => visit(value, change),
             }
         }
-    }
-    if let Some(mut proxy) = fault.as_proxy()
-        && let ProxyFaultKind::HoldRequest(for_us) = &mut proxy.kind
-        && *for_us != FOR_EVER_US
-    {
-        *for_us = change("for_us", *for_us);
-        *fault = proxy.into();
-        return;
     }
     let mut fields = serde_json::json!(fault);
     visit(&mut fields, change);

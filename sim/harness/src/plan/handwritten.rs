@@ -6,7 +6,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
-use super::{Plan, QUIET_LINK};
+use super::{Plan, QUIET_LINK, StartUps};
 use crate::fault::PlannedFault;
 use crate::random::Seed;
 use crate::wire::WrittenFault;
@@ -23,6 +23,9 @@ pub(super) struct File {
     _format: Option<u32>,
     pub(super) system: String,
     pub(super) plan: Draft,
+    /// It remains if the file was once a saved plan.
+    #[serde(rename = "provenance")]
+    _provenance: Option<de::IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -33,6 +36,10 @@ pub(super) struct Draft {
     #[serde(default)]
     order: Order,
     link: Option<LinkProfile>,
+    start_ups: Option<StartUps>,
+    quiet_us: Option<u64>,
+    #[serde(default)]
+    waits_for_jobs: bool,
     #[serde(default)]
     work: Value,
     #[serde(default)]
@@ -40,14 +47,18 @@ pub(super) struct Draft {
 }
 
 impl From<Draft> for Plan {
-    fn from(Draft { seed, heal_at_us, order, link, work, faults }: Draft) -> Self {
+    fn from(draft: Draft) -> Self {
+        let seed = draft.seed.unwrap_or(Seed(0));
         Self {
-            seed: seed.unwrap_or(Seed(0)),
-            heal_at_us: heal_at_us.unwrap_or(OPEN_HEAL_AT_US),
-            order,
-            link: link.unwrap_or(QUIET_LINK),
-            work,
-            faults: faults.into_iter().map(|Entry(planned)| planned).collect(),
+            seed,
+            heal_at_us: draft.heal_at_us.unwrap_or(OPEN_HEAL_AT_US),
+            order: draft.order,
+            link: draft.link.unwrap_or(QUIET_LINK),
+            start_ups: draft.start_ups.unwrap_or(StartUps::shared(seed)),
+            quiet_us: draft.quiet_us,
+            waits_for_jobs: draft.waits_for_jobs,
+            work: draft.work,
+            faults: draft.faults.into_iter().map(|Entry(planned)| planned).collect(),
         }
     }
 }

@@ -12,11 +12,14 @@ pub mod directory;
 pub(crate) mod edit;
 mod file;
 mod format_1;
+pub(crate) mod format_2;
 pub(crate) mod handwritten;
 pub(crate) mod misfit;
-pub(crate) mod notes;
-mod programs;
+mod provenance;
 mod saved;
+mod shape;
+mod start_ups;
+mod writer;
 
 use std::path::Path;
 
@@ -29,7 +32,9 @@ pub use class::{Class, NOTHING};
 pub use data::as_data;
 pub use file::PLAN_BYTES_MAX;
 pub use misfit::Misfit;
+pub(crate) use saved::FORMAT;
 pub use saved::{Expected, SavedPlan};
+pub use start_ups::StartUps;
 
 use crate::fault::PlannedFault;
 use crate::random::Seed;
@@ -50,6 +55,15 @@ pub struct Plan<W = Value> {
     pub order: Order,
     /// The range of network latencies.
     pub link: LinkProfile,
+    /// The seeds from which the programs of a system file start up.
+    #[serde(default, skip_serializing_if = "StartUps::is_default")]
+    pub start_ups: StartUps,
+    /// The time without any activity after which the run may end before its faults heal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quiet_us: Option<u64>,
+    /// Whether faults continue after the clients have finished, even if the system declares no background jobs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_jobs: bool,
     /// The workload.
     pub work: W,
     /// The faults to inject.
@@ -78,6 +92,14 @@ pub enum PlanError {
         fault: String,
         /// The violated assumption.
         promise: String,
+    },
+    /// A fault or a setting names something that the system does not have, or is not understood.
+    #[error("{subject}: {problem}")]
+    Invalid {
+        /// The fault or setting.
+        subject: String,
+        /// The problem, and what is accepted.
+        problem: String,
     },
     /// The system has no client, so a run would test nothing.
     #[error(
@@ -185,7 +207,10 @@ impl PlanError {
             Self::Work { .. } => Some("plan.work".into()),
             Self::Latency { .. } => Some("plan.link.latency_us_min".into()),
             Self::TooLong { field, .. } => Some(format!("plan.{field}")),
-            Self::UnknownHost(_) | Self::Promised { .. } | Self::NoClient { .. } => None,
+            Self::UnknownHost(_)
+            | Self::Promised { .. }
+            | Self::Invalid { .. }
+            | Self::NoClient { .. } => None,
         };
         let text = file::read(file).unwrap_or_default();
         let line = field.and_then(|field| misfit::line_of(&text, &saved::field_path(&text, field)));
@@ -194,10 +219,26 @@ impl PlanError {
 }
 
 impl<W> Plan<W> {
+    /// A plan without faults, with the seed 0 and a latency of 2 ms.
+    pub fn new(work: W, heal_at_us: u64) -> Self {
+        Self {
+            seed: Seed(0),
+            heal_at_us,
+            order: Order::Uniform,
+            link: QUIET_LINK,
+            start_ups: StartUps::default(),
+            quiet_us: None,
+            waits_for_jobs: false,
+            work,
+            faults: Vec::new(),
+        }
+    }
+
     /// Replaces the workload.
-    pub fn with_work<V>(self, work: V) -> Plan<V> {
-        let Self { seed, heal_at_us, order, link, faults, .. } = self;
-        Plan { seed, heal_at_us, order, link, work, faults }
+    pub fn with_work<V>(&self, work: V) -> Plan<V> {
+        let Self { seed, heal_at_us, order, link, start_ups, quiet_us, waits_for_jobs, .. } = *self;
+        let faults = self.faults.clone();
+        Plan { seed, heal_at_us, order, link, start_ups, quiet_us, waits_for_jobs, work, faults }
     }
 }
 
@@ -208,9 +249,7 @@ impl<W: Serialize> Plan<W> {
     ///
     /// Panics if [`as_data`] fails.
     pub fn any(&self) -> Plan {
-        let Self { seed, heal_at_us, order, link, ref work, ref faults } = *self;
-        let work = as_data(work).unwrap_or_else(|problem| panic!("{problem}"));
-        Plan { seed, heal_at_us, order, link, work, faults: faults.clone() }
+        self.with_work(as_data(&self.work).unwrap_or_else(|problem| panic!("{problem}")))
     }
 }
 
@@ -221,7 +260,6 @@ impl Plan {
     ///
     /// Fails if the workload does not deserialize as `W`.
     pub fn of<W: DeserializeOwned>(&self) -> Result<Plan<W>, Misfit> {
-        let work = misfit::read(&self.work)?;
-        Ok(self.clone().with_work(work))
+        Ok(self.with_work(misfit::read(&self.work)?))
     }
 }

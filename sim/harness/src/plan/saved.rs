@@ -1,23 +1,20 @@
 //! The TOML format of saved plans.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use holdover_events::text::{file_stem, is_layout, one_line, printable_json, without_layout};
+use holdover_events::text::{file_stem, one_line, without_layout};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use sha2::{Digest, Sha256};
-use toml::de::{DeTable, DeValue, Deserializer};
+use toml::de::{DeTable, Deserializer};
 
+use super::provenance::Provenance;
+use super::writer::{self, AS_JSON, escape_layout};
+use super::{Class, NOTHING, Plan, PlanError, file, format_1, format_2, handwritten};
 use crate::fault::FaultKind;
-use crate::plan::notes::Note;
-use crate::plan::{Class, NOTHING, Plan, PlanError, file, format_1, handwritten};
 
 /// The format that this version writes.
-const FORMAT: u32 = 2;
-
-/// The prefix of a workload that is embedded as JSON because TOML cannot represent it.
-const AS_JSON: &str = "json:";
+pub(crate) const FORMAT: u32 = 3;
 
 /// Long enough for the message that lists every kind of fault.
 const MESSAGE_CHARS_MAX: usize = 600;
@@ -35,6 +32,8 @@ pub struct SavedPlan {
     pub system: String,
     /// The plan.
     pub plan: Plan,
+    #[serde(default, skip_serializing_if = "Provenance::is_empty")]
+    pub(crate) provenance: Provenance,
     /// The saved result.
     pub expected: Expected,
 }
@@ -53,6 +52,9 @@ pub struct Expected {
     pub roles: BTreeSet<String>,
     /// A one-sentence description of the finding.
     pub explanation: String,
+    /// The numbers of the faults whose triggers did not occur, counted from 1.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_injected: BTreeSet<usize>,
     /// The version of holdover that ran the plan.
     pub version: String,
     /// A checksum of the plan, to detect damage. Remove it to replay an edited plan.
@@ -64,13 +66,12 @@ pub struct Expected {
 
 impl SavedPlan {
     /// Combines a plan with its result. `told` describes the plan in the file's opening comment.
-    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn new(
         system: &str,
         told: &str,
         plan: Plan,
         finding: &str,
-        explanation: String,
+        explanation: &str,
         digest: [u8; 32],
     ) -> Self {
         let Class { finding, faults: fault_kinds, roles } = Class::new(finding, &plan);
@@ -78,7 +79,8 @@ impl SavedPlan {
             finding,
             fault_kinds,
             roles,
-            explanation: without_layout(&explanation),
+            explanation: without_layout(explanation),
+            not_injected: BTreeSet::new(),
             version: env!("CARGO_PKG_VERSION").into(),
             plan_sha256: Some(plan_hash(&plan)),
             digest: hex::encode(digest),
@@ -92,24 +94,26 @@ impl SavedPlan {
         let lines =
             told.lines().map(|line| line.replace(char::is_control, " ").trim_end().to_owned());
         let told = without_layout(&lines.collect::<Vec<_>>().join("\n"));
-        Self { told, format: FORMAT, system: system.into(), plan, expected }
+        Self {
+            told,
+            format: FORMAT,
+            system: system.into(),
+            plan,
+            provenance: Provenance::default(),
+            expected,
+        }
     }
 
     /// Serializes the plan in the current format.
     pub fn to_toml(&self) -> String {
         let told = self.told.lines().map(|line| format!("# {line}").trim_end().to_owned() + "\n");
-        // Erasing the serializer compiles this type once, not once for each serializer in `toml`.
-        let write = |saved: &Self| toml::to_string(saved as &dyn erased_serde::Serialize);
-        let mut saved = Self { format: FORMAT, ..self.clone() };
-        let is_ambiguous = self.plan.work.as_str().is_some_and(|work| work.starts_with(AS_JSON));
-        let json = self.plan.work.to_string();
-        // The TOML writer leaves bidirectional controls raw.
-        let needs_json = is_ambiguous || json.contains(is_layout);
-        let text = write(&saved).ok().filter(|_| !needs_json).unwrap_or_else(|| {
-            saved.plan.work = format!("{AS_JSON}{}", printable_json(&json)).into();
-            write(&saved).expect("TOML can represent everything but the workload")
-        });
-        told.chain(["\n".into(), escape_layout(&text)]).collect()
+        let document = [
+            format!("\nformat = {FORMAT}\nsystem = {}\n", writer::inline(&self.system)),
+            writer::plan(&self.plan),
+            writer::provenance(&self.provenance),
+            writer::table("expected", &self.expected).unwrap_or_default(),
+        ];
+        told.chain([escape_layout(&document.concat())]).collect()
     }
 
     /// Parses a plan of any released format, or a [handwritten](Self::is_handwritten) one. `file` only
@@ -128,13 +132,18 @@ impl SavedPlan {
         if let Some(handwritten) = parse_handwritten(&text) {
             return handwritten.map_err(|problem| malformed(&problem));
         }
-        let (mut saved, is_intact) = parse(&text).map_err(|problem| malformed(&problem))?;
+        let (mut saved, checksum) = parse(&text).map_err(|problem| malformed(&problem))?;
         saved.told = opening_comment(&text).collect::<Vec<_>>().join("\n");
         if hex::decode(&saved.expected.digest).is_ok_and(|digest| digest.len() != 32) {
             return Err(malformed("`expected.digest` must have 64 hexadecimal digits"));
         }
-        if !is_intact {
+        let has_checksum = saved.expected.plan_sha256.is_some();
+        if has_checksum && saved.expected.plan_sha256 != checksum {
             return Err(PlanError::Altered { file: file.into() });
+        }
+        if saved.is_migrated() {
+            format_2::migrate_saved(&mut saved).map_err(|problem| malformed(&problem))?;
+            saved.expected.plan_sha256 = has_checksum.then(|| plan_hash(&saved.plan));
         }
         Ok(saved)
     }
@@ -205,44 +214,29 @@ impl SavedPlan {
         self.expected.digest.is_empty()
     }
 
-    /// Describes how a replay adjusted this format-1 plan to reproduce its finding, if it had to.
-    pub fn retiming(&self) -> Option<&str> {
-        Note::Retimed.lines(&self.told).next().filter(|_| self.is_migrated())
-    }
-
     /// Returns the shell command that runs the test which saved this plan, if the file records it.
     pub fn test_command(&self) -> Option<&str> {
-        Note::Test.read(&self.told).next()
+        self.provenance.test.as_deref()
     }
 
     pub(crate) fn record_test(&mut self, command: &str) {
-        Note::Test.prepend(&mut self.told, command);
-        if self.has_default_stores() {
-            self.record_default_stores();
-        }
+        self.provenance.test = Some(command.into());
     }
 
-    /// See [`AnySystem::as_saved`](crate::system::AnySystem::as_saved).
-    pub(crate) fn has_default_stores(&self) -> bool {
-        Note::DefaultStores.read(&self.told).next().is_some()
+    /// Returns the programs and scripts that a replay found to differ from the saved ones, each as
+    /// `FILE on HOST`. Empty if the plan records none.
+    pub fn changed_programs(&self) -> Vec<&str> {
+        self.provenance.changed_programs.iter().map(String::as_str).collect()
     }
 
-    /// Adds that note, or moves it before all others.
-    pub(crate) fn record_default_stores(&mut self) {
-        Note::DefaultStores.write(&mut self.told, None);
-        Note::DefaultStores
-            .prepend(&mut self.told, "presets and racing clients (a replay needs this line)");
+    /// A warning for reports, if any program has changed or the plan is from another architecture.
+    pub fn program_warning(&self) -> Option<String> {
+        self.provenance.warning()
     }
 
     /// Returns whether the plan was read from a file of an older format.
     pub(crate) fn is_migrated(&self) -> bool {
         self.format < FORMAT
-    }
-
-    /// Replaces the plan with a retimed one, and records the `change` in the opening comment.
-    pub(crate) fn retimed(mut self, plan: Plan, change: String) -> Self {
-        Note::Retimed.write(&mut self.told, [change]);
-        self.with_plan(plan)
     }
 
     /// Replaces the plan and its checksum, and keeps the saved result.
@@ -284,11 +278,12 @@ fn with_line(text: &str, error: &toml::de::Error) -> String {
     format!("line {line}: {}", error.message())
 }
 
-/// Parses a document of the current format that has no `[expected]` table. Returns `None` for others.
+/// Parses a document of format 2 or later that has no `[expected]` table. Returns `None` for others.
 fn parse_handwritten(text: &str) -> Option<Result<SavedPlan, String>> {
     let document = DeTable::parse(text).ok()?;
     let keys = document.get_ref();
-    if keys.contains_key("expected") || format_of(keys).is_some_and(|format| format != FORMAT) {
+    let format = format_of(keys);
+    if keys.contains_key("expected") || !matches!(format, None | Some(format_2::FORMAT | FORMAT)) {
         return None;
     }
     if is_written_by_holdover(text) {
@@ -299,32 +294,36 @@ fn parse_handwritten(text: &str) -> Option<Result<SavedPlan, String>> {
         ));
     }
     let file = handwritten::File::deserialize(Deserializer::from(document));
-    Some(file.map_err(|error| with_line(text, &error)).map(|file| {
-        let mut saved =
-            SavedPlan::new(&file.system, "", file.plan.into(), NOTHING, String::new(), [0; 32]);
+    Some(file.map_err(|error| with_line(text, &error)).and_then(|file| {
+        let mut plan = Plan::from(file.plan);
+        // A file without `format` may have been written for any release.
+        if format != Some(FORMAT) {
+            format_2::migrate_handwritten(&mut plan)?;
+        }
+        let mut saved = SavedPlan::new(&file.system, "", plan, NOTHING, "", [0; 32]);
         let (version, digest) = Default::default();
         saved.expected = Expected { version, digest, plan_sha256: None, ..saved.expected };
-        saved
+        Ok(saved)
     }))
 }
 
-/// Parses a document of any released format. The flag is false if its checksum is wrong.
-fn parse(text: &str) -> Result<(SavedPlan, bool), String> {
+/// Parses a document of any format, and computes its checksum as that format does. A plan of format 1 becomes one of
+/// format 2.
+fn parse(text: &str) -> Result<(SavedPlan, Option<String>), String> {
     let located = |error| with_line(text, &error);
     let document = DeTable::parse(text).map_err(located)?;
     match format_of(document.get_ref()) {
         Some(format_1::FORMAT) => {
-            let format_1::File { format, plan, mut expected } =
+            let format_1::File { format, plan, expected } =
                 format_1::File::<Expected>::deserialize(Deserializer::from(document))
                     .map_err(located)?;
-            let is_intact =
-                expected.plan_sha256.is_none() || expected.plan_sha256 == plan.checksum();
+            let checksum = plan.checksum();
             let (system, plan) = plan.migrate();
-            expected.plan_sha256 = expected.plan_sha256.map(|_| plan_hash(&plan));
-            Ok((SavedPlan { told: String::new(), format, system, plan, expected }, is_intact))
+            let (told, provenance) = Default::default();
+            Ok((SavedPlan { told, format, system, plan, provenance, expected }, checksum))
         }
         // Deserializing reports a missing or invalid `format` with its line.
-        Some(FORMAT) | None => {
+        Some(format_2::FORMAT | FORMAT) | None => {
             let mut saved =
                 SavedPlan::deserialize(Deserializer::from(document)).map_err(located)?;
             if let Some(json) = saved.plan.work.as_str().and_then(|text| text.strip_prefix(AS_JSON))
@@ -332,9 +331,12 @@ fn parse(text: &str) -> Result<(SavedPlan, bool), String> {
                 let work = serde_json::from_str(json);
                 saved.plan.work = work.map_err(|error| format!("`plan.work`: {error}"))?;
             }
-            let hash = saved.expected.plan_sha256.as_ref();
-            let is_intact = hash.is_none_or(|hash| *hash == plan_hash(&saved.plan));
-            Ok((saved, is_intact))
+            let checksum = if saved.is_migrated() {
+                format_2::checksum(&saved.plan)
+            } else {
+                Some(plan_hash(&saved.plan))
+            };
+            Ok((saved, checksum))
         }
         Some(format) => Err(format!(
             "it has format {format}, and this version of holdover reads formats 1 to {FORMAT}"
@@ -363,63 +365,24 @@ fn brief(message: &str) -> String {
     }
 }
 
+/// It does not depend on the order of keys, or on that of Rust's fields and variants.
 fn plan_hash(plan: &Plan) -> String {
-    let plan = plan.clone();
-    let work = in_order(&plan.work);
-    let bytes = postcard::to_stdvec(&plan.with_work(work)).expect("a plan is plain data");
-    hex::encode(Sha256::digest(bytes))
-}
-
-/// Renders `data` with its keys sorted, so that the checksum does not depend on their order.
-fn in_order(data: &Value) -> String {
-    match data {
-        Value::Object(fields) => {
-            let fields: BTreeMap<_, _> = fields.iter().collect();
-            let each =
-                fields.into_iter().map(|(name, value)| format!("{name:?}:{}", in_order(value)));
-            format!("{{{}}}", each.collect::<Vec<_>>().join(","))
-        }
-        Value::Array(items) => items.iter().map(|item| in_order(item) + ";").collect(),
-        value => value.to_string(),
-    }
-}
-
-/// Rewrites the strings of a TOML document that have bidirectional controls. JSON's escapes are also TOML's.
-fn escape_layout(document: &str) -> String {
-    if !document.contains(is_layout) {
-        return document.into();
-    }
-    let mut open = Vec::new();
-    if let Ok(table) = DeTable::parse(document) {
-        open.extend(table.into_inner().into_iter().map(|(_, value)| value));
-    }
-    let mut strings = Vec::new();
-    while let Some(value) = open.pop() {
-        let span = value.span();
-        match value.into_inner() {
-            DeValue::String(text) if text.contains(is_layout) => strings.push((span, text)),
-            DeValue::Array(items) => open.extend(items),
-            DeValue::Table(table) => open.extend(table.into_iter().map(|(_, value)| value)),
-            _ => {}
-        }
-    }
-    strings.sort_by_key(|(span, _)| span.start);
-    let mut escaped = document.to_owned();
-    for (span, text) in strings.into_iter().rev() {
-        escaped.replace_range(span, &printable_json(&Value::from(&*text).to_string()));
-    }
-    escaped
+    let mut data = serde_json::json!(plan);
+    data.sort_all_objects();
+    hex::encode(Sha256::digest(data.to_string()))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
-    use crate::plan::PLAN_BYTES_MAX;
+    use crate::fault::{PlannedFault, Trigger, words};
+    use crate::plan::{PLAN_BYTES_MAX, StartUps};
+    use crate::random::Seed;
 
     fn saved(name: &str, work: Value) -> SavedPlan {
-        SavedPlan::new(name, "no faults", crate::search::quiet(work), name, "why".into(), [0; 32])
+        SavedPlan::new(name, "no faults", crate::search::quiet(work), name, "why", [0; 32])
     }
 
     fn error_of(text: &str) -> String {
@@ -470,8 +433,7 @@ mod tests {
         with_fault.faults.push(crate::wire::WrittenFault::unresolved("kill db at 1s").unwrap());
         for plan in [crate::search::quiet(json!(1)), with_fault] {
             for finding in ["sold-once", NOTHING] {
-                let saved =
-                    SavedPlan::new("shop", "a sale", plan.clone(), finding, String::new(), [0; 32]);
+                let saved = SavedPlan::new("shop", "a sale", plan.clone(), finding, "", [0; 32]);
                 let text = saved.to_toml();
                 for end in 0..text.trim_end().len() {
                     assert!(SavedPlan::from_toml("", &text[..end]).is_err(), "{}", &text[..end]);
@@ -483,9 +445,44 @@ mod tests {
     #[test]
     fn only_the_top_level_key_gives_the_format() {
         let saved = saved("shop", json!({ "format": 1 }));
-        let with = |line| saved.to_toml().replace("format = 2", line);
-        assert_eq!(SavedPlan::from_toml("", &with("format=2")).unwrap(), saved);
-        assert!(error_of(&with("format=3 # new")).contains("it has format 3"));
+        let with = |line| saved.to_toml().replace("format = 3", line);
+        assert_eq!(SavedPlan::from_toml("", &with("format=3")).unwrap(), saved);
+        assert!(error_of(&with("format=4 # new")).contains("it has format 4"));
+    }
+
+    #[test]
+    fn every_fault_and_trigger_takes_one_line_and_survives_the_file() {
+        let mut triggers = words::trigger_samples();
+        triggers.extend(triggers.clone().into_iter().map(Trigger::blocking));
+        triggers.push(Trigger::Site {
+            from: "a = { b".into(),
+            to: "db }".into(),
+            request: "UPDATE \"jobs\" #1".into(),
+            shape: Some("01ae04".into()),
+            is_response: true,
+            is_continuation: true,
+            nth: 2,
+        });
+        let pairs = triggers.into_iter().cycle().zip(words::fault_samples());
+        let faults = pairs.map(|(trigger, fault)| PlannedFault { trigger, fault }).collect();
+        let start_ups = StartUps::Shared { boot_seed: Seed(3), client_seed: Some(Seed(4)) };
+        let plan = Plan {
+            start_ups,
+            quiet_us: Some(5),
+            waits_for_jobs: true,
+            faults,
+            ..Plan::new(json!(1), 9)
+        };
+        let mut saved = SavedPlan::new("shop", "", plan, NOTHING, "", [0; 32]);
+        saved.record_test("cargo test 'a\nb'");
+        let text = saved.to_toml();
+        assert_eq!(SavedPlan::from_toml("", &text).unwrap(), saved);
+        for key in ["trigger.", "fault."] {
+            let lines = text.lines().filter(|line| line.starts_with(key) && line.ends_with('}'));
+            assert_eq!(lines.count(), saved.plan.faults.len(), "{text}");
+        }
+        let line = r#"fault.proxy.http-error-before = { from = "FROM", to = "TO", status = 904 }"#;
+        assert!(text.contains(line), "{text}");
     }
 
     #[test]

@@ -50,10 +50,10 @@ pub(super) fn source(system: &AnySystem, shown: &Shown) -> Option<SourceRecord> 
 /// Reruns a plan with the sweep's hosts to record a trace with an explanation.
 pub(crate) fn trace(sweep: &Sweep, shown: &Shown) -> Result<Trace, PlanError> {
     let (hosts, plan) = (sweep.hosts, shown.saved.plan.clone());
-    let system = sweep.system.as_saved(&shown.saved);
-    let trace = Trace::prepared(&system, &shown.saved.plan, sweep.hang_after, move |world| {
-        hosts(world, &plan);
-    })?;
+    let trace =
+        Trace::prepared(&sweep.system, &shown.saved.plan, sweep.hang_after, move |world| {
+            hosts(world, &plan);
+        })?;
     Ok(Trace { explanation: of(&sweep.system, shown), ..trace })
 }
 
@@ -74,10 +74,9 @@ pub(super) struct Analysis {
 
 impl Analysis {
     pub(super) fn of(system: &AnySystem, shown: &Shown) -> Arc<Self> {
-        let Shown { saved, run, divergence } = shown;
+        let Shown { saved, run, divergence, .. } = shown;
         let key = format!("{:?}", (run.digest, &saved.plan, &run.finding, divergence.is_some()));
         system.analysis(&key, || {
-            let system = &system.as_saved(saved);
             let evidence = grounds(system, shown);
             let transcript = Transcript::of(system, shown, &evidence);
             let plan = &saved.plan;

@@ -139,7 +139,7 @@ impl ClassReport {
     fn new(example: &ClassRecord) -> Self {
         Self {
             fault_kinds: example.class.fault_names(),
-            roles: example.class.host_roles().map(str::to_owned).collect(),
+            roles: example.class.roles.iter().cloned().collect(),
             count: example.count,
             faults: example.size.faults,
             work: serde_json::from_str(&example.workload).unwrap_or_default(),

@@ -347,13 +347,13 @@ impl<'a> Narrative<'a> {
                 }
                 format!("; {actor} had reached `{name}`")
             }
-            Some(Trigger::BeforePacket { from, to, .. }) => {
+            Some(Trigger::BeforePacket { from, to, .. } | Trigger::Site { from, to, .. }) => {
                 // A fault between two hosts already implies the packet.
                 let is_named = [from, to].iter().all(|host| targets.contains(&host.as_str()));
                 let when = format!("; {from} was about to send data to {to}");
                 if is_named { String::new() } else { when }
             }
-            Some(Trigger::Event { .. } | Trigger::At { .. } | Trigger::After { .. }) | None => {
+            _ => {
                 let Some(last) = fired.after_events.checked_sub(1) else {
                     return ", before the first event".into();
                 };

@@ -58,7 +58,7 @@ pub(super) fn all(results: &Results) -> Vec<Asked> {
 }
 
 pub(super) fn of_replay(shown: &Shown) -> Vec<Asked> {
-    let ReplayedQuestions { all, interface } = ReplayedQuestions::recorded_in(&shown.saved);
+    let ReplayedQuestions { all, interface } = shown.questions.clone();
     all.into_iter().map(|open| Asked::of(open, interface)).collect()
 }
 

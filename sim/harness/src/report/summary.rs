@@ -141,7 +141,7 @@ fn faults(results: &Results) -> String {
     let injected: Vec<_> = results
         .counts
         .faults
-        .of_names()
+        .of_kinds()
         .map(|(kind, tried)| format!("{} {}", kind.name(), tried.runs))
         .collect();
     let runs = counted(results.counts.runs_with_faults, "run");

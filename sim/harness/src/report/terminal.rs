@@ -343,8 +343,7 @@ pub fn summary(outcome: &Outcome) -> String {
 
 /// Reports a replay. If the plan came from a `file`, compares the result with the saved one.
 pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page) -> String {
-    let Shown { saved, run, divergence } = shown;
-    let system = &system.as_saved(saved);
+    let Shown { saved, run, divergence, .. } = shown;
     let mut text = match &run.finding {
         Some(finding) => finding_report(system, shown, finding, page),
         None => run_details(system, shown, page),
@@ -372,9 +371,6 @@ pub fn replay(system: &AnySystem, shown: &Shown, file: Option<&Path>, page: Page
     }
     if saved.is_handwritten() {
         return text + &page.lines(&handwritten_gaps(system, shown));
-    }
-    if let Some(retiming) = saved.retiming() {
-        text += &page.paragraph("", retiming);
     }
     if let Some(warning) = saved.program_warning() {
         text += &page.paragraph("", &warning);
@@ -451,9 +447,6 @@ pub fn corpus(replayed: &[Replayed]) -> String {
         if let Some(warning) = one.shown.saved.program_warning() {
             let _ = writeln!(text, "  {warning}");
         }
-        if let Some(retiming) = one.shown.saved.retiming() {
-            let _ = writeln!(text, "  {retiming}");
-        }
     }
     let saved = replayed.iter().filter(|one| !one.shown.saved.is_handwritten());
     let count = |standing| saved.clone().filter(|one| one.standing() == standing).count();
@@ -463,7 +456,8 @@ pub fn corpus(replayed: &[Replayed]) -> String {
         let _ = write!(text, "; {now} hold now");
     }
     // Refreshing a plan from another architecture would only make it stale there.
-    let native = saved.clone().filter(|one| one.shown.saved.other_architecture().is_none());
+    let native =
+        saved.clone().filter(|one| one.shown.saved.provenance.other_architecture().is_none());
     match native.filter(|one| one.standing() == Standing::StaleDigest).count() {
         0 => {}
         stale => {

@@ -11,12 +11,11 @@ use super::execution::Execution;
 use super::receipt_loss::{Calls, first_loss};
 use super::side_run::side_run;
 use super::{Finding, run_with};
-use crate::plan::{Plan, QUIET_LINK};
-use crate::random::Seed;
+use crate::plan::{Plan, StartUps};
 use crate::rule::Circumstances;
 use crate::system::AnySystem;
 use crate::system::horizon::LookAhead;
-use crate::world::{Order, Pulse};
+use crate::world::Pulse;
 
 /// The time that a fault-free workload gets for its background jobs.
 const WORKLOAD_US: u64 = 60_000_000;
@@ -63,17 +62,9 @@ fn kinds_without_faults(
     plan: &Plan,
     pulse: &Pulse,
 ) -> Arc<BTreeSet<EventKind>> {
-    let mut work = plan.work.clone();
-    system.set_boot_seed(&mut work, None);
-    system.logged_kinds.get(system.calibration_key(work.clone()), pulse, |pulse| {
-        let plan = Plan {
-            seed: Seed(0),
-            heal_at_us: WORKLOAD_US,
-            order: Order::Uniform,
-            link: QUIET_LINK,
-            work,
-            faults: Vec::new(),
-        };
+    system.logged_kinds.get(system.calibration_key(&plan.work), pulse, |pulse| {
+        let mut plan = Plan::new(plan.work.clone(), WORKLOAD_US);
+        system.set_start_ups(&mut plan, StartUps::Unshared);
         let system = &system.without_verdict();
         let run = side_run(pulse, |prepare| run_with(system, &plan, prepare));
         let records = run.map(|run| run.records).unwrap_or_default();

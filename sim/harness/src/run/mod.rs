@@ -196,7 +196,7 @@ pub fn run(system: &AnySystem, plan: &Plan) -> Result<Run, PlanError> {
 ///
 /// Faults are injected until `heal_at_us` or until every client has finished. If a client is
 /// a program or the system has background jobs, they continue until `heal_at_us` or until nothing has happened
-/// for the `quiet_us` of a system file's plan. The run then heals all faults, waits for the workload,
+/// for the plan's `quiet_us`. The run then heals all faults, waits for the workload,
 /// watches briefly for delayed effects, and runs the rules' inspections. With programs and faults, it then
 /// skips through a day to find late retries. The [`Run`] includes that part only if it changes the verdict.
 ///

@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use holdover_history::rows::RacingTables;
 use holdover_history::rules::cleanup::Cleanup;
 
 use crate::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger};
-use crate::plan::Plan;
+use crate::plan::{Plan, StartUps};
 use crate::random::Seed;
 use crate::run::is_inspector;
 use crate::run::timetable::Timetable;
@@ -29,9 +28,6 @@ const WAIT_STEP: Duration = Duration::from_millis(1_300);
 
 /// The time between late clients. A boot seed delays a start by up to four seconds, so closer ones may start together.
 const CLIENT_GAP_US: u64 = 4_100_000;
-
-/// The same for the plans of earlier releases, which keep their references.
-const RELEASED_CLIENT_GAP_US: u64 = 1_100_000;
 
 /// The difference between a fault-free run and the others, apart from its seeds.
 #[derive(Clone, Copy)]
@@ -100,20 +96,18 @@ impl ReferencePlan {
         // Seeds this far apart share no boot seed.
         let seed = Seed(u64::from(index) * 1_000);
         let timing = TIMINGS[usize::from(index)];
-        let mut work = plan.work.clone();
-        system.set_boot_seed(&mut work, None);
-        system.set_boot_seed(&mut work, Some(seed));
         let latency_us_max = if let Timing::Latency(us) = timing { us } else { 5_000 };
-        let faults = shifts(system, plan, hosts, timing);
-        let plan = Plan {
+        let faults = shifts(system, hosts, timing);
+        // Healing would end a delay early.
+        let heal_at_us = faults.iter().map(delay_us).max().unwrap_or(0) + 1;
+        let mut plan = Plan {
             seed,
-            // Healing would end a delay early.
-            heal_at_us: faults.iter().map(delay_us).max().unwrap_or(0) + 1,
             order: if index.is_multiple_of(2) { Order::Uniform } else { Order::Race },
             link: LinkProfile { latency_us_min: latency_us_max / 10, latency_us_max },
-            work,
             faults,
+            ..Plan::new(plan.work.clone(), heal_at_us)
         };
+        system.set_start_ups(&mut plan, StartUps::shared(seed));
         Self {
             plan,
             denials: Vec::new(),
@@ -191,19 +185,13 @@ impl ReferencePlan {
     pub(super) fn twin(system: &AnySystem, plan: &Plan, wait: Duration, until: Duration) -> Self {
         let mut recipe = Self::timed(system, plan, &[], 0, wait);
         recipe.plan.seed = plan.seed;
-        recipe.plan.work = plan.work.clone();
-        system.set_quiet_us(&mut recipe.plan.work, None);
+        (recipe.plan.start_ups, recipe.plan.waits_for_jobs) = (plan.start_ups, plan.waits_for_jobs);
         Self { until, has_outputs: false, ..recipe }
     }
 }
 
 /// The pauses and clock steps that produce a timing.
-fn shifts(
-    system: &AnySystem,
-    plan: &Plan,
-    hosts: &[HostFacts],
-    timing: Timing,
-) -> Vec<PlannedFault> {
+fn shifts(system: &AnySystem, hosts: &[HostFacts], timing: Timing) -> Vec<PlannedFault> {
     let hosts = hosts.iter().filter(|host| !is_inspector(&host.name));
     let at_start = |fault| PlannedFault { trigger: Trigger::After { at_us: None }, fault };
     match timing {
@@ -214,14 +202,10 @@ fn shifts(
                 clients.reverse();
             }
             let first_us = if is_reversed { 3_400_000 } else { 61_200_000 };
-            let gap_us = match system.racing_tables(&plan.work) {
-                RacingTables::Compared => CLIENT_GAP_US,
-                RacingTables::LeftOut => RELEASED_CLIENT_GAP_US,
-            };
             let freeze = |(place, host): (u64, &HostFacts)| {
                 at_start(Fault::Freeze {
                     host: host.name.clone(),
-                    for_us: first_us + place * gap_us,
+                    for_us: first_us + place * CLIENT_GAP_US,
                 })
             };
             (0..).zip(clients).map(freeze).collect()

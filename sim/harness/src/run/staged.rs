@@ -1,13 +1,15 @@
 //! The plans with a fault that holdover stages with others: a race or a takeover.
 
-use crate::fault::{Fault, PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger};
+use crate::fault::{
+    Fault, FaultKind, PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger,
+};
 use crate::plan::Plan;
 use crate::world::FiredFault;
 
 /// Whether a plan's first fault is a takeover, and any other a [restart](restart_us) or the loss of the stalled request.
 pub(crate) fn is_takeover(plan: &Plan) -> bool {
     let [planned, others @ ..] = &plan.faults[..] else { return false };
-    planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Takeover(_)))
+    planned.fault.kind() == FaultKind::Takeover
         && others
             .iter()
             .all(|other| restart_us(other).is_some() || Some(other) == loss(planned).as_ref())
@@ -20,7 +22,7 @@ pub(crate) fn stall_fault(worker: &str, peer: &str, successor: Successor) -> Fau
 
 /// The fault that loses the request at which a takeover stalls its worker.
 pub(super) fn loss(takeover: &PlannedFault) -> Option<PlannedFault> {
-    let ProxyFault { from, to, .. } = takeover.fault.as_proxy()?;
+    let ProxyFault { from, to, .. } = takeover.fault.as_proxy()?.clone();
     Some(PlannedFault { trigger: takeover.trigger.clone(), fault: Fault::LoseRequest { from, to } })
 }
 
@@ -40,7 +42,7 @@ pub(super) fn restart_us(planned: &PlannedFault) -> Option<u64> {
 /// Whether a plan's only fault is a race.
 pub(crate) fn is_race(plan: &Plan) -> bool {
     let [planned] = &plan.faults[..] else { return false };
-    planned.fault.as_proxy().is_some_and(|fault| matches!(fault.kind, ProxyFaultKind::Race(_)))
+    planned.fault.kind() == FaultKind::Race
 }
 
 /// Whether a fault is only the means of a race or a takeover. Reports leave it out.

@@ -46,7 +46,7 @@ impl Triage {
             || !world.programs().is_empty()
             || !system.stand_ins().is_empty()
             || !system.stores_in(world, &plan.work).is_empty()
-            || !system.read_back(&plan.work).is_empty();
+            || !system.read_back().is_empty();
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);

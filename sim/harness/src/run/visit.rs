@@ -79,10 +79,10 @@ impl Visit {
 
     /// Describes how the run or its programs differ from those that were saved, if they do.
     pub fn difference_from(&self, mut saved: SavedPlan) -> Option<String> {
-        if saved.records_programs()
+        if saved.provenance.has_programs()
             && let Ok(world) = self.system.rehearse(&self.plan)
         {
-            saved.compare_programs(&world);
+            saved.provenance.compare_programs(&world);
         }
         let digest = &saved.expected.digest;
         if digest.is_empty() || *digest == hex::encode(self.complete.digest) {
@@ -90,7 +90,7 @@ impl Visit {
         }
         let cause = saved.program_warning().unwrap_or_else(|| {
             if saved.is_migrated() {
-                "the plan has an older format; `replay --update` retimes it".into()
+                "an earlier release saved the plan; `replay --update` saves this run".into()
             } else {
                 "the plan, the system or a file that it reads has changed".into()
             }

@@ -9,15 +9,10 @@ use super::{Activity, Run, watchdog};
 use crate::evidence::Secrets;
 use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
-use crate::random::Seed;
 use crate::system::AnySystem;
 use crate::system::webhooks::WebhookSources;
 use crate::wire::{Call, Capture};
 use crate::world::World;
-
-/// A run with this seed waits for background jobs, even if its system declares none. A checklist's saved plan must
-/// say that by itself, and `Plan` cannot gain a field.
-pub(crate) const JOBS_SEED: Seed = Seed(u64::from_be_bytes(*b"has jobs"));
 
 pub(crate) struct Witnessed {
     pub(crate) run: Run,

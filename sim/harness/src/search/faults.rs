@@ -209,20 +209,9 @@ impl Draw<'_> {
                 age_us: self.within(BACKUP_AGE_US),
                 restart_after_us: for_us,
             }),
-            FaultKind::Tear
-            | FaultKind::Fail
-            | FaultKind::Slow
-            | FaultKind::Fill
-            | FaultKind::PowerLoss
-            | FaultKind::FailSync
-            | FaultKind::FailMetadata
-            | FaultKind::Latency
-            | FaultKind::GoneCrash
-            | FaultKind::GoneFreeze
-            | FaultKind::GoneCutOff
-            | FaultKind::GoneStall => {
-                unreachable!("kinds with their own trigger return early")
-            }
+            _ => unreachable!(
+                "kinds with their own trigger return early, and proxy faults are drawn elsewhere"
+            ),
         };
         PlannedFault { trigger, fault }
     }
@@ -419,7 +408,7 @@ impl Draw<'_> {
         match trigger {
             Trigger::Point { host, .. } => host.clone(),
             Trigger::BeforePacket { from, .. } => from.clone(),
-            Trigger::At { .. } | Trigger::After { .. } | Trigger::Event { .. } => {
+            _ => {
                 let Targets { replaceable, others, .. } = self.targets;
                 let is_replaceable =
                     others.is_empty() || (!replaceable.is_empty() && self.is_heads());

@@ -43,7 +43,7 @@ pub(super) fn held_us(fault: &Fault) -> Option<u64> {
 /// A hold with another duration. `None` for any other fault.
 pub(super) fn lasting(fault: &Fault, for_us: u64) -> Option<Fault> {
     if fault.request_hold_us().is_some() {
-        let mut proxy = fault.as_proxy()?;
+        let mut proxy = fault.as_proxy()?.clone();
         proxy.kind = ProxyFaultKind::HoldRequest(for_us);
         return Some(proxy.into());
     }

@@ -264,14 +264,8 @@ mod tests {
 
     /// A scenario with two faults at each of nine triggers.
     pub(super) fn a_use(pace: usize) -> Use {
-        let plan = Plan {
-            seed: Seed(0),
-            heal_at_us: 1,
-            order: Order::Uniform,
-            link: LinkProfile { latency_us_min: 1, latency_us_max: 1 },
-            work: pace.into(),
-            faults: Vec::new(),
-        };
+        let link = LinkProfile { latency_us_min: 1, latency_us_max: 1 };
+        let plan = Plan { link, ..Plan::new(pace.into(), 1) };
         let candidate = |number: u64| {
             let scene = usize::try_from(number / 2).unwrap();
             let trigger = Trigger::At { at_us: number / 2 };

@@ -66,13 +66,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::plan::{Plan, QUIET_LINK};
+use crate::plan::{Plan, StartUps};
 use crate::random::{Seed, between};
 use crate::run::Run;
 use crate::run::staged::is_takeover;
 use crate::run::watchdog::{HANG_AFTER, HungPlan};
 use crate::system::{AnySystem, Environment, boots};
-use crate::world::{Order, World};
+use crate::world::World;
 use census::Recorder;
 use follow_ups::{Parent, Queue};
 use mix::Slot;
@@ -218,21 +218,15 @@ pub(crate) fn random_plan(swarm: &Swarm, guide: &dyn Guide, seed: Seed, profile:
         survey.aim(&mut plan);
         survey.shorten(&mut plan, profile);
     }
-    swarm.system.set_client_seed(&mut plan.work, seed);
-    swarm.system.set_boot_seed(&mut plan.work, boots::of_random_seed(seed));
+    let shared =
+        boots::of_random_seed(seed).map(|boot_seed| boots::with_own_clients(boot_seed, seed));
+    swarm.system.set_start_ups(&mut plan, shared.unwrap_or(StartUps::Unshared));
     plan
 }
 
 /// A fault-free plan for a workload, with constant latency.
 pub fn quiet(work: Value) -> Plan {
-    Plan {
-        seed: Seed(0),
-        heal_at_us: Profile::default().heal_at_us(),
-        order: Order::Uniform,
-        link: QUIET_LINK,
-        work,
-        faults: Vec::new(),
-    }
+    Plan::new(work, Profile::default().heal_at_us())
 }
 
 /// The source of a run's plan.
@@ -457,9 +451,9 @@ impl Search {
         };
         for plan in [&mut parent, &mut other] {
             let quiet_us = self.guide.survey().and_then(|survey| survey.quiet_us);
-            self.swarm.system.set_boot_seed(&mut plan.work, Some(boots::block_of(seed)));
-            self.swarm.system.set_client_seed(&mut plan.work, Seed(!seed.0));
-            self.swarm.system.set_quiet_us(&mut plan.work, quiet_us);
+            let start_ups = boots::with_own_clients(boots::block_of(seed), Seed(!seed.0));
+            self.swarm.system.set_start_ups(plan, start_ups);
+            self.swarm.system.set_quiet_us(plan, quiet_us);
         }
         let mutant = self.swarm.mutate(parent, &other, seed, &mut random);
         (Origin::Mutant { seed }, mutant)

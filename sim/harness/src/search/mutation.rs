@@ -138,7 +138,7 @@ impl Swarm {
             Trigger::At { at_us } | Trigger::After { at_us: Some(at_us) } => {
                 *at_us = between(random, 0, heal_at_us / 2);
             }
-            Trigger::After { at_us: None } => {}
+            Trigger::After { at_us: None } | Trigger::Written { .. } => {}
             Trigger::Point { host, nth, .. } => {
                 let replaceable = &self.targets.replaceable;
                 if replaceable.contains(host) && is_heads(random) {
@@ -146,7 +146,10 @@ impl Swarm {
                 }
                 step(nth, random);
             }
-            Trigger::BeforePacket { nth, .. } | Trigger::Event { nth, .. } => step(nth, random),
+            Trigger::BeforePacket { nth, .. }
+            | Trigger::Site { nth, .. }
+            | Trigger::Event { nth, .. }
+            | Trigger::BlockingEvent { nth, .. } => step(nth, random),
         }
     }
 }
@@ -168,9 +171,6 @@ fn step(nth: &mut u64, random: &mut ChaCha8Rng) {
 fn last_longer_or_shorter(planned: &mut PlannedFault, random: &mut ChaCha8Rng) {
     let doubles = is_heads(random);
     let scale = |us: &mut u64| *us = if doubles { us.saturating_mul(2) } else { (*us / 2).max(1) };
-    if planned.fault.as_proxy().is_some() {
-        return;
-    }
     match &mut planned.fault {
         Fault::Freeze { for_us, .. }
         | Fault::Stall { for_us, .. }

@@ -176,7 +176,7 @@ impl Survey {
         let heal_at_us = survey.profile().heal_at_us() + survey.backoff_us();
         for plan in &mut survey.releases {
             plan.heal_at_us = heal_at_us;
-            system.set_quiet_us(&mut plan.work, survey.quiet_us);
+            system.set_quiet_us(plan, survey.quiet_us);
         }
         if has_core_faults {
             survey.list_core_faults(&varied, recovery_us, &Rehearser::new(&cached, hang_after));
@@ -195,7 +195,7 @@ impl Survey {
         let scenario = |mut plan: Plan, census: &Census| {
             if census.has_passed {
                 plan.heal_at_us = heal_at_us;
-                system.set_quiet_us(&mut plan.work, self.quiet_us);
+                system.set_quiet_us(&mut plan, self.quiet_us);
             }
             plan
         };
@@ -402,7 +402,7 @@ impl Survey {
     /// upgrades.
     pub(super) fn aim(&self, plan: &mut Plan) {
         plan.heal_at_us += self.backoff_us();
-        self.observed.system.set_quiet_us(&mut plan.work, self.quiet_us);
+        self.observed.system.set_quiet_us(plan, self.quiet_us);
         let mut random = plan.seed.stream("aim");
         for planned in &mut plan.faults {
             let triggers = self
@@ -475,10 +475,9 @@ fn check_destinations(observed: &Observed) -> Result<(), PlanError> {
     let is_unknown =
         |name: &String| !hosts.is_empty() && !hosts.iter().any(|host| is_named(host, name));
     match observed.system.destinations().into_iter().find(is_unknown) {
-        // `PlanError` cannot gain a variant, and this one prints a subject with its problem.
-        Some(name) => Err(PlanError::Promised {
-            fault: format!("destination `{name}`"),
-            promise: format!("no such host; expected one of: {}", hosts.join(", ")),
+        Some(name) => Err(PlanError::Invalid {
+            subject: format!("destination `{name}`"),
+            problem: format!("no such host; expected one of: {}", hosts.join(", ")),
         }),
         None => Ok(()),
     }

@@ -82,11 +82,10 @@ impl Swarm {
         self.draw(seed, "losses", profile).add_permanent_failure(&for_good, &mut faults);
         let mut plan = Plan {
             seed,
-            heal_at_us: profile.heal_at_us(),
             order: self.draw(seed, "order", profile).order(),
             link: self.draw(seed, "plan", profile).link(),
-            work: self.system.draw(seed),
             faults,
+            ..Plan::new(self.system.draw(seed), profile.heal_at_us())
         };
         self.spare_the_absent(&mut plan);
         plan

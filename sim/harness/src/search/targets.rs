@@ -338,6 +338,8 @@ impl Targets {
             | FaultKind::GoneCrash
             | FaultKind::GoneFreeze
             | FaultKind::GoneCutOff => true,
+            // Proxy faults need a request, and are drawn apart from these.
+            _ => false,
         };
         let all = FaultKind::ALL.iter().copied();
         all.filter(|kind| environment.has(*kind) && has_target(kind)).collect()

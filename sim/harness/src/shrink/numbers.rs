@@ -104,14 +104,11 @@ fn visit(plan: &mut Plan, fixed: &[String], each: Visit<'_>) {
         visit_fault(&mut planned.fault, each);
     }
     for planned in &mut plan.faults {
-        match &mut planned.trigger {
-            Trigger::At { at_us } | Trigger::After { at_us: Some(at_us) } => {
-                unsigned(at_us, Meaning::Moment, each);
-            }
-            Trigger::After { at_us: None } => {}
-            Trigger::Point { nth, .. }
-            | Trigger::BeforePacket { nth, .. }
-            | Trigger::Event { nth, .. } => unsigned(nth, Meaning::Count, each),
+        if let Trigger::At { at_us } | Trigger::After { at_us: Some(at_us) } = &mut planned.trigger
+        {
+            unsigned(at_us, Meaning::Moment, each);
+        } else if let Some(nth) = planned.trigger.nth_mut() {
+            unsigned(nth, Meaning::Count, each);
         }
     }
     for (place, _) in places(&plan.work, fixed).iter().filter(|(_, kind)| *kind == Kind::Number) {
@@ -167,11 +164,6 @@ fn visit_proxy(kind: &mut ProxyFaultKind, each: Visit<'_>) {
 }
 
 fn visit_fault(fault: &mut Fault, each: Visit<'_>) {
-    if let Some(mut proxy) = fault.as_proxy() {
-        visit_proxy(&mut proxy.kind, each);
-        *fault = proxy.into();
-        return;
-    }
     let duration = |us: &mut u64, each: Visit<'_>| unsigned(us, Meaning::Size, each);
     match fault {
         Fault::Freeze { for_us, .. }
@@ -228,6 +220,7 @@ fn visit_fault(fault: &mut Fault, each: Visit<'_>) {
             duration(for_us, each);
         }
         Fault::LoseMessage { times, .. } => count(times, each),
+        Fault::Proxy(proxy) => visit_proxy(&mut proxy.kind, each),
         Fault::Reset { .. }
         | Fault::LoseRequest { .. }
         | Fault::LoseResponse { .. }

@@ -121,10 +121,7 @@ fn drop_entries_that_only_count(shrinker: &mut Shrinker<'_>) -> bool {
                     if let Some(entries) = entries(plan, &list) {
                         entries.remove(entry);
                     }
-                    if let Trigger::Point { nth, .. }
-                    | Trigger::BeforePacket { nth, .. }
-                    | Trigger::Event { nth, .. } = &mut plan.faults[fault].trigger
-                    {
+                    if let Some(nth) = plan.faults[fault].trigger.nth_mut() {
                         *nth = nth.saturating_sub(1).max(1);
                     }
                 });

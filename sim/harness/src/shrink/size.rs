@@ -76,7 +76,8 @@ mod tests {
     #[test]
     fn every_simplification_has_a_kind_listed_as_simpler() {
         let swarm = a_swarm();
-        let cases = FaultKind::ALL.iter().flat_map(|kind| (0..20).map(|seed| (*kind, Seed(seed))));
+        let general = FaultKind::ALL.iter().filter(|kind| kind.as_proxy().is_none());
+        let cases = general.flat_map(|kind| (0..20).map(|seed| (*kind, Seed(seed))));
         let faults = cases.filter_map(|(kind, seed)| swarm.fault(kind, seed, &Profile::default()));
         let mut simplified = std::collections::BTreeSet::new();
         for fault in faults.map(|planned| planned.fault) {

@@ -95,31 +95,12 @@ impl StandIn {
         Self { server: Server::Mail, ..Self::new(name) }
     }
 
-    /// Follows the current behaviour of Stripe, the model APIs and Shopify's webhooks. For example, capture is
-    /// asynchronous, and `effect-once` counts a payment through Checkout. A mail server gains the HTTP APIs of
-    /// Mailpit, MailHog and MailDev.
-    ///
-    /// Turn it on in a new test. It changes a run's packets, so it is off by default, and saved plans keep
-    /// their runs. A system file turns it on for each new plan.
-    pub fn current_api(mut self, is_current: bool) -> Self {
-        Arc::make_mut(&mut self.definition).is_current = is_current;
-        self
-    }
-
     /// Gives the stand-in a simulated address that counts as public, for code that refuses to call private ones.
     ///
-    /// It changes a run's packets, so it is off by default. A system file turns it on for each new plan.
+    /// A system file turns it on by default.
     pub fn public_address(mut self, is_public: bool) -> Self {
         self.is_public = is_public;
         self
-    }
-
-    /// Whether [`current_api`](Self::current_api) can change its runs.
-    #[doc(hidden)]
-    pub fn has_provider(&self) -> bool {
-        self.definition.provider == Provider::Stripe
-            || matches!(self.server, Server::Model | Server::Mail)
-            || self.webhook_style() == Some(WebhookStyle::Shopify)
     }
 
     /// Adds a reply of a [model](Self::model). Other stand-ins ignore it.

@@ -38,13 +38,11 @@ pub(super) async fn serve(mailbox: Mailbox, has_tls: bool, further_port: Option<
             converse(stream, peer, session, Rc::clone(&mailbox))
         })));
     }
-    if mailbox.borrow().has_http_api() {
-        for port in HTTP_PORTS.into_iter().filter(|port| !ports.contains(port)) {
-            let mailbox = Rc::clone(&mailbox);
-            drop(tokio::task::spawn_local(listen(port, move |stream, _| {
-                show_mail(stream, Rc::clone(&mailbox))
-            })));
-        }
+    for port in HTTP_PORTS.into_iter().filter(|port| !ports.contains(port)) {
+        let mailbox = Rc::clone(&mailbox);
+        drop(tokio::task::spawn_local(listen(port, move |stream, _| {
+            show_mail(stream, Rc::clone(&mailbox))
+        })));
     }
     std::future::pending::<()>().await;
 }

@@ -9,7 +9,7 @@ use memchr::memmem;
 
 use crate::fault::ProxyFaultKind;
 use crate::wire::ConnectionId;
-use crate::world::{ArrivedPacket, SentPacket, Sight, SightKind, Watches, World};
+use crate::world::{SentPacket, Sight, SightKind, Watches, World};
 
 /// The start of the id of a Checkout Session, which its URL contains.
 const SESSION_PREFIX: &str = "cs_";
@@ -44,9 +44,9 @@ impl Surroundings {
                 Sight::Struck { fault, .. } => {
                     let Some(fault) = fault.as_proxy() else { return };
                     if fault.kind == ProxyFaultKind::SavedError && fault.to == host {
-                        own.borrow_mut().failing_callers.push(fault.from);
+                        own.borrow_mut().failing_callers.push(fault.from.clone());
                     } else if fault.kind == ProxyFaultKind::CutResponse {
-                        own.borrow_mut().cut_links.insert((fault.from, fault.to));
+                        own.borrow_mut().cut_links.insert((fault.from.clone(), fault.to.clone()));
                     }
                 }
                 // Another API may deliver the URL, as in a mail.
@@ -65,15 +65,9 @@ impl Surroundings {
             let host = name.to_owned();
             let clients: Vec<_> =
                 world.hosts().into_iter().filter(|one| one.is_client).map(|one| one.name).collect();
-            if definition.is_current {
-                world.tap_receptions(move |packet| {
-                    own.borrow_mut().add_reception(packet, &host, &clients);
-                });
-            } else {
-                world.tap_arrivals(move |arrival| {
-                    own.borrow_mut().add_arrival(arrival, &host, &clients);
-                });
-            }
+            world.tap_receptions(move |packet| {
+                own.borrow_mut().add_reception(packet, &host, &clients)
+            });
         }
         surroundings
     }
@@ -84,23 +78,6 @@ impl Surroundings {
         {
             self.abandoned.extend(packet.connection);
         }
-        self.add_data(packet, host, clients);
-    }
-
-    /// Earlier plans take any end of a connection for the client's, even that of a proxy which sends a duplicate.
-    fn add_arrival(
-        &mut self,
-        ArrivedPacket { packet, end }: &ArrivedPacket,
-        host: &str,
-        clients: &[String],
-    ) {
-        if end.is_some() && clients.iter().any(|client| **client == *packet.from) {
-            self.abandoned.extend(packet.connection);
-        }
-        self.add_data(packet, host, clients);
-    }
-
-    fn add_data(&mut self, packet: &SentPacket, host: &str, clients: &[String]) {
         let is_for_client = clients.iter().any(|client| **client == *packet.to);
         let Some(connection) = packet.connection else { return };
         if *packet.from == *host && !packet.is_from_client {

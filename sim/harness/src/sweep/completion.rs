@@ -10,7 +10,7 @@ use crate::fault::{Fault, PlannedFault, Trigger};
 use crate::interface::Setting;
 use crate::plan::edit::{change_durations, freeze_at_once};
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
-use crate::plan::{DAY_US, Plan, PlanError};
+use crate::plan::{DAY_US, Plan, PlanError, StartUps};
 use crate::policy::Policy;
 use crate::run::{Run, watchdog};
 use crate::search::{PROGRAM_WORKLOAD_US, quiet};
@@ -37,11 +37,13 @@ struct Survey {
 
 /// Adds the parts of the workload that a handwritten plan has left out.
 pub(super) fn fill_workload(system: &AnySystem, plan: &mut Plan) {
-    if !system.interface().is_file() && !plan.work.is_null() {
-        return;
+    if !system.interface().is_file() {
+        plan.start_ups = StartUps::default();
+        if !plan.work.is_null() {
+            return;
+        }
     }
     let mut work = system.simplest();
-    system.set_boot_seed(&mut work, Some(plan.seed));
     match (&mut work, &mut plan.work) {
         (Value::Object(fields), Value::Object(given)) => fields.append(given),
         (_, Value::Null) => {}
@@ -207,9 +209,8 @@ impl Survey {
     }
 }
 
-/// `PlanError` cannot gain a variant, and this one prints a fault with its problem.
 fn invalid(fault: &Fault, problem: String) -> PlanError {
-    PlanError::Promised { fault: fault.to_string(), promise: problem }
+    PlanError::Invalid { subject: fault.to_string(), problem }
 }
 
 fn time_of(trigger: &Trigger) -> Option<u64> {

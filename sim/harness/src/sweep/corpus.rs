@@ -198,7 +198,6 @@ impl Replayed {
         if !self.standing().is_refound() || saved.is_handwritten() || self.shown.is_known() {
             return Ok(false);
         }
-        let system = &system.as_saved(saved);
         let has_packet_numbers =
             saved.plan.faults.iter().any(|one| matches!(one.trigger, Trigger::BeforePacket { .. }));
         let can_run = has_packet_numbers && !matches!(run.finding, Some(Finding::Hang { .. }));
@@ -216,9 +215,7 @@ impl Replayed {
             return Ok(false);
         }
         let mut updated = save_run(system, &plan, run);
-        if let Some(retiming) = saved.retiming() {
-            updated.told = format!("{}\n{retiming}", updated.told);
-        }
+        updated.provenance.test.clone_from(&saved.provenance.test);
         updated.save_again(&self.file)?;
         Ok(true)
     }

@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use super::Install;
 use crate::check::wording::remarks::clause;
 use crate::fault::Trigger;
-use crate::plan::notes::Note;
 use crate::plan::{Expected, NOTHING, Plan, SavedPlan};
 use crate::policy::Policy;
 use crate::rule::witness::Witnesses;
@@ -70,17 +69,6 @@ pub struct Examination {
 impl fmt::Display for Examination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&one_line(&format!("{}: {}", self.status, self.reason)))
-    }
-}
-
-// `Shown` and all of its parts are exhaustive, so a note on its copy of the plan carries the result.
-impl Examination {
-    pub(super) fn recorded_in(saved: &SavedPlan) -> Option<Self> {
-        serde_json::from_str(Note::Examined.read(&saved.told).next()?).ok()
-    }
-
-    pub(super) fn record_in(&self, saved: &mut SavedPlan) {
-        Note::Examined.write(&mut saved.told, serde_json::to_string(self).ok());
     }
 }
 
@@ -161,7 +149,7 @@ impl Examiner<'_> {
         } else {
             let mut clauses = horizon.warnings();
             clauses.insert(0, format!("{}, and {nearby_runs} nearby runs hold", reach.summary()));
-            clauses.extend(saved.other_architecture().map(|other| {
+            clauses.extend(saved.provenance.other_architecture().map(|other| {
                 format!("threads interleave differently on {other}, so also replay the plan there")
             }));
             (PlanStatus::Fixed, clauses.join("; "))
@@ -202,8 +190,7 @@ struct Reach<'a> {
 
 impl<'a> Reach<'a> {
     fn of(saved: &'a SavedPlan) -> Self {
-        let unused: Vec<usize> =
-            Note::NotInjected.read(&saved.told).filter_map(|number| number.parse().ok()).collect();
+        let unused = &saved.expected.not_injected;
         let missed = (0..saved.plan.faults.len()).filter(|index| !unused.contains(&(index + 1)));
         Self { saved, missed: missed.collect(), has_event: None, witnesses: Witnesses::default() }
     }

@@ -149,7 +149,7 @@ impl Injections {
             Trigger::At { .. } | Trigger::After { .. } => {
                 format!("{too_late}, and the run ended at {end:.3} s")
             }
-            Trigger::Event { .. } => {
+            Trigger::Event { .. } | Trigger::BlockingEvent { .. } => {
                 let name = |record: &Record| format!("{} of {}", record.event.kind(), record.host);
                 known("event", run.records.iter().map(name).collect())
             }
@@ -160,7 +160,7 @@ impl Injections {
                 };
                 known("point", self.seen().latest_ns.keys().filter_map(name).collect())
             }
-            Trigger::BeforePacket { .. } => {
+            Trigger::BeforePacket { .. } | Trigger::Site { .. } | Trigger::Written { .. } => {
                 format!(
                     "its moment ({trigger}) never came; {}",
                     KnownSites::of(&self.capture).list("")
@@ -172,7 +172,7 @@ impl Injections {
 
 /// What an unused fault has not met.
 fn lack(fault: &Fault) -> String {
-    if let Some(ProxyFault { from, to, kind, .. }) = fault.as_proxy() {
+    if let Some(ProxyFault { from, to, kind, .. }) = fault.as_proxy().cloned() {
         return match kind.request_fault() {
             _ if kind == ProxyFaultKind::ForgetConnection => {
                 format!("{from} had no connection to {to}")
@@ -196,7 +196,7 @@ fn lack(fault: &Fault) -> String {
 
 /// The step for which a fault waits once it has been injected, if any.
 fn awaited_step(fault: &Fault) -> Option<Step> {
-    if let Some(proxy) = fault.as_proxy() {
+    if let Some(proxy) = fault.as_proxy().cloned() {
         let step = Step::Packet { from: proxy.from, to: proxy.to };
         return proxy.kind.request_fault().map(|_| step);
     }

@@ -39,7 +39,6 @@ pub(crate) mod questions;
 pub(crate) mod records;
 mod remarks;
 pub(crate) mod results;
-mod retime;
 mod round;
 mod scope;
 mod seeds;

@@ -14,7 +14,7 @@ use super::shown::{anchored, repeat, save_run};
 use super::{Results, Shown, Tally};
 use crate::check::wording::remarks::clause;
 use crate::plan::handwritten::OPEN_HEAL_AT_US;
-use crate::plan::{Plan, PlanError, SavedPlan};
+use crate::plan::{Plan, PlanError, SavedPlan, StartUps};
 use crate::random::Seed;
 use crate::run::addresses;
 use crate::run::watchdog::{self, HANG_AFTER};
@@ -56,13 +56,13 @@ impl Once {
     ) -> Result<(Plan, Vec<String>), PlanError> {
         let parse = |text: &String| {
             WrittenFault::unresolved(text)
-                .map_err(|promise| PlanError::Promised { fault: format!("{text:.200}"), promise })
+                .map_err(|problem| PlanError::Invalid { subject: format!("{text:.200}"), problem })
         };
         let faults = faults.iter().map(parse).collect::<Result<_, _>>()?;
-        let mut work = seed.map_or_else(|| system.simplest(), |seed| system.draw(seed));
+        let work = seed.map_or_else(|| system.simplest(), |seed| system.draw(seed));
         let seed = seed.unwrap_or(Seed(0));
-        system.set_boot_seed(&mut work, Some(seed));
-        let draft = Plan { seed, heal_at_us: OPEN_HEAL_AT_US, faults, ..quiet(work) };
+        let mut draft = Plan { seed, heal_at_us: OPEN_HEAL_AT_US, faults, ..quiet(work) };
+        system.set_start_ups(&mut draft, StartUps::shared(seed));
         Completer { system, hosts: |_, _| (), hang_after: HANG_AFTER }.complete(&draft)
     }
 
@@ -139,7 +139,7 @@ impl Once {
         } else {
             (run, None)
         };
-        let shown = Shown { saved: save_run(system, &plan, &run), run, divergence };
+        let shown = Shown::new(save_run(system, &plan, &run), run, divergence);
         Ok(Self {
             shown,
             missed,

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::interface::Interface;
-use crate::plan::notes::Note;
 use crate::plan::{PlanError, SavedPlan, directory};
 use crate::stand_in::open_question::OpenQuestion;
 use crate::wire::Labels;
@@ -108,21 +107,9 @@ impl QuestionPlans {
     }
 }
 
-/// The questions of a replay. `Shown` cannot gain a field, so a note on its copy of the plan carries them.
-#[derive(Default, Serialize, Deserialize)]
+/// The questions of a replay.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ReplayedQuestions {
     pub(crate) all: Vec<OpenQuestion>,
     pub(crate) interface: Interface,
-}
-
-impl ReplayedQuestions {
-    pub(crate) fn recorded_in(saved: &SavedPlan) -> Self {
-        let note = Note::Asked.read(&saved.told).next();
-        note.and_then(|note| serde_json::from_str(note).ok()).unwrap_or_default()
-    }
-
-    pub(super) fn record_in(&self, saved: &mut SavedPlan) {
-        let note = if self.all.is_empty() { None } else { serde_json::to_string(self).ok() };
-        Note::Asked.write(&mut saved.told, note);
-    }
 }

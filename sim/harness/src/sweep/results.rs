@@ -15,7 +15,7 @@ use super::outcome;
 use super::questions::QuestionPlan;
 use super::records::{ClassRecord, DivergenceRecord, FailureRecord, RenamedPlan, ReplayRecord};
 use super::{EndsAt, Outcome, Replayed, Sweep};
-use crate::fault::FaultName;
+use crate::fault::FaultKind;
 use crate::interface::Interface;
 use crate::rule::KnownFailure;
 use crate::run::{FailureSite, Finding, Reach};
@@ -42,7 +42,7 @@ pub(crate) struct Definition {
     pub(crate) blind_spots: Vec<BlindSpot>,
     pub(crate) checks_determinism: bool,
     pub(crate) assumptions: String,
-    pub(crate) allowed_faults: Vec<FaultName>,
+    pub(crate) allowed_faults: Vec<FaultKind>,
     /// The name and meaning of each rule and built-in check.
     pub(crate) rules: Vec<(String, String)>,
     /// Groups of rules, of which at least one each must be checked.
@@ -80,7 +80,11 @@ impl Definition {
             scope: system.scope.clone(),
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),
-            allowed_faults: FaultName::all().filter(|name| environment.has_named(*name)).collect(),
+            allowed_faults: FaultKind::ALL
+                .iter()
+                .copied()
+                .filter(|kind| environment.has(*kind))
+                .collect(),
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
             known: system.known_failures(),

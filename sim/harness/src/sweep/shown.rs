@@ -10,7 +10,6 @@ use super::injection::Injections;
 use super::questions::ReplayedQuestions;
 use super::{Difference, Divergence, Failure, Install, Outcome, Sweep, divergence};
 use crate::fault::Trigger;
-use crate::plan::notes::Note;
 use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::rule::{KnownFailure, is_subscription_of};
@@ -30,9 +29,16 @@ pub struct Shown {
     pub run: Run,
     /// The difference from a second run of the same plan, if any.
     pub divergence: Option<Divergence>,
+    /// What a replay has found out about a saved failure that holds, or about a plan that has tested nothing.
+    examination: Option<Examination>,
+    pub(crate) questions: ReplayedQuestions,
 }
 
 impl Shown {
+    pub(super) fn new(saved: SavedPlan, run: Run, divergence: Option<Divergence>) -> Self {
+        Self { saved, run, divergence, examination: None, questions: ReplayedQuestions::default() }
+    }
+
     /// Runs one seed of a sweep twice.
     pub fn of_seed(sweep: &Sweep, seed: Seed) -> Self {
         Self::of_plan(sweep, &sweep.plan(seed))
@@ -50,7 +56,7 @@ impl Shown {
         let shown = first.and_then(|(first, anchored)| {
             // The second run also confirms the anchors.
             let (run, divergence) = repeat(first, system, &anchored, *hosts, *hang_after)?;
-            Ok(Self { saved: save_run(system, &anchored, &run), run, divergence })
+            Ok(Self::new(save_run(system, &anchored, &run), run, divergence))
         });
         shown.expect("a plan for these hosts names no others")
     }
@@ -59,7 +65,7 @@ impl Shown {
         if let Finding::Hang { host, after_s } = &failure.finding {
             let run = Run::hung(host.clone(), Duration::from_secs(*after_s));
             let saved = save(&sweep.system, &failure.plan, run.finding.as_ref(), run.digest);
-            return Self { saved, run, divergence: None };
+            return Self::new(saved, run, None);
         }
         let is_same = |shown: &Self| {
             shown.run.digest == failure.digest
@@ -82,7 +88,7 @@ impl Shown {
     /// The run of a plan that the sweep has already made with and without boot images.
     fn of_confirmed(Sweep { system, .. }: &Sweep, plan: &Plan) -> Option<Self> {
         let Confirmation { anchored, run, .. } = Confirmation::of_plan(system, plan)?;
-        Some(Self { saved: save_run(system, &anchored, &run), run, divergence: None })
+        Some(Self::new(save_run(system, &anchored, &run), run, None))
     }
 
     /// Returns whether the run is identical to the saved one.
@@ -104,12 +110,11 @@ impl Shown {
     /// A plan that was saved without a failure, or was edited or written by hand, is not
     /// [examined](replay). If it holds, the result is `None` unless it is stale.
     pub fn examination(&self) -> Option<Examination> {
-        let as_saved = || {
-            let reason = format!("the saved run breaks `{}`", self.run.finding.as_ref()?.class());
-            Some(Examination { status: PlanStatus::StillFails, nearby_runs: 0, reason })
-        };
-        Examination::recorded_in(&self.saved)
-            .or_else(|| as_saved().filter(|_| self.saved.expected.finding != NOTHING))
+        if self.examination.is_some() || self.saved.expected.finding == NOTHING {
+            return self.examination.clone();
+        }
+        let reason = format!("the saved run breaks `{}`", self.run.finding.as_ref()?.class());
+        Some(Examination { status: PlanStatus::StillFails, nearby_runs: 0, reason })
     }
 
     /// Returns whether the plan no longer tests the rule that it broke.
@@ -148,14 +153,9 @@ pub fn save(
     let explanation = finding.map_or_else(String::new, Finding::explanation);
     let (name, told) = (system.name(), system.tell(plan));
     let found = finding.map_or(NOTHING, Finding::class);
-    let mut saved = SavedPlan::new(&name, &told, plan.clone(), found, explanation, digest);
-    let world = rebuild(system, plan, finding);
-    if let Some(world) = &world {
-        saved.record_programs(world);
-    }
-    let may_have_stores = |world: World| !system.stores_in(&world, &plan.work).is_empty();
-    if system.has_default_stores() && world.is_none_or(may_have_stores) {
-        saved.record_default_stores();
+    let mut saved = SavedPlan::new(&name, &told, plan.clone(), found, &explanation, digest);
+    if let Some(world) = rebuild(system, plan, finding) {
+        saved.provenance.record_programs(&world);
     }
     saved
 }
@@ -164,7 +164,7 @@ pub fn save(
 pub(super) fn save_run(system: &AnySystem, plan: &Plan, run: &Run) -> SavedPlan {
     let mut saved = save(system, plan, run.finding.as_ref(), run.digest);
     let unused = (0..plan.faults.len()).filter(|index| !is_injected(run, *index));
-    Note::NotInjected.write(&mut saved.told, unused.map(|index| (index + 1).to_string()));
+    saved.expected.not_injected = unused.map(|index| index + 1).collect();
     saved
 }
 
@@ -177,7 +177,7 @@ fn rebuild(system: &AnySystem, plan: &Plan, finding: Option<&Finding>) -> Option
 ///
 /// If a saved failure holds, a bounded number of nearby runs is tried: at neighbouring sites, on other
 /// replicas, and with other durations and seeds. If one of them fails, it is returned in place of the
-/// saved run. See [`Shown::examination`] and, for a format-1 plan, [`SavedPlan::retiming`].
+/// saved run. See [`Shown::examination`].
 ///
 /// # Errors
 ///
@@ -200,8 +200,7 @@ pub fn replay_with(
     replay_by(&Examiner { system, hosts, hang_after, jobs: None }, saved)
 }
 
-pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
-    let examiner = &Examiner { system: &examiner.system.as_saved(&saved), ..*examiner };
+pub(super) fn replay_by(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan, injections: Injections| {
         let watch = move |world: &mut World| injections.attach(world);
@@ -209,22 +208,20 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
         repeat(first, system, plan, hosts, hang_after)
             .map(|(run, divergence)| (run, divergence, activity))
     };
-    let mut saved = super::retime::retime(system, saved, hosts, hang_after);
-    // Drops the result of an earlier replay.
-    Note::Examined.write(&mut saved.told, None);
     saved.plan = complete(Completer { system, hosts, hang_after }, &saved)?;
     let injections = Injections::default();
     let (mut run, mut divergence, mut activity) = run_twice(&saved.plan, injections.clone())?;
-    if saved.records_programs()
+    if saved.provenance.has_programs()
         && let Some(world) = rebuild(system, &saved.plan, run.finding.as_ref())
     {
-        saved.compare_programs(&world);
+        saved.provenance.compare_programs(&world);
     }
+    let mut examination = None;
     if let Some(reason) = run.finding.is_none().then(|| known_reason(examiner, &saved)).flatten() {
-        Examination { status: PlanStatus::Known, nearby_runs: 0, reason }.record_in(&mut saved);
+        examination = Some(Examination { status: PlanStatus::Known, nearby_runs: 0, reason });
     } else if divergence.is_none() && examination::is_needed(&saved, &run) {
-        let (examination, failing) = examiner.examine(&saved, &run, &activity);
-        examination.record_in(&mut saved);
+        let (result, failing) = examiner.examine(&saved, &run, &activity);
+        examination = Some(result);
         if let Some(plan) = failing {
             (run, divergence, activity) = run_twice(&plan, Injections::default())?;
             // The nearby run has just failed, so a pass shows that the system is nondeterministic.
@@ -243,12 +240,12 @@ pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Sho
         }
         let reason = gaps.join(", and ");
         if !reason.is_empty() {
-            Examination { status: PlanStatus::Stale, nearby_runs: 0, reason }.record_in(&mut saved);
+            examination = Some(Examination { status: PlanStatus::Stale, nearby_runs: 0, reason });
         }
     }
     let all = OpenQuestion::among(&activity.stand_ins);
-    ReplayedQuestions { all, interface: system.interface() }.record_in(&mut saved);
-    Ok(Shown { saved, run, divergence })
+    let questions = ReplayedQuestions { all, interface: system.interface() };
+    Ok(Shown { saved, run, divergence, examination, questions })
 }
 
 /// The reason why a saved failure is accepted, if it still occurs but is now known.
@@ -292,13 +289,14 @@ fn gaps(
     let mut missed = injections.missed(&saved.plan, run);
     if !saved.is_handwritten() {
         // Generated faults often have no effect. Only a request or an event that has gone shows that the plan is stale.
-        let unused: Vec<_> = Note::NotInjected.read(&saved.told).collect();
         missed.retain(|index, _| {
-            matches!(
+            let is_named = !matches!(
                 saved.plan.faults[*index].trigger,
-                Trigger::Point { .. } | Trigger::Event { .. }
-            ) && !is_injected(run, *index)
-                && !unused.contains(&&*(index + 1).to_string())
+                Trigger::At { .. } | Trigger::After { .. } | Trigger::BeforePacket { .. }
+            );
+            is_named
+                && !is_injected(run, *index)
+                && !saved.expected.not_injected.contains(&(index + 1))
         });
         return Ok(missed.into_values().collect());
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{FaultKind, FaultName, Trigger};
+use crate::fault::{FaultKind, Trigger};
 use crate::plan::Plan;
 use crate::run::Run;
 
@@ -20,19 +20,19 @@ pub struct Tried {
 /// The faults injected during a sweep.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Strikes {
-    kinds: BTreeMap<FaultName, Tried>,
-    moments: BTreeMap<String, BTreeMap<FaultName, Tried>>,
+    kinds: BTreeMap<FaultKind, Tried>,
+    moments: BTreeMap<String, BTreeMap<FaultKind, Tried>>,
 }
 
 /// The distinct triggers and fault kinds of one run.
-pub(super) type InjectedFaults = Vec<(String, FaultName)>;
+pub(super) type InjectedFaults = Vec<(String, FaultKind)>;
 
 impl Strikes {
     /// The planned faults that were injected in a run.
     pub(super) fn in_run(plan: &Plan, run: &Run) -> InjectedFaults {
         let planned = run.faults_fired.iter().filter_map(|fired| {
             let trigger = &plan.faults.get(fired.plan_index?)?.trigger;
-            Some((moment(trigger), FaultName::of(&fired.fault)))
+            Some((moment(trigger), fired.fault.kind()))
         });
         let mut injected: InjectedFaults = planned.collect();
         injected.sort_unstable();
@@ -58,7 +58,7 @@ impl Strikes {
 
     /// Adds the counts of another shard.
     pub(super) fn add(&mut self, other: Self) {
-        let add = |kinds: &mut BTreeMap<FaultName, Tried>, more: BTreeMap<FaultName, Tried>| {
+        let add = |kinds: &mut BTreeMap<FaultKind, Tried>, more: BTreeMap<FaultKind, Tried>| {
             for (kind, Tried { runs, failed }) in more {
                 let total = kinds.entry(kind).or_default();
                 total.runs += runs;
@@ -71,47 +71,38 @@ impl Strikes {
         }
     }
 
-    /// The counts for each fault that was injected, proxy faults included.
-    pub fn of_names(&self) -> impl Iterator<Item = (FaultName, Tried)> {
-        self.kinds.iter().map(|(name, tried)| (*name, *tried))
-    }
-
-    /// Like [`of_names`](Self::of_names), without the proxy faults.
+    /// The counts for each kind of fault that was injected.
     pub fn of_kinds(&self) -> impl Iterator<Item = (FaultKind, Tried)> {
-        self.of_names().filter_map(|(name, tried)| Some((name.kind()?, tried)))
+        self.kinds.iter().map(|(kind, tried)| (*kind, *tried))
     }
 
     /// The counts for one trigger and kind of fault.
     pub fn at(&self, moment: &str, kind: FaultKind) -> Tried {
-        self.at_name(moment, kind.into())
+        self.moments.get(moment).and_then(|kinds| kinds.get(&kind)).copied().unwrap_or_default()
     }
 
-    pub(crate) fn at_name(&self, moment: &str, name: FaultName) -> Tried {
-        self.moments.get(moment).and_then(|names| names.get(&name)).copied().unwrap_or_default()
-    }
-
-    /// The counts for each trigger and fault, summed over the trigger's occurrences.
-    pub fn of_moments_and_names(&self) -> impl Iterator<Item = ((&str, FaultName), Tried)> {
-        self.moments.iter().flat_map(|(moment, names)| {
-            names.iter().map(|(name, tried)| ((moment.as_str(), *name), *tried))
-        })
-    }
-
-    /// Like [`of_moments_and_names`](Self::of_moments_and_names), without the proxy faults.
+    /// The counts for each trigger and kind of fault, summed over the trigger's occurrences.
     pub fn of_moments(&self) -> impl Iterator<Item = ((&str, FaultKind), Tried)> {
-        let counts = self.of_moments_and_names();
-        counts.filter_map(|((moment, name), tried)| Some(((moment, name.kind()?), tried)))
+        self.moments.iter().flat_map(|(moment, kinds)| {
+            kinds.iter().map(|(kind, tried)| ((moment.as_str(), *kind), *tried))
+        })
     }
 }
 
 /// Describes a trigger without its occurrence number.
 fn moment(trigger: &Trigger) -> String {
-    match trigger.without_blocking() {
-        Trigger::At { .. } | Trigger::After { .. } => "at some time".into(),
+    match trigger {
+        Trigger::At { .. } | Trigger::After { .. } | Trigger::Written { .. } => {
+            "at some time".into()
+        }
         Trigger::Point { host, name, .. } => format!("at point {name} of {host}"),
         Trigger::BeforePacket { from, to, .. } => format!("before data {from} -> {to}"),
-        Trigger::Event { kind, host: None, .. } => format!("at event {kind}"),
-        Trigger::Event { kind, host: Some(host), .. } => format!("at event {kind} of {host}"),
+        Trigger::Site { from, to, request, .. } => format!("at `{request}` {from} -> {to}"),
+        Trigger::Event { kind, host, .. } | Trigger::BlockingEvent { kind, host, .. } => match host
+        {
+            Some(host) => format!("at event {kind} of {host}"),
+            None => format!("at event {kind}"),
+        },
     }
 }
 

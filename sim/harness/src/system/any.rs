@@ -18,10 +18,10 @@ use super::horizon::Horizon;
 use super::memo::Memo;
 use super::private_values;
 use super::references::ReferenceCache;
-use super::{Environment, Scope, Switches, System, isolation, probe};
+use super::{Environment, Scope, System, isolation, probe};
 use crate::database::Database;
 use crate::evidence::Secrets;
-use crate::fault::{Microseconds, PlannedFault};
+use crate::fault::{Microseconds, PlannedFault, Trigger};
 use crate::interface::Interface;
 use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
 use crate::random::{Seed, choose};
@@ -39,16 +39,13 @@ pub(super) const TEST: &str = "test";
 
 /// A type-erased [`System`] whose workload is a JSON value. Create one with `into()`.
 #[derive(Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct AnySystem {
     erased: Arc<dyn Erased>,
     /// The values that hosts can take from the test's process. A system file adds its own.
     private_values: Secrets,
     pub(super) is_isolated: bool,
-    /// Whether each run has the boot seed of its seed. A system file keeps it in the workload instead.
+    /// Whether each run has the boot seed of its seed. A system file's plans name theirs instead.
     pub(super) shares_boots: bool,
-    /// See [`AnySystem::as_saved`].
-    pub(super) omits_default_stores: bool,
     /// The presets of each workload, by host.
     pub(super) presets: Memo<Vec<(String, Preset)>>,
     pub(super) settings: RunSettings,
@@ -56,7 +53,7 @@ pub struct AnySystem {
     pub(crate) references: ReferenceCache,
     /// The kinds of receipt that each workload logs without faults.
     pub(crate) logged_kinds: Memo<BTreeSet<EventKind>>,
-    /// Two settings of the sweep, which cannot gain a field.
+    /// Two settings of the sweep.
     pub(crate) scope: Scope,
     pub(crate) is_strict: bool,
     pub(super) horizon: Horizon,
@@ -105,7 +102,8 @@ trait Erased: Send + Sync {
     fn acceptance(&self) -> Vec<Row>;
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
-    fn switches(&self, work: &Value) -> Switches;
+    fn allows_late_recovery(&self) -> bool;
+    fn checks_ids(&self) -> bool;
     fn has_background_jobs(&self, work: &Value) -> bool;
     fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
@@ -143,14 +141,7 @@ impl<S: System> Erased for S {
         let work = misfit::read(work)?;
         System::admit(self, &work)?;
         System::build(self, world, &work);
-        let switches = System::switches(self, &work);
-        for mut stand_in in System::stand_ins(self) {
-            if switches.omits_public_addresses {
-                stand_in = stand_in.public_address(false);
-            }
-            if switches.uses_current_apis {
-                stand_in = stand_in.current_api(true);
-            }
+        for stand_in in System::stand_ins(self) {
             stand_in.add_to(world);
         }
         Ok(all_rules(self, &work))
@@ -212,8 +203,12 @@ impl<S: System> Erased for S {
         System::has_settle_timeout(self)
     }
 
-    fn switches(&self, work: &Value) -> Switches {
-        S::Work::deserialize(work).map(|work| System::switches(self, &work)).unwrap_or_default()
+    fn allows_late_recovery(&self) -> bool {
+        System::allows_late_recovery(self)
+    }
+
+    fn checks_ids(&self) -> bool {
+        System::checks_ids(self)
     }
 
     fn has_background_jobs(&self, work: &Value) -> bool {
@@ -266,7 +261,6 @@ impl<S: System> From<S> for AnySystem {
             private_values,
             is_isolated: false,
             shares_boots: false,
-            omits_default_stores: false,
             presets: Memo::default(),
             settings,
             calibrations: Calibrations::default(),
@@ -433,7 +427,6 @@ impl AnySystem {
         for safeguard in &mut safeguards {
             safeguard.system.is_isolated |= self.is_isolated;
             safeguard.system.shares_boots |= self.shares_boots;
-            safeguard.system.omits_default_stores |= self.omits_default_stores;
         }
         safeguards
     }
@@ -442,27 +435,24 @@ impl AnySystem {
         self.erased.has_settle_timeout()
     }
 
-    /// See [`System::switches`].
-    pub(crate) fn switches(&self, work: &Value) -> Switches {
-        self.erased.switches(work)
+    /// See [`System::allows_late_recovery`].
+    pub(crate) fn allows_late_recovery(&self) -> bool {
+        self.erased.allows_late_recovery()
+    }
+
+    /// See [`System::checks_ids`].
+    pub(crate) fn checks_ids(&self) -> bool {
+        self.erased.checks_ids()
     }
 
     /// The clients whose failed writes are sent again.
-    pub(crate) fn retried_clients(&self, work: &Value) -> std::collections::BTreeSet<String> {
-        let mut clients = self.erased.environment().retried_clients;
-        if !clients.is_empty() && self.switches(work).omits_retries {
-            clients.clear();
-        }
-        clients
+    pub(crate) fn retried_clients(&self) -> BTreeSet<String> {
+        self.erased.environment().retried_clients
     }
 
     /// The clients whose reads are sent again.
-    pub(crate) fn read_back(&self, work: &Value) -> Readers {
-        let mut clients = self.erased.environment().read_back;
-        if !clients.is_empty() && self.switches(work).omits_read_back {
-            clients.clear();
-        }
-        clients
+    pub(crate) fn read_back(&self) -> Readers {
+        self.erased.environment().read_back
     }
 
     /// See [`System::has_background_jobs`]. A stand-in's webhook is such a job.
@@ -498,9 +488,17 @@ impl AnySystem {
         if latency_us_min > latency_us_max {
             return Err(PlanError::Latency { latency_us_min, latency_us_max });
         }
+        let is_written =
+            |planned: &&PlannedFault| matches!(planned.trigger, Trigger::Written { .. });
         let times = [("heal_at_us", plan.heal_at_us), ("link.latency_us_max", latency_us_max)];
         if let Some((field, us)) = times.into_iter().find(|(_, us)| *us > DAY_US) {
             return Err(PlanError::TooLong { field, us });
+        }
+        if let Some(PlannedFault { trigger, fault }) = plan.faults.iter().find(is_written) {
+            let problem = format!(
+                "its moment ({trigger}) has not been looked up; run the plan with `replay`"
+            );
+            return Err(PlanError::Invalid { subject: fault.to_string(), problem });
         }
         self.environment()
             .admits(&plan.faults)

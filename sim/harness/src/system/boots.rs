@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::chores::Chores;
 use super::memo::Memo;
-use crate::plan::Plan;
+use crate::plan::{Plan, StartUps};
 use crate::random::{Seed, between};
 use crate::world::World;
 #[cfg(all(
@@ -42,6 +42,12 @@ pub(crate) fn of_random_seed(seed: Seed) -> Option<Seed> {
     let is_shared =
         seed == Seed(0) || between(&mut seed.stream("boot seed"), 1, UNSHARED_ONE_IN) > 1;
     is_shared.then(|| block_of(seed))
+}
+
+/// Shared start-ups in which the clients draw from a seed of their own.
+pub(crate) fn with_own_clients(boot_seed: Seed, client_seed: Seed) -> StartUps {
+    // TOML has no larger integers.
+    StartUps::Shared { boot_seed, client_seed: Some(Seed(client_seed.0 & (u64::MAX >> 1))) }
 }
 
 /// The settings that make sweeps cheaper. They do not change the run of a plan.
@@ -117,7 +123,6 @@ impl Boots {
     /// Makes the programs of a world outside the sweep start as they do in its first run.
     pub fn start_as_first_run(boots: Option<&Self>, world: &mut World) {
         world.set_boot_seed(block_of(Seed(0)));
-        world.use_long_startups();
         world.align_starts(Duration::MAX);
         if let Some(boots) = boots {
             boots.attach(world, true);

@@ -13,7 +13,7 @@ use holdover_standin::{DefinitionError, Route, WebhookStyle};
 
 use super::proxy_model::ProxyModel;
 use crate::fault::{
-    DiskFault, Fault, FaultKind, FaultName, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
+    DiskFault, Fault, FaultKind, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
 };
 use crate::plan::edit::change_durations;
 use crate::world::{Filesystem, nanoseconds};
@@ -129,11 +129,19 @@ fn with_kills(kinds: impl IntoIterator<Item = FaultKind>) -> BTreeSet<FaultKind>
     kinds
 }
 
+/// The general kinds, which promises list, and those of proxy faults.
+fn split(kinds: impl IntoIterator<Item = FaultKind>) -> (BTreeSet<FaultKind>, Vec<ProxyFaultKind>) {
+    let (general, of_proxies): (BTreeSet<_>, BTreeSet<_>) =
+        kinds.into_iter().partition(|kind| kind.as_proxy().is_none());
+    (general, of_proxies.into_iter().filter_map(FaultKind::as_proxy).collect())
+}
+
 impl Environment {
     /// Allows only these kinds of fault.
     #[must_use]
     pub fn only(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
-        self.with(Promise::Only(kinds.into_iter().collect()))
+        let (general, of_proxies) = split(kinds);
+        self.with(Promise::Only(general)).with_proxy_faults(of_proxies)
     }
 
     /// Excludes these kinds of fault.
@@ -155,16 +163,27 @@ impl Environment {
     /// | `reset` | `forget-connection` |
     #[must_use]
     pub fn without(self, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
-        self.with(Promise::Without(with_kills(kinds)))
+        let (general, of_proxies) = split(kinds);
+        let environment = self.without_proxy_faults(of_proxies);
+        if general.is_empty() {
+            environment
+        } else {
+            environment.with(Promise::Without(with_kills(general)))
+        }
     }
 
     /// Like [`without`](Self::without), for one host.
     #[must_use]
     pub fn never(self, host: &str, kinds: impl IntoIterator<Item = FaultKind>) -> Self {
-        let kinds = with_kills(kinds);
+        let (general, of_proxies) = split(kinds);
+        let environment = self.never_proxy_faults(host, of_proxies);
+        if general.is_empty() {
+            return environment;
+        }
+        let kinds = with_kills(general);
         let names: Vec<_> = kinds.iter().map(|kind| kind.name()).collect();
         let meaning = format!("is exempt from {}", names.join(", "));
-        self.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
+        environment.with(Promise::Never { hosts: [host.into()].into(), kinds, meaning })
     }
 
     /// Excludes every fault that takes this host down: power loss, kill and termination.
@@ -341,6 +360,9 @@ impl Environment {
 
     /// Whether this kind of fault is allowed on any host.
     pub fn has(&self, kind: FaultKind) -> bool {
+        if let Some(typical) = kind.as_proxy() {
+            return self.has_proxy_fault(typical);
+        }
         let is_excluded = self.promises.iter().any(|promise| match promise {
             Promise::Only(kinds) => !kinds.contains(&kind),
             Promise::Without(kinds) => excludes(kinds, kind),
@@ -364,12 +386,6 @@ impl Environment {
             _ => false,
         };
         self.proxies.has(kind) && !self.promises.iter().any(is_excluded)
-    }
-
-    /// Whether the faults with this name are allowed on any host.
-    pub(crate) fn has_named(&self, name: FaultName) -> bool {
-        name.kind().is_some_and(|kind| self.has(kind))
-            || name.proxy_kind().is_some_and(|kind| self.has_proxy_fault(kind))
     }
 
     /// Makes each write on a host take a few milliseconds, so that concurrent writers overlap. A
@@ -456,8 +472,9 @@ impl Environment {
     }
 
     fn admits_one(&self, fault: &Fault) -> Result<(), String> {
-        if let Some(proxy) = fault.check_proxy()? {
-            return self.admits_proxy(&proxy);
+        if let Fault::Proxy(proxy) = fault {
+            proxy.kind.check()?;
+            return self.admits_proxy(proxy);
         }
         if let Fault::LoseRequest { from, .. } | Fault::LoseResponse { from, .. } = fault
             && let Some(assumption) = self.proxies.single_delivery(from)
@@ -529,12 +546,6 @@ impl Environment {
                 if DURATION_FIELDS.contains(&field) { us.min(longest_us) } else { us }
             };
             change_durations(&mut fault, &limit);
-            if let Some(mut proxy) = fault.as_proxy()
-                && let ProxyFaultKind::Outage(outage) = &mut proxy.kind
-            {
-                outage.for_us = outage.for_us.min(longest_us);
-                fault = proxy.into();
-            }
         }
         if let Fault::Terminate { host, grace_us, .. }
         | Fault::Upgrade { host, grace_us, .. }

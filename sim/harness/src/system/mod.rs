@@ -55,7 +55,6 @@ mod run_settings;
 mod scope;
 mod stores;
 mod suite;
-mod switches;
 pub(crate) mod webhooks;
 
 use std::fmt::Debug;
@@ -80,8 +79,6 @@ pub use memo::Memo;
 pub use read_back::InvalidRead;
 pub use scope::Depth;
 pub(crate) use scope::Scope;
-#[doc(hidden)]
-pub use switches::Switches;
 
 use crate::database::Database;
 use crate::random::Seed;
@@ -353,16 +350,23 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Whether a system file defines the system. Messages then name its keys, not Rust items.
-    /// Its workload has the optional fields `boot_seed`, `client_seed`, `quiet_us` and `start_time`.
+    /// Its workload has the optional fields `start_time` and `test`.
     #[doc(hidden)]
     fn is_from_file(&self) -> bool {
         false
     }
 
-    /// The behaviours that this workload turns on.
+    /// Whether a retry may still finish the workload after [`settles_within`](Self::settles_within), in a run that
+    /// looks ahead. A time that the user has chosen is final.
     #[doc(hidden)]
-    fn switches(&self, _work: &Self::Work) -> Switches {
-        Switches::default()
+    fn allows_late_recovery(&self) -> bool {
+        !self.has_settle_timeout()
+    }
+
+    /// Whether the ids that the system's own servers receive are checked. MCP agents have rules of their own for that.
+    #[doc(hidden)]
+    fn checks_ids(&self) -> bool {
+        true
     }
 
     /// A proptest runner seeded from `seed`.

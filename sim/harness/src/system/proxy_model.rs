@@ -1,6 +1,4 @@
 //! The part of a fault model that concerns [proxy faults](ProxyFault).
-//!
-//! The released assumptions list `FaultKind`s, which cannot name these faults.
 
 use std::collections::BTreeSet;
 

@@ -11,14 +11,9 @@ use super::calibrations::Calibration;
 use super::chores::Chores;
 use super::horizon::{Horizon, LookAhead};
 use crate::interface::Setting;
-use crate::plan::Plan;
+use crate::plan::{Plan, StartUps};
 use crate::random::Seed;
 use crate::world::{Pulse, World};
-
-/// The fields of a system file's workload that the search sets.
-const BOOT_SEED: &str = "boot_seed";
-const CLIENT_SEED: &str = "client_seed";
-const QUIET_US: &str = "quiet_us";
 
 impl AnySystem {
     /// See [`System::shared_boots`](super::System::shared_boots).
@@ -221,46 +216,27 @@ impl AnySystem {
     /// The seed from which the plan's programs start up, if it is not the plan's own.
     pub(crate) fn boot_seed(&self, plan: &Plan) -> Option<Seed> {
         if self.interface().is_file() {
-            plan.work[BOOT_SEED].as_u64().map(Seed)
+            plan.start_ups.boot_seed()
         } else {
             self.shares_boots.then(|| boots::of_random_seed(plan.seed)).flatten()
         }
     }
 
-    /// The time without any activity after which the plan's run may end before its faults heal.
-    pub(crate) fn quiet_time(&self, plan: &Plan) -> Option<Duration> {
-        self.interface().is_file().then(|| plan.work[QUIET_US].as_u64())?.map(Duration::from_micros)
-    }
-
-    /// Sets the boot seed of a workload that has a place for one. Without it, the run is never cut short.
-    pub(crate) fn set_boot_seed(&self, work: &mut Value, seed: Option<Seed>) {
-        self.set_field(work, BOOT_SEED, seed.map(|seed| seed.0));
-        if seed.is_none() {
-            self.set_quiet_us(work, None);
-            self.set_field(work, CLIENT_SEED, None);
+    /// Sets the start-ups of a system file's plan. A run without a boot seed is never cut short.
+    pub(crate) fn set_start_ups(&self, plan: &mut Plan, start_ups: StartUps) {
+        if self.interface().is_file() {
+            plan.start_ups = start_ups;
+        }
+        if start_ups == StartUps::Unshared {
+            plan.quiet_us = None;
         }
     }
 
-    /// Gives the clients of a workload their own boot seed. Runtimes seed their random numbers at start-up,
-    /// so a client would otherwise draw the same workload in all runs that share one.
-    pub(crate) fn set_client_seed(&self, work: &mut Value, seed: Seed) {
-        // TOML has no larger integers.
-        self.set_field(work, CLIENT_SEED, Some(seed.0 & (u64::MAX >> 1)));
-    }
-
-    /// Sets the [quiet time](Self::quiet_time) of a workload that has a place for one.
-    pub(crate) fn set_quiet_us(&self, work: &mut Value, quiet_us: Option<u64>) {
-        self.set_field(work, QUIET_US, quiet_us);
-    }
-
-    fn set_field(&self, work: &mut Value, name: &str, value: Option<u64>) {
-        let Some(fields) = work.as_object_mut().filter(|_| self.interface().is_file()) else {
-            return;
-        };
-        match value {
-            Some(value) => fields.insert(name.into(), value.into()),
-            None => fields.remove(name),
-        };
+    /// Sets the [quiet time](Plan::quiet_us) of a system file's plan.
+    pub(crate) fn set_quiet_us(&self, plan: &mut Plan, quiet_us: Option<u64>) {
+        if self.interface().is_file() {
+            plan.quiet_us = quiet_us;
+        }
     }
 
     /// Reuses the fault-free results of `earlier`, which must have the same hosts and commands.
@@ -280,28 +256,26 @@ impl AnySystem {
         pulse: &Pulse,
         make: impl FnOnce(&Pulse) -> Calibration,
     ) -> Arc<Calibration> {
-        self.calibrations.get(self.calibration_key(work.clone()), pulse, make)
+        self.calibrations.get(self.calibration_key(work), pulse, make)
     }
 
     /// Says what the rules that compare results have ignored, or why they compared nothing.
     #[doc(hidden)]
     pub fn comparison_notes(&self) -> Vec<String> {
-        let notes = self.calibrations.notes(|| self.calibration_key(self.simplest()));
+        let notes = self.calibrations.notes(|| self.calibration_key(&self.simplest()));
         notes.into_iter().map(|note| note.text).collect()
     }
 
     /// The rules that could not compare their results, each with the note that says why.
     #[doc(hidden)]
     pub fn comparison_gaps(&self) -> Vec<(String, String)> {
-        let notes = self.calibrations.notes(|| self.calibration_key(self.simplest()));
+        let notes = self.calibrations.notes(|| self.calibration_key(&self.simplest()));
         notes.into_iter().filter_map(|note| Some((note.unchecked?, note.text))).collect()
     }
 
     /// Identifies the fault-free runs of a workload.
-    pub(crate) fn calibration_key(&self, mut work: Value) -> String {
-        self.set_boot_seed(&mut work, None);
-        let omits_stores = self.omits_stores_of(&work);
-        format!("{} {} {omits_stores} {work}", self.is_isolated, self.shares_boots)
+    pub(crate) fn calibration_key(&self, work: &Value) -> String {
+        format!("{} {} {work}", self.is_isolated, self.shares_boots)
     }
 
     /// Lets the programs of a plan's world use the cache.
@@ -318,11 +292,9 @@ impl AnySystem {
         if let Some(seed) = self.boot_seed(plan) {
             let longest = self.environment().longest_us().map(Duration::from_micros);
             world.set_boot_seed(seed);
-            if let Some(own) =
-                plan.work[CLIENT_SEED].as_u64().filter(|_| self.interface().is_file())
-            {
+            if let StartUps::Shared { client_seed: Some(own), .. } = plan.start_ups {
                 for client in world.busy_clients() {
-                    world.set_boot_seed_of(&client, Seed(own));
+                    world.set_boot_seed_of(&client, own);
                 }
             }
             world.align_starts(settles_within.min(longest.unwrap_or(Duration::MAX)) / SHARE);

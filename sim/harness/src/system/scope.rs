@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub enum Depth {
     /// The staged experiments and the likeliest faults at the nearest sites, usually those of `Effects`.
-    // The released depths keep their discriminants.
     Quick = -1,
     /// An effect's request, and the claim, check, record and acknowledgement of its job.
     Effects,

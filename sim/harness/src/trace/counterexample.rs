@@ -82,6 +82,7 @@ impl Trace {
         Self {
             version: VERSION,
             written_by: env!("CARGO_PKG_VERSION").into(),
+            plan_format: crate::plan::FORMAT,
             system: design.name.clone(),
             clock: Clock::Steps,
             end,

@@ -38,7 +38,7 @@ impl Effect {
             | Fault::FreezeOne { .. }
             | Fault::Gone(GoneFault::Stall { .. }) => Self::Stalled,
             Fault::Throttle { .. } => Self::Throttled,
-            Fault::LoseMessage { .. } if fault.as_outage().is_some() => Self::BadLink,
+            Fault::Proxy(_) if fault.as_outage().is_some() => Self::BadLink,
             Fault::Crash { .. }
             | Fault::CrashLoop { .. }
             | Fault::Kill { .. }
@@ -76,6 +76,7 @@ impl Effect {
             | Fault::Late { .. }
             | Fault::Reset { .. }
             | Fault::LoseMessage { .. }
+            | Fault::Proxy(_)
             | Fault::Redeliver { .. } => Self::Message,
         }
     }

@@ -41,7 +41,7 @@ use holdover_events::text::printable_json;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::plan::Plan;
+use crate::plan::{self, Plan, format_2};
 pub use effect::Effect;
 pub use event::Event;
 pub use fault_span::FaultSpan;
@@ -88,6 +88,13 @@ pub struct Trace {
     pub told: Vec<String>,
     /// The plan, if the trace is of a simulated run.
     pub plan: Option<Plan>,
+    /// The format of [plan files](crate::plan::SavedPlan) whose keys `plan` has.
+    #[serde(default = "earliest_plan_format")]
+    pub plan_format: u32,
+}
+
+fn earliest_plan_format() -> u32 {
+    format_2::FORMAT
 }
 
 /// The unit of time in a trace.
@@ -189,7 +196,19 @@ impl Trace {
                 Err(TraceError::Version { file: file.to_owned(), version })
             }
             // Parse the text again, so that an error has a line number.
-            Some(_) => serde_json::from_str(text).map_err(|error| malformed(error.to_string())),
+            Some(_) => {
+                let mut trace: Self =
+                    serde_json::from_str(text).map_err(|error| malformed(error.to_string()))?;
+                if trace.plan_format == format_2::FORMAT {
+                    trace
+                        .plan
+                        .iter_mut()
+                        .try_for_each(format_2::migrate_plan)
+                        .map_err(malformed)?;
+                    trace.plan_format = plan::FORMAT;
+                }
+                Ok(trace)
+            }
         }
     }
 }

@@ -43,6 +43,7 @@ impl Trace {
         Self {
             version: VERSION,
             written_by: env!("CARGO_PKG_VERSION").into(),
+            plan_format: crate::plan::FORMAT,
             system: system.to_owned(),
             clock: Clock::Steps,
             end,

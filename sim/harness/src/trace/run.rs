@@ -113,6 +113,7 @@ impl Trace {
         let mut trace = Self {
             version: VERSION,
             written_by: env!("CARGO_PKG_VERSION").into(),
+            plan_format: crate::plan::FORMAT,
             system: system.name(),
             clock: Clock::Nanoseconds,
             end,

@@ -210,9 +210,6 @@ impl Anchors {
         let site = if is_ambiguous { exact } else { general };
         let so_far =
             self.0.iter().filter(|((.., number), sent)| number <= nth && site.includes(sent));
-        let occurrence = so_far.count() as u64;
-        // An unusual host name or label may not survive the round trip.
-        let anchored = site.trigger(occurrence);
-        (Site::of(&anchored) == Some((site, occurrence))).then_some(anchored)
+        Some(site.trigger(so_far.count() as u64))
     }
 }

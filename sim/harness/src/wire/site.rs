@@ -1,19 +1,15 @@
 //! Sites: the distinct requests and responses that a host sends, without their values.
 //!
-//! A fault that is anchored to a site keeps its place when unrelated traffic is added. `Trigger` is
-//! exhaustive, so a site is a `Trigger::Point` with a reserved name.
+//! A fault that is anchored to a site keeps its place when unrelated traffic is added.
 
 use std::fmt;
 use std::sync::Arc;
 
-use holdover_wire::{ID, SHAPE_HASH_BYTES, SHAPE_MARK};
+use holdover_wire::{ID, SHAPE_MARK};
 
 use super::{Label, Request};
 use crate::evidence::Secrets;
 use crate::fault::Trigger;
-
-const PREFIX: &str = "site: ";
-const REST: &str = "rest of ";
 
 /// A kind of packet from one host to another.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -40,35 +36,27 @@ impl Site {
         }
     }
 
+    #[cfg(test)]
+    pub(crate) fn of_request(from: &str, to: &str, request: &str, shape: Option<&str>) -> Self {
+        let (from, to, request, shape) =
+            (from.into(), to.into(), request.into(), shape.map(Into::into));
+        Self { from, to, request, shape, is_response: false, is_continuation: false }
+    }
+
     /// Returns the site and occurrence of a trigger, if it is anchored.
     pub(crate) fn of(trigger: &Trigger) -> Option<(Self, u64)> {
-        let Trigger::Point { host, name, nth } = trigger else { return None };
-        let name = name.strip_prefix(PREFIX)?;
-        let rest = name.strip_prefix(REST);
-        let (direction, name) = rest.unwrap_or(name).split_once(" to ")?;
-        let is_response = match direction {
-            "request" => false,
-            "response" => true,
-            _ => return None,
+        let Trigger::Site { from, to, request, shape, is_response, is_continuation, nth } =
+            trigger.clone()
+        else {
+            return None;
         };
-        let (to, name) = name.split_once(": ")?;
-        let is_hash =
-            |text: &str| hex::decode(text).is_ok_and(|hash| hash.len() == SHAPE_HASH_BYTES);
-        let (request, shape) = match name.rsplit_once(SHAPE_MARK) {
-            Some((request, shape)) if is_hash(shape) => (request, Some(shape.to_owned())),
-            _ => (name, None),
-        };
-        let (from, to, request) = (host.clone(), to.into(), request.into());
-        let is_continuation = rest.is_some();
-        Some((Self { from, to, request, shape, is_response, is_continuation }, *nth))
+        Some((Self { from, to, request, shape, is_response, is_continuation }, nth))
     }
 
     /// The trigger for an occurrence of this site.
     pub(crate) fn trigger(&self, nth: u64) -> Trigger {
-        let rest = if self.is_continuation { REST } else { "" };
-        let direction = if self.is_response { "response" } else { "request" };
-        let name = format!("{PREFIX}{rest}{direction} to {}: {}", self.to, self.name());
-        Trigger::Point { host: self.from.clone(), name, nth }
+        let Self { from, to, request, shape, is_response, is_continuation } = self.clone();
+        Trigger::Site { from, to, request, shape, is_response, is_continuation, nth }
     }
 
     /// The forms of a packet's request that have this label, if it is the same part. Released plans have older

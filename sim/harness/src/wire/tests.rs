@@ -185,10 +185,13 @@ fn anchors(parts: &[&[u8]]) -> Vec<String> {
     let anchors = Anchors::of(&packets, &Secrets::default());
     let anchor = |(nth, packet): (u64, &SentPacket)| {
         let (from, to) = (packet.from.to_string(), packet.to.to_string());
-        match anchors.anchor(&Trigger::BeforePacket { from, to, nth }) {
-            Trigger::Point { name, nth, .. } => format!("{} {nth}", &name["site: ".len()..]),
-            _ => "-".into(),
-        }
+        let Some((site, nth)) = Site::of(&anchors.anchor(&Trigger::BeforePacket { from, to, nth }))
+        else {
+            return "-".into();
+        };
+        let rest = if site.is_continuation { "rest of " } else { "" };
+        let part = if site.is_response { "response" } else { "request" };
+        format!("{rest}{part} to {}: {} {nth}", site.to, site.name())
     };
     numbered(&packets).map(anchor).collect()
 }
@@ -222,8 +225,7 @@ fn statements_with_one_label_get_different_sites() {
 
 #[test]
 fn a_plan_describes_a_site_with_its_hash() {
-    let name = "site: request to db: UPDATE jobs #01ae04".into();
-    let trigger = Trigger::Point { host: "worker".into(), name, nth: 2 };
+    let trigger = Site::of_request("worker", "db", "UPDATE jobs", Some("01ae04")).trigger(2);
     let fault = Fault::LoseRequest { from: "worker".into(), to: "db".into() };
     let position = Labels::default().position(&PlannedFault { trigger, fault });
     assert_eq!(position.unwrap(), "at `UPDATE jobs #01ae04`");

@@ -8,9 +8,6 @@ use crate::fault::{Fault, PlannedFault, Trigger, words};
 /// Parsing tries every split of the text.
 const BYTES_MAX: usize = 1_000;
 
-/// Marks a trigger that holds the words of its fault, until a run has shown what they refer to.
-const PREFIX: &str = "words: ";
-
 /// The words before a label, whether they mean the response, and whether they mean a later packet.
 const POSITIONS: [(&str, bool, bool); 6] = [
     ("before the response to ", true, false),
@@ -80,21 +77,20 @@ impl WrittenFault {
         parsed.ok_or_else(|| advice(text))
     }
 
-    /// Parses a fault for a plan. Its trigger names no host, so the plan cannot run until it is completed.
+    /// Parses a fault for a plan. The plan cannot run until it is completed.
     pub(crate) fn unresolved(text: &str) -> Result<PlannedFault, String> {
-        let trigger = Trigger::Point { host: String::new(), name: [PREFIX, text].concat(), nth: 1 };
+        let trigger = Trigger::Written { words: text.into() };
         Ok(PlannedFault { trigger, fault: Self::parse(text)?.fault })
     }
 
     /// The fault of a plan, which may be [unresolved](Self::unresolved).
     pub(crate) fn of(PlannedFault { trigger, fault }: &PlannedFault) -> Self {
-        let written = match trigger {
-            Trigger::Point { name, .. } => name.strip_prefix(PREFIX),
-            _ => None,
-        };
-        written
-            .and_then(|text| Self::parse(text).ok())
-            .unwrap_or_else(|| Self { fault: fault.clone(), when: When::Trigger(trigger.clone()) })
+        if let Trigger::Written { words } = trigger
+            && let Ok(Self { when, .. }) = Self::parse(words)
+        {
+            return Self { fault: fault.clone(), when };
+        }
+        Self { fault: fault.clone(), when: When::Trigger(trigger.clone()) }
     }
 }
 
@@ -203,7 +199,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::fault::{FOR_EVER_US, FaultName};
+    use crate::fault::{FOR_EVER_US, FaultKind};
     use crate::random::Seed;
     use crate::wire::{Labels, Site};
 
@@ -227,9 +223,7 @@ mod tests {
                 ("groups", _) => json!([hosts(), hosts(), hosts()]),
                 (_, Value::Array(_)) => hosts(),
                 ("host" | "from" | "to" | "a" | "b", _) => json!(pick(random, &HOSTS)),
-                ("kind", Value::String(kind)) if kind.starts_with("proxy: ") => {
-                    json!(kind.replace("904", &(400 + small % 200).to_string()))
-                }
+                ("kind", data) if *data != "KIND" => return,
                 ("kind" | "point" | "name", _) => json!(pick(random, &["paid", "a (b), c: d"])),
                 ("times", data) if *data == 1 => return,
                 ("by_us", data) if *data == 903 => json!(time_us.cast_signed() - 1_500),
@@ -247,8 +241,8 @@ mod tests {
     #[test]
     fn every_fault_and_trigger_survives_its_description() {
         let (faults, random) = (words::fault_samples(), &mut Seed(1).stream("faults"));
-        let names: BTreeSet<_> = faults.iter().map(FaultName::of).collect();
-        assert_eq!(names, FaultName::all().collect());
+        let kinds: BTreeSet<_> = faults.iter().map(Fault::kind).collect();
+        assert_eq!(kinds, FaultKind::ALL.iter().copied().collect());
         for sample in faults.iter().cycle().take(20 * faults.len()) {
             let fault = varied(sample, random);
             let trigger = varied(&pick(random, &words::trigger_samples()), random);

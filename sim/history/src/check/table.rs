@@ -26,7 +26,7 @@ pub struct Setup {
     /// Whether clients are read back, or keys or files are read.
     pub has_state: bool,
     pub has_inspections: bool,
-    /// The check of the ids that its own servers receive, unless its plan is of an earlier release.
+    /// The check of the ids that its own servers receive.
     pub ids: Option<Ids>,
     /// Whether some client's failed writes are sent again.
     pub has_retries: bool,

@@ -130,6 +130,5 @@ fn reads_take_no_number_from_requests_or_jobs() {
     let numbers = |kind: Rivals| -> Vec<_> {
         kind.numbered(&run, 2).into_iter().map(|(number, _)| number).collect()
     };
-    assert_eq!([Rivals::Requests, Rivals::Reads].map(numbers), [[1, 2], [10_001, 10_002]]);
-    assert_eq!(Rivals::with_number(3, 2), Rivals::Jobs(JobStart::Statement));
+    assert_eq!([Rivals::Requests, Rivals::Reads].map(numbers), [[1, 2], [1, 2]]);
 }

@@ -12,27 +12,16 @@ use super::table::Table;
 use crate::history::History;
 use crate::text::group;
 
-/// What becomes of the tables whose rows depend on the order of racing clients.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub enum RacingTables {
-    /// They are compared as far as fault-free runs agree.
-    #[default]
-    Compared,
-    /// For the plans of earlier releases. A further table can cause readings and waits, which change a digest.
-    LeftOut,
-}
-
 /// The tables that fault-free runs have.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Layout {
     pub(crate) compared: BTreeMap<TableId, TableLayout>,
-    racing_tables: RacingTables,
     racing: BTreeMap<TableId, Racing>,
     links: Vec<Link>,
 }
 
 impl Layout {
-    pub(crate) fn learn(runs: &[Arc<History>], racing_tables: RacingTables) -> Self {
+    pub(crate) fn learn(runs: &[Arc<History>]) -> Self {
         let read: Vec<_> = runs.iter().filter_map(|run| tables_by_id(run)).collect();
         // One run does not show what varies.
         if read.len() < 2 {
@@ -43,15 +32,13 @@ impl Layout {
         let ids: BTreeSet<_> = read.iter().flat_map(BTreeMap::keys).collect();
         let first = runs.iter().find(|run| run.tables.is_some());
         let (keys, sent) = first.map(|run| (run.keys(), run.sent_words())).unwrap_or_default();
-        let mut layout = Self { racing_tables, ..Self::default() };
+        let mut layout = Self::default();
         for id in ids {
             let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();
             let Some(tables) = tables else { continue };
             if let Some(table) = TableLayout::learn(&tables, &keys, noise) {
                 layout.compared.insert(id.clone(), table);
-            } else if racing_tables == RacingTables::Compared
-                && let Some((table, racing)) = Racing::learn(&tables, &keys, &sent, noise)
-            {
+            } else if let Some((table, racing)) = Racing::learn(&tables, &keys, &sent, noise) {
                 layout.compared.insert(id.clone(), table);
                 layout.racing.insert(id.clone(), racing);
             }
@@ -76,7 +63,7 @@ impl Layout {
 
     /// Leaves out what varies among further runs, which have other rows than those that it was learned from.
     pub(crate) fn narrow(&mut self, runs: &[Arc<History>]) {
-        let learned = Self::learn(runs, self.racing_tables);
+        let learned = Self::learn(runs);
         self.links.retain(|link| learned.links.contains(link));
         self.compared.retain(|id, table| {
             let Some(other) = learned.compared.get(id) else { return false };

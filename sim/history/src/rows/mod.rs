@@ -19,7 +19,6 @@ pub(crate) mod write;
 
 pub use difference::{Fields, RowDifference, TableDifference};
 pub(crate) use difference::{has_grown_by, may_have_id_in, value_in};
-pub use layout::RacingTables;
 pub use mask::TableId;
 pub use table::{Column, Extent, ROWS_MAX, Row, Table, Tables, date_of, names_table, suggests_log};
 pub use teardown::teardown_ns;

@@ -23,7 +23,7 @@ const GRACE_SECONDS: u32 = 2;
 pub(super) fn fork_per_connection(port: u16) -> nix::Result<()> {
     // SAFETY: the supervisor answers this call, and maps the pages that its other handlers need.
     let adopted = unsafe { libc::syscall(SYS_ADOPT, libc::getauxval(libc::AT_SYSINFO_EHDR)) };
-    let has_long_startups = Errno::result(adopted)? != 0;
+    let has_boot_seed = Errno::result(adopted)? != 0;
     set_signals(libc::SIG_IGN);
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).map_err(|_| Errno::last())?;
     loop {
@@ -31,15 +31,15 @@ pub(super) fn fork_per_connection(port: u16) -> nix::Result<()> {
             && fork()?.is_child()
         {
             drop(listener);
-            return attach(stream, has_long_startups);
+            return attach(stream, has_boot_seed);
         }
     }
 }
 
 /// Forks the program's process, in which this returns, and a second relay process.
-fn attach(stream: TcpStream, has_long_startups: bool) -> nix::Result<()> {
+fn attach(stream: TcpStream, has_boot_seed: bool) -> nix::Result<()> {
     let ((stdin, requests), (responses, stdout)) = (unistd::pipe()?, unistd::pipe()?);
-    let forked = if has_long_startups { start_server(&stdin, &stdout) } else { fork() };
+    let forked = if has_boot_seed { start_server(&stdin, &stdout) } else { fork() };
     let ForkResult::Parent { child: program } = forked? else {
         set_signals(libc::SIG_DFL);
         unistd::setpgid(Pid::this(), Pid::this())?;

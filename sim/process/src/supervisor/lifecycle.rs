@@ -50,7 +50,7 @@ impl Supervisor {
         } else {
             self.spawn_main(kernel.is_upgraded())?;
         }
-        let is_long = kernel.has_long_startups() && !self.is_closure;
+        let is_long = kernel.boot_seed().is_some() && !self.is_closure;
         let stage = if !is_seeded {
             Stage::Unseeded
         } else if is_long && !self.serves_stdio {

@@ -17,7 +17,7 @@ pub(super) fn handle(call: &mut Call<'_>) -> Option<Outcome> {
         SYS_ADOPT => {
             call.effect = Effect::Local;
             clock::install(&mut call.thread.tracee, call.arguments[0])
-                .map(|_| Step::Return(call.kernel.has_long_startups().into()))
+                .map(|_| Step::Return(call.kernel.boot_seed().is_some().into()))
         }
         SYS_START_SERVER => Ok(await_server(call)),
         SYS_REQUEST if call.is_ahead() => Ok(Step::CatchUp),

@@ -49,9 +49,6 @@ pub enum Provider {
 #[doc(hidden)]
 pub struct Definition {
     pub provider: Provider,
-    /// Whether it has the fields, events and timing that were added after its first release. They change a run's
-    /// packets, so earlier plans run without them.
-    pub is_current: bool,
     pub webhooks: Option<Webhooks>,
     pub routes: Vec<Route>,
     pub idempotency: Option<Idempotency>,
@@ -130,7 +127,7 @@ impl Api {
         Self {
             service: match definition.provider {
                 Provider::Generic => None,
-                Provider::Stripe => Some(provider::stripe(definition.is_current)),
+                Provider::Stripe => Some(provider::stripe()),
             },
             failing: BTreeSet::new(),
             notices: definition.notices(),
@@ -346,9 +343,7 @@ impl Api {
         }
         for body in call.webhooks(&object) {
             let mut event = WebhookEvent::of_route(self.store.transient().number, body);
-            if self.definition.is_current {
-                event.stamp(now.unix_s, now.since_start);
-            }
+            event.stamp(now.unix_s, now.since_start);
             self.events.push(event);
         }
         if let Some(path) = &write.object {

@@ -8,7 +8,7 @@ use super::tools::{Tool, ToolForm};
 use crate::message::Response;
 use crate::words;
 
-pub(super) fn read(body: &Value, is_current: bool) -> Prompt {
+pub(super) fn read(body: &Value) -> Prompt {
     let format = body["output_config"].get("format").unwrap_or(&body["output_format"]);
     let mut prompt = Prompt {
         entries: items(&body["messages"]).flat_map(entries).collect(),
@@ -21,10 +21,8 @@ pub(super) fn read(body: &Value, is_current: bool) -> Prompt {
     for definition in items(&body["tools"]) {
         let tool = if definition["input_schema"].is_object() {
             Tool::read(definition, "input_schema")
-        } else if is_current {
-            Tool::memory(definition)
         } else {
-            None
+            Tool::memory(definition)
         };
         prompt.offer(definition, tool);
     }
@@ -69,10 +67,8 @@ pub(super) fn write(body: &Value, output: &Output) -> Response {
         "stop_sequence": null,
         "usage": { "input_tokens": input_tokens, "output_tokens": output_tokens },
     });
-    if output.has_usage_details {
-        message["usage"]["cache_creation_input_tokens"] = 0.into();
-        message["usage"]["cache_read_input_tokens"] = 0.into();
-    }
+    message["usage"]["cache_creation_input_tokens"] = 0.into();
+    message["usage"]["cache_read_input_tokens"] = 0.into();
     if body["stream"] == true { stream(&events(&message)) } else { Response::of(200, &message) }
 }
 

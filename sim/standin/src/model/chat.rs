@@ -70,13 +70,11 @@ fn usage(body: &Value, output: &Output) -> Value {
         "completion_tokens": completion,
         "total_tokens": prompt + completion,
     });
-    if output.has_usage_details {
-        usage["prompt_tokens_details"] =
-            json!({ "audio_tokens": 0, "cached_tokens": 0, "cache_write_tokens": 0 });
-        usage["completion_tokens_details"] = json!({
-            "accepted_prediction_tokens": 0, "audio_tokens": 0, "reasoning_tokens": 0, "rejected_prediction_tokens": 0,
-        });
-    }
+    usage["prompt_tokens_details"] =
+        json!({ "audio_tokens": 0, "cached_tokens": 0, "cache_write_tokens": 0 });
+    usage["completion_tokens_details"] = json!({
+        "accepted_prediction_tokens": 0, "audio_tokens": 0, "reasoning_tokens": 0, "rejected_prediction_tokens": 0,
+    });
     usage
 }
 

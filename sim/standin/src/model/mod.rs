@@ -111,7 +111,6 @@ impl Model {
     /// Only the end of the path counts, because each gateway has a prefix of its own.
     fn respond(&mut self, input: &Input<'_>, unix_s: i64) -> Option<Response> {
         let body = &input.body;
-        let is_current = self.definition.is_current;
         let end = [input.segment_from_end(1), input.segment_from_end(0)];
         match (&*input.request.method, end) {
             ("POST", ["chat", "completions"]) if !body["messages"].is_array() => {
@@ -126,30 +125,28 @@ impl Model {
                 Some(chat::write_plain(body, &output, unix_s))
             }
             ("POST", [_, "messages"]) if body["messages"].is_array() => {
-                let output = self.complete(anthropic::read(body, is_current));
+                let output = self.complete(anthropic::read(body));
                 Some(anthropic::write(body, &output))
             }
             ("POST", [_, "responses"]) => {
-                let prompt = responses::read(body, &self.responses, &self.items, is_current);
+                let prompt = responses::read(body, &self.responses, &self.items);
                 let entries = prompt.entries.clone();
                 let output = self.complete(prompt);
                 Some(self.responses.write(body, entries, &output, unix_s))
             }
             ("GET", ["responses", id]) => self.responses.get(id),
-            _ => services::respond(input, &mut self.ids, unix_s, is_current)
-                .map(|body| Response::of(200, &body)),
+            _ => {
+                services::respond(input, &mut self.ids, unix_s).map(|body| Response::of(200, &body))
+            }
         }
     }
 
     fn complete(&mut self, mut prompt: Prompt) -> Output {
         prompt.restore_calls(&self.items);
-        if self.definition.is_current {
-            prompt.schemas().for_each(described_keywords::restore);
-        }
+        prompt.schemas().for_each(described_keywords::restore);
         let index = policy::fitting_reply(&prompt, &self.replies);
         let reply = index.map(|index| &self.replies[index]);
-        let mut output = policy::choose(&prompt, reply, self.replies.is_empty(), &mut self.ids);
-        output.has_usage_details = self.definition.is_current;
+        let output = policy::choose(&prompt, reply, self.replies.is_empty(), &mut self.ids);
         self.notices.append(&mut prompt.uncallable);
         self.notices.extend(
             index.map(|index| NoticeKind::Seen(List::Replies).about((index + 1).to_string())),

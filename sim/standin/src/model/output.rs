@@ -19,8 +19,6 @@ pub(super) struct Output {
     pub(super) id: String,
     pub(super) text: Option<String>,
     pub(super) calls: Vec<ToolCall>,
-    /// Whether its usage also counts cached and other special tokens.
-    pub(super) has_usage_details: bool,
 }
 
 impl Output {

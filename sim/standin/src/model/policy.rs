@@ -53,7 +53,7 @@ pub(super) fn choose(
         text.take_if(|text| prompt.has_failure() && !is_json(text) && !failure::is_reported(text));
         text.get_or_insert_with(|| own_answer(prompt, &user_text, &ids.word()));
     }
-    Output { id: ids.word(), text, calls, has_usage_details: false }
+    Output { id: ids.word(), text, calls }
 }
 
 fn fits(reply: &ModelReply, prompt: &Prompt, user_text: &str) -> bool {

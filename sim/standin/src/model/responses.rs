@@ -22,12 +22,7 @@ fn conversation(body: &Value) -> Option<&str> {
 }
 
 /// An unknown id has no history, because it may come from prepared data.
-pub(super) fn read(
-    body: &Value,
-    stored: &Stored,
-    issued: &BTreeMap<String, Entry>,
-    is_current: bool,
-) -> Prompt {
+pub(super) fn read(body: &Value, stored: &Stored, issued: &BTreeMap<String, Entry>) -> Prompt {
     let previous = body["previous_response_id"].as_str().or(conversation(body));
     let mut entries = previous.and_then(|id| stored.entries.get(id)).cloned().unwrap_or_default();
     entries.extend(body["input"].as_str().map(|text| Entry::User(text.into())));
@@ -43,14 +38,12 @@ pub(super) fn read(
     let read_tool = |definition: &Value| {
         if definition["type"] == "function" {
             Tool::read(definition, "parameters")
-        } else if is_current {
-            Tool::custom(definition)
         } else {
-            None
+            Tool::custom(definition)
         }
     };
     for definition in items(&body["tools"]) {
-        if definition["type"] != "namespace" || !is_current {
+        if definition["type"] != "namespace" {
             prompt.offer(definition, read_tool(definition));
             continue;
         }

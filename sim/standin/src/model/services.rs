@@ -18,12 +18,7 @@ const INPUTS_MAX: usize = 2_048;
 const MODERATION_CATEGORIES: &str = "harassment harassment/threatening hate hate/threatening illicit illicit/violent \
     self-harm self-harm/instructions self-harm/intent sexual sexual/minors violence violence/graphic";
 
-pub(super) fn respond(
-    input: &Input<'_>,
-    ids: &mut Ids,
-    unix_s: i64,
-    is_current: bool,
-) -> Option<Value> {
+pub(super) fn respond(input: &Input<'_>, ids: &mut Ids, unix_s: i64) -> Option<Value> {
     let body = &input.body;
     let end = [input.segment_from_end(1), input.segment_from_end(0)];
     Some(match (&*input.request.method, end) {
@@ -34,12 +29,10 @@ pub(super) fn respond(
         ("POST", ["traces", "ingest"]) => json!({}),
         ("POST", [_, "moderations"]) => {
             let mut result = json!({ "flagged": false, "categories": {}, "category_scores": {} });
-            if is_current {
-                for category in MODERATION_CATEGORIES.split_whitespace() {
-                    result["categories"][category] = false.into();
-                    result["category_scores"][category] = 0.0.into();
-                    result["category_applied_input_types"][category] = json!(["text"]);
-                }
+            for category in MODERATION_CATEGORIES.split_whitespace() {
+                result["categories"][category] = false.into();
+                result["category_scores"][category] = 0.0.into();
+                result["category_applied_input_types"][category] = json!(["text"]);
             }
             let results = vec![result; inputs(body).len()];
             json!({ "id": format!("modr-{}", ids.word()), "model": "stand-in", "results": results })

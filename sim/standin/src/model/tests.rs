@@ -14,7 +14,7 @@ struct Provider(Model, Api);
 
 impl Provider {
     fn new(replies: Vec<ModelReply>, routes: Vec<Route>) -> Self {
-        let definition = Arc::new(Definition { routes, is_current: true, ..Definition::default() });
+        let definition = Arc::new(Definition { routes, ..Definition::default() });
         Self(Model::new(Arc::clone(&definition), replies, 1), Api::new("model", definition))
     }
 

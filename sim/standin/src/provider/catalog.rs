@@ -81,11 +81,8 @@ pub(super) struct Kind {
     pub(super) nulls: String,
     /// The fields that hooks supply.
     computed: String,
-    /// The dotted paths of further null fields, and further defaults, which only a current stand-in has.
-    pub(super) current_nulls: String,
-    pub(super) current_defaults: Map<String, Value>,
-    /// Whether only a current stand-in has the kind.
-    pub(super) is_current: bool,
+    /// The dotted paths of further null fields. An object has one only if it has the parent.
+    pub(super) nested_nulls: String,
     /// The fields of an object that was made before the run. Without them, an unknown id is an error.
     pub(super) presumed: Option<Value>,
     /// The fields that a response has only if they are expanded.

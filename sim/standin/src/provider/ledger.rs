@@ -28,8 +28,6 @@ pub(super) struct Ledger {
     pub(super) made: u64,
     /// The version of the API that a client has named last. Events have it.
     pub(super) version: Option<String>,
-    /// See [`Definition::is_current`](crate::Definition::is_current).
-    pub(super) is_current: bool,
     /// The paths of the objects on whose pages a buyer has paid, until they are taken.
     pub(super) payments: Vec<String>,
 }
@@ -39,10 +37,6 @@ fn key(account: &str, id: &str) -> Key {
 }
 
 impl Ledger {
-    pub(super) fn new(is_current: bool) -> Self {
-        Self { is_current, ..Self::default() }
-    }
-
     pub(super) fn get(&self, account: &str, id: &str) -> Option<&Value> {
         self.objects.get(&key(account, id))
     }

@@ -26,8 +26,8 @@ pub(crate) use coverage::Stake;
 pub(crate) use service::{Outcome, Service};
 
 /// Stripe, without any object.
-pub(crate) fn stripe(is_current: bool) -> Service {
-    Service::new(&stripe::CATALOG, stripe::hook, is_current)
+pub(crate) fn stripe() -> Service {
+    Service::new(&stripe::CATALOG, stripe::hook)
 }
 
 /// The types of the events that Stripe's stand-in can send.

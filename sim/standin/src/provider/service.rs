@@ -59,23 +59,17 @@ pub(crate) struct Outcome {
 }
 
 impl Service {
-    pub(super) fn new(
-        catalog: &'static Catalog,
-        hook: fn(&str) -> Option<Hook>,
-        is_current: bool,
-    ) -> Self {
-        Self { catalog, hook, ledger: Ledger::new(is_current) }
+    pub(super) fn new(catalog: &'static Catalog, hook: fn(&str) -> Option<Hook>) -> Self {
+        Self { catalog, hook, ledger: Ledger::default() }
     }
 
     pub(crate) fn endpoint(&self, input: &Input<'_>) -> Option<&'static Endpoint> {
-        let endpoint = self.catalog.endpoint(&input.request.method, &input.segments)?;
-        (self.ledger.is_current || !self.catalog.kinds[&endpoint.kind].is_current)
-            .then_some(endpoint)
+        self.catalog.endpoint(&input.request.method, &input.segments)
     }
 
     /// Whether a write to a path without an endpoint is known to move no money.
     pub(crate) fn is_repeatable(&self, path: &str) -> bool {
-        self.ledger.is_current && is_among(path, &self.catalog.repeatable)
+        is_among(path, &self.catalog.repeatable)
     }
 
     pub(crate) fn take_payments(&mut self) -> Vec<String> {
@@ -134,7 +128,7 @@ impl Service {
         ignored.names.extend(work.progress.ignored.map(Into::into));
         // The real provider may charge for what was ignored.
         work.progress.is_effect |=
-            ignored.has_unknown && endpoint.parameters.stake == Stake::Payment && work.is_current();
+            ignored.has_unknown && endpoint.parameters.stake == Stake::Payment;
         let stage = result.as_ref().err().map(|refusal| refusal.stage);
         let progress = work.finish(matches!(stage, None | Some(Stage::Attempted)));
         let mut response = match &result {

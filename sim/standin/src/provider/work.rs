@@ -66,10 +66,6 @@ impl Work<'_> {
         &self.catalog.kinds[name]
     }
 
-    pub(super) fn is_current(&self) -> bool {
-        self.ledger.is_current
-    }
-
     pub(super) fn version(&self) -> &str {
         self.ledger.version.as_ref().unwrap_or(&self.catalog.version)
     }
@@ -144,32 +140,13 @@ impl Work<'_> {
     pub(super) fn blank(&self, name: &str, id: &str, fields: &Value) -> Value {
         let kind = self.kind(name);
         let mut defaults = kind.defaults.clone();
-        if self.is_current() {
-            defaults.extend(kind.current_defaults.clone());
-        }
         defaults.extend(kind.nulls.split_whitespace().map(|name| (name.into(), Value::Null)));
         defaults.extend([("id".into(), "${id}".into()), ("object".into(), name.into())]);
         let variables = json!({ "id": id, "now": self.now.unix_s });
         let mut object = template::render(&defaults.into(), &variables);
         apply(kind, &mut object, fields);
-        self.add_nulls(kind, &mut object);
+        add_nulls(kind, &mut object);
         object
-    }
-
-    /// Adds the fields that an SDK expects in each nested object that is present.
-    fn add_nulls(&self, kind: &Kind, object: &mut Value) {
-        if !self.is_current() {
-            return;
-        }
-        for path in kind.current_nulls.split_whitespace() {
-            let mut keys = path.split('.');
-            let name = keys.next_back().unwrap_or(path);
-            if let Some(Value::Object(parent)) =
-                keys.try_fold(&mut *object, |parent, key| parent.get_mut(key))
-            {
-                parent.entry(name).or_insert(Value::Null);
-            }
-        }
     }
 
     pub(super) fn create(&mut self, kind: &str, fields: &Value) -> Value {
@@ -209,7 +186,7 @@ impl Work<'_> {
         let mut current = self.get(&object["id"]);
         if let Some(kind) = self.catalog.kinds.get(text(&current["object"])) {
             apply(kind, &mut current, fields);
-            self.add_nulls(kind, &mut current);
+            add_nulls(kind, &mut current);
             self.put(&current);
         }
         current
@@ -334,4 +311,17 @@ fn differences(before: &Value, after: &Value) -> Map<String, Value> {
         }
     }
     previous
+}
+
+/// Adds the fields that an SDK expects in each nested object that is present.
+fn add_nulls(kind: &Kind, object: &mut Value) {
+    for path in kind.nested_nulls.split_whitespace() {
+        let mut keys = path.split('.');
+        let name = keys.next_back().unwrap_or(path);
+        if let Some(Value::Object(parent)) =
+            keys.try_fold(&mut *object, |parent, key| parent.get_mut(key))
+        {
+            parent.entry(name).or_insert(Value::Null);
+        }
+    }
 }

@@ -61,11 +61,6 @@ impl Mailbox {
         Self { definition, messages: 0, inbox: catcher::Inbox::default() }
     }
 
-    /// Whether tests can read it over HTTP. The plans of earlier releases had those connections refused.
-    pub fn has_http_api(&self) -> bool {
-        self.definition.is_current
-    }
-
     /// Answers as Mailpit, MailHog or MailDev would.
     pub fn answer(&mut self, request: &Request) -> Response {
         catcher::answer(&mut self.inbox, request)

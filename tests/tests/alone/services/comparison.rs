@@ -128,24 +128,23 @@ fn the_rows_of_racing_clients_in_a_postgres_preset_are_compared() {
 }
 
 #[test]
-fn a_saved_plan_replays_with_the_defaults_of_its_release() {
+fn a_saved_plan_gets_the_comparison_that_its_release_lacked() {
     if is_skipped() {
         return;
     }
     let shop = AnySystem::from(redis_shop("INCRBY"));
-    let assert_replays = |saved: SavedPlan| {
-        let saved = SavedPlan::from_toml("plan", &saved.to_toml()).unwrap();
-        let shown = replay(&shop, saved).unwrap();
-        let report = terminal::replay(&shop, &shown, Some("plan".as_ref()), Page::default());
-        assert!(report.contains("same digest, same verdict"), "{report}");
-        assert!(report.contains("INCRBY => a number"), "the report repeats the same run: {report}");
-    };
     let Shown { saved, run, .. } = with_lost_response(redis_shop("INCRBY"), "INCRBY total");
-    assert_replays(save(&shop, &saved.plan, run.finding.as_ref(), run.digest));
+    let failure = save(&shop, &saved.plan, run.finding.as_ref(), run.digest);
+    let shown = replay(&shop, SavedPlan::from_toml("plan", &failure.to_toml()).unwrap()).unwrap();
+    let report = terminal::replay(&shop, &shown, Some("plan".as_ref()), Page::default());
+    assert!(report.contains("same digest, same verdict"), "{report}");
+    assert!(report.contains("INCRBY => a number"), "the report repeats the same run: {report}");
 
-    // Version 0.1.5 read no preset, and its plans have no note about that.
-    let unread = redis_shop("INCRBY").database(Database::redis("db").ignore("*"));
-    let digest = holdover::run::run(&unread.into(), &saved.plan).unwrap().digest;
-    assert_ne!(digest, run.digest);
-    assert_replays(SavedPlan::new("shop", "", saved.plan, "none", String::new(), digest));
+    // Version 0.1.5 read no preset, so this plan passed there.
+    let passed = SavedPlan::new("shop", "", saved.plan, "none", "", [0; 32]).to_toml();
+    let old = passed.replace("format = 3", "format = 2").replace("plan_sha256", "#");
+    assert_eq!(
+        replay(&shop, SavedPlan::from_toml("plan", &old).unwrap()).unwrap().found(),
+        "same-data"
+    );
 }

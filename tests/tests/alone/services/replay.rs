@@ -83,7 +83,7 @@ fn a_changed_executable_is_reported_until_the_plan_is_updated() {
     assert!(replayed[0].update(&sweep.system).unwrap());
     assert!(!terminal::corpus(&sweep.replay_corpus().unwrap()).contains(WARNING));
 
-    let without_hashes = SavedPlan { told: String::new(), ..saved };
+    let without_hashes = SavedPlan::new("job", "", saved.plan, "none", "", [0; 32]);
     assert!(replay(&sweep.system, without_hashes).unwrap().saved.changed_programs().is_empty());
 }
 
@@ -96,9 +96,9 @@ fn a_plan_from_another_architecture_may_have_another_digest() {
     let sweep = system("job", |world| world.program_client("a", Program::new("false"))).sweep();
     let mut saved = Shown::of_seed(&sweep, Seed(0)).saved;
     assert_eq!(saved.program_warning(), None);
-    saved.told = saved.told.replace(std::env::consts::ARCH, "riscv64");
     saved.expected.digest = "0".repeat(64);
-    saved.save(directory.path()).unwrap();
+    let text = saved.to_toml().replace(std::env::consts::ARCH, "riscv64");
+    fs::write(directory.path().join("plan.toml"), text).unwrap();
 
     let report = terminal::corpus(&sweep.corpus(directory.path()).replay_corpus().unwrap());
     assert!(report.contains("the plan was saved on riscv64"), "{report}");

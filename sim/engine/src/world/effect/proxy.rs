@@ -1,7 +1,7 @@
 //! Arming proxy faults, and sending the packets of the [proxies](crate::world::proxy).
 
 use super::{Cause, Core, ScheduledEvent};
-use crate::fault::{Fault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::fault::{Fault, FaultKind, ProxyFault, ProxyFaultKind, Trigger};
 use crate::kernel::packet::Packet;
 use crate::world::proxy::{DRAIN_NS, Flow, Output, RECONNECT_NS};
 use crate::world::{RunEnd, Sight};
@@ -9,8 +9,8 @@ use crate::world::{RunEnd, Sight};
 impl Core {
     /// Places a proxy on the link of a fault that needs one.
     pub(in crate::world) fn install_proxy_for(&mut self, fault: &Fault) {
-        let Some(ProxyFault { from, to, kind }) = fault.as_proxy() else { return };
-        let link = (self.host_of(&from), self.host_of(&to));
+        let Fault::Proxy(ProxyFault { from, to, kind }) = fault else { return };
+        let (link, kind) = ((self.host_of(from), self.host_of(to)), *kind);
         if let ProxyFaultKind::Outage(_) = kind {
             self.network.proxies.outages.watch(link);
         }
@@ -30,7 +30,7 @@ impl Core {
             // The stand-in sees the first strike, and the harness stages the second. Neither needs a proxy.
         } else if let ProxyFaultKind::Outage(outage) = fault.kind {
             self.network.proxies.outages.begin(self.faults.next_id(), link, outage);
-        } else if let ProxyFaultKind::Race(_) = fault.kind {
+        } else if fault.kind.kind() == FaultKind::Race {
             let is_from_client = self.hosts[link.0].client.is_some();
             self.begin_hold(
                 fault.held_write(is_from_client, self.hosts[link.1].lifecycle.is_built_in),

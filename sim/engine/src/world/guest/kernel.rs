@@ -83,12 +83,6 @@ impl Kernel {
         self.core.borrow().guest_settings.boot_seed
     }
 
-    /// Whether the world has a boot seed, and `World::use_long_startups` was called.
-    pub fn has_long_startups(&self) -> bool {
-        let settings = &self.core.borrow().guest_settings;
-        settings.has_long_startups && settings.boot_seed.is_some()
-    }
-
     /// Whether `World::set_boot_seed_of` was called for this host.
     pub fn has_own_boot_seed(&self) -> bool {
         self.core.borrow().guest_settings.own_boot_seeds.contains_key(&self.host)

@@ -203,13 +203,6 @@ impl World {
         self.core.borrow_mut().guest_settings.boot_seed = Some(seed);
     }
 
-    /// Lets each program's start-up last until it talks to another host, so that a boot image also
-    /// covers listening, forking workers and writing temporary files. It matters only with
-    /// `System::shared_boots`, and then changes the runs of saved plans. System files do this by default.
-    pub fn use_long_startups(&mut self) {
-        self.core.borrow_mut().guest_settings.has_long_startups = true;
-    }
-
     /// Makes one program draw the random values of its start-ups from `seed` instead of the boot seed.
     #[doc(hidden)]
     pub fn set_boot_seed_of(&mut self, name: &str, seed: Seed) {

@@ -13,7 +13,6 @@ pub(in crate::world) struct Settings {
     pub(in crate::world) boot_seed: Option<Seed>,
     /// The seeds that replace it for the random values of single hosts.
     pub(super) own_boot_seeds: BTreeMap<usize, Seed>,
-    pub(super) has_long_startups: bool,
     /// The end of the latest skip.
     pub(in crate::world) skipped_to_ns: Option<u64>,
     /// Set if the starts of programs are aligned.

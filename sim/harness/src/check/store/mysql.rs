@@ -42,9 +42,6 @@ const SETTINGS: [&str; 2] = [
     "START TRANSACTION WITH CONSISTENT SNAPSHOT",
 ];
 
-const REPLICAS: &str = "SELECT 1 FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' \
-    OR command LIKE 'Slave%'";
-
 /// Whether the server is a replica, as MariaDB and MySQL name those threads, and whether it has one.
 const REPLICATION: &str = "SELECT max(command LIKE 'Slave%' OR user = 'system user' AND command = 'Connect'), \
     max(command LIKE 'Binlog Dump%') FROM information_schema.processlist";
@@ -59,25 +56,21 @@ const FOREIGN_KEYS: &str = "SELECT concat(table_schema, '.', table_name), column
     AND table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') ORDER BY 1, 2, 3";
 
 /// See [`listed_tables`]. The server's estimate of a table's rows spares reading a large one.
-fn catalogue(type_condition: &str) -> String {
-    format!(
-        "SELECT concat('`', replace(table_schema, '`', '``'), '`.`', \
+const CATALOGUE: &str = "SELECT concat('`', replace(table_schema, '`', '``'), '`.`', \
     replace(table_name, '`', '``'), '`'), concat(table_schema, '.', table_name), table_name, table_rows > 20000, \
     column_name, column_key = 'PRI', extra LIKE '%auto_increment%', '', \
     data_type IN ('date', 'time', 'datetime', 'timestamp') \
     FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name) \
-    WHERE table_type {type_condition} \
+    WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') \
     AND columns.table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
     AND tables.table_schema NOT IN ('information_schema', 'mysql', 'performance_schema', 'sys') \
-    ORDER BY 1, ordinal_position"
-    )
-}
+    ORDER BY 1, ordinal_position";
 
 pub(super) struct MySql;
 
 impl Store for MySql {
     fn tables<'a>(&'a self, source: &'a Source) -> Read<'a> {
-        Box::pin(async { tables(source).await.map_err(|unread| source.as_released(unread)) })
+        Box::pin(tables(source))
     }
 }
 
@@ -121,14 +114,11 @@ impl Session {
         let mut session = Self { stream, next_sequence: 0 };
         let nonce = nonce_of(&session.receive().await?).ok_or_else(malformed)?;
         let proof = proof(NATIVE_PLUGIN, &login.password, &nonce)?;
-        let mut capabilities = CAPABILITIES;
+        let capabilities = CAPABILITIES | CLIENT_PLUGIN_AUTH;
         let mut account = format!("{user}\0").into_bytes();
         account.push(u8::try_from(proof.len()).expect("a proof is one hash"));
         account.extend(proof);
-        if source.database.reads_all {
-            capabilities |= CLIENT_PLUGIN_AUTH;
-            account.extend(NATIVE_PLUGIN.bytes().chain([0]));
-        }
+        account.extend(NATIVE_PLUGIN.bytes().chain([0]));
         let size = 0_u32.to_le_bytes();
         let response = [&capabilities.to_le_bytes()[..], &size, &[UTF8MB4], &[0; 23], &account];
         session.send(1, &response.concat()).await?;
@@ -162,10 +152,6 @@ impl Session {
 
     /// Fails unless the server's own rows are to be read.
     async fn check_replication(&mut self, source: &Source) -> Result<(), Unread> {
-        if !source.database.reads_all {
-            let is_alone = self.query(REPLICAS).await?.is_empty();
-            return if is_alone { Ok(()) } else { Err(Unread::Replicated) };
-        }
         let flags = self.query(REPLICATION).await?.concat();
         let flags = <[_; 2]>::try_from(flags).map_err(|_| malformed())?;
         match flags.map(|flag| flag.as_deref() == Some("1")) {
@@ -180,10 +166,7 @@ impl Session {
     }
 
     async fn list(&mut self, source: &Source) -> Result<Vec<Listed>, Unread> {
-        if !source.database.reads_all {
-            return listed_tables(&source.role(), self.query(&catalogue("= 'BASE TABLE'")).await?);
-        }
-        let columns = self.query(&catalogue("IN ('BASE TABLE', 'SYSTEM VERSIONED')")).await?;
+        let columns = self.query(CATALOGUE).await?;
         let mut listed = listed_tables(&source.role(), columns)?;
         for key in self.query(FOREIGN_KEYS).await? {
             if let [Some(path), Some(name), parent] = &key[..]

@@ -56,10 +56,10 @@ const FORBIDDEN: &str = "SELECT oid::regclass FROM pg_class WHERE relkind IN ('r
     (row_security_active(oid) OR NOT has_table_privilege(oid, 'SELECT') OR NOT has_schema_privilege(relnamespace, 'USAGE'))";
 
 /// See [`listed_tables`]. Each partition would repeat its parent's rows.
-fn catalogue(is_own: &str, size: &str, bytes_max: u32) -> String {
+fn catalogue(bytes_max: u32) -> String {
     format!(
         "SELECT c.oid::regclass, concat_ws('.', current_database(), nspname, relname), \
-    concat_ws('.', nullif(nspname, 'public'), relname), {size} > {bytes_max}, attname, \
+    concat_ws('.', nullif(nspname, 'public'), relname), {TOTAL_SIZE} > {bytes_max}, attname, \
     EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p' AND attnum = ANY (conkey)), \
     attidentity <> '' OR atthasdef AND EXISTS (SELECT FROM pg_attrdef WHERE adrelid = c.oid AND adnum = attnum \
         AND pg_get_expr(adbin, adrelid) LIKE 'nextval(%'), \
@@ -68,7 +68,7 @@ fn catalogue(is_own: &str, size: &str, bytes_max: u32) -> String {
     atttypid = ANY ('{{date,time,timetz,timestamp,timestamptz}}'::regtype[]) \
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace \
     JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped \
-    WHERE {is_own} AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't' \
+    WHERE {IS_OWN} AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't' \
     ORDER BY nspname, relname, attnum"
     )
 }
@@ -94,9 +94,6 @@ async fn tables(source: &Source) -> Result<Vec<Table>, Unread> {
     let results = session.query(SERVER).await?;
     let [facts, databases] = &results[..] else { return Err(malformed()) };
     if is_set(facts, 0) {
-        if !source.database.reads_all {
-            return Err(Unread::Replicated);
-        }
         let replication = session.query(REPLICATION).await?.concat();
         if is_set(&replication, 0) {
             return Err(Unread::Replica);
@@ -133,7 +130,7 @@ impl Session {
         let mut session = Self(BufReader::new(TcpStream::connect(&*source.address()).await?));
         let options = format!("user\0{user}\0database\0{database}\0client_encoding\0UTF8\0\0");
         session.send(b"", &[&PROTOCOL_3.to_be_bytes()[..], options.as_bytes()].concat()).await?;
-        session.log_in(user, &login.password).await.map_err(|unread| source.as_released(unread))?;
+        session.log_in(user, &login.password).await?;
         Ok(session)
     }
 
@@ -184,13 +181,8 @@ impl Session {
         source: &Source,
         has_commit_times: bool,
     ) -> Result<Vec<Table>, Unread> {
-        let listing = if source.database.reads_all {
-            let bytes_max = if has_commit_times { WHOLE_BYTES_MAX } else { UNTRACKED_BYTES_MAX };
-            format!("{}; {PARTITIONS}; {FORBIDDEN}", catalogue(IS_OWN, TOTAL_SIZE, bytes_max))
-        } else {
-            let released = catalogue("c.oid >= 16384", "pg_relation_size(c.oid)", WHOLE_BYTES_MAX);
-            format!("{released}; {PARTITIONS}")
-        };
+        let bytes_max = if has_commit_times { WHOLE_BYTES_MAX } else { UNTRACKED_BYTES_MAX };
+        let listing = format!("{}; {PARTITIONS}; {FORBIDDEN}", catalogue(bytes_max));
         let mut results = self.query(&format!("{SETTINGS}; {listing}")).await?.into_iter();
         let mut listed = listed_tables(&source.role(), results.next().ok_or_else(malformed)?)?;
         for row in results.next().ok_or_else(malformed)? {

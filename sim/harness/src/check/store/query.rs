@@ -6,22 +6,12 @@ use std::sync::Arc;
 
 use holdover_history::rows::{Column, Extent, ROWS_MAX, Row, Table};
 
-use super::{Source, Unread};
+use super::Unread;
 use crate::wire::ROW_READER;
 
 impl From<io::Error> for Unread {
     fn from(error: io::Error) -> Self {
         Self::Failed(error.to_string())
-    }
-}
-
-impl Source {
-    /// The plans of earlier releases try a refused login again, and those attempts are in their digests.
-    pub(super) fn as_released(&self, unread: Unread) -> Unread {
-        match unread {
-            Unread::Refused(reason) if !self.database.reads_all => Unread::Failed(reason),
-            other => other,
-        }
     }
 }
 

@@ -61,7 +61,6 @@ impl Records {
         stores: &[Database],
         reads: Vec<Read>,
         is_repeated: bool,
-        is_prompt: bool,
     ) -> (Option<Self>, RunEnd) {
         let servers = hosts(world, stores, Engine::Redis);
         if servers.is_empty() && reads.is_empty() {
@@ -80,11 +79,9 @@ impl Records {
             }
         });
         // A new host has no event at which a step would end.
-        if is_prompt {
-            match world.run_for(Duration::ZERO) {
-                RunEnd::Deadline | RunEnd::Idle => {}
-                end => return (None, end),
-            }
+        match world.run_for(Duration::ZERO) {
+            RunEnd::Deadline | RunEnd::Idle => {}
+            end => return (None, end),
         }
         let mut records = None;
         let end = world.run_until_true(deadline, |_| {

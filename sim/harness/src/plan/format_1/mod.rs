@@ -1,7 +1,8 @@
 //! Migration of plan format 1.
 //!
 //! Format 1 could only describe the reference system, and had that system's workload directly under
-//! `plan`. The migration moves those keys to `plan.work`, where the system validates them.
+//! `plan`. The migration moves those keys to `plan.work`, where the system validates them. The result is a plan
+//! of [format 2](super::format_2).
 
 mod schema;
 
@@ -9,10 +10,11 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
+use super::format_2::schema::FAULT;
+use super::shape::append;
 use crate::fault::PlannedFault;
 use crate::random::Seed;
 use crate::world::{LinkProfile, Order};
-use schema::append;
 
 pub(super) const FORMAT: u32 = 1;
 
@@ -71,12 +73,12 @@ impl Plan {
         append(&self.faults.len(), bytes)?;
         for PlannedFault { trigger, fault } in &self.faults {
             schema::TRIGGER.encode(&json!(trigger), bytes)?;
-            append(fault, bytes)?;
+            FAULT.encode(&json!(fault), bytes)?;
         }
         Some(hex::encode(Sha256::digest(bytes)))
     }
 
-    /// Returns the system's name and the plan in the current format.
+    /// Returns the system's name and the plan as format 2 has it.
     pub(super) fn migrate(self) -> (String, super::Plan) {
         let Self { seed, heal_at_us, order, link, timing, design, tasks, revocations, faults } =
             self;
@@ -89,7 +91,7 @@ impl Plan {
             };
             work["interventions"] = revocations.into_iter().map(intervention).collect();
         }
-        (system, super::Plan { seed, heal_at_us, order, link, work, faults })
+        (system, super::Plan { seed, order, link, faults, ..super::Plan::new(work, heal_at_us) })
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::finding::Finding;
 use super::{sites, timeline};
 use crate::count::counted;
-use crate::fault::FaultName;
+use crate::fault::FaultKind;
 use crate::report::detail::Detail;
 use crate::report::markup::escaped;
 use crate::report::summary::{known, unwitnessed_rules};
@@ -213,8 +213,8 @@ fn found(page: &mut String, results: &Results) {
 /// The matrix of triggers and faults, coloured by failure rate.
 fn moments(page: &mut String, results: &Results) {
     let mut moments: Vec<(&str, Tried)> = Vec::new();
-    let mut kinds: Vec<FaultName> = Vec::new();
-    for ((moment, kind), tried) in results.counts.faults.of_moments_and_names() {
+    let mut kinds: Vec<FaultKind> = Vec::new();
+    for ((moment, kind), tried) in results.counts.faults.of_moments() {
         match moments.last_mut().filter(|(known, _)| *known == moment) {
             Some((_, all)) => {
                 all.runs += tried.runs;
@@ -244,7 +244,7 @@ fn moments(page: &mut String, results: &Results) {
     }
 }
 
-fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds: &[FaultName]) {
+fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds: &[FaultKind]) {
     page.push_str("<div class=\"wide\"><table class=\"matrix\">\n<thead><tr><th>trigger</th>");
     for kind in kinds {
         let _ = write!(page, "<th scope=\"col\">{}</th>", kind.name());
@@ -253,7 +253,7 @@ fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds
     for (moment, _) in moments.iter().take(MOMENTS_MAX) {
         let _ = write!(page, "<tr><th scope=\"row\">{}</th>", escaped(moment));
         for kind in kinds {
-            let tried = results.counts.faults.at_name(moment, *kind);
+            let tried = results.counts.faults.at(moment, *kind);
             let _ = match tried {
                 Tried { runs: 0, .. } => write!(page, "<td></td>"),
                 Tried { runs, failed: 0 } => write!(page, "<td class=\"held\">{runs}</td>"),
@@ -270,7 +270,7 @@ fn matrix(page: &mut String, results: &Results, moments: &[(&str, Tried)], kinds
 }
 
 fn faults(page: &mut String, results: &Results) {
-    let mut kinds: Vec<_> = results.counts.faults.of_names().collect();
+    let mut kinds: Vec<_> = results.counts.faults.of_kinds().collect();
     let most = kinds.iter().map(|(_, tried)| tried.runs).max().unwrap_or(0);
     page.push_str("<h2>Faults</h2>\n");
     if !kinds.is_empty() {
@@ -288,8 +288,8 @@ fn faults(page: &mut String, results: &Results) {
         }
         page.push_str("</tbody></table>\n");
     }
-    let injected: Vec<_> = results.counts.faults.of_names().map(|(kind, _)| kind).collect();
-    let missed = FaultName::all().filter(|kind| !injected.contains(kind));
+    let injected: Vec<_> = results.counts.faults.of_kinds().map(|(kind, _)| kind).collect();
+    let missed = FaultKind::ALL.iter().copied().filter(|kind| !injected.contains(kind));
     let (never, promised): (Vec<_>, Vec<_>) =
         missed.partition(|kind| results.definition.allowed_faults.contains(kind));
     listed(page, "Never injected", never.iter().map(|kind| kind.name()));

@@ -160,9 +160,8 @@ impl<'a> Execution<'a> {
             stand_ins,
             databases: Databases::new(databases),
             record_stores,
-            read_back: system.read_back(&plan.work),
-            refines_state: system.switches(&plan.work).refines_state,
-            retried_clients: system.retried_clients(&plan.work),
+            read_back: system.read_back(),
+            retried_clients: system.retried_clients(),
         };
         let sights = if settings.is_empty() { Rc::default() } else { Sights::watch(&mut world) };
         Ok(Self {

@@ -40,11 +40,9 @@ impl<'a> Execution<'a> {
             self.settings.databases.iter().flat_map(Databases::file_writes).collect(),
             self.has_failed_client(),
         );
-        if self.settings.refines_state {
-            for call in &mut history.operations {
-                if let Some(plain) = Message::uncompressed(&call.returned) {
-                    call.returned = vec![plain];
-                }
+        for call in &mut history.operations {
+            if let Some(plain) = Message::uncompressed(&call.returned) {
+                call.returned = vec![plain];
             }
         }
         history
@@ -58,7 +56,7 @@ impl<'a> Execution<'a> {
         history
     }
 
-    /// It may wait for the system's next timer, as it does in released plans.
+    /// It may wait for the system's next timer.
     pub(in crate::run) fn read_rows(&mut self) -> Result<Reading, Finding> {
         self.read_rows_after(|_| RunEnd::Idle)
     }

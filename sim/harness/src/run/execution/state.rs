@@ -105,7 +105,6 @@ impl Execution<'_> {
             &settings.record_stores,
             reads,
             self.state_readings > 0,
-            settings.refines_state,
         );
         self.state_readings += 1;
         self.runner.rules.replace(rules);
@@ -151,8 +150,7 @@ impl Execution<'_> {
         let rules = self.runner.rules.take();
         let variants = probe::writing_reads(&model.repeated_reads(), &mut |reads, wait| {
             let start_ns = nanoseconds(self.world.now());
-            self.advance(|world| Records::of_servers(world, &[], reads.into(), false, true).1)
-                .ok()?;
+            self.advance(|world| Records::of_servers(world, &[], reads.into(), false).1).ok()?;
             self.advance(|world| world.wait_for(wait)).ok()?;
             Some((start_ns, self.history()))
         });
@@ -188,7 +186,7 @@ impl Execution<'_> {
         if is_model && recipe.retries.is_empty() && !model.is_empty() {
             state.repeated = self.read_state(history, &model).map(|again| again.state.into());
         }
-        if is_model && self.settings.refines_state && recipe.writing_reads.is_empty() {
+        if is_model && recipe.writing_reads.is_empty() {
             observation.writing_reads = self.writing_reads(history, &model);
         }
         history.state = Some(state);

@@ -46,8 +46,7 @@ impl Execution<'_> {
     /// Whether holdover takes over the webhooks that a test has failed to deliver.
     pub(super) fn stands_in_for_tests(&self) -> bool {
         !self.world.faults_fired().is_empty()
-            && (self.system.switches(&self.plan.work).redelivers_webhooks
-                || self.webhook_sources.has_listed())
+            && (!self.world.fallible_clients().is_empty() || self.webhook_sources.has_listed())
             && self.system.environment().has_proxy_fault(ProxyFaultKind::RetryRequest)
     }
 

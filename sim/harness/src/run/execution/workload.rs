@@ -6,7 +6,7 @@ use super::Execution;
 use crate::fault::catalogue::GRACE_US;
 use crate::rule::Broken;
 use crate::run::quiet::{self, Quiet};
-use crate::run::{EVERYTHING_SETTLES, Finding, crash_loop, witnessed};
+use crate::run::{EVERYTHING_SETTLES, Finding, crash_loop};
 use crate::world::World;
 
 /// The time that a run continues after the workload finishes, to catch delayed effects.
@@ -28,7 +28,7 @@ pub(in crate::run) struct Recovery {
 
 impl Execution<'_> {
     pub(in crate::run) fn has_jobs(&self) -> bool {
-        self.system.has_background_jobs(&self.plan.work) || self.plan.seed == witnessed::JOBS_SEED
+        self.plan.waits_for_jobs || self.system.has_background_jobs(&self.plan.work)
     }
 
     /// Runs the workload until its faults have healed.
@@ -36,11 +36,11 @@ impl Execution<'_> {
         &mut self,
         is_reference: bool,
     ) -> Result<Recovery, Finding> {
-        let Self { system, plan, .. } = *self;
+        let plan = self.plan;
         let heal_at = Duration::from_micros(plan.heal_at_us);
         self.world.heal_at(heal_at);
         let watch = |time| Quiet::watch(&mut self.world, time, heal_at + RECOVER_FOR);
-        let quiet = system.quiet_time(plan).map(watch);
+        let quiet = plan.quiet_us.map(Duration::from_micros).map(watch);
         let has_program_client =
             self.world.programs().iter().any(|host| self.world.busy_clients().contains(host));
         if self.has_clients {

@@ -11,8 +11,7 @@ use super::pacer::{Pacer, Search};
 use super::schedule;
 use super::skipper::{Inspections, Skipper, Stop};
 use super::violation::{Source, Violation};
-use crate::plan::{Plan, QUIET_LINK};
-use crate::random::Seed;
+use crate::plan::Plan;
 use crate::run::Purpose;
 use crate::run::reach::HORIZON;
 use crate::run::side_run::side_run;
@@ -20,7 +19,7 @@ use crate::run::trial::Trial;
 use crate::system::AnySystem;
 use crate::system::chores::Chore;
 use crate::system::horizon::{Action, Control, Rerun, Symptom};
-use crate::world::{Order, Pulse};
+use crate::world::Pulse;
 
 /// A late violation, and how a run came to see it.
 pub(super) struct Sighting {
@@ -35,12 +34,8 @@ pub(super) struct Sighting {
 }
 
 /// The fault-free run of a workload. Jobs that outlast their clients get a quarter of a minute.
-fn fault_free(system: &AnySystem, plan: &Plan) -> Plan {
-    let mut work = plan.work.clone();
-    system.set_boot_seed(&mut work, None);
-    system.set_boot_seed(&mut work, Some(Seed(0)));
-    let (order, link) = (Order::Uniform, QUIET_LINK);
-    Plan { seed: Seed(0), heal_at_us: 15_000_000, order, link, work, faults: Vec::new() }
+fn fault_free(plan: &Plan) -> Plan {
+    Plan::new(plan.work.clone(), 15_000_000)
 }
 
 /// Runs a plan up to the point from which it would look ahead, and continues with `then`.
@@ -68,8 +63,8 @@ pub(in crate::run) fn lasting_history(
 
 /// A plan's workload without faults, taken past any run's horizon.
 fn control(system: &AnySystem, plan: &Plan, pulse: &Pulse, checks_state: bool) -> Arc<Control> {
-    let plan = &fault_free(system, plan);
-    let key = format!("{checks_state} {}", system.calibration_key(plan.work.clone()));
+    let plan = &fault_free(plan);
+    let key = format!("{checks_state} {}", system.calibration_key(&plan.work));
     system.horizon().controls.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);
         continue_run((system, plan), pulse, |skipper| skipper.into_control(checks_state))
@@ -180,7 +175,7 @@ impl Skipper<'_, '_> {
     pub(super) fn rerun_without_faults(&self, sighting: &Sighting, until: Duration) -> Rerun {
         let Sighting { symptom, source, .. } = sighting;
         let system = self.system;
-        let plan = &fault_free(system, self.plan);
+        let plan = &fault_free(self.plan);
         let until = Duration::from_secs((until.as_secs() + 5).next_multiple_of(30));
         let control = self.control(sighting.has_checked_state);
         let expiry = |symptom: &Symptom| control.broken_at(symptom).unwrap_or(Duration::MAX);
@@ -195,7 +190,7 @@ impl Skipper<'_, '_> {
             until,
             latest: until,
         };
-        let workload = system.calibration_key(plan.work.clone());
+        let workload = system.calibration_key(&plan.work);
         let key = format!("{rule} {site:?} {source:?} {:?} {until:?} {workload}", expiry(symptom));
         *system.horizon().reruns.get(key, &self.trial.execution.world.pulse(), |pulse| {
             continue_run((system, plan), pulse, |skipper| Pacer::run(skipper, &search))

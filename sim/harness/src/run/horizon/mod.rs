@@ -80,11 +80,11 @@ pub(super) fn look_ahead(trial: &mut Trial<'_>, run: &mut Run) -> Reach {
 }
 
 fn overdue(trial: &Trial<'_>, run: &Run) -> Option<Overdue> {
-    let Execution { system, plan, runner, rule_hosts, has_retried, .. } = &trial.execution;
+    let Execution { system, runner, rule_hosts, has_retried, .. } = &trial.execution;
     let Some(Finding::Broken(Broken { rule, host: None, .. })) = &run.finding else {
         return None;
     };
-    if runner.broken.borrow().is_some() || !system.switches(&plan.work).allows_late_recovery {
+    if runner.broken.borrow().is_some() || !system.allows_late_recovery() {
         return None;
     }
     if let Some(diagnosis) = &trial.diagnosis {

@@ -10,8 +10,9 @@ use holdover_history::{HostKind, Operation};
 use holdover_wire::Request;
 
 use super::arrangement::Arrangement;
+use super::rival::Rival;
 use super::stage::{Scene, Stage};
-use crate::fault::{PlannedFault, ProxyFault, ProxyFaultKind, Trigger};
+use crate::fault::{PlannedFault, ProxyFault, Trigger};
 use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::run::references::References;
@@ -72,10 +73,10 @@ enum Source {
 /// Selects data by the role of its store and the name of its table, which is empty if it has none.
 type TableFilter<'a> = &'a dyn Fn(&str, &str) -> bool;
 
-/// A contender with its run and its number as a rival.
+/// A contender with its run and its name as a rival.
 struct Entrant<'a> {
     scene: &'a Scene,
-    number: usize,
+    rival: Rival,
     footprint: Footprint<'a>,
 }
 
@@ -105,7 +106,7 @@ impl<'a> Entrant<'a> {
         });
         let entrant = |(number, contender)| Self {
             scene,
-            number,
+            rival: Rival { kind, number },
             footprint: Footprint::of(contender, is_raced),
         };
         numbered.map(entrant).collect()
@@ -208,7 +209,7 @@ fn cuts<'a, 'b>(
     let is_update = |request: &Entrant<'_>| match source {
         Source::Tables => request.footprint.updates_any(&polled),
         Source::Accesses => {
-            let earlier = requests.iter().filter(|other| other.number < request.number);
+            let earlier = requests.iter().filter(|other| other.rival.number < request.rival.number);
             has_worker
                 && earlier
                     .chain(jobs)
@@ -286,7 +287,7 @@ fn candidate(
     }
     Arrangement::of([held, rival].map(|one| (one.scene, one.contender())), window.held)?;
     let write = &held.scene.history.operations[window.held];
-    let kind = ProxyFaultKind::Race(rival.number.try_into().ok()?);
+    let kind = rival.rival.fault()?;
     let fault = ProxyFault::new(&*write.host.name, write.peer_name()?, kind).into();
     // The packets of a run that lacks a request have other numbers.
     let packet = if held.scene.recipe.timetable.is_some() {

@@ -6,6 +6,7 @@
 
 mod arrangement;
 mod choice;
+mod rival;
 mod stage;
 
 use holdover_events::text::one_line;
@@ -18,7 +19,7 @@ use super::references::References;
 use super::timetable::Timetable;
 use crate::check::wording::Contenders;
 use crate::database::Database;
-use crate::fault::{Fault, PlannedFault, ProxyFaultKind, Trigger};
+use crate::fault::{Fault, FaultKind, PlannedFault, Trigger};
 use crate::plan::Plan;
 use crate::policy::Policy;
 use crate::rule::account::StepPlace;
@@ -27,6 +28,7 @@ use crate::wire::{self, Counted, site_role};
 use crate::world::{UnknownHost, World};
 use arrangement::Arrangement;
 pub(crate) use choice::{Candidate, candidates};
+use rival::Rival;
 use stage::{Scene, Stage};
 
 /// A race that is ready to run.
@@ -47,8 +49,7 @@ pub(super) struct Race {
 
 /// Whether a system has a store or a read-back, by which races are judged. Any program of a system file has files.
 pub(crate) fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
-    system.stores(&plan.work).iter().any(Database::is_read)
-        || !system.read_back(&plan.work).is_empty()
+    system.stores(&plan.work).iter().any(Database::is_read) || !system.read_back().is_empty()
 }
 
 impl Race {
@@ -60,19 +61,19 @@ impl Race {
     ) -> Result<Option<Self>, Remark> {
         let [planned] = &plan.faults[..] else { return Ok(None) };
         let Some(fault) = planned.fault.as_proxy() else { return Ok(None) };
-        let ProxyFaultKind::Race(rival) = fault.kind else { return Ok(None) };
-        if !are_judged(system, plan) {
+        if planned.fault.kind() != FaultKind::Race || !are_judged(system, plan) {
             return Ok(None);
         }
         let references = References::new(system, plan, Policy::of(world), world.pulse());
         let unjudged = |reason| Remark::UnjudgedRace { store: site_role(&fault.to).into(), reason };
         let stage = Stage::of(&references).ok_or(unjudged(NotJudged::NoFaultFreeRun))?;
-        let [held_scene, rival_scene] = stage.scenes(&planned.trigger, rival.into());
+        let rival = Rival::of(fault.kind, stage.requests.len()).expect("the fault is a race");
+        let [held_scene, rival_scene] = stage.scenes(&planned.trigger, rival);
         let (held, call) = held_scene
-            .contender_at(&planned.trigger, stage.job_start(rival.into()))
+            .contender_at(&planned.trigger, rival.job_start())
             .ok_or(unjudged(NotJudged::NoContender))?;
         let rival = stage
-            .rival(&rival_scene, rival.into())
+            .rival(&rival_scene, rival)
             .filter(|rival| rival.start().at_ns != held.start().at_ns || rival.first != held.first)
             .ok_or(unjudged(NotJudged::NoRival))?;
         let arrangement = Arrangement::of([(&held_scene, &held), (&rival_scene, &rival)], call)

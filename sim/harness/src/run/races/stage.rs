@@ -3,8 +3,9 @@
 //! A request may keep a job from running, as a cancellation does. So a job that follows its rival is taken from a run
 //! without that request. That also leaves out the jobs which the request causes.
 
-use holdover_history::race::{self, Contender, JobStart, Rivals};
+use holdover_history::race::{self, Contender, JobStart};
 
+use super::rival::Rival;
 use crate::fault::Trigger;
 use crate::run::reference_plan::ReferencePlan;
 use crate::run::references::{Made, References};
@@ -97,25 +98,16 @@ impl<'a> Stage<'a> {
         Scene::of(self.references, Some(timetable))
     }
 
-    /// The rival with a number. Jobs follow the requests of the whole run.
-    pub(super) fn rival<'b>(&self, scene: &'b Scene, number: usize) -> Option<Contender<'b>> {
-        let kind = Rivals::with_number(number, self.requests.len());
-        let mut all = kind.numbered(&scene.history, self.requests.len()).into_iter();
-        Some(all.find(|(own, _)| *own == number)?.1)
+    /// The contender that is a rival. Jobs follow the requests of the whole run.
+    pub(super) fn rival<'b>(&self, scene: &'b Scene, rival: Rival) -> Option<Contender<'b>> {
+        let mut all = rival.kind.numbered(&scene.history, self.requests.len()).into_iter();
+        Some(all.find(|(number, _)| *number == rival.number)?.1)
     }
 
-    /// The start of a held job whose rival has this number. Two jobs start alike.
-    pub(super) fn job_start(&self, number: usize) -> JobStart {
-        match Rivals::with_number(number, self.requests.len()) {
-            Rivals::Jobs(start) => start,
-            Rivals::Requests | Rivals::Reads => JobStart::Statement,
-        }
-    }
-
-    /// The runs that have the contender at a trigger, and the rival with a number.
-    pub(super) fn scenes(&self, trigger: &Trigger, number: usize) -> [Scene; 2] {
-        let held = self.whole.contender_at(trigger, self.job_start(number)).map(|(held, _)| held);
-        let rival = self.rival(&self.whole, number);
+    /// The runs that have the contender at a trigger, and its rival.
+    pub(super) fn scenes(&self, trigger: &Trigger, rival: Rival) -> [Scene; 2] {
+        let held = self.whole.contender_at(trigger, rival.job_start()).map(|(held, _)| held);
+        let rival = self.rival(&self.whole, rival);
         let scene_of = |job: Option<&Contender<'_>>, request: Option<&Contender<'_>>| {
             let request = request.filter(|request| self.requests.contains(&request.first))?;
             let is_usual = job.is_some_and(|job| !job.is_job || job.first < request.first);

@@ -81,8 +81,7 @@ mod tests {
         let triggers = requests.iter().map(|request| {
             let label = request.trim_end_matches('!');
             let nth = counts.entry(label).and_modify(|nth| *nth += 1).or_insert(1);
-            let name = format!("site: request to web: {label}");
-            (Trigger::Point { host: "tests".into(), name, nth: *nth }, request.ends_with('!'))
+            (Site::of_request("tests", "web", label, None).trigger(*nth), request.ends_with('!'))
         });
         let triggers: Vec<_> = triggers.collect();
         let requests: Vec<_> =

@@ -148,7 +148,7 @@ impl<'a> References<'a> {
 
     /// What the workload's whole references have in common.
     pub(super) fn baseline(&self) -> Arc<Baseline> {
-        let workload = self.system.calibration_key(self.plan.work.clone());
+        let workload = self.system.calibration_key(&self.plan.work);
         let key = format!("{:?} {:?} {workload}", self.wait, self.cleanup);
         self.system.references.baselines.get(key, &self.pulse, |pulse| {
             let observations =
@@ -157,7 +157,7 @@ impl<'a> References<'a> {
             if runs.len() < BASELINE_RUNS_MIN {
                 return Baseline::default();
             }
-            Baseline::learn_with(runs, self.system.racing_tables(&self.plan.work))
+            Baseline::learn(runs)
         })
     }
 
@@ -211,7 +211,7 @@ pub(super) fn observe(
         let timetable = Some(Timetable::ending_before(stop_ns));
         return observe(system, &ReferencePlan { timetable, has_outputs: false, ..uncut }, pulse);
     }
-    let key = format!("{} {recipe:?}", system.calibration_key(recipe.plan.work.clone()));
+    let key = format!("{} {recipe:?}", system.calibration_key(&recipe.plan.work));
     system.references.observations.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);
         let system =

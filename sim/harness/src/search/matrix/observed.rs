@@ -13,7 +13,7 @@ use crate::search::census::{self, Census, Moment};
 use crate::search::survey::Survey;
 use crate::search::targets::Observed;
 use crate::search::ways::Ways;
-use crate::search::{quiet, sites, upgrades};
+use crate::search::{sites, upgrades};
 use crate::system::Environment;
 
 /// The number of random workloads in addition to the simplest.
@@ -60,9 +60,10 @@ impl Observed {
         let heal_at_us = survey.map_or(self.profile().heal_at_us(), |survey| {
             survey.profile().heal_at_us() + survey.backoff_us()
         });
-        let quiet = |mut work| {
-            self.system.set_quiet_us(&mut work, survey.and_then(|survey| survey.quiet_us));
-            Plan { heal_at_us, ..quiet(work) }
+        let quiet = |work| {
+            let mut plan = Plan::new(work, heal_at_us);
+            self.system.set_quiet_us(&mut plan, survey.and_then(|survey| survey.quiet_us));
+            plan
         };
         let simplest = quiet(self.system.simplest());
         let census = make

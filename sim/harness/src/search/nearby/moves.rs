@@ -105,9 +105,8 @@ impl Saved<'_> {
                 return kind == other;
             }
             (Trigger::Event { .. }, Trigger::Event { .. })
-            | (Trigger::BeforePacket { .. }, Trigger::BeforePacket { .. }) => true,
-            (_, Trigger::BeforePacket { .. }) => self.site.is_some(),
-            (Trigger::Point { .. }, Trigger::Point { .. }) => self.site.is_none(),
+            | (Trigger::BeforePacket { .. } | Trigger::Site { .. }, Trigger::BeforePacket { .. })
+            | (Trigger::Point { .. }, Trigger::Point { .. }) => true,
             _ => false,
         };
         is_alike
@@ -139,10 +138,7 @@ impl Saved<'_> {
                     |moment: &&Moment| self.census.time_us(moment).is_some_and(|us| us <= at_us);
                 return moments.iter().rposition(has_passed);
             }
-            Trigger::After { at_us: None } => return None,
-            Trigger::Point { nth, .. }
-            | Trigger::BeforePacket { nth, .. }
-            | Trigger::Event { nth, .. } => usize::try_from(nth).ok()?,
+            _ => usize::try_from(*saved.clone().nth_mut()?).ok()?,
         };
         let hosts = trigger_hosts(saved);
         let counts = |moment: &Moment| match self.site {
@@ -171,10 +167,6 @@ impl Saved<'_> {
     }
 }
 
-/// Like `Trigger::hosts`, including the recipient of a site.
 fn trigger_hosts(trigger: &Trigger) -> Vec<String> {
-    match Site::of(trigger) {
-        Some((site, _)) => vec![site.from, site.to],
-        None => trigger.hosts().into_iter().map(str::to_owned).collect(),
-    }
+    trigger.hosts().into_iter().map(str::to_owned).collect()
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::identity::Identity;
+use crate::plan::format_2::migrate_roles;
 use crate::search::Shard;
 use crate::sweep::execution::Checkpoint;
 use crate::sweep::results::Results;
@@ -90,7 +91,22 @@ impl ShardFile {
         if envelope.shard_sha256 != Some(hex::encode(Sha256::digest(&data))) {
             return Err("damaged: `shard_data` does not match its checksum".into());
         }
-        serde_json::from_str(&data)
-            .map_err(|error| format!("`shard_data`: {:.200}", error.to_string()))
+        let mut file: Self = serde_json::from_str(&data)
+            .map_err(|error| format!("`shard_data`: {:.200}", error.to_string()))?;
+        if let ShardState::Finished(results) = &mut file.state {
+            migrate_classes(results);
+        }
+        Ok(file)
+    }
+}
+
+/// The releases that wrote plan format 2 listed proxy faults among the roles of a class.
+fn migrate_classes(results: &mut Results) {
+    for record in &mut results.classes {
+        migrate_roles(&mut record.class.faults, &mut record.class.roles);
+        migrate_roles(&mut record.expected.fault_kinds, &mut record.expected.roles);
+    }
+    for record in &mut results.corpus {
+        migrate_roles(&mut record.expected.fault_kinds, &mut record.expected.roles);
     }
 }

@@ -506,7 +506,7 @@ fn listed_packets(capture: &Capture, labels: &Labels, names: &Names) -> Vec<List
 
 /// Says so if the fault cannot be on the side of a local step that the words ask for.
 fn timing_note(trigger: &Trigger, written: &WrittenSite) -> Option<String> {
-    let is_before_step = matches!(trigger, Trigger::Point { .. }) && Site::of(trigger).is_none();
+    let is_before_step = matches!(trigger, Trigger::Point { .. });
     let label = &written.label;
     (is_before_step && written.is_response)
         .then(|| format!("a fault at `{label}` comes just before it"))

@@ -160,10 +160,9 @@ fn an_action_is_found_by_its_name_and_by_its_released_words_and_trigger() {
     ] {
         assert_eq!(packet(name), first + offset, "{name}");
     }
-    for (label, nth) in [("{id} #ac5fdf", 1), ("{id}", 2)] {
-        let name = format!("site: request to api: POST /api/auth/{label}");
-        let (site, _) = Site::of(&Trigger::Point { host: "web".into(), name, nth }).unwrap();
-        assert_eq!(known.anchors.packet_number(&site, nth), Some(first + 1), "{label}");
+    for (shape, nth) in [(Some("ac5fdf"), 1), (None, 2)] {
+        let site = Site::of_request("web", "api", "POST /api/auth/{id}", shape);
+        assert_eq!(known.anchors.packet_number(&site, nth), Some(first + 1), "{shape:?}");
     }
 }
 

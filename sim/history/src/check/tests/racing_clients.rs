@@ -182,15 +182,6 @@ fn what_is_left_out_is_named() {
 }
 
 #[test]
-fn a_released_plan_reads_no_further_table() {
-    for jobs in [QUEUE, AUCTION] {
-        let baseline = Baseline::learn_with(jobs.runs(), crate::rows::RacingTables::LeftOut).into();
-        let run = Literal { baseline, ..jobs.literal(jobs.1[0]) };
-        assert_eq!((judge(&run), run.reads.get()), (String::new(), 0));
-    }
-}
-
-#[test]
 fn a_failure_answers_the_question_about_its_own_absent_row() {
     let side = |bids: &[&str], failed: &str| {
         let state = |client: &str| if client == failed { "failed" } else { "done" };

@@ -16,9 +16,7 @@ pub(super) fn own(work: &mut Work<'_>, _: &Value) -> Refusable {
 pub(super) fn update(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     let before = work.find_target("account")?;
     let account = verbs::update(work, "account", parameters)?;
-    if work.is_current() {
-        work.emit_change("account.updated", &before);
-    }
+    work.emit_change("account.updated", &before);
     Ok(account)
 }
 

@@ -182,9 +182,7 @@ pub(super) fn create_method(work: &mut Work<'_>, parameters: &Value) -> Refusabl
     let mut fields = work.initial_fields("payment_method", parameters)?;
     let (place, mut card) = read(work, &parameters["card"])?;
     card["brand"] = short_brand(place).into();
-    if work.is_current() {
-        card["display_brand"] = CARDS[place].2.to_lowercase().replace(' ', "_").into();
-    }
+    card["display_brand"] = CARDS[place].2.to_lowercase().replace(' ', "_").into();
     merge(&mut fields, &json!({ "card": card, "_card": place }));
     Ok(work.create("payment_method", &fields))
 }

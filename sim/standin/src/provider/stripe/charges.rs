@@ -80,11 +80,9 @@ fn charge(
 ) -> Refusable {
     fields["payment_method"] = method["id"].clone();
     fields["payment_method_details"] = cards::details(method);
-    if work.is_current() {
-        let card = &mut fields["payment_method_details"]["card"];
-        card["network"] = card["brand"].clone();
-        card["checks"] = method["card"]["checks"].clone();
-    }
+    let card = &mut fields["payment_method_details"]["card"];
+    card["network"] = card["brand"].clone();
+    card["checks"] = method["card"]["checks"].clone();
     fields["billing_details"] = method["billing_details"].clone();
     let charge = work.create("charge", &fields);
     if let Some(decline @ Decline(code, reason, message)) = decline(method, owner) {
@@ -110,7 +108,7 @@ fn charge(
 fn collect(work: &mut Work<'_>, charge: &Value, amount: i64) -> Value {
     let is_asynchronous =
         work.get(&charge["payment_intent"])["capture_method"] == "automatic_async";
-    let transaction = if is_asynchronous && work.is_current() {
+    let transaction = if is_asynchronous {
         work.schedule("settle_charge", charge, SETTLEMENT_DELAY);
         Value::Null
     } else {
@@ -266,7 +264,7 @@ pub(super) fn open_intent(work: &mut Work<'_>, fields: &Value) -> Refusable {
     check_amount(&fields["amount"])?;
     let mut fields = fields.clone();
     let has_default = fields["capture_method"].is_null() && fields["invoice"].is_null();
-    if has_default && work.is_current() && work.version() >= ASYNCHRONOUS_SINCE {
+    if has_default && work.version() >= ASYNCHRONOUS_SINCE {
         fields["capture_method"] = "automatic_async".into();
     }
     let intent = work.create("payment_intent", &fields);

@@ -66,10 +66,8 @@ pub(super) fn create(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     let expires_at = parameters["expires_at"].as_i64().unwrap_or(work.now.unix_s + DAY_S);
     fields["expires_at"] = expires_at.into();
     fields["_request"] = pick(parameters, "payment_intent_data subscription_data");
-    if work.is_current() {
-        merge(&mut fields, &pick(parameters, "shipping_address_collection"));
-        work.progress.invites_payment = mode != "setup";
-    }
+    merge(&mut fields, &pick(parameters, "shipping_address_collection"));
+    work.progress.invites_payment = mode != "setup";
     let session = work.create_as(KIND, &id, &fields);
     work.invite("pay_session", &session, BUYER_DELAY);
     Ok(session)
@@ -95,9 +93,7 @@ fn cart(work: &mut Work<'_>, id: &str, parameters: &Value) -> Refusable {
             "amount_subtotal": amount, "amount_total": amount, "currency": purchase.price["currency"],
             "description": purchase.name(work), "price": purchase.price, "quantity": purchase.quantity,
         });
-        if work.is_current() {
-            fields["metadata"] = item["metadata"].clone();
-        }
+        fields["metadata"] = item["metadata"].clone();
         let line_id = format!("{}n{count}", id.replace("cs_test", "li"));
         lines.push(work.blank("item", &line_id, &fields));
     }
@@ -137,10 +133,8 @@ pub(super) fn visit(work: &mut Work<'_>, parameters: &Value) -> Refusable {
             return Ok(leave(&session, &session["cancel_url"]));
         }
         session = complete(work, &session, &parameters["payment_method"])?;
-        if work.is_current() {
-            let completion = work.progress.events.last();
-            work.progress.awaited_event = completion.map(|event| text(&event["id"]).into());
-        }
+        let completion = work.progress.events.last();
+        work.progress.awaited_event = completion.map(|event| text(&event["id"]).into());
     }
     Ok(leave(&session, first([&session["success_url"], &session["return_url"]])))
 }
@@ -214,7 +208,7 @@ fn complete(work: &mut Work<'_>, session: &Value, card: &Value) -> Refusable {
     let mut details =
         json!({ "address": address, "phone": known["phone"], "tax_exempt": "none", "tax_ids": [] });
     merge(&mut details, &buyer);
-    if session["phone_number_collection"]["enabled"] == true && work.is_current() {
+    if session["phone_number_collection"]["enabled"] == true {
         details["phone"] = first([&known["phone"], &BUYER_PHONE.into()]).clone();
     }
     if work.progress.is_effect {

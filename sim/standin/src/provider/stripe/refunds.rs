@@ -35,9 +35,7 @@ pub(super) fn create(work: &mut Work<'_>, parameters: &Value) -> Refusable {
     fields["amount"] = amount.into();
     fields["charge"] = charge["id"].clone();
     fields["payment_intent"] = charge["payment_intent"].clone();
-    if work.is_current() {
-        merge(&mut fields, &pick(&charge, "customer payment_method"));
-    }
+    merge(&mut fields, &pick(&charge, "customer payment_method"));
     let refund = verbs::insert(work, "refund", &fields)?;
     work.change(
         &charge,

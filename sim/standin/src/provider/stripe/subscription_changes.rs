@@ -35,7 +35,7 @@ fn change(work: &mut Work<'_>, before: &Value, parameters: &Value) -> Refusable 
     subscriptions::add_invoice_items(work, parameters, &before["customer"])?;
     let all = changed_items(work, before, parameters)?;
     let mut restarts = restarts_period(work, before, &all, parameters);
-    if restarts && work.is_current() {
+    if restarts {
         fields["billing_cycle_anchor"] = work.now.unix_s.into();
     }
     let mut is_billed = restarts;
@@ -74,8 +74,7 @@ fn change(work: &mut Work<'_>, before: &Value, parameters: &Value) -> Refusable 
         defer_prorations(work, [before, &subscription])?;
     }
     // A further item is billed in each later period, even without a proration.
-    work.progress.is_effect |=
-        all.len() > items(&before["items"]["data"]).len() && work.is_current();
+    work.progress.is_effect |= all.len() > items(&before["items"]["data"]).len();
     let event_count = work.progress.events.len();
     let subscription = work.emit_update(before);
     let added = work.progress.events.len() - event_count;
@@ -101,8 +100,7 @@ fn restarts_period(work: &mut Work<'_>, before: &Value, all: &[Value], parameter
         |all: &[Value]| all.first().map(|item| pick(&item["plan"], "interval interval_count"));
     let was_free =
         amount_of(former) == 0 && former.iter().all(|item| item["plan"]["usage_type"] != "metered");
-    let restarts =
-        interval(all) != interval(former) || was_free && amount_of(all) > 0 && work.is_current();
+    let restarts = interval(all) != interval(former) || was_free && amount_of(all) > 0;
     if restarts && before["_is_flexible"] == true {
         work.progress.ignored = Some("billing_mode[type]=flexible");
     }
@@ -111,7 +109,7 @@ fn restarts_period(work: &mut Work<'_>, before: &Value, all: &[Value], parameter
 
 /// Leaves a credit for each item as it was, and a charge for it as it is, to the next invoice.
 fn defer_prorations(work: &mut Work<'_>, [before, after]: [&Value; 2]) -> Refusable<()> {
-    if after["status"] == "trialing" || !work.is_current() {
+    if after["status"] == "trialing" {
         return Ok(());
     }
     let was_effect = work.progress.is_effect;

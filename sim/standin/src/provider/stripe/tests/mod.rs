@@ -30,7 +30,6 @@ impl Shop {
     fn with_routes(routes: impl IntoIterator<Item = Route>) -> Self {
         let definition = Definition {
             provider: Provider::Stripe,
-            is_current: true,
             webhooks: Some(Webhooks::new("http://web/hooks").unwrap()),
             idempotency: Some(Idempotency::header("Idempotency-Key")),
             routes: routes.into_iter().collect(),

@@ -191,26 +191,16 @@ fn a_balance_transaction_follows_an_asynchronous_capture() {
 }
 
 #[test]
-fn only_a_current_stand_in_has_the_newer_fields() {
-    for is_current in [true, false] {
-        let mut shop = Shop::of(Definition {
-            provider: Provider::Stripe,
-            is_current,
-            ..Definition::default()
-        });
-        let intent = shop.call(
-            "POST /v1/payment_intents",
-            &format!("{PAYMENT}&customer=cus_ann&expand[]=latest_charge"),
-        );
-        assert_eq!(
-            intent["latest_charge"]["payment_method_details"]["card"].get("wallet").is_some(),
-            is_current
-        );
-        assert_eq!(shop.api.next_change().is_some(), is_current);
-        let refund =
-            shop.call("POST /v1/refunds", &format!("payment_intent={}", text(&intent["id"])));
-        assert_eq!(refund["customer"] == "cus_ann", is_current);
-    }
+fn a_payment_has_the_fields_of_the_current_api() {
+    let mut shop = Shop::of(Definition { provider: Provider::Stripe, ..Definition::default() });
+    let intent = shop.call(
+        "POST /v1/payment_intents",
+        &format!("{PAYMENT}&customer=cus_ann&expand[]=latest_charge"),
+    );
+    assert!(intent["latest_charge"]["payment_method_details"]["card"].get("wallet").is_some());
+    assert!(shop.api.next_change().is_some());
+    let refund = shop.call("POST /v1/refunds", &format!("payment_intent={}", text(&intent["id"])));
+    assert_eq!(refund["customer"], "cus_ann");
 }
 
 #[test]
