@@ -51,9 +51,6 @@ pub struct Arguments {
     /// Preparation and saved plans take additional time, and shrinking programs' failures up to a quarter more.
     #[arg(long, value_name = "TIME", value_parser = duration::parse, help_heading = "What to run")]
     duration: Option<Duration>,
-    /// Has no effect, because every pause has a run of its own.
-    #[arg(long, hide = true)]
-    no_packing: bool,
     /// Stop at the first failure, including that of a saved plan.
     #[arg(long, help_heading = "What to run")]
     fail_fast: bool,

@@ -131,7 +131,6 @@ fn shards_find_the_pause_that_matters() {
                 "sweep",
                 "--focus=GET",
                 "--no-shrink",
-                "--no-packing",
                 "--store=parts",
                 "--save=plans",
                 "--shard",

@@ -276,7 +276,11 @@ fn shard_results_merge_to_the_same_report() {
     ] {
         let folder = folder();
         let output = merge(folder.path(), name);
-        let old: Value = read(sample(&format!("{name}.json"))).parse().unwrap();
+        let mut old: Value = read(sample(&format!("{name}.json"))).parse().unwrap();
+        // Releases up to 0.1.6 repeated `system` under this key.
+        for replay in old["corpus"].as_array_mut().unwrap() {
+            assert_eq!(replay.as_object_mut().unwrap().remove("design").unwrap(), replay["system"]);
+        }
         let code = (old["holds"] == false).into();
         assert_eq!(output.status.code(), Some(code), "{name}: {}", text(&output.stderr));
         let new = json_of(&output);

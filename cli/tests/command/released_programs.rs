@@ -44,7 +44,7 @@ fn assert_replays_in(folder: &Path, plan: &str, finding: Option<&str>, flags: &[
     assert_eq!(output.status.code(), Some(finding.is_some().into()), "{file}: {all}");
     let report = json_of(&output);
     assert_eq!(report["same_verdict"], true, "{file}: {all}");
-    assert!(finding.is_none_or(|finding| report["invariant"] == finding), "{file}: {all}");
+    assert!(finding.is_none_or(|finding| report["finding"] == finding), "{file}: {all}");
     report
 }
 

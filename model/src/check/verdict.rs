@@ -139,13 +139,6 @@ impl Verdict {
         SettingId::safeguards().filter(|id| !exercised.contains(*id)).collect()
     }
 
-    /// Returns the safeguards that no role read in any step. Prefer
-    /// [`not_exercised`](Self::not_exercised), which includes those that were read without effect.
-    pub fn never_asked(&self) -> SettingSet {
-        let asked = self.bounds.iter().fold(SettingSet::default(), |all, it| all.or(it.asked));
-        SettingId::safeguards().filter(|id| !asked.contains(*id)).collect()
-    }
-
     /// Returns the total wall-clock time.
     pub fn seconds(&self) -> f64 {
         self.bounds.iter().map(|report| report.seconds).sum()
@@ -167,7 +160,6 @@ struct SerializedFields<'a> {
     bounds: &'a [BoundReport],
     reductions: Reductions,
     assumptions: Assumptions,
-    never_asked: SettingSet,
     not_exercised: SettingSet,
     unique_states: u64,
     generated_states: u64,
@@ -188,7 +180,6 @@ impl Serialize for Verdict {
             bounds: &self.bounds,
             reductions: self.reductions,
             assumptions: self.assumptions,
-            never_asked: self.never_asked(),
             not_exercised: self.not_exercised(),
             unique_states: self.unique_states(),
             generated_states: self.generated_states(),

@@ -1,7 +1,5 @@
 //! The report of `check --replay-in-world`.
 
-#![expect(clippy::ref_option_ref, reason = "`serialize_with` borrows the field")]
-
 use std::path::{Path, PathBuf};
 
 use holdover_model::design::Design;
@@ -15,7 +13,7 @@ use holdover_harness::system::AnySystem;
 
 /// The result of reproducing a counterexample in simulation.
 #[derive(Clone, Debug)]
-#[expect(clippy::large_enum_variant, reason = "the fields' types are released")]
+#[expect(clippy::large_enum_variant, reason = "a command makes only one")]
 pub enum InWorld {
     /// A plan reproduces it.
     Shown {
@@ -42,7 +40,6 @@ pub struct InWorldReport<'a> {
     /// The number of plans run.
     pub tried: Option<u64>,
     /// The plan that reproduces the counterexample.
-    #[serde(serialize_with = "holdover_harness::report::json::aliases::plan")]
     pub plan: Option<&'a Plan>,
     /// The plan's file, if it was saved.
     pub saved: Option<&'a Path>,

@@ -157,17 +157,7 @@ pub struct Simulated {
     /// The safe designs.
     pub survivors: Vec<Survivor>,
     /// The number of searches that an interrupt skipped.
-    #[serde(flatten, serialize_with = "omissions")]
     pub left_out: usize,
-}
-
-/// Writes `left_out` and the released key `not_in_the_world`, which is empty because every design
-/// is simulated.
-fn omissions<S: serde::Serializer>(
-    left_out: &impl Serialize,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    serde_json::json!({ "left_out": left_out, "not_in_the_world": {} }).serialize(serializer)
 }
 
 impl Simulated {

@@ -108,7 +108,6 @@ pub struct AcceptReport<'a> {
     /// The holdover version.
     pub version: &'static str,
     /// The system's name.
-    #[serde(flatten, serialize_with = "super::json::aliases::system")]
     pub system: String,
     /// The number of random seeds run in addition to the planned runs.
     pub seeds: u64,
@@ -166,7 +165,6 @@ pub struct FindingReport<'a> {
     /// The origin of the run, such as its seed.
     pub run: String,
     /// The broken rule or other class of finding.
-    #[serde(flatten, serialize_with = "super::json::aliases::finding")]
     pub finding: &'a str,
     /// A one-sentence description.
     pub explanation: String,

@@ -1,11 +1,5 @@
 //! JSON reports.
-//!
-//! Released keys are never removed. A renamed key appears under both names.
 
-#![expect(clippy::ref_option_ref, reason = "`serialize_with` borrows the field")]
-
-#[doc(hidden)]
-pub mod aliases;
 mod results;
 
 use std::collections::BTreeMap;
@@ -24,8 +18,7 @@ use crate::sweep::{Divergence, Examination, Example, Outcome, Replayed, Results,
 pub struct SweepReport<'a> {
     /// The version of holdover.
     pub version: &'static str,
-    /// The system's name. Also serialized as `design`.
-    #[serde(flatten, serialize_with = "aliases::system")]
+    /// The system's name.
     pub system: String,
     /// The assumptions of the fault model.
     pub promised: String,
@@ -69,8 +62,7 @@ pub struct SweepReport<'a> {
 pub struct ReplayedReport<'a> {
     /// The plan's file.
     pub file: PathBuf,
-    /// The system's name. Also serialized as `design`.
-    #[serde(flatten, serialize_with = "aliases::system")]
+    /// The system's name.
     pub system: String,
     /// The saved finding.
     pub expected: String,
@@ -94,8 +86,7 @@ pub fn corpus(replayed: &[Replayed]) -> Vec<ReplayedReport<'_>> {
 /// A failed run.
 #[derive(Clone, Debug, Serialize)]
 pub struct FailureReport<'a> {
-    /// The name of the broken rule, or another finding. Also serialized as `invariant`.
-    #[serde(flatten, serialize_with = "aliases::finding")]
+    /// The name of the broken rule, or another finding.
     pub finding: &'a str,
     /// A one-sentence description of the finding.
     pub explanation: String,
@@ -126,8 +117,7 @@ pub struct ClassReport {
     pub count: usize,
     /// The number of faults in the saved plan.
     pub faults: usize,
-    /// The saved plan's workload. The length of its `tasks` list, if any, is serialized as `tasks`.
-    #[serde(flatten, serialize_with = "aliases::work")]
+    /// The saved plan's workload.
     pub work: serde_json::Value,
     /// The number of runs spent shrinking, or `None` if the plan was not shrunk.
     pub shrink_runs: Option<u64>,
@@ -219,11 +209,9 @@ impl<R> Examined<R> {
 pub struct ReplayReport<'a> {
     /// The plan's file, or `None` for a seed.
     pub file: Option<&'a Path>,
-    /// The plan. For the reference system, the workload's keys also appear directly under `plan`.
-    #[serde(serialize_with = "aliases::plan")]
+    /// The plan.
     pub plan: &'a Plan,
-    /// The replay's finding, or `None` if it passed. Also serialized as `invariant`.
-    #[serde(flatten, serialize_with = "aliases::finding")]
+    /// The replay's finding, or `None` if it passed.
     pub finding: Option<&'a str>,
     /// A one-sentence description of the finding.
     pub explanation: Option<String>,

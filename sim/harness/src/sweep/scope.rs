@@ -23,13 +23,6 @@ impl Sweep {
         self.with_runs_of_scope()
     }
 
-    /// Changes no plan, because every core fault has a run of its own. After [`depth`](Self::depth) or
-    /// [`focus`](Self::focus), it sets the number of runs again.
-    #[must_use]
-    pub fn without_packing(self) -> Self {
-        if self.system.scope.is_limited() { self.with_runs_of_scope() } else { self }
-    }
-
     fn with_runs_of_scope(self) -> Self {
         let survey = self.guide.survey().filter(|_| self.core_size().is_some());
         let runs = survey.map_or(self.run_count(), |survey| survey.runs_in(&self.system.scope));

@@ -19,7 +19,7 @@ use crate::sweep::shard::{ShardFile, ShardState};
 use crate::sweep::verdict::Verdict;
 use crate::system::Depth;
 
-/// [`SweepReport`] is exhaustive, so later keys are added here.
+/// A [`SweepReport`] with the keys that only [`Results`] can supply.
 #[derive(Serialize)]
 struct Report<'a> {
     /// Its keys apart from `failures`.
@@ -57,7 +57,7 @@ struct Report<'a> {
     shard: Option<&'a dyn erased_serde::Serialize>,
 }
 
-/// [`FailureReport`] is exhaustive too.
+/// A [`FailureReport`] with the keys that only [`Results`] can supply.
 #[derive(Serialize)]
 struct LocatedFailure<'a> {
     #[serde(flatten)]
