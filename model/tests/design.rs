@@ -197,7 +197,7 @@ fn serde_also_validates_fixed_settings_and_costs() {
 }
 
 #[test]
-fn default_extensions_are_not_serialized() {
+fn later_sections_are_serialized_only_if_changed() {
     let bytes = postcard::to_stdvec(&Design::default()).unwrap();
     let section_bytes: usize =
         sections().take(RELEASED_SECTIONS).map(|section| section.settings.len()).sum();

@@ -112,12 +112,11 @@ impl Design {
 }
 
 macro_rules! parts {
-    ($($section:ident)+; $($extension:ident)+) => {
+    ($($section:ident)+) => {
         impl Design {
             fn part(&self, section: &str) -> &dyn Settings {
                 match section {
                     $(stringify!($section) => &self.$section,)+
-                    $(stringify!($extension) => &self.cost.extension.$extension,)+
                     _ => unreachable!("unknown section"),
                 }
             }
@@ -125,7 +124,6 @@ macro_rules! parts {
             fn part_mut(&mut self, section: &str) -> &mut dyn Settings {
                 match section {
                     $(stringify!($section) => &mut self.$section,)+
-                    $(stringify!($extension) => &mut self.cost.extension.$extension,)+
                     _ => unreachable!("unknown section"),
                 }
             }
@@ -134,8 +132,7 @@ macro_rules! parts {
 }
 
 parts! {
-    guarantee authority lease fence identity recovery destination approval;
-    request handover workload
+    guarantee authority lease fence identity recovery destination approval request handover workload
 }
 
 impl fmt::Display for Change {

@@ -26,7 +26,6 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::design::cost::{Cost, effort};
-use crate::design::extension::Extension;
 use crate::design::guarantee::Guarantee;
 use crate::design::refusal::refusal;
 use crate::design::setting::{SettingId, SettingSet};
@@ -36,7 +35,6 @@ use crate::design::{DesignError, SECTIONS};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Costs {
     entries: BTreeMap<Part, Cost>,
-    pub(super) extension: Extension,
 }
 
 impl Costs {

@@ -74,17 +74,17 @@ impl<'a> Asked<'a, Design> {
 
     /// The `[request]` section.
     pub fn request(self) -> Asked<'a, RequestSettings> {
-        self.part(const { SettingId::first_of("request") }, Design::request)
+        self.part(const { SettingId::first_of("request") }, |design| &design.request)
     }
 
     /// The `[handover]` section.
     pub fn handover(self) -> Asked<'a, HandoverSettings> {
-        self.part(const { SettingId::first_of("handover") }, Design::handover)
+        self.part(const { SettingId::first_of("handover") }, |design| &design.handover)
     }
 
     /// The `[workload]` section.
     pub fn workload(self) -> Asked<'a, WorkloadSettings> {
-        self.part(const { SettingId::first_of("workload") }, Design::workload)
+        self.part(const { SettingId::first_of("workload") }, |design| &design.workload)
     }
 
     /// Whether replies are matched by a number that two pending requests can share.

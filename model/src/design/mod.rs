@@ -32,7 +32,6 @@ mod decision;
 pub mod destination;
 pub mod edit;
 pub mod explain;
-mod extension;
 pub mod fence;
 pub mod handover;
 pub mod identity;
@@ -44,13 +43,13 @@ pub mod request;
 mod section;
 mod sections;
 pub mod setting;
-mod stored;
 mod template;
 mod value;
 pub mod workload;
 mod write;
 
 use holdover_events::design::refusal;
+use serde::{Deserialize, Serialize};
 
 #[doc(inline)]
 pub use holdover_events::design::{DesignError, guarantee, vocabulary};
@@ -58,6 +57,7 @@ pub use named::NAMED;
 pub use sections::{SECTIONS, sections};
 pub use template::{TEMPLATES, template};
 
+use changeable::is_default;
 use cost::Cost;
 use setting::{SettingId, SettingSet};
 
@@ -66,7 +66,9 @@ use crate::invariant::InvariantId;
 /// A takeover and identity design: its guarantees, its safeguards and the cost of changing them.
 ///
 /// Load one with [`Design::named`] or [`Design::from_toml`]. The default design is safe.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+// The checksums of saved plans depend on the order of the fields, and on which of them are omitted.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(expecting = "a design", deny_unknown_fields, default)]
 pub struct Design {
     /// The design's name.
     pub name: String,
@@ -78,6 +80,7 @@ pub struct Design {
     /// counterexample breaks the first entry. The others can be the first to break in longer runs.
     pub expect: Vec<InvariantId>,
     /// The settings that a repair must not change. Never contains a claim.
+    #[serde(deserialize_with = "changeable::fixed", skip_serializing_if = "is_default")]
     pub fixed: SettingSet,
     /// The guarantees that the design claims. Unclaimed guarantees are not checked.
     pub guarantee: guarantee::Guarantee,
@@ -95,29 +98,21 @@ pub struct Design {
     pub destination: destination::DestinationSettings,
     /// The scope and reuse of approvals.
     pub approval: approval::ApprovalSettings,
+    /// How requests are keyed and matched with their replies.
+    #[serde(skip_serializing_if = "is_default")]
+    pub request: request::RequestSettings,
+    /// What carries over from one lease to the next.
+    #[serde(skip_serializing_if = "is_default")]
+    pub handover: handover::HandoverSettings,
+    /// The kinds of write that clients request.
+    #[serde(skip_serializing_if = "is_default")]
+    pub workload: workload::WorkloadSettings,
     /// Overrides of the default cost of changing each setting.
-    ///
-    /// This value also stores the [`request`](Self::request), [`handover`](Self::handover) and
-    /// [`workload`](Self::workload) sections, so replacing it replaces them too.
+    #[serde(skip_serializing_if = "is_default")]
     pub cost: changeable::Costs,
 }
 
 impl Design {
-    /// Returns the `[request]` section. Use [`with`](Self::with) to change it.
-    pub fn request(&self) -> &request::RequestSettings {
-        &self.cost.extension.request
-    }
-
-    /// Returns the `[handover]` section. Use [`with`](Self::with) to change it.
-    pub fn handover(&self) -> &handover::HandoverSettings {
-        &self.cost.extension.handover
-    }
-
-    /// Returns the `[workload]` section. Use [`with`](Self::with) to change it.
-    pub fn workload(&self) -> &workload::WorkloadSettings {
-        &self.cost.extension.workload
-    }
-
     /// Returns `true` if a repair must not change `setting`.
     pub fn is_fixed(&self, setting: SettingId) -> bool {
         self.fixed.contains(setting)

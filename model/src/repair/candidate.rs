@@ -64,7 +64,7 @@ impl Domain {
 
 /// Whether `change` fixes a request mechanism in place, where the default would replace it.
 fn is_direct_fix(design: &Design, change: Change) -> bool {
-    let (from, to) = (*design.request(), *design.with(change).request());
+    let (from, to) = (design.request, design.with(change).request);
     (from.key, to.key) == (Key::Global, Key::PerEndpoint)
         || (from.replies, to.replies) == (Replies::InOrderReused, Replies::InOrder)
 }

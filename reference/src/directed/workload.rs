@@ -41,7 +41,7 @@ pub(super) fn of(
             misuse: None,
         })
         .collect();
-    if !design.identity.binds.is_everything() || design.request().key != Key::None {
+    if !design.identity.binds.is_everything() || design.request.key != Key::None {
         // In the checker, all operations request the same change.
         for task in planned.iter_mut().skip(1) {
             task.misuse = Some(Misuse::SameChange { of_task: 0 });

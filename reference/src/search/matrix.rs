@@ -164,7 +164,7 @@ pub(super) fn scenarios(design: &Design) -> Vec<Scenario> {
     scenarios.push(contested);
     scenarios.extend(forgets.then(|| Scenario::new(short_retention, 2)));
     scenarios.extend(is_silent.then(|| Scenario::new(open, 2)));
-    if design.request().replies == Replies::InOrderReused {
+    if design.request.replies == Replies::InOrderReused {
         // Two requests share one worker's connection.
         let pooled = vec![task(0, 0, Effect::BillingLimit), task(0, 0, Effect::RoutingRule)];
         scenarios.push(Scenario::new(quiet(pooled), 1));

@@ -199,7 +199,7 @@ fn agent_task(number: usize, work: &Work) -> Task {
             let Task { step_id, target, method, payload, .. } =
                 work.tasks[of_task].effect.task(of_task);
             // A client's key is unique only within one endpoint.
-            let shares_key = work.design.request().key != Key::None && target != task.target;
+            let shares_key = work.design.request.key != Key::None && target != task.target;
             let step_id = if shares_key { step_id } else { task.step_id };
             Task { step_id, method, payload, ..task }
         }

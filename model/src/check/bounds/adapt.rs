@@ -9,11 +9,11 @@ use crate::design::request::Key;
 /// Adds the bounds that only some settings need, applies the workload and removes duplicates.
 pub(super) fn adapt(mut portfolio: Vec<Bounds>, design: &Design) -> Vec<Bounds> {
     let two = Bounds { attempts_max: 1, ..Bounds::default() };
-    if design.request().key != Key::None {
+    if design.request.key != Key::None {
         // One key at two endpoints.
         portfolio.insert(0, Bounds { resources: 2, ..two.clone() });
     }
-    let handover = design.handover();
+    let handover = design.handover;
     if handover.cache == Cache::AcrossLeases
         || handover.token == Token::ReadBack
             && design.guarantee.fenced_from == FencedFrom::FirstWrite

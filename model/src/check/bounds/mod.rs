@@ -238,7 +238,7 @@ impl Bounds {
     /// Makes the operations unconditional if the workload of `design` has no conditional writes.
     #[must_use]
     pub fn for_workload(mut self, design: &Design) -> Self {
-        self.is_conditional &= design.workload().writes == Writes::Mixed;
+        self.is_conditional &= design.workload.writes == Writes::Mixed;
         self
     }
 

@@ -71,7 +71,7 @@ impl ReductionSet {
     ) -> Self {
         let bounds = Bounds { budgets: switching.as_crashes(bounds.budgets), ..bounds.clone() };
         let mut reduction_set = Self::of(old, &bounds, wanted).and(Self::of(new, &bounds, wanted));
-        if old.request().key != new.request().key || old.identity.binds != new.identity.binds {
+        if old.request.key != new.request.key || old.identity.binds != new.identity.binds {
             // The two designs can create separate entries for one intent.
             (
                 reduction_set.premises.one_entry_per_intent,
@@ -126,7 +126,7 @@ impl Premises {
         let one_entry_per_intent = removes_dead_messages
             && follows_ledger(design, bounds)
             && has_one_id_per_intent(design, bounds);
-        let uses_own_token = design.handover().token == Token::FromGrant;
+        let uses_own_token = design.handover.token == Token::FromGrant;
         // A late reconcile returns the receipt of a later attempt, with which a worker that retries
         // blindly settles that attempt. Such a worker reconciles from its second attempt on.
         let uses_late_receipts =
@@ -144,7 +144,7 @@ impl Premises {
                 && design.fence.enforced_at != EnforcedAt::Adapter
                 && design.recovery.resend == Resend::OnePlace
                 && uses_own_token
-                && (design.handover().cache == Cache::PerLease
+                && (design.handover.cache == Cache::PerLease
                     || bounds.clone().for_workload(design).is_conditional),
             epochs_are_unique,
             fence_acks_arrive: epochs_are_unique
@@ -173,7 +173,7 @@ fn compares_epochs(design: &Design, bounds: &Bounds) -> bool {
     let authority = &design.authority;
     let never = |budget| bounds.budgets[budget] == 0;
     authority.epoch == EpochIssue::PerAcquisition
-        && design.handover().counter == Counter::Kept
+        && design.handover.counter == Counter::Kept
         && authority.takeover != Takeover::StaleSnapshot
         && authority.release == Release::CompareEpoch
         && (authority.renew == Renew::CompareEpoch || never(Budget::Renewals))
@@ -199,7 +199,7 @@ fn follows_ledger(design: &Design, bounds: &Bounds) -> bool {
 /// Whether intents and operation ids correspond one to one. Operations differ in their step id,
 /// except that different resources can share a client key.
 fn has_one_id_per_intent(design: &Design, bounds: &Bounds) -> bool {
-    match design.request().key {
+    match design.request.key {
         Key::PerEndpoint => true,
         Key::Global => bounds.resources == 1,
         Key::None => {
@@ -236,7 +236,7 @@ fn allows_dead_message_removal(design: &Design, bounds: &Bounds) -> bool {
         && bounds.consents != Consents::Shared
         && design.authority.durability != Durability::AfterReply
         && design.destination.receipt == ReceiptKept::WithEffect
-        && design.request().replies != Replies::InOrderReused
+        && design.request.replies != Replies::InOrderReused
 }
 
 /// Whether a design and bound meet the premises of the [partial-order](super::partial_order) rules.

@@ -37,7 +37,7 @@ pub enum Agreement {
 /// Whether another setting of the design could cause the behaviour that is otherwise a sign of this one.
 pub(super) fn is_masked(setting: SettingId, design: &Design) -> bool {
     let Design { authority, fence, identity, recovery, .. } = design;
-    let has_client_key = design.request().key != Key::None;
+    let has_client_key = design.request.key != Key::None;
     match setting.to_string().as_str() {
         "authority.durability" | "handover.counter" => authority.epoch == EpochIssue::None,
         "fence.advance" => !fence.asked().is_kept(),
