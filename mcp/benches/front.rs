@@ -1,12 +1,16 @@
 //! The overhead of MCP: runs per second of the reference system on one core, with its native
 //! framing, with MCP, and with MCP through a gateway. `cargo bench -p holdover-mcp`.
 
+#[path = "../tests/reference/mod.rs"]
+mod reference;
+
 use std::time::{Duration, Instant};
 
 use holdover_mcp::gateway::Habits;
-use holdover_mcp::reference::Mcp;
 use holdover_model::design::Design;
 use holdover_reference::Reference;
+
+use reference::Mcp;
 
 /// The length of one measurement. The transports alternate between slices.
 const SLICE: Duration = Duration::from_secs(1);

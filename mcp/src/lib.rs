@@ -12,14 +12,11 @@
 //! * [`client`]: sends one request per attempt and treats a closed stream as an unknown outcome.
 //! * [`server`]: serves any `ServerHandler` over a stream or streamable HTTP.
 //! * [`gateway`]: forwards calls between a client and a server.
-//! * `reference`: runs the reference system over MCP.
 
 pub mod client;
 pub mod envelope;
 pub mod gateway;
 pub mod receipt;
-#[cfg(feature = "trial")]
-pub mod reference;
 pub mod server;
 #[cfg(feature = "trial")]
 pub mod trial;

@@ -3,9 +3,10 @@
 
 use holdover::accept::Acceptance;
 use holdover_mcp::gateway::Habits;
-use holdover_mcp::reference::Mcp;
 use holdover_model::design::{Design, NAMED};
 use holdover_reference::Reference;
+
+use crate::reference::Mcp;
 
 fn is_long() -> bool {
     std::env::var_os("HOLDOVER_LONG").is_some()

@@ -4,6 +4,7 @@ use holdover_unchanged as _;
 
 mod front;
 mod gateway;
+mod reference;
 mod scenario;
 mod server;
 mod trial;

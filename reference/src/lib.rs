@@ -17,13 +17,11 @@
 //! * [`checklist`]: the built-in acceptance rows.
 //! * [`directed`]: reproduces a checker counterexample in simulation.
 //! * [`trial`]: simulates designs that passed the checker.
-//! * [`differential`]: compares the checker's verdicts with the simulator's.
 //! * [`zoo`]: measures how quickly known bugs are found.
 //! * [`report`]: output for these tools.
 
 mod accept;
 pub mod checklist;
-pub mod differential;
 pub mod directed;
 mod guided;
 mod hosts;

@@ -1,8 +1,9 @@
 //! Every simulated fault has a counterpart in the checker.
 
+mod table;
+
 use holdover_model::check::{Budget, portfolio};
 use holdover_model::design::Design;
-use holdover_reference::differential::counterpart;
 use holdover_tests::assert_rendered;
 
 /// Otherwise the checker would never spend the budget.
@@ -10,7 +11,7 @@ use holdover_tests::assert_rendered;
 fn every_counterpart_budget_is_in_the_portfolio() {
     let portfolio = portfolio(&Design::default());
     let is_spent = |budget: Budget| portfolio.iter().any(|bounds| bounds.budgets[budget] > 0);
-    for (name, counterpart) in counterpart::all() {
+    for (name, counterpart) in table::all() {
         assert!(!counterpart.how.is_empty(), "{name}");
         for budget in counterpart.budgets {
             assert!(is_spent(*budget), "{name}: no bound of the portfolio has {budget}");
@@ -25,6 +26,6 @@ fn the_counterpart_table_is_up_to_date() {
     assert_rendered("docs/internals/checker.md", |page| {
         let (before, rest) = page.split_once(BEGIN).expect("the page has a start marker");
         let (_, after) = rest.split_once("<!-- end -->").expect("the page has an end marker");
-        format!("{before}{BEGIN}{}<!-- end -->{after}", counterpart::to_markdown())
+        format!("{before}{BEGIN}{}<!-- end -->{after}", table::to_markdown())
     });
 }

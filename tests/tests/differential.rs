@@ -3,6 +3,10 @@
 //! `HOLDOVER_DIFFERENTIAL` (`N` or `A..B`) compares that many random designs thoroughly, and prints a table:
 //! `HOLDOVER_DIFFERENTIAL=2000 cargo test --release -p holdover-tests --test world differential -- --nocapture`
 
+mod comparison;
+mod explore;
+mod report;
+
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
@@ -17,13 +21,14 @@ use holdover_model::design::Design;
 use holdover_model::invariant::InvariantId;
 use holdover_model::parallel;
 use holdover_model::validate::Validation;
-use holdover_reference::differential::{Agreement, Options, compare, smallest};
 use holdover_reference::directed::NotShown;
-use holdover_reference::report::differential::{agreements, disagreement};
 use holdover_reference::stack::AGENTS;
 use holdover_reference::work::{Effect, PlannedTask, Work};
 use holdover_reference::zoo::random_design;
 use proptest::strategy::ValueTree;
+
+use comparison::{Agreement, Options, compare, smallest};
+use report::{agreements, disagreement};
 
 /// Random designs that pass the checker but fail in simulation, with reasons. This list should stay empty.
 const KNOWN: &[(u64, &str)] = &[];
@@ -66,6 +71,14 @@ fn requested() -> Option<Range<u64>> {
 
 fn designs(numbers: Range<u64>) -> Vec<(u64, Design)> {
     numbers.map(|number| (number, random_design(number).current())).collect()
+}
+
+#[test]
+fn the_checker_and_the_world_agree_on_a_safe_and_a_broken_design() {
+    let designs = ["push-before-ready", "highest-seen"].map(|name| Design::named(name).unwrap());
+    let options = Options { runs: 50, scope: Scope::Own(Vec::new()), ..Options::default() };
+    let found = compare(&designs, &Judge::new(1024, None), &options);
+    assert!(matches!(found[..], [Agreement::Safe, Agreement::Broken]), "{found:?}");
 }
 
 #[test]

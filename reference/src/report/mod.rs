@@ -5,7 +5,6 @@ pub mod ablate;
 pub mod answer;
 pub mod case;
 pub mod check;
-pub mod differential;
 mod in_world;
 mod phrase;
 pub mod repair;

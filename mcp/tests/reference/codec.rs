@@ -3,6 +3,8 @@
 //! A request's kind is the tool name, and its fields are the arguments. The operation's identity
 //! travels in `_meta`. A result omits fields that the client already knows from its request.
 
+use holdover_mcp::envelope::{Carried as _, EnvelopeError, Origin, PREFIX};
+use holdover_mcp::receipt;
 use holdover_model::envelope::Envelope;
 use holdover_model::event::Rejection;
 use holdover_model::identity::AttemptId;
@@ -16,9 +18,6 @@ use rmcp::model::{
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-
-use crate::envelope::{Carried as _, EnvelopeError, Origin, PREFIX};
-use crate::receipt;
 
 /// The argument that names the caller, since there is no authentication.
 const FROM: &str = "from";

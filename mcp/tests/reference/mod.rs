@@ -1,15 +1,6 @@
 //! The reference system over MCP: agents are real clients, and workers and the destination are real
 //! servers.
 //!
-//! ```no_run
-//! use holdover_mcp::reference::Mcp;
-//! use holdover_model::design::Design;
-//! use holdover_reference::Reference;
-//!
-//! let system = Reference::new(Design::named("push-before-ready").unwrap());
-//! system.carried_by(Mcp::default()).sweep().seeds(0..20).assert_holds();
-//! ```
-//!
 //! An agent calls a worker's `perform` tool. The worker calls the destination's tools to read,
 //! apply and reconcile, with the ledger's envelope in `_meta`. A rule checks that the envelope
 //! arrives ([`EnvelopeArrived`]). If there is a [gateway](Mcp::gateway), every call passes through
@@ -26,6 +17,7 @@ use std::pin::Pin;
 
 use holdover::rule::{Rule, Rules, holds};
 use holdover::world::World;
+use holdover_mcp::gateway::Habits;
 use holdover_model::design::Design;
 use holdover_model::design::identity::Carried;
 use holdover_model::event::Event;
@@ -33,21 +25,19 @@ use holdover_model::role::Actor;
 use holdover_reference::stack::{Carrier, Post};
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::gateway::Habits;
 use address::{GATEWAY, PORT, SERVERS, port_at_gateway};
-pub use server::EnvelopeArrived;
-use server::RoleHandler;
+use server::{EnvelopeArrived, RoleHandler};
 
 /// The MCP transport for the reference system.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Mcp {
+pub(crate) struct Mcp {
     /// An optional gateway between clients and servers.
-    pub gateway: Option<Habits>,
+    pub(crate) gateway: Option<Habits>,
 }
 
 impl Mcp {
     /// Routes every call through a gateway.
-    pub fn behind(gateway: Habits) -> Self {
+    pub(crate) fn behind(gateway: Habits) -> Self {
         Self { gateway: Some(gateway) }
     }
 

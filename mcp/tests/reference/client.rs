@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use holdover::net::TcpStream;
 use holdover::time::timeout;
+use holdover_mcp::client;
 use holdover_model::role::{Actor, Message};
 use holdover_reference::stack::Letter;
 use rmcp::RoleClient;
@@ -13,7 +14,6 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::spawn_local;
 
 use super::codec;
-use crate::client;
 
 /// The connection timeout.
 const DIAL_TIMEOUT: Duration = Duration::from_millis(250);

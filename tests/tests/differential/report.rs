@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use holdover_model::design::Design;
-
-use super::phrase::paragraph;
-use crate::differential::Agreement;
-use crate::directed::NotShown;
+use holdover::sweep::Failure;
 use holdover_harness::report::table::table;
-use holdover_harness::sweep::Failure;
+use holdover_model::design::Design;
+use holdover_reference::directed::NotShown;
+
+use super::comparison::Agreement;
 
 /// Formats a design that the checker finds safe but that fails in simulation: its non-default
 /// settings, the failure, and the commands that reproduce both results.
-pub fn disagreement(design: &Design, failure: &Failure) -> String {
+pub(super) fn disagreement(design: &Design, failure: &Failure) -> String {
     let mut text =
         "this design passes model checking but fails in simulation; save it as random.toml:\n\n"
             .to_owned();
@@ -24,15 +23,14 @@ pub fn disagreement(design: &Design, failure: &Failure) -> String {
     let found = format!("{} in {origin}: {}", finding.class(), finding.explanation());
     let _ = write!(
         text,
-        "\n{}\nholdover check random.toml\nholdover sweep --design random.toml --seeds {}\n",
-        paragraph(&found, 2),
+        "\n{found}\n\nholdover check random.toml\nholdover sweep --design random.toml --seeds {}\n",
         run + 1,
     );
     text
 }
 
 /// Formats the number of designs with each outcome as a Markdown table.
-pub fn agreements<'a>(found: impl IntoIterator<Item = &'a Agreement>) -> String {
+pub(super) fn agreements<'a>(found: impl IntoIterator<Item = &'a Agreement>) -> String {
     let mut counts: BTreeMap<(usize, &str, String), u64> = BTreeMap::new();
     for agreement in found {
         let (position, kind, reason) = kind(agreement);

@@ -4,18 +4,17 @@
 //! "safe". The matches here are exhaustive, so a new one does not compile without an entry. The
 //! table in `docs/internals/checker.md` is generated from them.
 
-use holdover_model::check::Budget;
-
-use crate::stack::{Effect, Forgery, Intervention, Misuse};
 use holdover_engine::fault::{FaultKind, ProxyFaultKind};
+use holdover_model::check::Budget;
+use holdover_reference::stack::{Change, Effect, Forgery, Intervention, Misuse};
 
 /// The checker's model of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Counterpart {
+pub(super) struct Counterpart {
     /// The budgets that the fault consumes, if any.
-    pub budgets: &'static [Budget],
+    pub(super) budgets: &'static [Budget],
     /// A description of the model, or the reason that none is needed.
-    pub how: &'static str,
+    pub(super) how: &'static str,
 }
 
 const fn by(budgets: &'static [Budget], how: &'static str) -> Counterpart {
@@ -34,7 +33,7 @@ const CRASHES: &[Budget] = &[
 const LATE: &str = "any message can be delayed indefinitely, and any timer can fire first";
 
 /// Returns the counterpart of a fault.
-pub fn of_fault(kind: FaultKind) -> Counterpart {
+fn of_fault(kind: FaultKind) -> Counterpart {
     match kind {
         FaultKind::Freeze
         | FaultKind::Stall
@@ -90,12 +89,12 @@ pub fn of_fault(kind: FaultKind) -> Counterpart {
 
 /// Returns the counterpart of a proxy fault, which is that of the fault whose special case it is.
 /// The checker's roles treat an error status and a timeout alike: the outcome is unknown.
-pub fn of_proxy_fault(kind: ProxyFaultKind) -> Counterpart {
+fn of_proxy_fault(kind: ProxyFaultKind) -> Counterpart {
     of_fault(kind.general_kinds()[0])
 }
 
 /// Returns the counterpart of a misuse.
-pub fn of_misuse(misuse: Misuse) -> Counterpart {
+fn of_misuse(misuse: Misuse) -> Counterpart {
     match misuse {
         Misuse::ClaimedAtOnce { .. } => by(
             &[Budget::Duplications, Budget::Retries],
@@ -116,7 +115,7 @@ pub fn of_misuse(misuse: Misuse) -> Counterpart {
 }
 
 /// Returns the counterpart of an intervention.
-pub fn of_intervention(intervention: Intervention) -> Counterpart {
+fn of_intervention(intervention: Intervention) -> Counterpart {
     match intervention {
         Intervention::Revoke(_) => by(&[Budget::Revocations], "at any time"),
         Intervention::Recreate(_) => by(&[Budget::Recreations], "at any time"),
@@ -125,14 +124,14 @@ pub fn of_intervention(intervention: Intervention) -> Counterpart {
 }
 
 /// Lists every fault, misuse and intervention with its counterpart.
-pub fn all() -> Vec<(String, Counterpart)> {
+pub(super) fn all() -> Vec<(String, Counterpart)> {
     let faults = FaultKind::ALL.iter().map(|kind| (format!("fault `{kind}`"), of_fault(*kind)));
     let of_proxy =
         |kind: &ProxyFaultKind| (format!("fault `{}`", kind.name()), of_proxy_fault(*kind));
     let faults = faults.chain(ProxyFaultKind::ALL.iter().map(of_proxy));
     let misuses = [
         ("claimed-at-once", Misuse::ClaimedAtOnce { times: 2 }),
-        ("id-reused", Misuse::IdReused { changed: crate::stack::Change::Payload }),
+        ("id-reused", Misuse::IdReused { changed: Change::Payload }),
         ("forged", Misuse::Forged { lease: Forgery::HigherEpoch }),
         ("approval-replayed", Misuse::ApprovalReplayed { of_task: 0 }),
         ("same-change", Misuse::SameChange { of_task: 0 }),
@@ -152,7 +151,7 @@ pub fn all() -> Vec<(String, Counterpart)> {
 
 /// Renders [`all`] as a table with one row per counterpart.
 #[doc(hidden)]
-pub fn to_markdown() -> String {
+pub(super) fn to_markdown() -> String {
     let mut groups: Vec<(Vec<String>, Counterpart)> = Vec::new();
     for (name, counterpart) in all() {
         match groups.iter_mut().find(|(_, shared)| *shared == counterpart) {

@@ -3,6 +3,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use holdover::emit;
+use holdover_mcp::envelope::Envelope;
+use holdover_mcp::server;
 use holdover_model::role::{Actor, Message};
 use holdover_reference::stack::Letter;
 use rmcp::model::{
@@ -17,14 +19,12 @@ use tokio::sync::oneshot;
 
 use super::address::PORT;
 use super::codec::{self, DecodedCall};
-use crate::envelope::Envelope;
-use crate::server;
 
 /// A mutation has arrived at the destination.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct EnvelopeArrived {
+pub(super) struct EnvelopeArrived {
     /// The envelope, or `None` if a hop dropped it.
-    pub envelope: Option<Envelope>,
+    pub(super) envelope: Option<Envelope>,
 }
 
 /// A request that awaits its response.

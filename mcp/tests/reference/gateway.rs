@@ -2,10 +2,10 @@
 
 use holdover::net::TcpStream;
 use holdover::world::{HostOptions, World};
+use holdover_mcp::gateway::{Gateway, Habits};
+use holdover_mcp::server;
 
 use super::address::{GATEWAY, PORT, SERVERS, port_at_gateway};
-use crate::gateway::{Gateway, Habits};
-use crate::server;
 
 /// Adds the gateway host to the world.
 pub(super) fn install(world: &mut World, habits: Habits) {

@@ -7,46 +7,32 @@
 //!
 //! Cheap checks run first: small bounds, then a sweep. Only designs that pass both are explored
 //! with the full portfolio, sharing one search among designs with identical steps.
-//!
-//! ```
-//! use holdover_reference::differential::{Agreement, Options, compare};
-//! use holdover_model::check::{Judge, Scope};
-//! use holdover_model::design::Design;
-//!
-//! let designs = ["push-before-ready", "highest-seen"].map(|name| Design::named(name).unwrap());
-//! let options = Options { runs: 50, scope: Scope::Own(Vec::new()), ..Options::default() };
-//! let found = compare(&designs, &Judge::new(1024, None), &options);
-//! assert!(matches!(found[..], [Agreement::Safe, Agreement::Broken]));
-//! ```
 
-pub mod counterpart;
-mod explore;
-
+use holdover::sweep::Failure;
 use holdover_model::check::{self, Bounds, Judge, Scope, check};
 use holdover_model::design::Design;
 use holdover_model::invariant::InvariantId;
 use holdover_model::parallel;
+use holdover_reference::directed::{self, NotShown};
 use proptest::strategy::ValueTree;
 
-use crate::directed::{self, NotShown};
-use explore::{Explored, explore};
-use holdover_harness::sweep::Failure;
+use super::explore::{Explored, explore};
 
 /// The run limit for a design that the checker has already broken. The default mix finds half of the known bugs within
 /// four runs.
 const RUNS_IF_BROKEN_MAX: u64 = 300;
 
 /// The budget for a comparison.
-pub struct Options<'a> {
+pub(super) struct Options<'a> {
     /// The number of runs that a design must pass.
-    pub runs: u64,
+    pub(super) runs: u64,
     /// The bounds for designs that pass the sweep. Designs that fail it always get the full
     /// portfolio.
-    pub scope: Scope,
+    pub(super) scope: Scope,
     /// The number of designs checked in parallel.
-    pub threads: usize,
+    pub(super) threads: usize,
     /// Receives progress messages.
-    pub progress: &'a (dyn Fn(&str) + Sync),
+    pub(super) progress: &'a (dyn Fn(&str) + Sync),
 }
 
 impl Default for Options<'_> {
@@ -57,7 +43,7 @@ impl Default for Options<'_> {
 
 /// The combined verdict of the checker and the simulator.
 #[derive(Clone, Debug)]
-pub enum Agreement {
+pub(super) enum Agreement {
     /// Neither finds a violation.
     Safe,
     /// Both find a violation.
@@ -80,8 +66,7 @@ pub enum Agreement {
 impl Agreement {
     /// Tries to reproduce a checker-only violation from its counterexample. Returns `Broken` on
     /// success, and otherwise records the reason.
-    #[must_use]
-    pub fn explained(self, design: &Design) -> Self {
+    pub(super) fn explained(self, design: &Design) -> Self {
         let Self::CheckerOnly { invariant, within, .. } = self else { return self };
         let options = check::Options { threads: 1, ..check::Options::default() };
         let verdict = check(design, std::slice::from_ref(&within), options);
@@ -93,17 +78,21 @@ impl Agreement {
 }
 
 /// Checks and simulates each design.
-pub fn compare(designs: &[Design], judge: &Judge<'_>, options: &Options<'_>) -> Vec<Agreement> {
+pub(super) fn compare(
+    designs: &[Design],
+    judge: &Judge<'_>,
+    options: &Options<'_>,
+) -> Vec<Agreement> {
     let first = if let Scope::Own(_) = options.scope { &options.scope } else { &Scope::Small };
     let all: Vec<_> = designs.iter().collect();
-    let mut explored = explore(&all, first, judge, options);
+    let mut explored = explore(&all, first, judge, options.threads, options.progress);
 
     (options.progress)("the world");
     let indexes: Vec<_> = (0..designs.len()).collect();
     let failures = parallel::map(options.threads, &indexes, |index| {
         let is_broken = matches!(explored[*index], Explored::Breaks { .. });
         let runs = if is_broken { options.runs.min(RUNS_IF_BROKEN_MAX) } else { options.runs };
-        crate::sweep(designs[*index].clone()).runs(runs).jobs(1).first_failure()
+        holdover_reference::sweep(designs[*index].clone()).runs(runs).jobs(1).first_failure()
     });
 
     let is_wanted = |index: &usize| options.scope == Scope::Portfolio || failures[*index].is_some();
@@ -111,7 +100,7 @@ pub fn compare(designs: &[Design], judge: &Judge<'_>, options: &Options<'_>) -> 
         let is_open = |index: &usize| !matches!(explored[*index], Explored::Breaks { .. });
         let open: Vec<_> = indexes.iter().copied().filter(is_open).filter(is_wanted).collect();
         let left: Vec<_> = open.iter().map(|index| &designs[*index]).collect();
-        let found = explore(&left, scope, judge, options);
+        let found = explore(&left, scope, judge, options.threads, options.progress);
         open.into_iter().zip(found).for_each(|(index, found)| explored[index] = found);
     }
 
@@ -130,7 +119,7 @@ pub fn compare(designs: &[Design], judge: &Judge<'_>, options: &Options<'_>) -> 
 
 /// Shrinks a design that only the simulator breaks. Returns `None` if the initial design is not
 /// such a case.
-pub fn smallest(
+pub(super) fn smallest(
     mut design: impl ValueTree<Value = Design>,
     judge: &Judge<'_>,
     runs: u64,

@@ -7,8 +7,6 @@ use holdover_model::design::Design;
 use holdover_model::invariant::InvariantId;
 use holdover_model::parallel;
 
-use super::Options;
-
 /// The checker's verdict on a design.
 #[derive(Clone, Debug)]
 pub(super) enum Explored {
@@ -26,7 +24,8 @@ pub(super) fn explore(
     designs: &[&Design],
     scope: &Scope,
     judge: &Judge<'_>,
-    options: &Options<'_>,
+    threads: usize,
+    progress: &(dyn Fn(&str) + Sync),
 ) -> Vec<Explored> {
     let scopes: Vec<_> = designs.iter().map(|design| scope.bounds(design)).collect();
     let mut all: Vec<&Bounds> = Vec::new();
@@ -40,13 +39,13 @@ pub(super) fn explore(
     all.sort_by_key(|bounds| deep.contains(bounds));
 
     let broken: Vec<_> = designs.iter().map(|_| AtomicBool::new(false)).collect();
-    let judged = parallel::map(options.threads, &all, |bounds| {
+    let judged = parallel::map(threads, &all, |bounds| {
         let is_open = |index: &usize| {
             !broken[*index].load(Ordering::Relaxed) && scopes[*index].contains(bounds)
         };
         let open: Vec<_> = (0..designs.len()).filter(is_open).collect();
         if !open.is_empty() {
-            (options.progress)(&format!("{} designs within {bounds}", open.len()));
+            progress(&format!("{} designs within {bounds}", open.len()));
         }
         let each: Vec<_> = open.iter().map(|index| designs[*index]).collect();
         let judged = judge.each_within(&each, bounds);
