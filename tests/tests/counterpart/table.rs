@@ -4,7 +4,7 @@
 //! "safe". The matches here are exhaustive, so a new one does not compile without an entry. The
 //! table in `docs/internals/checker.md` is generated from them.
 
-use holdover_engine::fault::{FaultKind, ProxyFaultKind};
+use holdover_engine::fault::FaultKind;
 use holdover_model::check::Budget;
 use holdover_reference::stack::{Change, Effect, Forgery, Intervention, Misuse};
 
@@ -84,13 +84,9 @@ fn of_fault(kind: FaultKind) -> Counterpart {
         FaultKind::GoneStall => {
             by(&[Budget::StuckJobs], "the job stops while its worker renews the lease")
         }
+        // A proxy fault is a special case of another. The checker's roles treat an error status and a timeout alike.
+        _ => of_fault(kind.as_proxy().expect("each other kind has an entry").general_kinds()[0]),
     }
-}
-
-/// Returns the counterpart of a proxy fault, which is that of the fault whose special case it is.
-/// The checker's roles treat an error status and a timeout alike: the outcome is unknown.
-fn of_proxy_fault(kind: ProxyFaultKind) -> Counterpart {
-    of_fault(kind.general_kinds()[0])
 }
 
 /// Returns the counterpart of a misuse.
@@ -126,9 +122,6 @@ fn of_intervention(intervention: Intervention) -> Counterpart {
 /// Lists every fault, misuse and intervention with its counterpart.
 pub(super) fn all() -> Vec<(String, Counterpart)> {
     let faults = FaultKind::ALL.iter().map(|kind| (format!("fault `{kind}`"), of_fault(*kind)));
-    let of_proxy =
-        |kind: &ProxyFaultKind| (format!("fault `{}`", kind.name()), of_proxy_fault(*kind));
-    let faults = faults.chain(ProxyFaultKind::ALL.iter().map(of_proxy));
     let misuses = [
         ("claimed-at-once", Misuse::ClaimedAtOnce { times: 2 }),
         ("id-reused", Misuse::IdReused { changed: Change::Payload }),
