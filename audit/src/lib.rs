@@ -30,6 +30,8 @@
 //! assert!(matches!(audit.step(), Step::Done));
 //! assert_eq!(audit.finish().counts.lines, 2);
 //! ```
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 mod ahead;
 mod audit;

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use holdover::accept::{Acceptance, Checklist, Reviewer, Table};
-use holdover::plan::directory;
-use holdover::report::accept::{Saved, json, markdown, terminal};
-use holdover::report::{case, checklist};
 use holdover::sweep::Sweep;
-use holdover::system::Boots;
+use holdover_harness::plan::directory;
+use holdover_harness::report::accept::{Saved, json, markdown, terminal};
+use holdover_harness::report::{case, checklist};
+use holdover_harness::system::Boots;
 
 use crate::cases::CaseFiles;
 use crate::progress::Watch;
@@ -151,7 +151,7 @@ pub fn run_table(arguments: &Arguments, mut acceptance: Acceptance) -> Result<Ve
     crate::note(&format!(
         "holdover {}: acceptance of {}, planned runs and seeds 0..{}",
         env!("CARGO_PKG_VERSION"),
-        holdover::events::text::one_line(&acceptance.sweep.system.name()),
+        holdover_events::text::one_line(&acceptance.sweep.system.name()),
         acceptance.seeds
     ));
     if arguments.verbose {

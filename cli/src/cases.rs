@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use holdover::plan::atomic;
-use holdover::report::actions::JobReport;
-use holdover::report::case::Case;
-use holdover::report::{annotation, junit};
+use holdover_harness::plan::atomic;
+use holdover_harness::report::actions::JobReport;
+use holdover_harness::report::case::Case;
+use holdover_harness::report::{annotation, junit};
 
 use crate::{Problem, output};
 

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use holdover::events::text::one_line;
-use holdover::process::{CpuTime, HostCost, Phase};
+use holdover_events::text::one_line;
+use holdover_process::{CpuTime, HostCost, Phase};
 
 const COLUMNS: [(Phase, &str); 6] = [
     (Phase::Preparation, "prepare"),

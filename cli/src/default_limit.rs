@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use holdover::sweep::{Status, Sweep};
+use holdover_harness::sweep::{Status, Sweep};
 
 /// A system with few effects also gets other core faults and some random plans.
 const RUNS_MIN: u64 = 40;

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::thread;
 
-use holdover::search::Shard;
-use holdover::sweep::shard::{Identity, ShardFile, ShardState};
-use holdover::sweep::{Results, UnshrunkPlans};
+use holdover_harness::search::Shard;
+use holdover_harness::sweep::shard::{Identity, ShardFile, ShardState};
+use holdover_harness::sweep::{Results, UnshrunkPlans};
 
 use crate::interrupt::Pending;
 use crate::progress::Watch;

@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use std::fmt::Write as _;
 
 use holdover::plan::{Plan, SavedPlan};
-use holdover::run::visit::{At, Scene, Stance, Visit, VisitError};
 use holdover::system::AnySystem;
+use holdover_harness::run::visit::{At, Scene, Stance, Visit, VisitError};
 
 use crate::{Problem, duration, note, output};
 

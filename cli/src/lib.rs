@@ -72,10 +72,10 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, Subcommand};
-use holdover::evidence::conceal_urls;
 use holdover::plan::SavedPlan;
 use holdover::sweep::Sweep;
 use holdover::system::AnySystem;
+use holdover_engine::evidence::conceal_urls;
 pub use output::{note, page, say};
 
 /// The result of a command, which determines its exit code.

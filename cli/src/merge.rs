@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use holdover::plan::{SavedPlan, directory};
-use holdover::sweep::Results;
-use holdover::sweep::shard::{ShardFile, merge};
+use holdover_harness::plan::{SavedPlan, directory};
+use holdover_harness::sweep::Results;
+use holdover_harness::sweep::shard::{ShardFile, merge};
 
 use crate::reports::{self, Reports};
 use crate::store::{self, Store};

@@ -6,8 +6,8 @@ use std::io::{self, ErrorKind, Write as _};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use holdover::events::text::{printable, printable_json};
-use holdover::report::{Page, annotation};
+use holdover_events::text::{printable, printable_json};
+use holdover_harness::report::{Page, annotation};
 
 use crate::Problem;
 

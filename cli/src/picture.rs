@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use holdover::plan::{Plan, SavedPlan, atomic};
-use holdover::report::{explanation, html, perfetto};
 use holdover::sweep::Shown;
 use holdover::system::AnySystem;
 use holdover::trace::Trace;
+use holdover_harness::plan::{Plan, SavedPlan, atomic};
+use holdover_harness::report::{explanation, html, perfetto};
 
 use crate::system_of::SystemOf;
 use crate::{Problem, note, output};

@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use holdover::events::text::shell_word;
 use holdover::plan::SavedPlan;
 use holdover::system::AnySystem;
+use holdover_events::text::shell_word;
 
 use crate::reports::replay_command;
 

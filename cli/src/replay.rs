@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use holdover::plan::{PlanError, SavedPlan, directory};
 use holdover::random::Seed;
-use holdover::report::actions::JobReport;
-use holdover::report::case::{self, Case};
-use holdover::report::{json, receipts, terminal};
 use holdover::sweep::{Corpus, Replayed, Shown, Sweep, replay};
+use holdover_harness::plan::{PlanError, SavedPlan, directory};
+use holdover_harness::report::actions::JobReport;
+use holdover_harness::report::case::{self, Case};
+use holdover_harness::report::{json, receipts, terminal};
 
 use crate::cases::CaseFiles;
 use crate::exec::Exec;
@@ -115,8 +115,8 @@ pub fn run(
         if let Some(host) = exec_host {
             let system = system(target, &saved).map_err(|error| error.in_file(file))?;
             let system = system.as_saved(&saved);
-            let plan =
-                holdover::sweep::completed(&system, &saved).map_err(|error| error.in_file(file))?;
+            let plan = holdover_harness::sweep::completed(&system, &saved)
+                .map_err(|error| error.in_file(file))?;
             match arguments.exec.run(host, &system, &plan, Some(&saved))? {}
         }
         announce(target);

@@ -5,12 +5,12 @@ use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
-use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
-use holdover::report::actions::JobReport;
-use holdover::report::case::{self, Case};
-use holdover::report::html;
-use holdover::sweep::Results;
+use holdover_events::text::{one_line, shell_word};
+use holdover_harness::report::actions::JobReport;
+use holdover_harness::report::case::{self, Case};
+use holdover_harness::report::html;
+use holdover_harness::sweep::Results;
 
 use crate::cases::CaseFiles;
 use crate::{Problem, Verdict, output, picture, say};
@@ -148,7 +148,7 @@ mod tests {
     use std::ops::ControlFlow;
 
     use clap::Parser;
-    use holdover::sweep::Execution;
+    use holdover_harness::sweep::Execution;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! The flags of `sweep` and `accept` that change how fast runs are made, but not their results.
 
 use holdover::sweep::Sweep;
-use holdover::system::Boots;
+use holdover_harness::system::Boots;
 
 use crate::jobs::Jobs;
 

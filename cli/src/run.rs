@@ -6,15 +6,15 @@ use std::sync::mpsc::{self, Sender};
 use std::time::{Duration, Instant};
 use std::{fs, panic, thread};
 
-use holdover::events::text::{one_line, printable};
-use holdover::plan::{Expected, SavedPlan, directory};
 use holdover::random::Seed;
-use holdover::report::actions::JobReport;
-use holdover::report::case::{Came, Case};
-use holdover::report::{annotation, once, stream};
-use holdover::sweep::Once;
 use holdover::system::AnySystem;
 use holdover::world::World;
+use holdover_events::text::{one_line, printable};
+use holdover_harness::plan::{Expected, SavedPlan, directory};
+use holdover_harness::report::actions::JobReport;
+use holdover_harness::report::case::{Came, Case};
+use holdover_harness::report::{annotation, once, stream};
+use holdover_harness::sweep::Once;
 
 use crate::progress::Watch;
 use crate::{Problem, Verdict, cases, interrupt, note, output, reports, say};

@@ -1,9 +1,9 @@
 //! `sites`: the places at which a sweep of programs injects its core faults.
 
 use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser};
-use holdover::report::sites;
 use holdover::sweep::Sweep;
 use holdover::system::Depth;
+use holdover_harness::report::sites;
 
 use crate::jobs::Jobs;
 use crate::{Problem, Verdict};

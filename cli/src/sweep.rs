@@ -5,18 +5,18 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use holdover::plan::directory;
-use holdover::report::count::counted;
-use holdover::report::{sites, terminal};
-use holdover::search::Shard;
 use holdover::shrink::{self, Effort};
 use holdover::situation::Situation;
-use holdover::sweep::shard::Identity;
-use holdover::sweep::{
+use holdover_harness::plan::directory;
+use holdover_harness::report::count::counted;
+use holdover_harness::report::{sites, terminal};
+use holdover_harness::search::Shard;
+use holdover_harness::sweep::shard::Identity;
+use holdover_harness::sweep::{
     Asked, ClassRecord, EndsAt, Example, Execution, Outcome, Progress, Replayed, Results,
     SkippedPlans, Status, Sweep,
 };
-use holdover::system::Boots;
+use holdover_harness::system::Boots;
 
 use crate::default_limit::DefaultLimit;
 use crate::draft::Draft;

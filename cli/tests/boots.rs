@@ -21,10 +21,10 @@ use holdover::random::Seed;
 use holdover::rule::{Rule, Rules, holds};
 use holdover::run::{Run, run};
 use holdover::search::{Origin, quiet};
-use holdover::sweep::{Execution, Sweep};
 use holdover::system::{AnySystem, Environment, System};
 use holdover::time::{sleep, timeout};
 use holdover::world::{HostOptions, RestartPolicy, World, since_start};
+use holdover_harness::sweep::{Execution, Sweep};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -138,7 +138,7 @@ fn a_configured_longest_fault_limits_the_delay() {
 
 /// The worker fails from its second start until `recovers_at_s`.
 fn failing_worker(recovers_at_s: u64, policy: RestartPolicy) -> Run {
-    let until = holdover::world::START_UNIX_NS / 1_000_000_000 + recovers_at_s;
+    let until = holdover_engine::world::START_UNIX_NS / 1_000_000_000 + recovers_at_s;
     let script = format!(
         "[ -e /tmp/holdover-lock ] && [ $(date +%s) -lt {until} ] && exit 3
          : >/tmp/holdover-lock; exec sleep 10000"

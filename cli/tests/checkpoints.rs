@@ -2,8 +2,8 @@
 
 use std::ops::ControlFlow;
 
-use holdover::search::{Mix, ROUND, Shard};
-use holdover::sweep::{Execution, Sweep};
+use holdover_harness::search::{Mix, ROUND, Shard};
+use holdover_harness::sweep::{Execution, Sweep};
 use holdover_model::design::Design;
 use serde_json::Value;
 

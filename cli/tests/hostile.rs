@@ -190,7 +190,7 @@ fn a_trace_is_read_or_refused() {
         &files(&["tests/hostile"], "json"),
         as_text(|text| {
             if let Ok(trace) = Trace::from_json("trace.json", text) {
-                holdover::report::html::timeline(&trace);
+                holdover_harness::report::html::timeline(&trace);
             }
         }),
     );

@@ -7,8 +7,8 @@ use holdover::events::invariant::InvariantId;
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::plan::Plan;
 use holdover::process::{EventPattern, Mapping, Program};
-use holdover::rule::{Invariants, Rule, Rules, fields_of, holds};
 use holdover::run::{Finding, Run};
+use holdover_harness::rule::{Invariants, Rule, Rules, fields_of, holds};
 use serde_json::json;
 
 fn printing(lines: &[&str]) -> Program {

@@ -18,6 +18,8 @@
 //! * [`intent`]: the immutable record of one intended effect, and its hash.
 //! * [`invariant`]: the built-in invariants.
 //! * [`parallel`]: an order-preserving parallel map.
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 pub mod ablate;
 pub mod check;

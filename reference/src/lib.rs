@@ -19,6 +19,8 @@
 //! * [`trial`]: simulates designs that passed the checker.
 //! * [`zoo`]: measures how quickly known bugs are found.
 //! * [`report`]: output for these tools.
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 mod accept;
 pub mod checklist;

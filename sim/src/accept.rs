@@ -5,10 +5,7 @@
 //! scenario and every such run produced the evidence. Start with [`Acceptance::new`].
 
 #[doc(inline)]
-pub use holdover_harness::accept::*;
-#[doc(hidden)]
-pub use holdover_harness::row::{Judge, Row, Verdict};
-
-#[cfg(feature = "reference")]
-#[doc(hidden)]
-pub use crate::compat::accept::{ROWS, Section};
+pub use holdover_harness::accept::{
+    Acceptance, Checklist, Collision, Evidence, Example, Judged, Observation, Origin, Progress,
+    Review, Reviewer, Status, Table, Unresolved,
+};

@@ -52,7 +52,7 @@
 //!
 //! On Linux, link [`holdover-unchanged`](https://docs.rs/holdover-unchanged) into the test to run
 //! unmodified code. On any platform, import [`net`] for `tokio::net`, [`fs`] for `std::fs`, and
-//! optionally [`time`] for `tokio::time`. [`world`] lists the sources of nondeterminism that the
+//! optionally [`time`] for `tokio::time`. [`holdover_engine::world`] lists the sources of nondeterminism that the
 //! simulator controls. Build with `--cfg tokio_unstable`, which makes `tokio::select!` repeatable.
 //!
 //! By default all hosts share one process, so a `static` is shared between them and survives a
@@ -71,49 +71,51 @@
 //! [`situation!`] sets a coverage goal. [`Invariants`](rule::Invariants) checks leases and operation
 //! ids over the [built-in events](events::event).
 //!
-//! More modules are exported here, as `holdover::run` and so on, with the same stability.
-//! Most tests do not need them, so they are documented in the crates that define them:
-//! [`holdover_harness`] has `run`, `search`, `shrink`, `report` and `trace`, and [`holdover_engine`]
-//! has `evidence`, `message` and `random`.
+//! # Stability
+//!
+//! This crate lists the items that tests need, which are defined in inner crates such as
+//! [`holdover_harness`] and [`holdover_engine`]. An item is stable only if the manual names it.
 //!
 //! # Feature flags
 //!
-//! `reference` (default) adds the model checker as `holdover::model`, the reference system as
-//! `holdover::reference`, and `Sweep::new(design)`. If you only test your own service, disable it
-//! for a faster build.
+//! `reference` (default) adds the model checker as `holdover::model`, and the reference system that
+//! `Sweep::new(design)` runs. If you only test your own service, disable it for a faster build.
 
 pub mod accept;
+pub mod database;
+pub mod events;
+pub mod evidence;
+pub mod fault;
+pub mod fs;
+pub mod message;
 #[cfg(feature = "reference")]
-mod compat;
+pub mod model;
+pub mod net;
 pub mod plan;
+pub mod point;
 pub mod prelude;
+pub mod process;
+pub mod random;
+pub mod report;
 pub mod row;
+pub mod rule;
+pub mod run;
+pub mod search;
+pub mod shrink;
 pub mod situation;
+pub mod stand_in;
+pub mod sweep;
+pub mod system;
+pub mod time;
+pub mod trace;
+pub mod world;
 
-#[cfg(feature = "reference")]
-#[doc(hidden)]
-pub use compat::{directed, report, search, shrink, stack, zoo};
 #[doc(inline)]
-pub use holdover_engine::{emit, ensure, fault, fs, net, point, time, world};
-#[doc(hidden)]
-pub use holdover_engine::{evidence, message, random};
-/// The built-in event schema and its invariants.
-pub use holdover_events as events;
+pub use holdover_engine::point::point;
 #[doc(inline)]
-pub use holdover_harness::{database, rule, stand_in, sweep, system};
-#[cfg(not(feature = "reference"))]
-#[doc(hidden)]
-pub use holdover_harness::{report, search, shrink};
-#[doc(hidden)]
-pub use holdover_harness::{run, trace};
-/// Designs and the model checker.
-#[cfg(feature = "reference")]
-pub use holdover_model as model;
-/// Unmodified Linux programs as hosts.
-pub use holdover_process as process;
-/// The lease and identity protocol as a system under test.
-#[cfg(feature = "reference")]
-pub use holdover_reference as reference;
+pub use holdover_engine::{emit, ensure};
+#[doc(inline)]
+pub use holdover_harness::system::system;
 /// The version of proptest with which workloads are generated.
 pub use proptest;
 

@@ -24,11 +24,4 @@
 //! ```
 
 #[doc(inline)]
-pub use holdover_harness::plan::*;
-#[doc(hidden)]
-pub use holdover_harness::search::{Profile, Style};
-#[cfg(feature = "reference")]
-pub use holdover_reference::work::{PlannedTask, tasks};
-
-#[cfg(feature = "reference")]
-pub use crate::compat::plan::{Revocation, any, any_for, faults, link, order};
+pub use holdover_harness::plan::{Class, Expected, Misfit, NOTHING, Plan, PlanError, SavedPlan};

@@ -4,9 +4,7 @@
 //! built-in checklist for worker takeover and operation identity.
 
 #[doc(inline)]
-pub use holdover_harness::row::*;
+pub use holdover_harness::row::{Judge, Row, Verdict};
 #[cfg(feature = "reference")]
 #[doc(inline)]
-pub use holdover_reference::checklist::{
-    Arrival, CHECKLIST, FIXTURE, RACES, Try, decided, handover,
-};
+pub use holdover_reference::checklist::{Arrival, handover};

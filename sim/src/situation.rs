@@ -6,7 +6,4 @@
 //! handled the situation correctly.
 
 #[doc(inline)]
-pub use holdover_harness::situation::*;
-#[cfg(feature = "reference")]
-#[doc(hidden)]
-pub use holdover_reference::situation::{catalogue, to_markdown};
+pub use holdover_harness::situation::{Detector, Situation};

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use holdover::accept::{Acceptance, Judged, Status, Table};
 use holdover::plan::SavedPlan;
 use holdover::report::accept::{Saved, markdown};
-use holdover::row::{self, CHECKLIST, FIXTURE, RACES};
+use holdover::row;
 use holdover::sweep::replay;
 use holdover::system::AnySystem;
 use holdover_model::design::Design;
+use holdover_reference::checklist::{CHECKLIST, FIXTURE, RACES};
 use holdover_reference::{Reference, sweep as sweep_of};
 
 fn table(design: &str, seeds: u64) -> Table {

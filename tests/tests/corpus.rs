@@ -5,10 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use holdover::plan::{NOTHING, PlanError, SavedPlan};
-use holdover::report::terminal;
 use holdover::shrink::Effort;
-use holdover::sweep::{Corpus, Replayed, Shown, Standing, replay, save};
 use holdover::system::AnySystem;
+use holdover_harness::report::terminal;
+use holdover_harness::sweep::{Corpus, Replayed, Shown, Standing, replay, save};
 use holdover_model::check::{Options, check, small_portfolio};
 use holdover_model::design::{Design, NAMED};
 use holdover_reference::directed::{self, Found};

@@ -15,7 +15,7 @@ use std::time::Instant;
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::random::Seed;
 use holdover::run::Run;
-use holdover::sweep::parse_seeds;
+use holdover_harness::sweep::parse_seeds;
 use holdover_model::check::{self, Bounds, Budget, Judge, Reductions, Scope, check};
 use holdover_model::design::Design;
 use holdover_model::invariant::InvariantId;

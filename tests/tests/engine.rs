@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use holdover::net::{TcpListener, TcpStream, UdpSocket};
 use holdover::random::Seed;
-use holdover::world::{self, HostOptions, LinkProfile, RunEnd, World, WorldConfig};
+use holdover_engine::world::{self, HostOptions, LinkProfile, RunEnd, World, WorldConfig};
 use holdover_model::event::{Event, EventKind};
 use holdover_model::lease::Epoch;
 use holdover_model::resource::ResourceId;
@@ -233,7 +233,7 @@ fn digest(seed: u64, requests: u64) -> [u8; 32] {
         for _ in 0..requests {
             assert_eq!(call_echo().await, b"HELLO");
             world::emit(an_event());
-            let pause_us = holdover::random::between(&mut random, 0, 1_000);
+            let pause_us = holdover_engine::random::between(&mut random, 0, 1_000);
             holdover::time::sleep(Duration::from_micros(pause_us)).await;
         }
     });
@@ -322,10 +322,10 @@ fn a_random_stream_depends_on_its_label_and_host_only() {
             let sink = Rc::clone(&sink);
             async move {
                 if extra {
-                    holdover::random::between(&mut world::random("new"), 0, 9);
+                    holdover_engine::random::between(&mut world::random("new"), 0, 9);
                 }
                 let mut stream = world::random("old");
-                let mut draw = || holdover::random::between(&mut stream, 0, 1_000_000);
+                let mut draw = || holdover_engine::random::between(&mut stream, 0, 1_000_000);
                 sink.borrow_mut().extend([draw(), draw()]);
             }
         });

@@ -11,9 +11,9 @@ use holdover::plan::{Plan, SavedPlan};
 use holdover::report::{Page, terminal};
 use holdover::rule::{Rule, holds};
 use holdover::search::quiet;
-use holdover::sweep::{Corpus, PlanStatus, Replayed, Shown, Sweep, replay, save};
 use holdover::system::{AnySystem, Environment};
 use holdover::time::{sleep, timeout};
+use holdover_harness::sweep::{Corpus, PlanStatus, Replayed, Shown, Sweep, replay, save};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 #[derive(Debug, serde::Serialize)]

@@ -171,7 +171,7 @@ fn the_report_of_many_runs_is_written_quickly() {
     let outcome = shop.sweep().runs(10_000).run();
     let examples = outcome.examples(None, &mut |_| ());
     let began = std::time::Instant::now();
-    let page = holdover::report::html::sweep(&outcome, &examples);
+    let page = holdover_harness::report::html::sweep(&outcome, &examples);
     assert!(page.contains("10000 runs") && page.contains("<iframe"));
     assert!(began.elapsed().as_secs_f64() < 1.0, "{:?}", began.elapsed());
 }

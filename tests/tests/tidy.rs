@@ -143,7 +143,6 @@ const BANS: &[Ban] = &[
         reason: "process-wide state outlives a run",
         directories: SIMULATED,
         exceptions: &[
-            ("sim/src/compat/accept.rs", "a constant table that no run changes"),
             ("sim/history/src/check/anomaly.rs", "a field of one run's anomaly, in no static"),
             ("sim/standin/src/provider/stripe/mod.rs", "a constant catalog that no run changes"),
         ],
@@ -432,7 +431,17 @@ const REQUIRED_CRATES: &[(&str, &[&str])] = &[
             "holdover-wire",
         ],
     ),
-    ("mcp/agents", &["holdover", "holdover-history", "holdover-standin"]),
+    (
+        "mcp/agents",
+        &[
+            "holdover",
+            "holdover-engine",
+            "holdover-events",
+            "holdover-harness",
+            "holdover-history",
+            "holdover-standin",
+        ],
+    ),
     ("reference", &["holdover-engine", "holdover-harness", "holdover-model"]),
     ("sim", &["holdover-engine", "holdover-events", "holdover-harness", "holdover-process"]),
 ];

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use holdover::random::Seed;
-use holdover::world::{self, HostOptions, RunEnd, World, WorldConfig};
+use holdover_engine::world::{self, HostOptions, RunEnd, World, WorldConfig};
 use holdover_model::event::Event;
 use holdover_model::lease::Epoch;
 use holdover_model::resource::ResourceId;

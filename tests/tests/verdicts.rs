@@ -9,7 +9,7 @@ use holdover::rule::{Invariants, Rule};
 use holdover::sweep::{Outcome, Sweep};
 use holdover::system::{Closure, Environment};
 use holdover::time::sleep;
-use holdover::world::guest::{Guest, IntoGuest, Kernel};
+use holdover_engine::world::guest::{Guest, IntoGuest, Kernel};
 use serde_json::Value;
 
 #[derive(Debug, serde::Serialize)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use holdover::evidence::Secrets;
+use holdover_engine::evidence::Secrets;
 use holdover_wire::field_name;
 use regex::Regex;
 use serde_json::Value;

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use holdover::events::text::file_stem;
 use holdover::plan::SavedPlan;
-use holdover::report::count::counted;
-use holdover::search::Shard;
-use holdover::sweep::shard::{Identity, ShardFile, ShardState};
-use holdover::sweep::{Checkpoint, Execution, Status, Sweep};
+use holdover_events::text::file_stem;
+use holdover_harness::report::count::counted;
+use holdover_harness::search::Shard;
+use holdover_harness::sweep::shard::{Identity, ShardFile, ShardState};
+use holdover_harness::sweep::{Checkpoint, Execution, Status, Sweep};
 
 use super::patience::Interrupt;
 use super::uploader::{Stranded, Uploader};

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use holdover::accept::Acceptance;
-use holdover::fault::FaultName;
-use holdover::process::Assertion;
 use holdover::row::{Judge, Row, Verdict};
-use holdover::run::{Finding, is_inspector};
 use holdover::situation::{Detector, Situation};
-use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::world::Sight;
+use holdover_engine::fault::FaultName;
+use holdover_harness::run::{Finding, is_inspector};
+use holdover_harness::stand_in::DefaultRule;
+use holdover_process::Assertion;
 
 /// The number of planned runs, taken from the start of the fault matrix.
 const CELLS: u64 = 150;

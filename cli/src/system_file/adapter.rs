@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use holdover::report::count::counted;
-use holdover::stand_in::{Route, StandIn, Write};
-use holdover::world::{Sight, UnknownName, World};
+use holdover_engine::world::{Sight, UnknownName, World};
+use holdover_harness::report::count::counted;
+use holdover_harness::stand_in::{Route, StandIn, Write};
 use holdover_mcp_agents::{Lessons, is_api};
 use holdover_wire::id_name;
 use serde_json::{Value, json};

@@ -8,14 +8,14 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use holdover::events::text::one_line;
 use holdover::plan::Plan;
 use holdover::proptest::strategy::{BoxedStrategy, Strategy as _};
 use holdover::rule::Rules;
 use holdover::situation::Situation;
 use holdover::stand_in::StandIn;
-use holdover::system::{AnySystem, Boots};
 use holdover::world::World;
+use holdover_events::text::one_line;
+use holdover_harness::system::{AnySystem, Boots};
 use holdover_mcp_agents::{
     Call, EffectSource, Fields, Judging, Listing, OnTimeout, Options, SurveyOptions, Transport,
     Workload,

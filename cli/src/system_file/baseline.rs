@@ -6,19 +6,19 @@ use std::fmt::Write as _;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use holdover::events::text::{one_line, shell_word};
 use holdover::fault::{PlannedFault, Trigger};
 use holdover::plan::{Plan, PlanError};
-use holdover::process::{Assertion, Launcher, LauncherWatch, Remark};
-use holdover::rule::Subscription;
-use holdover::run::watchdog;
-use holdover::search::{Audience, FirstRun, Guide, Matrix, Mix, Profile, Targets};
-use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::system::{AnySystem, Environment};
-use holdover::world::guest::OutputLine;
 use holdover::world::{Sight, World};
+use holdover_engine::world::guest::OutputLine;
+use holdover_events::text::{one_line, shell_word};
+use holdover_harness::rule::Subscription;
+use holdover_harness::run::watchdog;
+use holdover_harness::search::{Audience, FirstRun, Guide, Matrix, Mix, Profile, Targets};
+use holdover_harness::stand_in::DefaultRule;
 use holdover_mcp_agents::{DONE_ONCE, OWN_ANSWER, SAFE_TO_RETRY};
+use holdover_process::{Assertion, Launcher, LauncherWatch, Remark};
 use serde_json::Value;
 
 /// How much of each host's output is shown.

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use holdover::accept::Checklist;
-use holdover::events::parallel;
-use holdover::run::watchdog::HANG_AFTER;
-use holdover::sweep::ObservedDesign;
-use holdover::system::{AnySystem, Boots, System};
+use holdover_events::parallel;
+use holdover_harness::run::watchdog::HANG_AFTER;
+use holdover_harness::sweep::ObservedDesign;
+use holdover_harness::system::{AnySystem, Boots, System};
 
 use super::adapter::Discovery;
 use super::baseline::Baseline;

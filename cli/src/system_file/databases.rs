@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use holdover::database::Database;
-use holdover::stand_in::DefaultRule;
+use holdover_harness::stand_in::DefaultRule;
 
 use super::error::Invalid;
 use super::hosts::Group;

@@ -6,12 +6,12 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use holdover::events::text::one_line;
-use holdover::evidence::Secrets;
 use holdover::random::Seed;
-use holdover::system::Boots;
-use holdover::world::guest::OutputLine;
-use holdover::world::{RunEnd, Sight, World, WorldConfig, machine};
+use holdover_engine::evidence::Secrets;
+use holdover_engine::world::guest::OutputLine;
+use holdover_engine::world::{RunEnd, Sight, World, WorldConfig, machine};
+use holdover_events::text::one_line;
+use holdover_harness::system::Boots;
 
 use super::error::Invalid;
 use super::hosts::{Context, TEST};

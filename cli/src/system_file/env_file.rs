@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-pub(super) use holdover::system::env_file::{Assignment, Quoting, Value, is_end_of_key, parse};
+pub(super) use holdover_harness::system::env_file::{
+    Assignment, Quoting, Value, is_end_of_key, parse,
+};
 
 /// Reads an `env-file`, in which `$` has no meaning. A name alone passes on holdover's own variable, if it is set.
 pub(super) fn read(path: &Path) -> Result<BTreeMap<String, String>, String> {

@@ -4,7 +4,7 @@ use std::fmt;
 use std::fmt::Display;
 use std::path::Path;
 
-use holdover::evidence::conceal_urls;
+use holdover_engine::evidence::conceal_urls;
 use toml::de::{DeTable, DeValue};
 
 use crate::near;

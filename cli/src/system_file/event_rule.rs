@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use holdover::evidence::{EVIDENCE_IS_WHOLE, conceal};
-use holdover::rule::{Absence, Broken, Demand, Judge, Rules, Term};
 use holdover::situation::Situation;
 use holdover::world::{Record, Sight};
+use holdover_engine::evidence::{EVIDENCE_IS_WHOLE, conceal};
+use holdover_harness::rule::{Absence, Broken, Demand, Judge, Rules, Term};
 
 use super::selector::{Event, Selector};
 

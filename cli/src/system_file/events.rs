@@ -1,8 +1,8 @@
 //! The `[[events]]` tables.
 
 use holdover::process::{EventPattern, Program};
-use holdover::rule::Term;
 use holdover_audit::decode::same_name;
+use holdover_harness::rule::Term;
 
 use super::error::Invalid;
 use super::hosts::Group;

@@ -1,6 +1,6 @@
 //! The name of a kind of fault in a system file.
 
-use holdover::fault::{FaultKind, FaultName, ProxyFaultKind};
+use holdover_engine::fault::{FaultKind, FaultName, ProxyFaultKind};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 

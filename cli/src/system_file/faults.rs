@@ -2,7 +2,7 @@
 
 use holdover::fault::ProxyFaultKind;
 use holdover::system::Environment;
-use holdover::world;
+use holdover_engine::world;
 
 use super::error::Invalid;
 use super::fault_name::Kind;

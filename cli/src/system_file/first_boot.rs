@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::Once;
 
-use holdover::events::text::one_line;
-use holdover::process::{FirstBootObserver, OutputReceiver};
+use holdover_events::text::one_line;
+use holdover_process::{FirstBootObserver, OutputReceiver};
 
 use super::secrets::Variables;
 use crate::progress::Watch;

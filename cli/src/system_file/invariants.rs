@@ -8,11 +8,13 @@ use std::collections::BTreeSet;
 
 use holdover::events::design::guarantee::Guarantee;
 use holdover::events::event::EventKind;
-use holdover::events::event::line::{Field, Fields};
-use holdover::events::invariant::{Doubt, InvariantId, PartialMonitor};
-use holdover::rule::{Broken, Circumstances, Claim, Demand, Judge, missing_receipt, part_of};
 use holdover::world::Record;
 use holdover_audit::{Audit, Finding, Next, RuleResult, RuleStatus, Source, Step, Verdict};
+use holdover_events::event::line::{Field, Fields};
+use holdover_events::invariant::{Doubt, InvariantId, PartialMonitor};
+use holdover_harness::rule::{
+    Broken, Circumstances, Claim, Demand, Judge, missing_receipt, part_of,
+};
 use holdover_model::design::Design;
 
 pub(super) struct AuditedInvariants {

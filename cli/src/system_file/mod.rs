@@ -38,10 +38,10 @@ mod webhooks;
 
 use std::path::Path;
 
-use holdover::events::text::{printable, shell_word};
-use holdover::run::watchdog::HANG_AFTER;
 use holdover::sweep::Sweep;
-use holdover::system::{AnySystem, Boots};
+use holdover_events::text::{printable, shell_word};
+use holdover_harness::run::watchdog::HANG_AFTER;
+use holdover_harness::system::{AnySystem, Boots};
 
 use crate::Problem;
 use baseline::Baseline;

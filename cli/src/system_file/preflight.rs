@@ -1,12 +1,12 @@
 //! From the fault-free run of a system file to its sweep.
 
-use holdover::process::{Assertion, AssertionKind};
 use holdover::situation::Situation;
-use holdover::stand_in::DefaultRule;
 use holdover::sweep::Sweep;
 use holdover::system::AnySystem;
 use holdover::world::{Sight, SightKind};
+use holdover_harness::stand_in::DefaultRule;
 use holdover_mcp_agents::{OWN_ANSWER, SAFE_TO_RETRY};
+use holdover_process::{Assertion, AssertionKind};
 
 use super::baseline::Baseline;
 use super::system::ProgramSystem;

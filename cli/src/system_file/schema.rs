@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use holdover::events::design::guarantee::Guarantee;
-use holdover::stand_in::DefaultRule;
+use holdover_harness::stand_in::DefaultRule;
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde::Deserialize;
@@ -855,7 +855,7 @@ impl TryFrom<Scalar> for Time {
 
     fn try_from(value: Scalar) -> Result<Self, String> {
         let duration = crate::duration::parse(&value.to_string())?;
-        if duration > Duration::from_micros(holdover::plan::DAY_US) {
+        if duration > Duration::from_micros(holdover_harness::plan::DAY_US) {
             return Err("a duration must not exceed 24h".into());
         }
         Ok(Self(duration))

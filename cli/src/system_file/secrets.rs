@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::env::{self, VarError};
 use std::path::Path;
 
-use holdover::evidence::Secrets;
-use holdover::system::private_values;
 use holdover::world::World;
+use holdover_engine::evidence::Secrets;
+use holdover_harness::system::private_values;
 use serde_json::Value;
 
 use super::convert::{ReferenceReader, git};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use holdover::process::Mapping;
-use holdover::rule::{Term, fields_of};
 use holdover::world::Record;
 use holdover_audit::decode::same_name;
+use holdover_harness::rule::{Term, fields_of};
 use serde_json::Value;
 
 use super::schema::Scalar;

@@ -5,7 +5,9 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use holdover::stand_in::{DefaultRule, Fence, Idempotency, OpenApi, Route, StandIn, Version};
+use holdover_harness::stand_in::{
+    DefaultRule, Fence, Idempotency, OpenApi, Route, StandIn, Version,
+};
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, NonFiniteFloatPolicy, UserMessageFormatter};
 

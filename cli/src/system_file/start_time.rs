@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use holdover::world::START_TIMES_UNIX_S;
+use holdover_engine::world::START_TIMES_UNIX_S;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use toml::Value;

@@ -13,8 +13,8 @@ use holdover::proptest::strategy::{Just, Strategy};
 use holdover::rule::{KnownFailure, Rule, Rules};
 use holdover::situation::Situation;
 use holdover::stand_in::StandIn;
-use holdover::system::{Boots, Environment, Switches, System};
 use holdover::world::World;
+use holdover_harness::system::{Boots, Environment, Switches, System};
 use holdover_mcp_agents::{Call, Judging, OnTimeout};
 use serde::{Deserialize, Serialize};
 

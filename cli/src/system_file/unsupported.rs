@@ -78,7 +78,7 @@ pub mod command {
         Err(UNSUPPORTED.into())
     }
 
-    pub fn observe_design(_: &Path) -> Result<holdover::sweep::ObservedDesign, Problem> {
+    pub fn observe_design(_: &Path) -> Result<holdover_harness::sweep::ObservedDesign, Problem> {
         Err(UNSUPPORTED.into())
     }
 

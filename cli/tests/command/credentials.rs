@@ -6,9 +6,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use holdover::process::{MySql, OutputLine, Postgres, Redis};
 use holdover::random::Seed;
 use holdover::world::Sight;
+use holdover_process::{MySql, OutputLine, Postgres, Redis};
 
 use super::host_keys::{assert_has, project};
 use super::system_files::output;

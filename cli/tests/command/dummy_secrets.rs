@@ -6,7 +6,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
-use holdover::random::{Seed, between, choose};
+use holdover_engine::random::{Seed, between, choose};
 
 const LOWER: &str = "abcdefghijklmnopqrstuvwxyz";
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";

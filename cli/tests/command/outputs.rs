@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use holdover::process::Program;
-use holdover::sweep::{Execution, Results};
 use holdover::world::Sight;
+use holdover_harness::sweep::{Execution, Results};
 
 use super::host_keys::{assert_has, project};
 use super::system_files::output;

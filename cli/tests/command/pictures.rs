@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use holdover::trace::{Clock, Fate, Trace};
+use holdover_harness::trace::{Clock, Fate, Trace};
 use serde_json::Value;
 
 use super::{folder, holdover, is_refused, text};

@@ -4,12 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use holdover::fault::{Trigger, words};
 use holdover::model::design::Design;
-use holdover::plan::{PlanError, SavedPlan, as_data};
-use holdover::reference::{Reference, Work};
 use holdover::sweep::{Corpus, Standing, Sweep, replay};
 use holdover::trace::Trace;
+use holdover_engine::fault::{Trigger, words};
+use holdover_harness::plan::{PlanError, SavedPlan, as_data};
+use holdover_reference::{Reference, Work};
 use serde_json::{Value, json};
 
 use super::{ONE_TAKEOVER, assert_exits, folder, holdover, json as json_of, text};

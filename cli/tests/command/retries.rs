@@ -4,7 +4,7 @@
 
 use std::fs;
 
-use holdover::trace::{Fate, Trace};
+use holdover_harness::trace::{Fate, Trace};
 use tempfile::TempDir;
 
 use super::light_http::write_script;

@@ -11,9 +11,9 @@ use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::net::UdpSocket;
 use holdover::plan::Plan;
 use holdover::rule::Rule;
-use holdover::run::{run, watchdog};
 use holdover::search::quiet;
 use holdover::system::AnySystem;
+use holdover_harness::run::{run, watchdog};
 
 use super::system_files::{output, rule, system};
 use super::{folder, holdover, is_refused};

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use holdover::report::count::counted;
-use holdover::sweep::shard::{ShardFile, ShardState};
+use holdover_harness::report::count::counted;
+use holdover_harness::sweep::shard::{ShardFile, ShardState};
 use serde_json::Value;
 
 use super::{assert_exits, folder, holdover, is_refused, json, text};

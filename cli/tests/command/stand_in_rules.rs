@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use holdover::fault::FaultKind;
 use holdover::net::{TcpListener, TcpStream};
-use holdover::random::between;
 use holdover::stand_in::{Idempotency, StandIn};
 use holdover::system::{Closure, Environment};
 use holdover::time::{sleep, timeout, unix_now};
 use holdover::world::{HostOptions, World, random};
+use holdover_engine::random::between;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 

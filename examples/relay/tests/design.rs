@@ -15,7 +15,7 @@ use holdover::model::design::Design;
 use holdover::model::design::setting::SettingId;
 use holdover::prelude::*;
 use holdover::report::terminal;
-use holdover::sweep::{Agreement, ObservedDesign};
+use holdover_harness::sweep::{Agreement, ObservedDesign};
 use relay::{Bug, Config};
 
 fn relay(bug: Bug, receipts: bool) -> SystemBuilder {

@@ -162,7 +162,7 @@ fn verdict(system: SystemBuilder, faults: &[&str]) -> Option<String> {
     let text = format!("system = 'relay'\n[plan]\nfaults = {faults:?}");
     let system = AnySystem::from(system);
     let written = SavedPlan::from_toml("plan.toml", &text).unwrap();
-    let plan = holdover::sweep::completed(&system, &written).unwrap();
+    let plan = holdover_harness::sweep::completed(&system, &written).unwrap();
     let run = holdover::run::run(&system, &plan).unwrap();
     assert_eq!(run.faults_fired.len(), faults.len());
     Some(run.finding?.class().into())

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use holdover::emit;
 use holdover::time::{sleep, timeout};
-use holdover::world::{masked, set_status};
+use holdover_engine::world::{masked, set_status};
 use serde_json::{Value, json};
 
 use crate::call::{Attempt, Call, Fields, ResponseText};

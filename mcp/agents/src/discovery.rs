@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
-use holdover::events::text::one_line;
 use holdover::plan::Plan;
 use holdover::random::Seed;
-use holdover::run::watchdog;
 use holdover::search::quiet;
-use holdover::system::{AnySystem, Memo};
 use holdover::time::sleep;
-use holdover::world::guest::OutputLine;
-use holdover::world::{Pulse, Sight, World};
+use holdover_engine::world::guest::OutputLine;
+use holdover_engine::world::{Pulse, Sight, World};
+use holdover_events::text::one_line;
+use holdover_harness::run::watchdog;
+use holdover_harness::system::{AnySystem, Memo};
 use serde_json::Value;
 
 use crate::agent::{Agent, PAUSE};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover::rule::{Absence, Broken, Demand, Judge};
 use holdover::world::Record;
+use holdover_harness::rule::{Absence, Broken, Demand, Judge};
 
 use crate::call::{Attempt, Call, Fields};
 use crate::equality::common_fields_agree;

@@ -6,9 +6,9 @@ use std::sync::{Arc, Mutex};
 
 use holdover::proptest::collection::vec;
 use holdover::proptest::strategy::{BoxedStrategy, Just, Strategy, Union};
-use holdover::rule::{Judge, Rules};
 use holdover::situation::Situation;
 use holdover::world::{Sight, World};
+use holdover_harness::rule::{Judge, Rules};
 
 use crate::advice;
 use crate::answers::{OWN_ANSWER, OwnAnswer};

@@ -9,6 +9,8 @@
 //! * [`intent`]: the immutable record of one intended effect, and its hash.
 //! * [`invariant`]: the built-in invariants.
 //! * [`design`]: the guarantees that select which invariants apply.
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 #[doc(hidden)]
 pub mod clock_range;

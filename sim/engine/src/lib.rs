@@ -1,8 +1,8 @@
 //! The simulation engine of [holdover](https://docs.rs/holdover): event queue, hosts, faults and
 //! the simulated kernel.
 //!
-//! Tests should depend on `holdover`, which re-exports these modules. Items hidden from this
-//! documentation exist for the other holdover crates and may change in any release.
+//! Tests should depend on `holdover`, which re-exports the items that they need.
+//! This crate has no stable API apart from what holdover's manual names.
 
 pub mod evidence;
 pub mod fault;

@@ -3,8 +3,7 @@
 //! The search, the automatic rules and the reports read a run through this crate. It performs no I/O and
 //! starts no run: a rule is a function of one [`History`] and of the fault-free ones that it is given.
 //!
-//! Tests should depend on `holdover`. Everything here exists for the other holdover crates, and may change
-//! in any release.
+//! Tests should depend on `holdover`. This crate has no stable API apart from what holdover's manual names.
 
 mod alignment;
 mod baseline;

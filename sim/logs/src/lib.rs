@@ -27,6 +27,8 @@
 //! assert_eq!(seen, [[Some(7), Some(41)], [Some(8), Some(42)]]);
 //! # Ok::<(), holdover_logs::MappingError>(())
 //! ```
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 mod decoder;
 mod document;

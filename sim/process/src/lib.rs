@@ -7,6 +7,8 @@
 //! [`isolate`] runs the closures of Rust hosts in the same way.
 //!
 //! This crate is empty except on x86-64 and aarch64 Linux with glibc.
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 #![cfg(all(
     target_os = "linux",

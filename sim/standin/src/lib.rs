@@ -1,8 +1,8 @@
 //! The stand-in of [holdover](https://docs.rs/holdover) for outside HTTP APIs, as a state machine
 //! without I/O.
 //!
-//! Tests should depend on `holdover`, which re-exports these types in `holdover::stand_in`. Items hidden
-//! from this documentation exist for the other holdover crates and may change in any release.
+//! Tests should depend on `holdover`, which re-exports the types that they need in `holdover::stand_in`.
+//! This crate has no stable API apart from what holdover's manual names.
 
 mod api;
 mod body;

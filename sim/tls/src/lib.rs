@@ -14,6 +14,8 @@
 //!
 //! All keys are constants in this crate, so that runs are deterministic. Never trust its certificate
 //! authority outside a simulation.
+//!
+//! This crate has no stable API apart from what holdover's manual names.
 
 mod certificate;
 mod cipher;

@@ -15,7 +15,7 @@ use holdover::prelude::*;
 use holdover::process::{Limits, isolate};
 use holdover::run::Run;
 use holdover::system::{AnySystem, Closure};
-use holdover::world::{self, RestartPolicy, RunEnd, WorldConfig};
+use holdover_engine::world::{self, RestartPolicy, RunEnd, WorldConfig};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

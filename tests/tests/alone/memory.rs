@@ -2,7 +2,7 @@
 //!
 //! A separate binary, because peak memory is measured per process. `HOLDOVER_SEEDS` runs more seeds.
 
-use holdover::sweep::parse_seeds;
+use holdover_harness::sweep::parse_seeds;
 use holdover_model::design::Design;
 use holdover_reference::sweep as sweep_of;
 

@@ -7,11 +7,11 @@ use holdover::fault::{Cut, Fault, PlannedFault, Trigger};
 use holdover::net::{TcpListener, TcpStream, UdpSocket};
 use holdover::plan::Plan;
 use holdover::random::Seed;
-use holdover::report::{Page, json, terminal};
 use holdover::run::Finding;
 use holdover::search::Origin;
-use holdover::sweep::{Sweep, replay_with};
 use holdover::world::{HostOptions, RunEnd, World, WorldConfig};
+use holdover_harness::report::{Page, json, terminal};
+use holdover_harness::sweep::{Sweep, replay_with};
 use holdover_model::design::Design;
 use tokio::io::AsyncWriteExt;
 

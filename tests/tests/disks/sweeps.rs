@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use holdover::fault::FaultKind;
 use holdover::fs::{self, File, OpenOptions};
-use holdover::report::explanation;
 use holdover::rule::{Rule, holds};
 use holdover::sweep::Shown;
 use holdover::system::{Closure, Environment, system};
 use holdover::time::sleep;
 use holdover::world::{Filesystem, fail_stop};
 use holdover::{emit, ensure};
+use holdover_harness::report::explanation;
 use serde::Serialize;
 
 use super::REGISTERED;

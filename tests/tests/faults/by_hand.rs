@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use holdover::fault::{Fault, PlannedFault};
 use holdover::net::{TcpListener, TcpStream, UdpSocket};
-use holdover::random::{Seed, between, choose};
 use holdover::time::{sleep, timeout};
 use holdover::world::{HostOptions, LinkProfile, RunEnd, What, World, WorldConfig, by_hand};
+use holdover_engine::random::{Seed, between, choose};
 use holdover_tests::Diary;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

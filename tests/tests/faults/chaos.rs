@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use holdover::fault::{Cut, Fault, FaultKind, PlannedFault, Trigger};
-use holdover::random::{Seed, between, choose};
 use holdover::world::{HostOptions, RunEnd, World, WorldConfig};
+use holdover_engine::random::{Seed, between, choose};
 use holdover_tests::{Diary, Entry};
 
 use crate::faults::sample::sample;

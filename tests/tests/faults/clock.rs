@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::time::{Instant, unix_now};
-use holdover::world::{START_UNIX_NS, since_start};
+use holdover_engine::world::{START_UNIX_NS, since_start};
 use holdover_model::design::Design;
 use holdover_model::design::fence::EnforcedAt;
 use holdover_model::design::lease::ExpiryJudgedBy;

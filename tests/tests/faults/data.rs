@@ -1,6 +1,6 @@
 //! Faults as data: validation, serialization, descriptions and the catalogue page.
 
-use holdover::fault::{FaultKind, PlannedFault, Trigger, catalogue};
+use holdover_engine::fault::{FaultKind, PlannedFault, Trigger, catalogue};
 use holdover_tests::assert_rendered;
 
 use crate::faults::sample::sample;

@@ -7,12 +7,12 @@ use std::time::Duration;
 use holdover::fault::ProxyFaultKind::{
     self, DuplicateRequest, ForgetConnection, HttpErrorAfter, HttpErrorBefore,
 };
-use holdover::fault::{Fault, FaultName, Outage, OutageKind, ProxyFault, Trigger};
 use holdover::net::{TcpListener, TcpSocket, TcpStream};
 use holdover::random::Seed;
 use holdover::system::Environment;
 use holdover::time::{sleep, timeout};
 use holdover::world::{RunEnd, lookup};
+use holdover_engine::fault::{Fault, FaultName, Outage, OutageKind, ProxyFault, Trigger};
 use holdover_tests::Diary;
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use holdover::fault::{DiskFault, Fault, Trigger};
 use holdover::time::sleep;
-use holdover::world::{self, RestartPolicy, RunEnd, machine, sigterm};
 use holdover::{emit, fs};
+use holdover_engine::world::{self, RestartPolicy, RunEnd, machine, sigterm};
 use holdover_tests::Diary;
 
 use crate::faults::scene::{Scene, crash, freeze, request_once, serve};

@@ -45,8 +45,9 @@ const FREQUENT: [&str; 14] = [
 #[test]
 fn a_sweep_reaches_the_expected_situations() {
     let asked = std::env::var("HOLDOVER_SEEDS").ok();
-    let seeds =
-        asked.map_or(0..400, |text| holdover::sweep::parse_seeds("HOLDOVER_SEEDS", &text).unwrap());
+    let seeds = asked.map_or(0..400, |text| {
+        holdover_harness::sweep::parse_seeds("HOLDOVER_SEEDS", &text).unwrap()
+    });
     let sweep = sweep_of(safe()).seeds(seeds.clone());
     let sweep = if seeds.end - seeds.start >= ALL_WITHIN {
         sweep.require_all()

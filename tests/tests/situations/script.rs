@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use holdover::evidence::Evidence;
 use holdover::fault::Fault;
-use holdover::situation::Lookout;
 use holdover::world::{Record, Sight};
+use holdover_harness::situation::Lookout;
 use holdover_model::envelope::Envelope;
 use holdover_model::event::{Event, LeaseEnd, OperationStatus, Rejection};
 use holdover_model::identity::AttemptId;

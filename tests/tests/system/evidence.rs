@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use holdover::emit;
 use holdover::fault::{Fault, PlannedFault, Trigger};
-use holdover::report::{Page, timeline};
 use holdover::run::Run;
 use holdover::system::system;
 use holdover::time::sleep;
+use holdover_harness::report::{Page, timeline};
 use serde::Serialize;
 
 use super::run_with;

@@ -6,11 +6,11 @@ use std::time::Duration;
 use holdover::fault::FaultKind;
 use holdover::fs::OpenOptions;
 use holdover::net::{TcpListener, TcpStream};
-use holdover::search::features;
 use holdover::shrink::Effort;
 use holdover::sweep::Sweep;
 use holdover::system::{Environment, system};
 use holdover::time::timeout;
+use holdover_harness::search::features;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Two stores that persist each request, and a client that expects a response from each within a second.

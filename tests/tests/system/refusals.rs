@@ -8,9 +8,9 @@ use holdover::plan::{Plan, PlanError, SavedPlan};
 use holdover::random::Seed;
 use holdover::run::run;
 use holdover::search::quiet;
-use holdover::sweep::{Sweep, replay, save};
 use holdover::system::{AnySystem, Closure, Environment, System, system};
 use holdover::world::World;
+use holdover_harness::sweep::{Sweep, replay, save};
 use proptest::prelude::*;
 
 use super::assert_finds;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use holdover::random::Seed;
-use holdover::world::{RunEnd, World, WorldConfig, machine};
+use holdover_engine::world::{RunEnd, World, WorldConfig, machine};
 use rustix::fs::{AtFlags, Mode, OFlags, XattrFlags};
 
 use crate::{run_host, run_subprocess};

@@ -13,7 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use holdover::system::{Closure, system};
-use holdover::world::syscall::is_simulated;
+use holdover_engine::world::syscall::is_simulated;
 use uuid::Uuid;
 
 /// Uses sockets, files, clocks and randomness, so that simulated state exists and could leak.

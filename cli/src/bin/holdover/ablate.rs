@@ -78,7 +78,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let trials = Trials {
         runs: arguments.simulate,
         jobs: 1,
-        save: holdover::plan::directory::choose(Some(&arguments.save)),
+        save: holdover_harness::plan::directory::choose(Some(&arguments.save)),
     };
     let objection = |design: &Design| trials.objection(design);
     let trial = Trial { runs: trials.runs, objection: &objection };

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use holdover::events::text::one_line;
 use holdover::trace::Trace;
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::note;
 use holdover_cli::picture::{self, Pictures};
+use holdover_events::text::one_line;
 use holdover_model::check::bounds::{deep_portfolio, portfolio};
 use holdover_model::check::{
     Bounds, Failure, Graph, Judgement, Options, Progress, RuleOptions, check_rules,
@@ -188,7 +188,7 @@ fn replay(
     watch.finish();
     let in_world = InWorld::new(design, found);
     match &arguments.save {
-        Some(named) => Ok(in_world.save(&holdover::plan::directory::choose(Some(named)))?),
+        Some(named) => Ok(in_world.save(&holdover_harness::plan::directory::choose(Some(named)))?),
         None => Ok(in_world),
     }
 }

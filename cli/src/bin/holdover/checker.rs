@@ -1,8 +1,8 @@
 //! Flags that configure the model checker.
 
 use clap::ValueEnum;
-use holdover::events::design::refusal::refusal;
 use holdover_cli::jobs::Jobs;
+use holdover_events::design::refusal::refusal;
 use holdover_model::check::{Assumptions, DEFAULT_MEMORY_MIB, Options, Reductions, is_claimed};
 use holdover_model::design::guarantee::Guarantee;
 use holdover_model::invariant::InvariantId;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use holdover::events::text::one_line;
 use holdover_cli::note;
+use holdover_events::text::one_line;
 use holdover_model::design::cost::{Cost, Effort};
 use holdover_model::design::explain::{Explanation, explain, explain_all};
 use holdover_model::design::setting::SettingId;

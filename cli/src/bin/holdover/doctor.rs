@@ -13,9 +13,9 @@ pub(crate) struct Arguments {}
     any(target_arch = "x86_64", target_arch = "aarch64")
 ))]
 pub(crate) fn run() -> Verdict {
-    let Err(diagnosis) = holdover::process::check_machine() else {
+    let Err(diagnosis) = holdover_process::check_machine() else {
         say("This machine can run programs and isolated hosts.");
-        for warning in holdover::process::machine_warnings() {
+        for warning in holdover_process::machine_warnings() {
             say(&format!("warning: {warning}"));
         }
         return Verdict::Holds;

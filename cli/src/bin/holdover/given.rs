@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::path::Path;
 
-use holdover::events::text::{one_line, shell_word};
 use holdover_cli::near;
+use holdover_events::text::{one_line, shell_word};
 use holdover_model::design::change::Change;
 use holdover_model::design::setting::SettingId;
 use holdover_model::design::{Design, NAMED};

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use holdover::events::text::shell_word;
-use holdover::plan::atomic;
 use holdover_cli::conversion::{Conversion, RecordedClient};
 use holdover_cli::recording::{self, Script};
 use holdover_cli::text_file;
+use holdover_events::text::shell_word;
+use holdover_harness::plan::atomic;
 use jiff::Timestamp;
 use url::Url;
 

@@ -111,7 +111,7 @@ fn own_up_to_panics() {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
         // The message may quote a program.
-        if holdover::report::annotation::are_wanted() {
+        if holdover_harness::report::annotation::are_wanted() {
             holdover_cli::output::error(&info.to_string());
         } else {
             print(info);

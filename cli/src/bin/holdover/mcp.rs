@@ -5,8 +5,8 @@ use std::num::{NonZeroU8, NonZeroU16};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use holdover::evidence::Secrets;
 use holdover_cli::{Problem, Verdict, duration, note, say, sweep};
+use holdover_engine::evidence::Secrets;
 use serde_json::{Map, Value, json};
 
 use crate::{mcp_launch, system_file};

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use holdover::plan::atomic;
+use holdover_harness::plan::atomic;
 use holdover_model::check::Judgement;
 use holdover_model::design::Design;
 use holdover_model::repair::{Options, repair};
@@ -93,7 +93,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Verdict, Problem> {
     let trials = Trials {
         runs: RUNS,
         jobs: threads,
-        save: holdover::plan::directory::choose(Some(&arguments.save)),
+        save: holdover_harness::plan::directory::choose(Some(&arguments.save)),
     };
     let objection = |design: &Design| trials.objection(design);
     let is_verified = !arguments.no_verify;

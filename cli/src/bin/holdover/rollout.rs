@@ -1,9 +1,9 @@
 //! `holdover rollout`: the safe orders for deploying a design change.
 
-use holdover::events::design::refusal::refusal;
 use holdover::trace::Trace;
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::picture::Pictures;
+use holdover_events::design::refusal::refusal;
 use holdover_model::check::rollout::{Forbidden, RolloutOptions, Tier, common_claims, rollout};
 use holdover_model::check::{Judgement, Options, Progress};
 use holdover_model::design::Design;

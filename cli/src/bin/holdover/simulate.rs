@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use holdover::accept::{Acceptance, Checklist};
-use holdover::events::text::{one_line, shell_word};
 use holdover::plan::{PlanError, SavedPlan};
 use holdover::system::AnySystem;
 use holdover_cli::plan_owner::find_system_file;
 use holdover_cli::{accept, replay, run, sites, sweep};
+use holdover_events::text::{one_line, shell_word};
 use holdover_reference::Reference;
 use holdover_reference::checklist::{CHECKLIST, RACES};
 

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::plan::Plan;
-use holdover::run::watchdog;
 use holdover::system::AnySystem;
 use holdover::world::Sight;
+use holdover_harness::run::watchdog;
 use holdover_mcp_agents::Attempt;
 
 const RESTART_US: u64 = 1_000_000;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use holdover::events::text::shell_word;
+use holdover_events::text::shell_word;
 use toml::Value;
 
 use super::environment::References;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use holdover::events::text::shell_word;
+use holdover_events::text::shell_word;
 use serde_json::{Value, json};
 
 use super::super::names::HOSTS_MAX;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use holdover::run::is_inspector;
+use holdover_harness::run::is_inspector;
 
 use super::super::names::{NAME_BYTES_MAX, is_domain};
 use super::keys::Omission;

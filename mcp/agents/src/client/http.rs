@@ -202,6 +202,6 @@ async fn forward(
     }
     Err(RequestError::Unanswered(format!(
         "HTTP {status} without a response: {:.200}",
-        holdover::world::masked(&String::from_utf8_lossy(&unread))
+        holdover_engine::world::masked(&String::from_utf8_lossy(&unread))
     )))
 }

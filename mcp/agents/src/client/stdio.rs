@@ -50,7 +50,7 @@ impl Channel {
                 return Ok(message);
             }
             if !self.allows_stray_output && !line.trim_ascii().is_empty() {
-                let line = holdover::world::masked(&String::from_utf8_lossy(&line));
+                let line = holdover_engine::world::masked(&String::from_utf8_lossy(&line));
                 let (host, line) = (&self.host, format!("{line:.200}"));
                 holdover::world::broken(
                     PROTOCOL_OUTPUT,

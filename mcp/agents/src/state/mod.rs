@@ -12,8 +12,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use holdover::fault::FaultKind;
-use holdover::rule::{Absence, Broken, Demand, Judge, with_remedies};
 use holdover::world::{Record, World};
+use holdover_harness::rule::{Absence, Broken, Demand, Judge, with_remedies};
 use serde_json::Value;
 
 use crate::advice;

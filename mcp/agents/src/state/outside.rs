@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use holdover::rule::{Absence, Broken, Demand, Judge, with_remedies};
-use holdover::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover::time::sleep;
 use holdover::world::{Record, World};
+use holdover_harness::rule::{Absence, Broken, Demand, Judge, with_remedies};
+use holdover_harness::stand_in::{DefaultRule, Fate, Offer, Write};
 use holdover_history::check::Complaint;
 use holdover_history::rules::marked::{self, Comparison, Experiments, Loss, Mark, Overwrite};
 use holdover_history::rules::{Breach, Doubt, Violation};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use holdover::system::Memo;
-use holdover::world::Pulse;
+use holdover_engine::world::Pulse;
+use holdover_harness::system::Memo;
 use holdover_history::OutsideWrite;
 use serde_json::Value;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use holdover::fault::{ClockRange, Fault, PlannedFault, Trigger};
 use holdover::random::Seed;
-use holdover::system::Memo;
 use holdover::time::sleep;
-use holdover::world::{Pulse, World};
+use holdover_engine::world::{Pulse, World};
+use holdover_harness::system::Memo;
 
 use crate::agent::Agent;
 use crate::call::Call;

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use holdover::fault::ClockRange;
-use holdover::rule::Reference;
-use holdover::world::Pulse;
+use holdover_engine::world::Pulse;
+use holdover_harness::rule::Reference;
 
 use super::call_log::CallLog;
 use super::reference::{self, References, SAMPLES, Step};

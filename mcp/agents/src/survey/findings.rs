@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use holdover::world::UnknownName;
+use holdover_engine::world::UnknownName;
 
 use super::guess::Overlay;
 use super::traffic::{JOB_TIME_MAX, Operation};

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use holdover::stand_in::{Answered, Role, Route};
-use holdover::world::masked;
+use holdover_engine::world::masked;
+use holdover_harness::stand_in::{Answered, Role, Route};
 use serde_json::{Value, json};
 
 use super::complaint::{Complaint, Expected, Step};

@@ -5,9 +5,9 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use holdover::stand_in::{Answered, Fate, Write};
 use holdover::time::sleep;
-use holdover::world::{Record, Sight, UnknownName, World};
+use holdover_engine::world::{Record, Sight, UnknownName, World};
+use holdover_harness::stand_in::{Answered, Fate, Write};
 use holdover_history::OutsideWrite;
 
 use crate::discovery::Listing;

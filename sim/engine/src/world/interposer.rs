@@ -21,7 +21,7 @@ pub fn is_asked_from_now_on() {
 /// Declares that the test relies on interposition, which this platform lacks. This affects the whole process.
 ///
 /// ```standalone_crate
-/// holdover::world::machine::miss_interposer();
+/// holdover_engine::world::machine::miss_interposer();
 /// let shop = holdover::system("shop", |world| world.client("buyer", || async {}));
 /// let outcome = shop.sweep().runs(1).run();
 /// assert!(outcome.failures[0].finding.explanation().contains("needs x86-64 Linux"));

@@ -5,7 +5,8 @@
 //!
 //! ```
 //! # use std::time::{Duration, SystemTime, UNIX_EPOCH};
-//! # use holdover::{prelude::*, world::{RunEnd, START_UNIX_NS, WorldConfig, machine}};
+//! # use holdover::prelude::*;
+//! # use holdover_engine::world::{RunEnd, START_UNIX_NS, WorldConfig, machine};
 //! fn wall_clock() -> Duration {
 //!     let real = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
 //!     machine::wall().unwrap_or_else(real)
@@ -162,7 +163,7 @@ pub fn rest(at_most: Option<Duration>) -> bool {
 /// `instead`. Returns `false` outside a host.
 ///
 /// ```
-/// use holdover::world::machine::refuse;
+/// use holdover_engine::world::machine::refuse;
 ///
 /// let printer = holdover::system("office", |world| {
 ///     world.client("clerk", || async { assert!(refuse("a printer", "paper")) });
@@ -193,7 +194,8 @@ pub fn refuse(what: &str, instead: &str) -> bool {
 /// isolated host they stay simulated.
 ///
 /// ```
-/// # use holdover::{prelude::*, world::machine};
+/// # use holdover::prelude::*;
+/// # use holdover_engine::world::machine;
 /// let shop = holdover::system("shop", |world| {
 ///     world.client("buyer", || async {
 ///         assert!(machine::monotonic().is_some());

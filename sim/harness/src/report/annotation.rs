@@ -1,7 +1,7 @@
 //! GitHub Actions annotations for failed cases.
 //!
 //! ```
-//! use holdover::report::{annotation, case::{Came, Case}};
+//! use holdover_harness::report::{annotation, case::{Came, Case}};
 //!
 //! let (why, file) = ("it is open".to_owned(), Some("seeds/monday.toml".into()));
 //! let case = Case::new("shop.rules", "closed", "", Came::Failed { why, text: String::new(), file });

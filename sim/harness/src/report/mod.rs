@@ -1,7 +1,7 @@
 //! Reports of sweeps and runs: terminal text, HTML, JSON, JUnit XML and Perfetto traces.
 //!
 //! ```
-//! use holdover::report::{json, terminal};
+//! use holdover_harness::report::{json, terminal};
 //!
 //! # let shop = holdover::system("shop", |world| {
 //! #     world.client("buyer", || async { holdover::emit("order"); holdover::ensure!("cheap", 3 < 5, "it costs 3") });

@@ -109,7 +109,7 @@ const KEPT_MAX: usize = 512;
 ///
 /// ```
 /// # use std::sync::Arc;
-/// # use holdover::search::{Guide, Matrix, Profile, Targets};
+/// # use holdover_harness::search::{Guide, Matrix, Profile, Targets};
 /// # use holdover::sweep::Sweep;
 /// # use holdover::system::Environment;
 /// struct Till; // Inject faults only on the till.

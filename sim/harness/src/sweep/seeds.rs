@@ -15,7 +15,7 @@ pub struct SeedsError {
 /// Parses `N` as `0..N`, or the half-open range `A..B`. `name` labels errors.
 ///
 /// ```
-/// # use holdover::sweep::parse_seeds;
+/// # use holdover_harness::sweep::parse_seeds;
 /// assert_eq!(parse_seeds("--seeds", "2000").unwrap(), 0..2000);
 /// assert_eq!(parse_seeds("--seeds", "500..600").unwrap(), 500..600);
 /// assert!(parse_seeds("--seeds", "600..500").unwrap_err().to_string().contains("500..600"));

@@ -215,7 +215,8 @@ pub trait System: Send + Sync + 'static {
     ///
     /// ```
     /// # use holdover::prelude::*;
-    /// # use holdover::{report::explanation, sweep::Shown};
+    /// # use holdover_harness::report::explanation;
+    /// # use holdover::sweep::Shown;
     /// use holdover::system::Safeguard;
     ///
     /// struct Shop { is_locked: bool }

@@ -14,11 +14,11 @@ use holdover::fault::{Fault, PlannedFault, Trigger};
 use holdover::net::{TcpListener, TcpStream, UdpSocket};
 use holdover::plan::Plan;
 use holdover::prelude::*;
-use holdover::report::html;
 use holdover::search::quiet;
 use holdover::system::Closure;
 use holdover::time::{sleep, timeout};
 use holdover::trace::Trace;
+use holdover_harness::report::html;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 

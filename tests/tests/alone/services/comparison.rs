@@ -8,9 +8,9 @@ use holdover::net::{TcpListener, TcpStream};
 use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use holdover::report::{Page, terminal};
-use holdover::sweep::{Shown, replay, save};
 use holdover::system::AnySystem;
 use holdover::time::{sleep, timeout};
+use holdover_harness::sweep::{Shown, replay, save};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use crate::support::is_skipped;

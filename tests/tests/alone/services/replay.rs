@@ -6,8 +6,8 @@ use std::path::Path;
 use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use holdover::process::{Program, Redis};
-use holdover::report::terminal;
 use holdover::sweep::{Corpus, Shown, replay};
+use holdover_harness::report::terminal;
 
 use crate::support::{assert_prints, is_child, is_skipped, this_test};
 

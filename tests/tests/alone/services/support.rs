@@ -6,9 +6,9 @@ use std::process::Command;
 use holdover::fault::PlannedFault;
 use holdover::plan::Plan;
 use holdover::prelude::*;
-use holdover::process::{Postgres, Program, Redis, check_machine};
 use holdover::run::Run;
 use holdover::system::{AnySystem, Closure};
+use holdover_process::{Postgres, Program, Redis, check_machine};
 
 /// Whether the test must be skipped, in which case a notice is printed. CI fails instead.
 pub(crate) fn is_skipped() -> bool {

@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::rc::Rc;
 use std::time::Duration;
 
-use holdover::process::{OutputLine, Program, check_machine};
 use holdover::world::{RunEnd, Sight};
+use holdover_process::{OutputLine, Program, check_machine};
 use proptest::prelude::*;
 
 use super::run::Setting;

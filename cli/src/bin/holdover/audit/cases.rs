@@ -1,7 +1,7 @@
 //! An audit as test cases, for `--junit`, `--jsonl` and CI annotations.
 
-use holdover::report::case::{Came, Case};
 use holdover_audit::{Finding, RuleResult, RuleStatus, Verdict};
+use holdover_harness::report::case::{Came, Case};
 
 use super::outcome::Outcome;
 use super::words;

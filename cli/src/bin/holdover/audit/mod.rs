@@ -17,7 +17,6 @@ use std::thread;
 use std::time::Duration;
 
 use cited::Cited;
-use holdover::events::text::one_line;
 use holdover_audit::decode::Mapping;
 use holdover_audit::read::{Log, Logs, Notes, OpenError, Progress};
 use holdover_audit::{
@@ -26,6 +25,7 @@ use holdover_audit::{
 use holdover_cli::cases::CaseFiles;
 use holdover_cli::near;
 use holdover_cli::picture::Pictures;
+use holdover_events::text::one_line;
 use model::{Held, Model};
 use outcome::{Outcome, Standing};
 

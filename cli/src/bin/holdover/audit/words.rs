@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use holdover::events::text::{one_line, shell_word};
-use holdover::report::count::counted;
 use holdover_audit::{Finding, Gap, RuleResult, RuleStatus, Verdict};
 use holdover_cli::progress::roughly;
+use holdover_events::text::{one_line, shell_word};
+use holdover_harness::report::count::counted;
 use holdover_model::invariant::InvariantId;
 
 use super::cited::Cited;

@@ -9,7 +9,7 @@ mod words;
 
 use std::fmt::{self, Write};
 
-use holdover::report::markup::escaped;
+use holdover_harness::report::markup::escaped;
 use holdover_model::check::{Graph, Outlook, State, Step, Verdict};
 
 use layout::Cell;

@@ -118,7 +118,8 @@ pub(super) fn resolve_in_project(words: &[&str], search: &Search) -> Option<(Ins
 }
 
 fn without_credentials(url: &str) -> String {
-    let password = holdover::evidence::Secrets::password_in(url).filter(|text| !text.is_empty());
+    let password =
+        holdover_engine::evidence::Secrets::password_in(url).filter(|text| !text.is_empty());
     password.map_or_else(|| url.into(), |password| url.replace(password, "PASSWORD"))
 }
 

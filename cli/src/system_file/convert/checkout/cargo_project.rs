@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use holdover::events::text::shell_word;
+use holdover_events::text::shell_word;
 use holdover_wire::field_name::split;
 
 use super::super::service::Role;

@@ -1,6 +1,6 @@
 //! The commands that frameworks usually have, as lines for the shell.
 
-use holdover::events::text::shell_word;
+use holdover_events::text::shell_word;
 
 use super::super::location::shown;
 use super::super::service::Role;

@@ -1,6 +1,6 @@
 //! Puts the processes that share a SQLite file on one host, because hosts share no files.
 
-use holdover::events::text::shell_word;
+use holdover_events::text::shell_word;
 
 use super::super::environment::{Environment, identifier};
 use super::super::interpolation::Interpolator;

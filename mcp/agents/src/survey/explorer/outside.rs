@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use holdover::stand_in::Role as RequestRole;
 use holdover::time::sleep;
-use holdover::world::{nanoseconds, since_start};
+use holdover_engine::world::{nanoseconds, since_start};
+use holdover_harness::stand_in::Role as RequestRole;
 use holdover_history::OutsideWrite;
 use holdover_history::rules::marked::Mark;
 

@@ -3,7 +3,7 @@
 //! A timeline page embeds a [`Trace`] as JSON and draws it with an inline script.
 //!
 //! ```
-//! use holdover::report::html;
+//! use holdover_harness::report::html;
 //! use holdover::trace::Trace;
 //!
 //! let closed = holdover::system("shop", |world| {
