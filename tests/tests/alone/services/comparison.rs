@@ -1,4 +1,4 @@
-//! A Rust system compares its presets without being asked to, but not in the plans of earlier releases.
+//! A Rust system compares its presets without being asked to.
 
 use std::io;
 use std::time::Duration;
@@ -8,9 +8,9 @@ use holdover::net::{TcpListener, TcpStream};
 use holdover::plan::SavedPlan;
 use holdover::prelude::*;
 use holdover::report::{Page, terminal};
-use holdover::sweep::{Shown, replay, save};
 use holdover::system::AnySystem;
 use holdover::time::{sleep, timeout};
+use holdover_harness::sweep::{Shown, replay, save};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use crate::support::is_skipped;
