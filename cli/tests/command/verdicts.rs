@@ -259,10 +259,8 @@ fn a_saved_plan_is_fixed_stale_or_of_another_system() {
     assert!(output(path, &replay, 1).contains("stale: the rule receives no event"));
     let file = fs::read_to_string(path.join("holdover.toml")).unwrap();
     fs::write(path.join("holdover.toml"), file.replace("'shop'", "'store'")).unwrap();
-    assert!(
-        output(path, "sweep --seeds 1", 1)
-            .contains("note: skipped 1 saved plan of `shop`. If you renamed")
-    );
+    let report = output(path, "sweep --seeds 1", 1);
+    assert!(report.contains("was not replayed: it was saved for `shop`"), "{report}");
 }
 
 /// Sends a signal once the sweep has printed a line that starts with `after`. Returns its exit code.
