@@ -25,7 +25,7 @@ use holdover::system::{AnySystem, Environment, System};
 use holdover::time::{sleep, timeout};
 use holdover::world::{HostOptions, RestartPolicy, World, since_start};
 use holdover_harness::sweep::{Execution, Sweep};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::json;
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -4,6 +4,6 @@
 
 #[doc(inline)]
 pub use holdover_engine::fault::{
-    ClockRange, Cut, DiskFault, ExecutionUnit, FOR_EVER_US, Fault, FaultKind, GoneFault, Outage, OutageKind,
-    PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger,
+    ClockRange, Cut, DiskFault, ExecutionUnit, FOR_EVER_US, Fault, FaultKind, GoneFault, Outage,
+    OutageKind, PlannedFault, ProxyFault, ProxyFaultKind, Successor, Trigger,
 };

@@ -24,4 +24,6 @@
 //! ```
 
 #[doc(inline)]
-pub use holdover_harness::plan::{Class, Expected, Misfit, NOTHING, Plan, PlanError, SavedPlan, StartUps};
+pub use holdover_harness::plan::{
+    Class, Expected, Misfit, NOTHING, Plan, PlanError, SavedPlan, StartUps,
+};

@@ -112,6 +112,49 @@ fn rust_hosts_look_ahead_only_on_request() {
 }
 
 #[test]
+fn a_late_retry_may_finish_the_work_unless_the_test_sets_a_timeout() {
+    // A buyer that has been held up tries again after half an hour.
+    let system = holdover::system("shop", |world| {
+        let options = holdover::world::HostOptions { plain_timers: false };
+        world.client_with("buyer", options, || async {
+            sleep(Duration::from_millis(10)).await;
+            if holdover::world::since_start() > Some(Duration::from_millis(20)) {
+                sleep(Duration::from_secs(30 * 60)).await;
+            }
+            holdover::emit(Recharged);
+        });
+    });
+    let found = |system: Closure| {
+        let text = "system = 'shop'\nplan.faults = ['freeze buyer for 1s at 5ms']";
+        let plan = holdover::plan::SavedPlan::from_toml("plan", text).unwrap();
+        holdover::sweep::replay(&system.look_ahead().into(), plan).unwrap().found().to_owned()
+    };
+    assert_eq!(found(system.clone()), "none");
+    assert_eq!(found(system.settles_within(Duration::from_secs(60))), "everything-settles");
+}
+
+#[test]
+fn stripe_has_its_current_api_in_rust() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    let system = holdover::system("shop", |world| {
+        world.client("buyer", || async {
+            sleep(Duration::from_millis(10)).await;
+            let mut stripe = holdover::net::TcpStream::connect("stripe:80").await?;
+            let head = "GET /v1/account HTTP/1.1\r\nhost: stripe\r\nauthorization: Bearer sk_test_1\r\nconnection: close\r\n\r\n";
+            stripe.write_all(head.as_bytes()).await?;
+            let mut response = String::new();
+            stripe.read_to_string(&mut response).await?;
+            assert!(response.contains("\"currently_due\""), "{response}");
+            std::io::Result::Ok(())
+        });
+    });
+    let system = system.stand_in(holdover::stand_in::StandIn::stripe("stripe")).into();
+    let run = holdover::run::run(&system, &holdover::search::quiet(Value::Null)).unwrap();
+    assert_eq!(run.finding, None);
+}
+
+#[test]
 fn the_first_run_has_a_fault() {
     assert!(busy_shop().sweep().runs(1).run().holds());
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use holdover::accept::Acceptance;
+use holdover::fault::FaultKind;
 use holdover::row::{Judge, Row, Verdict};
 use holdover::situation::{Detector, Situation};
 use holdover::sweep::Sweep;
 use holdover::world::Sight;
-use holdover::fault::FaultKind;
 use holdover_harness::run::{Finding, is_inspector};
 use holdover_harness::stand_in::DefaultRule;
 use holdover_process::Assertion;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use holdover::fault::{Cut, Fault, FaultKind, PlannedFault, Trigger};
+use holdover::fault::{Cut, Fault, PlannedFault, Trigger};
 use holdover::world::{HostOptions, RunEnd, World, WorldConfig};
 use holdover_engine::random::{Seed, between, choose};
 use holdover_tests::{Diary, Entry};

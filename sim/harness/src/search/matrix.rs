@@ -258,9 +258,8 @@ mod tests {
 
     use super::*;
     use crate::fault::{Fault, Trigger};
-    use crate::random::Seed;
     use crate::search::quiet;
-    use crate::world::{LinkProfile, Order};
+    use crate::world::LinkProfile;
 
     /// A scenario with two faults at each of nine triggers.
     pub(super) fn a_use(pace: usize) -> Use {

@@ -1,6 +1,6 @@
 //! The windows and culprits of two requests. Each is written as its route, and then its calls after semicolons.
 
-use super::{Contender, Culprit, Footprint, JobStart, Rivals, reads, requests};
+use super::{Contender, Culprit, Footprint, Rivals, reads, requests};
 use crate::History;
 use crate::testing::Link::Works;
 use crate::testing::history;

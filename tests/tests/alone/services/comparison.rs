@@ -128,6 +128,18 @@ fn the_rows_of_racing_clients_in_a_postgres_preset_are_compared() {
 }
 
 #[test]
+fn a_declared_postgres_server_is_read_as_its_preset_is() {
+    if is_skipped() {
+        return;
+    }
+    let digest = |shop| with_lost_response(shop, "UPDATE orders").run.digest;
+    assert_eq!(
+        digest(postgres_shop("5").database(Database::postgres("db"))),
+        digest(postgres_shop("5"))
+    );
+}
+
+#[test]
 fn a_saved_plan_gets_the_comparison_that_its_release_lacked() {
     if is_skipped() {
         return;
