@@ -1,6 +1,6 @@
 //! The `[faults]` table as a fault model.
 
-use holdover::fault::{FaultKind, ProxyFaultKind};
+use holdover::fault::FaultKind;
 use holdover::system::Environment;
 use holdover_engine::world;
 
@@ -19,7 +19,7 @@ pub(super) fn environment(file: &SystemFile, names: &HostNames) -> Result<Enviro
     match faults.only.as_deref() {
         Some([]) => return Err(Invalid::at("only", "`only` needs at least one kind of fault")),
         Some(only) => environment = environment.only(kinds(only)),
-        None => environment = environment.with_proxy_faults(ProxyFaultKind::ALL.iter().copied()),
+        None => {}
     }
     environment = environment.without(kinds(&faults.without));
     for server in file.clients.values().filter_map(|client| client.mcp.as_ref()?.stdio.clone()) {

@@ -324,7 +324,7 @@ fn an_invalid_proxy_fault_ends_the_run_with_its_reason() {
 }
 
 #[test]
-fn random_seeds_draw_proxy_faults_only_if_they_are_enabled() {
+fn random_seeds_draw_proxy_faults_unless_they_are_excluded() {
     let drawn = |environment: Environment| {
         let system = holdover::system("shop", |world| {
             world.host("server", || http_server(Diary::default()));
@@ -336,11 +336,11 @@ fn random_seeds_draw_proxy_faults_only_if_they_are_enabled() {
             .filter_map(|planned| planned.fault.kind().as_proxy())
             .collect::<std::collections::BTreeSet<_>>()
     };
-    assert!(drawn(Environment::default()).is_empty());
     let all = ProxyFaultKind::ALL.iter().copied();
     // This system has no store, and only the matrix places the other faults.
     let sampled = all.clone().take(4);
-    assert_eq!(drawn(Environment::default().with_proxy_faults(all)), sampled.collect());
+    assert_eq!(drawn(Environment::default()), sampled.collect());
+    assert!(drawn(Environment::default().without_proxy_faults(all)).is_empty());
     let only = Environment::default().only([]).with_proxy_faults([DuplicateRequest]);
     assert_eq!(drawn(only), [DuplicateRequest].into());
     let named =

@@ -159,8 +159,7 @@ pub fn to_markdown() -> String {
          Faults named `gone.*` are permanent: the workload must complete without the host. A plan \
          may remove at most\none host, and only one that the environment declares expendable.\n\n\
          The faults from `http-error-before` on are those of [proxies and NATs](faults.md#proxies-and-nats),\n\
-         [databases](faults.md#errors-of-databases) and [timing](faults.md#unusual-timing). System \
-         files enable them\nby default, and a Rust system with `Environment::with_proxy_faults`. Both allow `hold-request` and `takeover` by default.\n\n\
+         [databases](faults.md#errors-of-databases) and [timing](faults.md#unusual-timing).\n\n\
          This page is generated from `sim/engine/src/fault/catalogue.rs`: `HOLDOVER_RENDER=1 cargo test -p \
          holdover-tests\n--test world faults::data`.\n",
     );

@@ -230,7 +230,6 @@ impl<'a> Runs<'a> {
         let clients = trial.run.hosts.iter().filter(|host| host.is_client);
         self.system
             .environment()
-            .with_checklist_faults()
             .sparing(&clients.map(|host| host.name.clone()).collect::<Vec<_>>())
     }
 

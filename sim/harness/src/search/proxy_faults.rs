@@ -1,5 +1,5 @@
-//! Sampling of proxy faults. They have their own random stream, so the plans of a system without
-//! them do not change.
+//! Sampling of proxy faults. They have their own random stream, so excluding them leaves the other
+//! faults of a plan as they are.
 
 use super::census::{Census, Moment};
 use super::swarm::Draw;

@@ -23,9 +23,9 @@ const DURATION_FIELDS: [&str; 4] = ["for_us", "restart_after_us", "down_us", "ex
 
 /// The fault model of a system.
 ///
-/// By default every fault is allowed except permanent host failures, restores from an old
-/// backup and proxy faults other than `hold-request`. Enable those with [`one_may_be_gone`](Self::one_may_be_gone),
-/// [`may_be_restored`](Self::may_be_restored) and [`with_proxy_faults`](Self::with_proxy_faults).
+/// By default every fault is allowed except permanent host failures and restores from an old
+/// backup. Enable those with [`one_may_be_gone`](Self::one_may_be_gone) and
+/// [`may_be_restored`](Self::may_be_restored).
 ///
 /// ```
 /// use holdover::fault::FaultKind;
@@ -244,21 +244,22 @@ impl Environment {
         self
     }
 
-    /// Allows these [proxy faults](ProxyFault) with any status, in addition to the kinds of
-    /// [`only`](Self::only).
+    /// Adds these [proxy faults](ProxyFault), with any status, to the kinds of [`only`](Self::only).
+    /// Without `only`, every proxy fault is allowed.
     ///
     /// ```
-    /// use holdover::fault::ProxyFaultKind::{self, DuplicateRequest, HttpErrorAfter};
+    /// use holdover::fault::FaultKind;
+    /// use holdover::fault::ProxyFaultKind::{DuplicateRequest, HttpErrorAfter};
     /// use holdover::system::Environment;
     ///
-    /// let environment = Environment::default()
-    ///     .with_proxy_faults(ProxyFaultKind::ALL.iter().copied())
-    ///     .never_proxy_faults("ledger", [DuplicateRequest]);
+    /// let environment =
+    ///     Environment::default().only([FaultKind::Crash]).with_proxy_faults([HttpErrorAfter(502)]);
     /// assert!(environment.has_proxy_fault(HttpErrorAfter(504)));
+    /// assert!(!environment.has_proxy_fault(DuplicateRequest));
     /// ```
     #[must_use]
     pub fn with_proxy_faults(mut self, kinds: impl IntoIterator<Item = ProxyFaultKind>) -> Self {
-        self.proxies.enabled.extend(kinds.into_iter().map(ProxyFaultKind::name));
+        self.proxies.listed.extend(kinds.into_iter().map(ProxyFaultKind::name));
         self
     }
 
@@ -379,7 +380,7 @@ impl Environment {
     /// Whether this kind of proxy fault is allowed on any host.
     pub fn has_proxy_fault(&self, kind: ProxyFaultKind) -> bool {
         let is_excluded = |promise: &Promise| match promise {
-            Promise::Only(_) => !self.proxies.enabled.contains(kind.name()),
+            Promise::Only(_) => !self.proxies.listed.contains(kind.name()),
             Promise::Without(kinds) => {
                 excludes_proxy(kinds, kind) || excludes_failover(kinds, kind)
             }
@@ -395,16 +396,7 @@ impl Environment {
         Fault::Disk(DiskFault::Slow { host: host.into(), by_us: 5_000, for_us: 10_000_000 })
     }
 
-    /// Enables the proxy faults that checklists need. Every assumption still applies to them.
-    pub(crate) fn with_checklist_faults(self) -> Self {
-        if self.promises.iter().any(|promise| matches!(promise, Promise::Only(_))) {
-            return self;
-        }
-        self.with_proxy_faults([ProxyFaultKind::ConcurrentRequest])
-    }
-
-    /// Checks a plan's faults against the fault model. The proxy faults of checklists need not be
-    /// enabled, so that their runs can be replayed.
+    /// Checks a plan's faults against the fault model.
     ///
     /// # Errors
     ///
@@ -413,9 +405,7 @@ impl Environment {
         for PlannedFault { fault, .. } in faults {
             if !matches!(fault, Fault::Disk(DiskFault::Slow { host, .. }) if *fault == Self::ordinary_write_time(host))
             {
-                self.admits_one(fault)
-                    .or_else(|_| self.clone().with_checklist_faults().admits_one(fault))
-                    .map_err(|promise| (fault.to_string(), promise))?;
+                self.admits_one(fault).map_err(|promise| (fault.to_string(), promise))?;
             }
         }
         let gone: BTreeSet<_> = faults.iter().filter_map(|one| one.fault.takes_away()).collect();
@@ -432,7 +422,7 @@ impl Environment {
     }
 
     fn admits_proxy(&self, fault: &ProxyFault) -> Result<(), String> {
-        let is_listed = self.proxies.enabled.contains(fault.kind.name());
+        let is_listed = self.proxies.listed.contains(fault.kind.name());
         let violated = self.promises.iter().find(|promise| match promise {
             Promise::Only(_) => !is_listed,
             Promise::Without(kinds) => {
@@ -453,21 +443,14 @@ impl Environment {
             Promise::DriftPpmMax(_) | Promise::StepUsMax(_) => false,
         });
         let violated = violated.map(|promise| self.describe(promise));
-        match violated.or_else(|| self.proxies.violated_by(fault)) {
-            Some(assumption) => Err(assumption),
-            None if self.proxies.is_enabled(fault.kind) => Ok(()),
-            None => Err(format!(
-                "{} is not enabled; see `Environment::with_proxy_faults`",
-                fault.kind.name()
-            )),
-        }
+        violated.or_else(|| self.proxies.violated_by(fault)).map_or(Ok(()), Err)
     }
 
-    /// Describes an assumption. The list of `only` includes the enabled proxy faults.
+    /// Describes an assumption. The list of `only` includes its proxy faults.
     fn describe(&self, promise: &Promise) -> String {
         let Promise::Only(kinds) = promise else { return promise.to_string() };
         let names =
-            kinds.iter().map(|kind| kind.name()).chain(self.proxies.enabled.iter().copied());
+            kinds.iter().map(|kind| kind.name()).chain(self.proxies.listed.iter().copied());
         format!("faults are limited to {}", names.collect::<Vec<_>>().join(", "))
     }
 
@@ -777,16 +760,16 @@ mod tests {
     }
 
     #[test]
-    fn proxy_faults_are_opt_in_and_follow_their_general_kinds() {
+    fn proxy_faults_are_on_by_default_and_follow_their_general_kinds() {
         use ProxyFaultKind::{DuplicateRequest, ForgetConnection, HttpErrorAfter, HttpErrorBefore};
 
-        let all = || Environment::default().with_proxy_faults(ProxyFaultKind::ALL.iter().copied());
+        let all = Environment::default;
         let admits = |environment: &Environment, to: &str, kind| {
             environment.fit(planned(ProxyFault::new("a", to, kind).into())).is_some()
         };
-        assert!(!admits(&Environment::default(), "b", ForgetConnection));
+        assert!(ProxyFaultKind::ALL.iter().all(|kind| all().has_proxy_fault(*kind)));
         assert!(admits(&all().without([FaultKind::LoseMessage]), "b", ForgetConnection));
-        assert!(admits(&all().only([FaultKind::Crash]), "b", ForgetConnection));
+        assert!(!admits(&all().only([FaultKind::Crash]), "b", ForgetConnection));
         for (environment, excluded, kept) in [
             (all().without([FaultKind::LoseResponse]), HttpErrorAfter(500), HttpErrorBefore(503)),
             (all().without([FaultKind::LoseRequest]), HttpErrorBefore(429), HttpErrorAfter(500)),

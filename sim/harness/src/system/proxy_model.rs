@@ -6,10 +6,11 @@ use holdover_standin::WebhookStyle;
 
 use crate::fault::{OutageKind, ProxyFault, ProxyFaultKind};
 
-/// The enabled and excluded proxy faults. Kinds are kept by name, so their status is ignored.
+/// The listed and excluded proxy faults. Kinds are kept by name, so their status is ignored.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct ProxyModel {
-    pub(super) enabled: BTreeSet<&'static str>,
+    /// Those that remain if the faults are limited to a list.
+    pub(super) listed: BTreeSet<&'static str>,
     exclusions: Vec<Exclusion>,
     /// Hosts whose incoming connections stand for pipes.
     pub(super) stdio_servers: BTreeSet<String>,
@@ -60,19 +61,13 @@ impl ProxyModel {
         self.single_senders.contains(host).then(|| format!("{host} delivers each webhook once"))
     }
 
-    /// Whether this kind needs no `with_proxy_faults`, or has had it. A late write is what holdover exists for.
-    pub(super) fn is_enabled(&self, kind: ProxyFaultKind) -> bool {
-        matches!(kind, ProxyFaultKind::HoldRequest(_) | ProxyFaultKind::Takeover(_))
-            || self.enabled.contains(kind.name())
-    }
-
     /// Whether this kind is allowed on any host.
     pub(super) fn has(&self, kind: ProxyFaultKind) -> bool {
         let mut general = self.exclusions.iter().filter(|exclusion| exclusion.host.is_none());
-        self.is_enabled(kind) && !general.any(|exclusion| exclusion.covers(kind))
+        !general.any(|exclusion| exclusion.covers(kind))
     }
 
-    /// Returns the assumption that a fault violates, other than not being enabled.
+    /// Returns the assumption that a fault violates.
     pub(super) fn violated_by(
         &self,
         ProxyFault { from, to, kind, .. }: &ProxyFault,
