@@ -58,15 +58,15 @@ impl StandIn {
             name: name.into(),
             aliases: Vec::new(),
             port: None,
-            is_public: false,
+            is_public: true,
             server: Server::Api,
             replies: Vec::new(),
             definition: Arc::default(),
             enable_tls: None,
             has_rules: true,
             checks_writes: true,
-            checks_work: false,
-            checks_data: false,
+            checks_work: true,
+            checks_data: true,
             has_exact_data: false,
         }
     }
@@ -97,7 +97,7 @@ impl StandIn {
 
     /// Gives the stand-in a simulated address that counts as public, for code that refuses to call private ones.
     ///
-    /// A system file turns it on by default.
+    /// It is on by default.
     pub fn public_address(mut self, is_public: bool) -> Self {
         self.is_public = is_public;
         self
@@ -171,13 +171,13 @@ impl StandIn {
     }
 
     /// Turns the rule `work-finishes` on or off: servers must make each write that they make without faults,
-    /// unless they record a failure or return it to the client. It is off by default.
+    /// unless they record a failure or return it to the client. It is on by default.
     pub fn work_finishes(self, is_checked: bool) -> Self {
         Self { checks_work: is_checked, ..self }
     }
 
     /// Turns the rule `same-data` on or off: each object must end as it does without faults, so a retry must not
-    /// raise a balance twice. It is off by default.
+    /// raise a balance twice. It is on by default.
     pub fn same_data(self, is_checked: bool) -> Self {
         Self { checks_data: is_checked, ..self }
     }

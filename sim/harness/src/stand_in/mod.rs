@@ -1,9 +1,8 @@
 //! Stand-ins for outside HTTP APIs, which check that no effect is repeated or overwritten.
 //!
 //! A [`StandIn`] is a host that behaves like a REST store. It brings the rules `effect-once`,
-//! `one-intent-per-key` and `no-stale-overwrite`, which compare its writes with those of fault-free runs.
-//! [`StandIn::work_finishes`] and [`StandIn::same_data`] add two more. [`StandIn::model`] and [`StandIn::smtp`]
-//! take the place of a language model and a mail server.
+//! `one-intent-per-key`, `no-stale-overwrite`, `work-finishes` and `same-data`, which compare its writes with those of
+//! fault-free runs. [`StandIn::model`] and [`StandIn::smtp`] take the place of a language model and a mail server.
 //!
 //! ```
 //! use std::time::Duration;
