@@ -14,9 +14,6 @@ pub(crate) struct Policy {
     pub(crate) settles_within: Option<Duration>,
     /// Whether a run with faults skips through a day to find late retries.
     pub(crate) looks_ahead: bool,
-    /// Whether a rule with an open goal is reported in place of a client that waits for it. Tests of
-    /// Rust hosts rely on the built-in finding.
-    pub(crate) blames_open_goals: bool,
     /// Whether work may continue after the clients have exited, so that a run may last until the heal.
     pub(crate) outlasts_clients: bool,
     /// Whether the search has core faults whatever the traffic, and arranges its other plans around them. Rust
@@ -41,7 +38,6 @@ impl Policy {
     pub(crate) const RUST_HOSTS: Self = Self {
         settles_within: None,
         looks_ahead: false,
-        blames_open_goals: false,
         outlasts_clients: false,
         centres_on_core_faults: false,
         saves_runs: false,
@@ -55,7 +51,6 @@ impl Policy {
     pub(crate) const PROGRAMS: Self = Self {
         settles_within: Some(Duration::from_secs(300)),
         looks_ahead: true,
-        blames_open_goals: true,
         outlasts_clients: true,
         centres_on_core_faults: true,
         saves_runs: true,

@@ -236,9 +236,6 @@ impl Execution<'_> {
 
     /// The first rule whose goal is open, which says more than a program that waits for that goal.
     fn open_rule(&self, within: Duration) -> Option<Finding> {
-        if !self.policy.blames_open_goals {
-            return None;
-        }
         let open = self.runner.rules.borrow_mut().open_goals().into_iter().next()?;
         let stuck = self.stuck_clients(within) + &crash_loop::describe(&self.world);
         Some(Finding::Broken(open.with_stuck_clients(&stuck)))
