@@ -305,3 +305,23 @@ fn read_back_finds_a_count_that_a_retry_has_doubled() {
         sweep("PUT", timer_s).assert_holds();
     }
 }
+
+#[test]
+fn a_system_with_a_store_is_read_back_by_default() {
+    let corpus = tempfile::tempdir().unwrap();
+    let sweep = |write: &'static str, environment: Environment| {
+        let counter = system("counter", move |world| {
+            world.host("server", serve);
+            world.client("client", move || async move {
+                for method in [write, "GET"] {
+                    while call(method, "/count").await.is_err() {}
+                }
+            });
+        });
+        let counter = counter.database(holdover::database::Database::files("server"));
+        counter.environment(environment.only([FaultKind::LoseResponse])).sweep().runs(20)
+    };
+    sweep("POST", Environment::default()).corpus(corpus.path()).assert_finds("same-data");
+    sweep("PUT", Environment::default()).assert_holds();
+    sweep("POST", Environment::default().without_read_back("client")).assert_holds();
+}

@@ -1,4 +1,4 @@
-//! The clients whose reads are sent again.
+//! The key `read-back` of clients.
 
 use holdover::system::Environment;
 
@@ -13,13 +13,15 @@ pub(super) fn of_clients(
 ) -> Result<Environment, Invalid> {
     let mut environment = original.clone();
     for (name, client) in file.clients.iter().filter(|(_, client)| !client.prepare) {
-        let further = match &client.read_back {
-            Some(ReadBack::Switch(false)) => continue,
-            Some(ReadBack::Further(reads)) => &reads[..],
-            Some(ReadBack::Switch(true)) | None => &[],
-        };
         for host in names.replicas(name) {
-            environment = environment.with_read_back(host);
+            let further = match &client.read_back {
+                Some(ReadBack::Switch(false)) => {
+                    environment = environment.without_read_back(host);
+                    continue;
+                }
+                Some(ReadBack::Further(reads)) => reads,
+                Some(ReadBack::Switch(true)) | None => continue,
+            };
             for (number, read) in (1..).zip(further) {
                 environment = environment.with_further_read(host, read).map_err(|error| {
                     let message = format!("`read-back`, entry {number}: {error}");

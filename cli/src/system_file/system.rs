@@ -221,7 +221,7 @@ impl ProgramSystem {
         let environment =
             faults::environment(file, &names).map_err(|error| error.within("faults"))?;
         let environment = super::webhooks::of_clients(file, &names, environment)?;
-        let environment = with_retries(file, &names, environment);
+        let environment = without_retries(file, &names, environment);
         let environment = super::read_back::of_clients(file, &names, environment)?;
         let mut mapping = rules::mapping(&file.log).map_err(|error| error.within("log"))?;
         let event_rules =
@@ -316,16 +316,11 @@ fn destinations(file: &SystemFile) -> Result<Vec<String>, Invalid> {
     Ok(named.map(|(name, _)| name.clone()).collect())
 }
 
-/// Has the clients' failed writes sent again. Agents retry by themselves.
-fn with_retries(file: &SystemFile, names: &HostNames, environment: Environment) -> Environment {
-    if file.has_agents() {
-        return environment;
-    }
-    let clients = file.clients.iter();
-    let retried =
-        clients.filter(|(_, client)| !client.prepare && client.retry_failed != Some(false));
-    let hosts = retried.flat_map(|(name, _)| names.replicas(name)).map(String::as_str);
-    hosts.fold(environment, Environment::with_retries_of_failed_writes)
+/// Applies `retry-failed = false`.
+fn without_retries(file: &SystemFile, names: &HostNames, environment: Environment) -> Environment {
+    let exempt = file.clients.iter().filter(|(_, client)| client.retry_failed == Some(false));
+    let hosts = exempt.flat_map(|(name, _)| names.replicas(name)).map(String::as_str);
+    hosts.fold(environment, Environment::without_retries_of_failed_writes)
 }
 
 impl System for ProgramSystem {
@@ -460,8 +455,8 @@ impl System for ProgramSystem {
         self.settle_timeout.is_none() && (self.agents.is_none() || self.has_jobs_of_agents())
     }
 
-    fn checks_ids(&self) -> bool {
-        self.agents.is_none()
+    fn has_agents(&self) -> bool {
+        self.agents.is_some()
     }
 
     fn has_background_jobs(&self, _: &Work) -> bool {

@@ -302,7 +302,7 @@ async fn biller(attempts: u32) {
 }
 
 #[test]
-fn work_finishes_is_opt_in() {
+fn a_lost_charge_breaks_work_finishes_unless_that_is_off() {
     let shop = |attempts: u32, is_checked: bool| {
         let api = StandIn::new("api").idempotency(Idempotency::header("Key"));
         let shop = holdover::system("shop", move |world| {
@@ -314,7 +314,7 @@ fn work_finishes_is_opt_in() {
             });
         });
         let losses = Environment::default().only([FaultKind::LoseRequest]);
-        shop.stand_in(api.work_finishes(is_checked)).environment(losses)
+        shop.stand_in(if is_checked { api } else { api.work_finishes(false) }).environment(losses)
     };
     assert!(breaks(shop(1, true), "work-finishes").contains("its job must be stored"));
     holds(shop(u32::MAX, true));
@@ -339,7 +339,7 @@ fn a_repeated_addition_breaks_same_data() {
                 }
             });
         });
-        shop.stand_in(StandIn::new("api").same_data(true))
+        shop.stand_in(StandIn::new("api"))
     };
     assert!(
         breaks(shop(false), "same-data").contains("ends with `cents=200`, but with `cents=100`")

@@ -407,6 +407,10 @@ impl System for Trial {
         self.has_background_jobs
     }
 
+    fn has_agents(&self) -> bool {
+        true
+    }
+
     fn environment(&self) -> Environment {
         self.environment.clone()
     }

@@ -35,18 +35,19 @@ pub(super) struct Triage {
 }
 
 impl Triage {
+    /// `has_data` says whether a store or a read-back is compared.
     pub(super) fn attach(
         system: &AnySystem,
         plan: &Plan,
         world: &mut World,
+        has_data: bool,
         reference_wait: Duration,
     ) -> Rc<Self> {
         let has_sites = system.records_calls()
             || is_takeover(plan)
             || !world.programs().is_empty()
             || !system.stand_ins().is_empty()
-            || !system.stores_in(world, &plan.work).is_empty()
-            || !system.read_back().is_empty();
+            || has_data;
         let capture = has_sites.then(Capture::default);
         if let Some(capture) = &capture {
             capture.attach_at_both_ends(world);

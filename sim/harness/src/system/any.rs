@@ -7,7 +7,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use holdover_events::event::EventKind;
-use holdover_history::state::read_back::Readers;
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -18,6 +17,7 @@ use super::horizon::Horizon;
 use super::memo::Memo;
 use super::private_values;
 use super::references::ReferenceCache;
+use super::roster::Roster;
 use super::{Environment, Scope, System, isolation, probe};
 use crate::database::Database;
 use crate::evidence::Secrets;
@@ -31,7 +31,6 @@ use crate::situation::Situation;
 use crate::stand_in::StandIn;
 use crate::stand_in::rules::{Declaration, of_stand_ins};
 use crate::wire::Labels;
-use crate::world::guest::Preset;
 use crate::world::{LinkProfile, World, WorldConfig};
 
 /// The field of a system file's workload that names its test.
@@ -46,8 +45,8 @@ pub struct AnySystem {
     pub(super) is_isolated: bool,
     /// Whether each run has the boot seed of its seed. A system file's plans name theirs instead.
     pub(super) shares_boots: bool,
-    /// The presets of each workload, by host.
-    pub(super) presets: Memo<Vec<(String, Preset)>>,
+    /// By workload.
+    pub(super) rosters: Memo<Roster>,
     pub(super) settings: RunSettings,
     pub(super) calibrations: Calibrations,
     pub(crate) references: ReferenceCache,
@@ -103,7 +102,7 @@ trait Erased: Send + Sync {
     fn settles_within(&self) -> Duration;
     fn has_settle_timeout(&self) -> bool;
     fn allows_late_recovery(&self) -> bool;
-    fn checks_ids(&self) -> bool;
+    fn has_agents(&self) -> bool;
     fn has_background_jobs(&self, work: &Value) -> bool;
     fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
@@ -207,8 +206,8 @@ impl<S: System> Erased for S {
         System::allows_late_recovery(self)
     }
 
-    fn checks_ids(&self) -> bool {
-        System::checks_ids(self)
+    fn has_agents(&self) -> bool {
+        System::has_agents(self)
     }
 
     fn has_background_jobs(&self, work: &Value) -> bool {
@@ -261,7 +260,7 @@ impl<S: System> From<S> for AnySystem {
             private_values,
             is_isolated: false,
             shares_boots: false,
-            presets: Memo::default(),
+            rosters: Memo::default(),
             settings,
             calibrations: Calibrations::default(),
             references: ReferenceCache::default(),
@@ -440,19 +439,9 @@ impl AnySystem {
         self.erased.allows_late_recovery()
     }
 
-    /// See [`System::checks_ids`].
-    pub(crate) fn checks_ids(&self) -> bool {
-        self.erased.checks_ids()
-    }
-
-    /// The clients whose failed writes are sent again.
-    pub(crate) fn retried_clients(&self) -> BTreeSet<String> {
-        self.erased.environment().retried_clients
-    }
-
-    /// The clients whose reads are sent again.
-    pub(crate) fn read_back(&self) -> Readers {
-        self.erased.environment().read_back
+    /// See [`System::has_agents`].
+    pub(crate) fn has_agents(&self) -> bool {
+        self.erased.has_agents()
     }
 
     /// See [`System::has_background_jobs`]. A stand-in's webhook is such a job.

@@ -8,10 +8,10 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use holdover_history::state::read_back::Readers;
 use holdover_standin::{DefinitionError, Route, WebhookStyle};
 
 use super::proxy_model::ProxyModel;
+use super::repeated_requests::ClientChoices;
 use crate::fault::{
     DiskFault, Fault, FaultKind, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
 };
@@ -53,9 +53,7 @@ pub struct Environment {
     graces_us: BTreeMap<String, u64>,
     /// The requests with which a client plays a provider, after the client's name.
     pub(super) webhooks: BTreeSet<(String, String)>,
-    /// The clients whose failed writes are sent again.
-    pub(super) retried_clients: BTreeSet<String>,
-    pub(super) read_back: Readers,
+    pub(super) clients: ClientChoices,
 }
 
 /// One assumption of a fault model.
@@ -512,9 +510,18 @@ impl Environment {
     /// Says that the user of a client tries again. After recovery, each HTTP/1 write that `client` saw fail is sent once
     /// more, unless the client has repeated or superseded it. The stand-ins and databases must then end as they do without
     /// faults, with that request once or twice in sequence.
+    ///
+    /// This is the default for each client of a system that has a program, a stand-in or a store.
     #[must_use]
     pub fn with_retries_of_failed_writes(mut self, client: &str) -> Self {
-        self.retried_clients.insert(client.into());
+        self.clients.retried.insert(client.into());
+        self
+    }
+
+    /// Says that the user of a client never [tries again](Self::with_retries_of_failed_writes).
+    #[must_use]
+    pub fn without_retries_of_failed_writes(mut self, client: &str) -> Self {
+        self.clients.not_retried.insert(client.into());
         self
     }
 

@@ -51,6 +51,8 @@ mod probe;
 mod proxy_model;
 mod read_back;
 pub(crate) mod references;
+mod repeated_requests;
+pub(crate) mod roster;
 mod run_settings;
 mod scope;
 mod stores;
@@ -364,10 +366,10 @@ pub trait System: Send + Sync + 'static {
         !self.has_settle_timeout()
     }
 
-    /// Whether the ids that the system's own servers receive are checked. MCP agents have rules of their own for that.
+    /// Whether the clients are MCP agents. They retry, read the state and check ids by rules of their own.
     #[doc(hidden)]
-    fn checks_ids(&self) -> bool {
-        true
+    fn has_agents(&self) -> bool {
+        false
     }
 
     /// A proptest runner seeded from `seed`.

@@ -15,9 +15,18 @@ pub struct InvalidRead;
 impl Environment {
     /// Checks the state through a client's reads. After recovery, each distinct HTTP/1 `GET` and GraphQL query of `client`
     /// is sent again, and must be answered as it is without faults. This judges any store, and a server's memory.
+    ///
+    /// This is the default for each client of a system that has a program, a stand-in or a store.
     #[must_use]
     pub fn with_read_back(mut self, client: &str) -> Self {
-        self.read_back.entry(client.into()).or_default();
+        self.clients.read_back.entry(client.into()).or_default();
+        self
+    }
+
+    /// Turns [read-back](Self::with_read_back) off for a client.
+    #[must_use]
+    pub fn without_read_back(mut self, client: &str) -> Self {
+        self.clients.not_read_back.insert(client.into());
         self
     }
 
@@ -28,7 +37,7 @@ impl Environment {
     ///
     /// Fails unless `read` is `GET` with a path or an `http` URL.
     pub fn with_further_read(mut self, client: &str, read: &str) -> Result<Self, InvalidRead> {
-        self.read_back.entry(client.into()).or_default().insert(parse(read).ok_or(InvalidRead)?);
+        self.clients.read_back.entry(client.into()).or_default().insert(parse(read).ok_or(InvalidRead)?);
         Ok(self)
     }
 }

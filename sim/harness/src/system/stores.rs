@@ -3,10 +3,9 @@
 use serde_json::Value;
 
 use super::any::AnySystem;
+use super::roster::Roster;
 use crate::database::Database;
-use crate::plan::Plan;
 use crate::world::guest::{Preset, PresetKind};
-use crate::world::{Pulse, World, machine};
 
 impl AnySystem {
     /// The stores of a workload. The first call for a workload builds its world.
@@ -15,20 +14,12 @@ impl AnySystem {
         if self.interface().is_file() {
             return self.declared_stores(work);
         }
-        let find = |_: &Pulse| {
-            let plan = Plan::new(work.clone(), 0);
-            // A new world reseeds its thread, on which a run may be in progress. An invalid workload has no hosts.
-            machine::on_its_own(|| {
-                self.rehearse(&plan).map(|world| world.presets()).unwrap_or_default()
-            })
-        };
-        let presets = self.presets.get(work.to_string(), &Pulse::default(), find);
-        with_presets(self.declared_stores(work), presets.to_vec())
+        self.stores_of(&self.roster(work), work)
     }
 
-    /// Like [`stores`](Self::stores), for a world that has just been built for the workload.
-    pub(crate) fn stores_in(&self, world: &World, work: &Value) -> Vec<Database> {
-        let presets = if self.interface().is_file() { Vec::new() } else { world.presets() };
+    /// Like [`stores`](Self::stores), if the workload's hosts are known.
+    pub(crate) fn stores_of(&self, roster: &Roster, work: &Value) -> Vec<Database> {
+        let presets = if self.interface().is_file() { Vec::new() } else { roster.presets.clone() };
         with_presets(self.declared_stores(work), presets)
     }
 

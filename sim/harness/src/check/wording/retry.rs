@@ -76,7 +76,7 @@ pub(super) fn exemption(retried: &Retried, interface: Interface) -> String {
     let setting = if interface.is_file() {
         format!("set `retry-failed = false` in [clients.{}]", toml_key(&retried.client))
     } else {
-        "omit `Environment::with_retries_of_failed_writes`".into()
+        format!("use `Environment::without_retries_of_failed_writes({:?})`", retried.client)
     };
     format!("If no user ever tries again, {setting}.")
 }

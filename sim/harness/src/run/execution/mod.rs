@@ -29,6 +29,7 @@ use crate::policy::Policy;
 use crate::rule::{Broken, Inspection, Rules};
 use crate::stand_in::facts::{FactWatch, Facts};
 use crate::system::AnySystem;
+use crate::system::roster::Roster;
 use crate::system::webhooks::WebhookSources;
 use crate::world::{self, Record, RunEnd, World, WorldConfig};
 use interludes::Interludes;
@@ -122,7 +123,10 @@ impl<'a> Execution<'a> {
         };
         let mut world = World::new(plan.seed, config);
         let rules = system.build(&mut world, plan)?;
-        let stores = system.stores_in(&world, &plan.work);
+        let roster = Roster::of(&world);
+        let stores = system.stores_of(&roster, &plan.work);
+        let repeated = system.repeated_requests(&roster, &plan.work);
+        let has_data = !stores.is_empty() || !repeated.read_back.is_empty();
         world.set_filesystem(system.environment().assumed_filesystem());
         system.attach_cache(&mut world, plan);
         prepare(&mut world);
@@ -135,8 +139,8 @@ impl<'a> Execution<'a> {
         let settles_within = settle_time(system, plan, Policy::of(&world));
         schedule(&mut world)?;
         system.prepare_boots(&mut world, plan, settles_within);
-        let triage =
-            Triage::attach(system, plan, &mut world, references::wait_within(settles_within));
+        let reference_wait = references::wait_within(settles_within);
+        let triage = Triage::attach(system, plan, &mut world, has_data, reference_wait);
         let runner = Rc::new(RuleRunner {
             rules: RefCell::new(triage.apply(rules, system, &plan.work)),
             broken: RefCell::default(),
@@ -160,8 +164,8 @@ impl<'a> Execution<'a> {
             stand_ins,
             databases: Databases::new(databases),
             record_stores,
-            read_back: system.read_back(),
-            retried_clients: system.retried_clients(),
+            read_back: repeated.read_back,
+            retried_clients: repeated.retried_clients,
         };
         let sights = if settings.is_empty() { Rc::default() } else { Sights::watch(&mut world) };
         Ok(Self {

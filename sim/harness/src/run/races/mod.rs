@@ -49,7 +49,9 @@ pub(super) struct Race {
 
 /// Whether a system has a store or a read-back, by which races are judged. Any program of a system file has files.
 pub(crate) fn are_judged(system: &AnySystem, plan: &Plan) -> bool {
-    system.stores(&plan.work).iter().any(Database::is_read) || !system.read_back().is_empty()
+    let work = &plan.work;
+    system.stores(work).iter().any(Database::is_read)
+        || !system.repeated_requests(&system.roster(work), work).read_back.is_empty()
 }
 
 impl Race {

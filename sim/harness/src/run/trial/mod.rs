@@ -82,7 +82,7 @@ impl<'a> Trial<'a> {
             setup.has_stores = execution.settings.databases.is_some();
             setup.has_state = execution.settings.has_state();
             setup.has_retries = !execution.settings.retried_clients.is_empty();
-            if !execution.settings.is_empty() && system.checks_ids() {
+            if !execution.settings.is_empty() && !system.has_agents() {
                 setup.ids = Some(Ids { has_destination: system.refuses_changed_payloads() });
             }
             setup.result_rules = commands.iter().map(|(rule, _)| rule.clone()).collect();
