@@ -447,8 +447,7 @@ impl Environment {
     /// Describes an assumption. The list of `only` includes its proxy faults.
     fn describe(&self, promise: &Promise) -> String {
         let Promise::Only(kinds) = promise else { return promise.to_string() };
-        let names =
-            kinds.iter().map(|kind| kind.name()).chain(self.proxies.listed.iter().copied());
+        let names = kinds.iter().map(|kind| kind.name()).chain(self.proxies.listed.iter().copied());
         format!("faults are limited to {}", names.collect::<Vec<_>>().join(", "))
     }
 

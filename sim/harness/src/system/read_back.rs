@@ -37,7 +37,11 @@ impl Environment {
     ///
     /// Fails unless `read` is `GET` with a path or an `http` URL.
     pub fn with_further_read(mut self, client: &str, read: &str) -> Result<Self, InvalidRead> {
-        self.clients.read_back.entry(client.into()).or_default().insert(parse(read).ok_or(InvalidRead)?);
+        self.clients
+            .read_back
+            .entry(client.into())
+            .or_default()
+            .insert(parse(read).ok_or(InvalidRead)?);
         Ok(self)
     }
 }
