@@ -67,7 +67,7 @@ impl Client {
     async fn ask(&self, request: Request<String>) -> Result<Response<Bytes>, Problem> {
         loop {
             match timeout(ANSWER_WITHIN, self.ask_once(request.clone())).await {
-                Ok(Ok(answer)) if !answer.status().is_server_error() => return Ok(answer),
+                Ok(Ok(answer)) if !is_temporary(answer.status()) => return Ok(answer),
                 _ => sleep(PAUSE).await,
             }
         }
@@ -82,4 +82,9 @@ impl Client {
         let (head, body) = sender.send_request(request).await?.into_parts();
         Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
     }
+}
+
+/// Whether the same request may succeed later.
+fn is_temporary(status: StatusCode) -> bool {
+    status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS
 }
