@@ -177,6 +177,33 @@ impl FaultKind {
     }
 }
 
+impl ProxyFaultKind {
+    /// The kinds of which this is a special case. A fault model that excludes one also excludes this.
+    pub fn general_kinds(self) -> &'static [FaultKind] {
+        match self {
+            Self::Outage(outage) => {
+                // A system that is never partitioned may assume that a few retries get through.
+                let kinds =
+                    &[FaultKind::LoseResponse, FaultKind::LoseRequest, FaultKind::Partition];
+                if outage.kind.delivers_first() { kinds } else { &kinds[1..] }
+            }
+            Self::ForgetConnection => &[FaultKind::Reset, FaultKind::Partition],
+            Self::ConcurrentRequest | Self::RetryRequest => &[FaultKind::Redeliver],
+            Self::Race(_) | Self::RaceWithRead(_) | Self::RaceWithJob(_) | Self::HoldRequest(_) => {
+                &[FaultKind::Late]
+            }
+            Self::SavedError => &[FaultKind::LoseResponse],
+            Self::QuietPeriod(_) | Self::Takeover(_) => &[FaultKind::Freeze],
+            Self::ReplicaLag(_) => &[FaultKind::Delay],
+            _ => match self.request_fault().expect("the others rewrite a request").harm() {
+                Harm::LostRequest => &[FaultKind::LoseRequest],
+                Harm::LostResponse => &[FaultKind::LoseResponse],
+                Harm::Redelivery => &[FaultKind::Redeliver],
+            },
+        }
+    }
+}
+
 impl fmt::Display for FaultKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())

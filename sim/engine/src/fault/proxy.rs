@@ -7,7 +7,7 @@ use std::time::Duration;
 use holdover_wire::{Harm, Outage, OutageKind, RACE_HOLD_US, RequestFault, StoreError};
 use serde::{Deserialize, Serialize};
 
-use super::{DiskFault, FOR_EVER_US, Fault, FaultKind, Microseconds};
+use super::{DiskFault, FOR_EVER_US, Fault, Microseconds};
 
 const ERROR_STATUSES: RangeInclusive<u16> = 400..=599;
 
@@ -226,29 +226,6 @@ impl ProxyFaultKind {
         }
         matches!(self, Self::ConcurrentRequest | Self::RetryRequest)
             || self.request_fault().is_some_and(|fault| fault.store_error().is_none())
-    }
-
-    /// The kinds of which this is a special case. A fault model that excludes one also excludes this.
-    pub fn general_kinds(self) -> &'static [FaultKind] {
-        match self.mechanism() {
-            Mechanism::Request(RequestFault::Outage(outage)) => {
-                // A system that is never partitioned may assume that a few retries get through.
-                let kinds =
-                    &[FaultKind::LoseResponse, FaultKind::LoseRequest, FaultKind::Partition];
-                if outage.kind.delivers_first() { kinds } else { &kinds[1..] }
-            }
-            Mechanism::Request(fault) => match fault.harm() {
-                Harm::LostRequest => &[FaultKind::LoseRequest],
-                Harm::LostResponse => &[FaultKind::LoseResponse],
-                Harm::Redelivery => &[FaultKind::Redeliver],
-            },
-            Mechanism::ForgetConnection => &[FaultKind::Reset, FaultKind::Partition],
-            Mechanism::ConcurrentRequest | Mechanism::RetryRequest => &[FaultKind::Redeliver],
-            Mechanism::Race(..) | Mechanism::HoldRequest(_) => &[FaultKind::Late],
-            Mechanism::SavedError => &[FaultKind::LoseResponse],
-            Mechanism::QuietPeriod(_) | Mechanism::Takeover(_) => &[FaultKind::Freeze],
-            Mechanism::ReplicaLag(_) => &[FaultKind::Delay],
-        }
     }
 
     /// The name in system files and reports, such as `http-error-after`.

@@ -142,8 +142,11 @@ impl SavedPlan {
             return Err(PlanError::Altered { file: file.into() });
         }
         if saved.is_migrated() {
-            format_2::migrate_saved(&mut saved).map_err(|problem| malformed(&problem))?;
-            saved.expected.plan_sha256 = has_checksum.then(|| plan_hash(&saved.plan));
+            let Self { told, plan, provenance, expected, .. } = &mut saved;
+            format_2::migrate_plan(plan).map_err(|problem| malformed(&problem))?;
+            format_2::migrate_roles(&mut expected.fault_kinds, &mut expected.roles);
+            format_2::notes::migrate(told, provenance, &mut expected.not_injected);
+            expected.plan_sha256 = has_checksum.then(|| plan_hash(plan));
         }
         Ok(saved)
     }
@@ -473,7 +476,7 @@ mod tests {
             faults,
             ..Plan::new(json!(1), 9)
         };
-        let mut saved = SavedPlan::new("shop", "", plan, NOTHING, "", [0; 32]);
+        let mut saved = SavedPlan::new("shop", "a plan", plan, NOTHING, "", [0; 32]);
         saved.record_test("cargo test 'a\nb'");
         let text = saved.to_toml();
         assert_eq!(SavedPlan::from_toml("", &text).unwrap(), saved);

@@ -555,6 +555,18 @@ impl AnySystem {
         Ok(world)
     }
 
+    /// The first call for a workload builds its world.
+    pub(crate) fn roster(&self, work: &Value) -> Arc<Roster> {
+        let find = |_: &Pulse| {
+            let plan = Plan::new(work.clone(), 0);
+            // A new world reseeds its thread, on which a run may be in progress. An invalid workload has no hosts.
+            machine::on_its_own(|| {
+                self.rehearse(&plan).map(|world| Roster::of(&world)).unwrap_or_default()
+            })
+        };
+        self.rosters.get(work.to_string(), &Pulse::default(), find)
+    }
+
     /// Checks that a client or a liveness rule determines when the run ends.
     pub(crate) fn is_asked(&self, world: &World, rules: &Rules) -> Result<(), PlanError> {
         if world.busy_clients().is_empty() && !rules.know_the_end() {

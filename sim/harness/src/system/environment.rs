@@ -8,10 +8,10 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use holdover_history::state::read_back::Readers;
 use holdover_standin::{DefinitionError, Route, WebhookStyle};
 
 use super::proxy_model::ProxyModel;
-use super::repeated_requests::ClientChoices;
 use crate::fault::{
     DiskFault, Fault, FaultKind, Microseconds, PlannedFault, ProxyFault, ProxyFaultKind,
 };
@@ -54,6 +54,15 @@ pub struct Environment {
     /// The requests with which a client plays a provider, after the client's name.
     pub(super) webhooks: BTreeSet<(String, String)>,
     pub(super) clients: ClientChoices,
+}
+
+/// What a fault model says about single clients, in place of the default.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct ClientChoices {
+    pub(super) read_back: Readers,
+    pub(super) not_read_back: BTreeSet<String>,
+    pub(super) retried: BTreeSet<String>,
+    pub(super) not_retried: BTreeSet<String>,
 }
 
 /// One assumption of a fault model.

@@ -6,16 +6,8 @@ use holdover_history::state::read_back::Readers;
 use serde_json::Value;
 
 use super::any::AnySystem;
+use super::environment::ClientChoices;
 use super::roster::Roster;
-
-/// What a fault model says about single clients, in place of the default.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct ClientChoices {
-    pub(super) read_back: Readers,
-    pub(super) not_read_back: BTreeSet<String>,
-    pub(super) retried: BTreeSet<String>,
-    pub(super) not_retried: BTreeSet<String>,
-}
 
 pub(crate) struct RepeatedRequests {
     pub(crate) read_back: Readers,

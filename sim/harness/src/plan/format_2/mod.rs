@@ -13,7 +13,7 @@
 //! Its switches gave a plan the behaviour of the release that saved it. They are dropped.
 
 mod names;
-mod notes;
+pub(super) mod notes;
 pub(super) mod schema;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::shape::append;
-use super::{Plan, SavedPlan, StartUps};
+use super::{Plan, StartUps};
 use crate::fault::{FaultKind, PlannedFault};
 use crate::random::Seed;
 
@@ -88,14 +88,6 @@ fn in_order(data: &Value) -> String {
         Value::Array(items) => items.iter().map(|item| in_order(item) + ";").collect(),
         value => value.to_string(),
     }
-}
-
-/// Migrates a file that holdover has saved, apart from its checksum.
-pub(super) fn migrate_saved(saved: &mut SavedPlan) -> Result<(), String> {
-    migrate_plan(&mut saved.plan)?;
-    migrate_roles(&mut saved.expected.fault_kinds, &mut saved.expected.roles);
-    notes::migrate(saved);
-    Ok(())
 }
 
 /// Migrates a plan that holdover has made.

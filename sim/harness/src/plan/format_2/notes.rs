@@ -1,7 +1,8 @@
 //! The facts that format 2 wrote as the last lines of a plan's opening comment.
 
-use crate::plan::SavedPlan;
-use crate::plan::provenance::ProgramHash;
+use std::collections::BTreeSet;
+
+use crate::plan::provenance::{ProgramHash, Provenance};
 
 #[derive(Clone, Copy)]
 enum Note {
@@ -28,19 +29,21 @@ const PREFIXES: [(&str, Note); 9] = [
 ];
 
 /// Moves the notes from the comment to their fields.
-pub(super) fn migrate(saved: &mut SavedPlan) {
-    let comment = std::mem::take(&mut saved.told);
+pub(crate) fn migrate(
+    comment: &mut String,
+    provenance: &mut Provenance,
+    not_injected: &mut BTreeSet<usize>,
+) {
     let mut description: Vec<_> = comment.lines().collect();
     // The description quotes the finding, so only the last lines can be notes.
     let count = description.iter().rev().map_while(|line| note_in(line)).count();
-    let provenance = &mut saved.provenance;
     for line in description.split_off(description.len() - count) {
         match note_in(line) {
             Some((Note::Test, command)) => provenance.test = Some(command.into()),
             Some((Note::Architecture, name)) => provenance.architecture = Some(name.into()),
             Some((Note::Program, entry)) => provenance.programs.extend(program_in(entry)),
             Some((Note::NotInjected, number)) => {
-                saved.expected.not_injected.extend(number.parse::<usize>())
+                not_injected.extend(number.parse::<usize>());
             }
             Some((Note::Retimed, _)) => description.push(line),
             Some((Note::Dropped, _)) | None => {}
@@ -50,7 +53,7 @@ pub(super) fn migrate(saved: &mut SavedPlan) {
     if !provenance.programs.is_empty() {
         provenance.architecture.get_or_insert_with(|| "x86_64".into());
     }
-    saved.told = description.join("\n");
+    *comment = description.join("\n");
 }
 
 fn note_in(line: &str) -> Option<(Note, &str)> {
