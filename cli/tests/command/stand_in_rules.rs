@@ -245,7 +245,7 @@ async fn adapter(is_opaque: bool) {
 }
 
 fn two_writers(server: &'static str, is_opaque: bool, environment: Environment) -> Closure {
-    let writers = system(move |world| {
+    let writers = holdover::system("shop", move |world| {
         world.host_with("adapter", OPTIONS, move || adapter(is_opaque));
         for (name, target, delay) in
             [("ann", "blue", SECOND / 10), ("bob", "green", SECOND * 3 / 2)]
@@ -257,7 +257,8 @@ fn two_writers(server: &'static str, is_opaque: bool, environment: Environment) 
             });
         }
     });
-    writers.environment(environment)
+    // The adapter makes one attempt, so it also loses writes.
+    writers.stand_in(StandIn::new("api").work_finishes(false)).environment(environment)
 }
 
 #[test]
@@ -319,6 +320,25 @@ fn a_lost_charge_breaks_work_finishes_unless_that_is_off() {
     assert!(breaks(shop(1, true), "work-finishes").contains("its job must be stored"));
     holds(shop(u32::MAX, true));
     holds(shop(1, false));
+}
+
+#[test]
+fn a_late_retry_finishes_the_work_or_repeats_it() {
+    let shop = |key: &'static str, lost: FaultKind| {
+        let shop = system(move |world| {
+            world.host_with("biller", OPTIONS, move || async move {
+                while attempt("api", "POST /charges", key, &json!({})).await.is_none() {
+                    sleep(3_600 * SECOND).await;
+                }
+                std::future::pending::<()>().await;
+            });
+            world.client_with("buyer", OPTIONS, || sleep(SECOND));
+        });
+        shop.environment(Environment::default().only([lost]))
+    };
+    holds(shop("order-7", FaultKind::LoseRequest));
+    holds(shop("order-7", FaultKind::LoseResponse));
+    breaks(shop("", FaultKind::LoseResponse), "effect-once");
 }
 
 #[test]

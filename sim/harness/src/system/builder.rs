@@ -169,8 +169,8 @@ impl SystemBuilder {
         Self { has_core_faults: false, ..self }
     }
 
-    /// Lets each passing run with faults skip through a further day, to find late retries. A system with programs
-    /// always does.
+    /// Lets each passing run with faults skip through a further day, to find late retries. A system with a program,
+    /// a stand-in, a store or read-back always does.
     #[must_use]
     pub fn look_ahead(self) -> Self {
         Self { looks_ahead: true, ..self }

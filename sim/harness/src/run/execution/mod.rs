@@ -151,9 +151,10 @@ impl<'a> Execution<'a> {
         world.observe(move |record| observer.observe(record));
         let has_clients = !world.busy_clients().is_empty();
         let mut policy = Policy::of(&world);
-        policy.looks_ahead |= system.looks_ahead();
-        let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let stand_ins = system.stand_ins();
+        // The automatic rules must see a late retry, which may repeat an effect or finish the work.
+        policy.looks_ahead |= system.looks_ahead() || has_data || !stand_ins.is_empty();
+        let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let facts = if stand_ins.is_empty() {
             Rc::default()
         } else {
