@@ -14,19 +14,18 @@ use std::time::Duration;
 use holdover::accept::Acceptance;
 use holdover::fault::{Fault, FaultKind, PlannedFault, Trigger};
 use holdover::net::{TcpListener, TcpStream};
-use holdover::plan::Plan;
+use holdover::plan::{Plan, StartUps};
 use holdover::process::Program;
 use holdover::proptest::strategy::{Just, Strategy};
 use holdover::random::Seed;
 use holdover::rule::{Rule, Rules, holds};
 use holdover::run::{Run, run};
-use holdover::search::{Origin, quiet};
+use holdover::search::Origin;
 use holdover::system::{AnySystem, Environment, System};
 use holdover::time::{sleep, timeout};
 use holdover::world::{HostOptions, RestartPolicy, World, since_start};
 use holdover_harness::sweep::{Execution, Sweep};
 use serde::Serialize;
-use serde_json::json;
 
 const SECOND: Duration = Duration::from_secs(1);
 const SECOND_US: u64 = 1_000_000;
@@ -119,9 +118,10 @@ fn starts_are_aligned_in_proportion_to_the_downtime() {
     ];
     assert_eq!(starts_ms(&run_with(system(), faults.clone())), [250, 1_250, 4_000, 28_000]);
 
-    let old = Plan { faults, heal_at_us: 50 * SECOND_US, ..quiet(json!({})) };
-    let old = run(&system().into(), &old).unwrap();
-    assert_eq!(starts_ms(&old), [30, 1_030, 1_125, 3_600, 25_000]);
+    let unshared =
+        Plan { faults, start_ups: StartUps::Unshared, ..Plan::new(().into(), 50 * SECOND_US) };
+    let unshared = run(&system().into(), &unshared).unwrap();
+    assert_eq!(starts_ms(&unshared), [30, 1_030, 1_125, 3_600, 25_000]);
 }
 
 #[test]

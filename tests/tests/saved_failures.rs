@@ -244,7 +244,7 @@ fn an_update_anchors_a_released_plan() {
         assert!(shop.replay_corpus(directory.path()).update(&shop.system()).unwrap());
         let updated = SavedPlan::load(&file).unwrap();
         assert!(
-            matches!(&updated.plan.faults[0].trigger, Trigger::Point { name, .. } if name.ends_with("POST /charge"))
+            matches!(&updated.plan.faults[0].trigger, Trigger::Site { request, .. } if request == "POST /charge")
         );
         let again = shop.replay_corpus(directory.path());
         assert!(again.shown.has_same_digest() && !again.update(&shop.system()).unwrap());

@@ -54,9 +54,11 @@ fn local_traffic_excluded_faults_and_unmodelled_features_are_named() {
     let code = "server = create_server(('', 81)); client = create_connection((b'localhost', 81)); \
                 client.setsockopt(IPPROTO_TCP, TCP_CORK, 1); client.send(b'x')";
     let notes = sweep(code, "without = ['lose-response']")["caveats"].to_string();
-    for part in
-        ["of other to localhost:81", "effects of app: lose-response.", "other uses TCP_CORK"]
-    {
+    for part in [
+        "of other to localhost:81",
+        "effects of app: http-error-after, lose-response.",
+        "other uses TCP_CORK",
+    ] {
         assert!(notes.contains(part), "{notes}");
     }
 }

@@ -262,7 +262,7 @@ fn a_plan_replays_after_its_secret_is_rotated() {
     );
     assert_exits(&saved, 1, "run");
     let plan = fs::read_to_string(folder.path().join("plan.toml")).unwrap();
-    assert!(plan.contains("request to chat: POST /hooks/<env:URL>"), "{plan}");
+    assert!(plan.contains(r#"request = "POST /hooks/<env:URL>""#), "{plan}");
     assert!(!plan.contains("DUMMY"), "{plan}");
     let repeats = |file: &str| {
         let report = output(folder.path(), &format!("replay {file}"), 1);

@@ -33,7 +33,7 @@ fn a_long_listing_has_each_name_once_while_names_are_removed() {
         std::fs::write(directory.path().join(format!("{index:0200}")), "").unwrap();
     }
     let script = "import os, sys
-os.mkdir('new')
+os.mkdir('new'); os.fsync(os.open('.', 0))  # A sync ends the start-up.
 for index in range(400): open(f'new/{index:0200}', 'w')
 print(all(entry.inode() == os.stat(entry).st_ino for entry in os.scandir('new')))
 for path in 'new', sys.argv[1]:

@@ -1,4 +1,6 @@
 //! Boot images and reused sandboxes change nothing that a program or the world can observe.
+//!
+//! The programs end their start-ups with a sync.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -60,7 +62,7 @@ fn a_deep_working_directory_is_no_change() {
     let root = tempfile::tempdir().unwrap();
     let directory = root.path().join("a/".repeat(20));
     fs::create_dir_all(&directory).unwrap();
-    assert_restores(&python("import _socket; _socket.socket()").current_dir(directory));
+    assert_restores(&python("import os; os.fsync(os.open('.', 0))").current_dir(directory));
 }
 
 #[test]
@@ -68,7 +70,7 @@ fn a_launcher_that_executes_the_program_is_skipped() {
     require!(PYTHON);
     let script = format!(
         r#"cd /usr; export SEEN=$(cat /etc/hostname 2>/dev/null); exec {PYTHON} -S -c "
-import _socket, os; _socket.socket()
+import os; os.fsync(os.open('.', 0))
 print(os.getcwd(), os.environ['SEEN'], os.path.samefile('/proc/self/exe', '{PYTHON}'))
 print(open('/proc/self/cmdline').read()[:20], os.getpid(), os.popen('echo \$\$').read())""#
     );
@@ -112,7 +114,8 @@ fn a_program_that_cannot_be_imaged_boots_and_the_reason_is_known() {
         ("signal.pthread_sigmask(0, [10]); signal.raise_signal(10)", "pending signal"),
     ] {
         let imports = "import _socket, fcntl, os, signal, time";
-        let (starts, _) = compare(&python(&format!("{imports}\n{script}\n_socket.socket()")));
+        let (starts, _) =
+            compare(&python(&format!("{imports}\n{script}\nos.fsync(os.open('.', 0))")));
         assert_eq!((starts.booted, starts.restored), (3, 0), "{script}");
         assert!(starts.obstacle.as_ref().is_some_and(|text| text.contains(reason)), "{starts:?}");
     }
@@ -122,11 +125,11 @@ fn a_program_that_cannot_be_imaged_boots_and_the_reason_is_known() {
 fn faults_during_a_replayed_start_up_have_their_usual_effect() {
     require!(PYTHON);
     let program = python(
-        "import _socket, _thread, os, signal, time
+        "import _thread, os, signal, time
 signal.signal(signal.SIGTERM, lambda *_: print('terminated'))
 _thread.start_new_thread(lambda: (time.sleep(0.25), print('thread', time.time())), ())
 for step in range(4): print(step, os.urandom(2).hex(), time.time()); time.sleep(0.1)
-_socket.socket(); print(os.urandom(2).hex(), os.getpid())",
+os.fsync(os.open('.', 0)); print(os.urandom(2).hex(), os.getpid())",
     );
     let cache = BootCache::default();
     let undisturbed = run(0, Some(&cache), &program, &|scene| scene);
@@ -153,12 +156,12 @@ _socket.socket(); print(os.urandom(2).hex(), os.getpid())",
 fn a_freeze_of_an_earlier_process_does_not_affect_a_restored_one() {
     require!(PYTHON);
     let program = python(
-        "import _socket, _thread, os, time
+        "import _thread, os, time
 def work(name):
     for _ in range(40): time.sleep(0.00002); os.write(1, name)
 for name in [b'a', b'b']: _thread.start_new_thread(work, (name,))
 time.sleep(0.0001); [time.time() for _ in range(50)]
-_socket.socket(); [time.sleep(0.1) for _ in range(30)]; print()",
+os.fsync(os.open('.', 0)); [time.sleep(0.1) for _ in range(30)]; print()",
     );
     let cache = BootCache::default();
     let inject = |scene: Scene| {
@@ -176,8 +179,8 @@ _socket.socket(); [time.sleep(0.1) for _ in range(30)]; print()",
 fn replicas_and_restarts_have_their_own_random_values_and_true_clocks() {
     require!(PYTHON);
     let program = python(
-        "import _socket, os, random, time
-early = os.urandom(8).hex(), random.random(), time.time(); _socket.socket()
+        "import os, random, time
+early = os.urandom(8).hex(), random.random(), time.time(); os.fsync(os.open('.', 0))
 print(*early, os.urandom(8).hex(), time.time() - early[2] < 0.01); time.sleep(1.5)",
     );
     let cache = BootCache::default();
@@ -208,7 +211,7 @@ fn nothing_of_one_run_is_visible_in_the_next() {
     fs::write(directory.path().join("data"), "original").unwrap();
     let observe = "import ctypes, os, socket, time
 libc, memory = ctypes.CDLL(None), bytearray(8)
-listener = socket.create_server(('', 80))
+listener = socket.create_server(('', 80)); os.fsync(os.open('.', 0))
 print(memory, open('data').read(), os.stat('data').st_mode, os.get_blocking(1), libc.shmget(7, 0, 0))
 print([sorted(os.listdir(path)) for path in ['.', '/run', '/dev/shm']], os.path.exists('/tmp/left-behind'))
 print(sorted(name for name in os.listdir('/proc') if name.isdigit()))
@@ -257,8 +260,8 @@ fn an_isolated_host_in_kept_namespaces_has_its_own_closure_and_processes() {
 fn a_restart_reads_the_files_of_its_predecessor() {
     require!(PYTHON);
     let program = python(
-        "import _socket, os, time
-print(os.path.exists('/tmp/state')); _socket.socket()
+        "import os, time
+print(os.path.exists('/tmp/state')); os.fsync(os.open('.', 0))
 if os.urandom(1)[0] % 2: open('/tmp/state', 'w')
 time.sleep(1.5)",
     );
@@ -276,7 +279,7 @@ time.sleep(1.5)",
 fn images_stay_within_their_memory_limit() {
     require!(PYTHON);
     let program = |megabytes| {
-        python(&format!("import _socket; b = b'x' * ({megabytes} << 20); _socket.socket()"))
+        python(&format!("import os; b = b'x' * ({megabytes} << 20); os.fsync(os.open('.', 0))"))
     };
     let cache = BootCache::with_limit(30 << 20);
     for megabytes in [10, 11, 12, 40] {
@@ -294,7 +297,7 @@ fn an_image_that_is_no_longer_used_is_dropped() {
     run(
         0,
         Some(&cache),
-        &python("import _socket; b = b'x' * (20 << 20); _socket.socket()"),
+        &python("import os; b = b'x' * (20 << 20); os.fsync(os.open('.', 0))"),
         &|scene| scene,
     );
     let small = Program::new("/bin/true");
@@ -311,7 +314,7 @@ fn a_failed_restore_falls_back_to_a_boot() {
     require!(PYTHON);
     // The limit moves the libraries, and a restore sets it only after `execve`.
     let script = format!(
-        "ulimit -s 400000; exec {PYTHON} -S -c 'import _socket; print(1); _socket.socket(); print(2)'"
+        "ulimit -s 400000; exec {PYTHON} -S -c 'import os; print(1); os.fsync(os.open(os.curdir, 0)); print(2)'"
     );
     let (starts, lines) = compare(&shell(&script));
     assert_eq!((starts.booted, starts.restored, lines.len()), (3, 0, 2));

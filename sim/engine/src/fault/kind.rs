@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use holdover_wire::Harm;
 use serde::{Deserialize, Serialize};
 
 use super::{DiskFault, Fault, GoneFault, ProxyFaultKind};

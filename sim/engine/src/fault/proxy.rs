@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use holdover_wire::{Harm, Outage, OutageKind, RACE_HOLD_US, RequestFault, StoreError};
+use holdover_wire::{Outage, OutageKind, RACE_HOLD_US, RequestFault, StoreError};
 use serde::{Deserialize, Serialize};
 
 use super::{DiskFault, FOR_EVER_US, Fault, Microseconds};

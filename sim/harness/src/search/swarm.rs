@@ -207,7 +207,10 @@ mod tests {
         let swarm = a_swarm();
         let faults = (0..500).flat_map(|seed| swarm.plan(Seed(seed), &Profile::default()).faults);
         let generated: std::collections::BTreeSet<_> = faults.map(|one| one.fault.kind()).collect();
-        assert_eq!(Vec::from_iter(generated), swarm.targets.kinds(&swarm.environment));
+        let mut expected = swarm.targets.kinds(&swarm.environment);
+        // The other proxy faults need a request of a fault-free run.
+        expected.push(FaultKind::ForgetConnection);
+        assert_eq!(Vec::from_iter(generated), expected);
     }
 
     #[test]

@@ -31,7 +31,7 @@ use crate::situation::Situation;
 use crate::stand_in::StandIn;
 use crate::stand_in::rules::{Declaration, of_stand_ins};
 use crate::wire::Labels;
-use crate::world::{LinkProfile, World, WorldConfig};
+use crate::world::{LinkProfile, Pulse, World, WorldConfig, machine};
 
 /// The field of a system file's workload that names its test.
 pub(super) const TEST: &str = "test";
