@@ -213,8 +213,7 @@ fn a_row_without_a_takeover_says_what_would_exercise_it() {
 
 #[test]
 fn a_sweep_reaches_background_jobs() {
-    let failure =
-        routing(Design::Unfenced).background_jobs().sweep().runs(400).first_failure().unwrap();
+    let failure = routing(Design::Unfenced).sweep().runs(400).first_failure().unwrap();
     assert_eq!(failure.finding.class(), "no-stale-overwrite");
 }
 

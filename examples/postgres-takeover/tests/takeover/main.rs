@@ -22,5 +22,5 @@ fn sweep() {
         }
         world.client("customer", customer::change_limit_twice);
     });
-    system.background_jobs().sweep().runs(20).assert_holds();
+    system.sweep().runs(20).assert_holds();
 }

@@ -62,5 +62,5 @@ fn workers_can_be_replaced() {
         world.host("worker-2", worker);
         world.client("customer", customer);
     });
-    system.background_jobs().sweep().runs(20).assert_holds();
+    system.sweep().runs(20).assert_holds();
 }

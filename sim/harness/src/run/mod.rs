@@ -114,6 +114,8 @@ pub struct Run {
     pub steps: u64,
     /// Every moment, if the world was asked to [record](World::record_trace) them.
     pub trace: Vec<Moment>,
+    /// Whether the system's work goes on after its clients.
+    pub(crate) has_jobs: bool,
 }
 
 impl Run {
@@ -164,6 +166,7 @@ impl Run {
             heard: Vec::new(),
             hosts: Vec::new(),
             settled_at: Duration::ZERO,
+            has_jobs: false,
             simulated: Duration::ZERO,
             steps: 0,
             trace: Vec::new(),

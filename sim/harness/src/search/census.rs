@@ -204,7 +204,7 @@ pub struct Census {
     pub(super) log_messages: BTreeSet<String>,
     times_us: BTreeMap<Moment, u64>,
     pub(super) clients: BTreeSet<String>,
-    /// See `System::has_background_jobs`.
+    /// Whether the work goes on after the clients.
     pub(super) has_background_jobs: bool,
     /// The time at which the clients had finished.
     pub(super) settled_at_us: u64,
@@ -293,9 +293,8 @@ pub(super) fn prepared(
         let recorder = Recorder::attach(world);
         move |_: &mut World, _: &Run| recorder.finish()
     })?;
-    let has_background_jobs = system.has_background_jobs(&plan.work);
     let wall = began.elapsed();
-    let census = Census { has_background_jobs, wall, ..census.unwrap_or_default() };
+    let census = Census { wall, ..census.unwrap_or_default() };
     let census = census.after(&run);
     Ok((run, census))
 }
@@ -398,6 +397,7 @@ impl Census {
         self.busy_until_us = last_event_us.max(settled_at_us);
         self.simulated_us = nanoseconds(run.simulated) / 1_000;
         self.settled_at_us = settled_at_us;
+        self.has_background_jobs = run.has_jobs;
         let heals_with_clients = !self.clients.is_empty() && !self.outlasts_clients();
         self.injectable_until_us = if heals_with_clients {
             settled_at_us

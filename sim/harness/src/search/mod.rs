@@ -527,9 +527,7 @@ impl Search {
         let Some((survey, Recording(recorder))) = self.learning_survey().zip(recording) else {
             return feedback;
         };
-        let mut census = recorder.finish();
-        census.has_background_jobs = survey.baseline.has_background_jobs;
-        let census = &census.after(run);
+        let census = &recorder.finish().after(run);
         feedback.features.extend(novelty::of_traffic(census));
         let is_systematic = matches!(origin, Origin::Matrix { .. }) || feedback.is_follow_up;
         if let Some(catalogue) = survey.catalogue.as_ref().filter(|_| is_systematic) {

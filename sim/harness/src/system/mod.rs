@@ -259,7 +259,8 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Whether the work continues after the clients have finished, as with a queue of jobs. Faults then reach
-    /// the jobs too, and a run lasts until they heal. This is implied if a client is a program.
+    /// the jobs too, and a run lasts until they heal. This is implied if a client is a program. A system with a
+    /// program, a stand-in or a store also has jobs if a server writes after the clients of a fault-free run.
     fn has_background_jobs(&self, _work: &Self::Work) -> bool {
         false
     }

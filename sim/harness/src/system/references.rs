@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use holdover_history::check::NotJudged;
 use holdover_history::state::read_back::Model;
@@ -26,6 +27,8 @@ pub(crate) struct Observation {
     /// The call of each of its operations, with the labels of reports.
     pub(crate) calls: Vec<Call>,
     pub(crate) records: Vec<Record>,
+    /// The time at which its clients had finished.
+    pub(crate) settled_at: Duration,
     /// For each call of a client, by the index of its operation, the trigger at its site.
     pub(crate) triggers: BTreeMap<usize, Trigger>,
     /// The sites of its packets.

@@ -2,6 +2,7 @@
 
 mod commands;
 mod interludes;
+mod jobs;
 mod observation;
 mod retries;
 mod state;
@@ -9,7 +10,7 @@ mod timetable;
 mod webhooks;
 mod workload;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -90,6 +91,9 @@ pub(super) struct Execution<'a> {
     sights: Rc<RefCell<Sights>>,
     webhook_sources: WebhookSources,
     has_clients: bool,
+    has_program_client: bool,
+    /// Whether a fault-free run has work after its clients, once that is needed.
+    has_seen_jobs: OnceCell<bool>,
     /// The work of the inspector, until it is switched on.
     inspections: Option<Inspections>,
     /// The number of hosts that have run a rule's program.
@@ -149,7 +153,8 @@ impl<'a> Execution<'a> {
         });
         let observer = Rc::clone(&runner);
         world.observe(move |record| observer.observe(record));
-        let has_clients = !world.busy_clients().is_empty();
+        let clients = world.busy_clients();
+        let has_program_client = world.programs().iter().any(|host| clients.contains(host));
         let mut policy = Policy::of(&world);
         let stand_ins = system.stand_ins();
         // The automatic rules must see a late retry, which may repeat an effect or finish the work.
@@ -183,7 +188,9 @@ impl<'a> Execution<'a> {
             facts,
             sights,
             webhook_sources: WebhookSources::of(system),
-            has_clients,
+            has_clients: !clients.is_empty(),
+            has_program_client,
+            has_seen_jobs: OnceCell::new(),
             inspections: Some(inspections),
             rule_hosts: 0,
             has_retried: false,
@@ -213,6 +220,8 @@ impl<'a> Execution<'a> {
             simulated: world.now(),
             steps: world.steps(),
             trace: world.trace(),
+            has_jobs: self.system.has_background_jobs(&self.plan.work)
+                || self.has_seen_jobs.get() == Some(&true),
         }
     }
 

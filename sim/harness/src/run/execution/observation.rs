@@ -98,6 +98,7 @@ impl<'a> Execution<'a> {
             let wait = recipe.wait.max(recipe.until.saturating_sub(self.world.now()));
             self.advance(|world| world.wait_for(wait))
         });
+        observation.settled_at = self.settled_at;
         observation.secrets = self.world.secrets();
         observation.calls = self.triage.labelled_calls();
         observation.calls.retain(is_own_call);

@@ -27,10 +27,6 @@ pub(in crate::run) struct Recovery {
 }
 
 impl Execution<'_> {
-    pub(in crate::run) fn has_jobs(&self) -> bool {
-        self.plan.waits_for_jobs || self.system.has_background_jobs(&self.plan.work)
-    }
-
     /// Runs the workload until its faults have healed.
     pub(in crate::run) fn inject_faults(
         &mut self,
@@ -41,8 +37,6 @@ impl Execution<'_> {
         self.world.heal_at(heal_at);
         let watch = |time| Quiet::watch(&mut self.world, time, heal_at + RECOVER_FOR);
         let quiet = plan.quiet_us.map(Duration::from_micros).map(watch);
-        let has_program_client =
-            self.world.programs().iter().any(|host| self.world.busy_clients().contains(host));
         if self.has_clients {
             self.advance(|world| world.run_until_clients_end(heal_at))?;
         } else {
@@ -54,7 +48,7 @@ impl Execution<'_> {
         // A reference has a wait of its own, in which its harmless faults may still be injected.
         let ends_early =
             !is_reference && self.settled_at < heal_at && self.world.busy_clients().is_empty();
-        if (has_program_client || self.has_jobs()) && ends_early {
+        if ends_early && (self.has_program_client || self.has_jobs()) {
             self.settle(heal_at)?;
             finished_at = Some(self.world.now());
             self.settled_at = self.world.now();

@@ -113,6 +113,9 @@ impl<'a> Trial<'a> {
         {
             databases.watch_files(world);
         }
+        if matches!(purpose, Purpose::Refer { .. } | Purpose::Serve(_)) {
+            self.execution.skip_looking_for_jobs();
+        }
         self.is_isolated = matches!(purpose, Purpose::Isolate);
         match purpose {
             Purpose::Refer { recipe, collected } => {
@@ -232,7 +235,7 @@ impl<'a> Trial<'a> {
     fn check_state(&mut self, recovery: &Recovery) -> Result<(), Finding> {
         let programs = self.execution.runner.rules.borrow_mut().final_programs();
         self.execution.watch(recovery, !programs.is_empty() || !self.commands.is_empty())?;
-        if self.execution.has_jobs() && !self.execution.system.skips_verdict() {
+        if !self.execution.system.skips_verdict() && self.execution.has_jobs() {
             self.drive(|driver, view| driver.wait_for_jobs(view, recovery.is_quiet))?;
         }
         self.execution.wait_for_receipts(recovery)?;
