@@ -131,4 +131,7 @@ pub enum RunEnd {
         /// The message and its source location.
         message: String,
     },
+    /// The run has reached the moment at which a command visits one of its hosts.
+    #[doc(hidden)]
+    Halted,
 }

@@ -7,7 +7,7 @@ use super::guest::At;
 pub(super) struct Ending {
     /// Whether an observer or the last client has stopped the run.
     pub(super) stopped: bool,
-    /// The violation or panic that the run has yet to return.
+    /// The violation, panic or halt that the run has yet to return.
     pub(super) broken: Option<RunEnd>,
     /// Whether the run ends with its last client.
     pub(super) with_clients: bool,

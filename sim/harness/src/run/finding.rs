@@ -47,6 +47,9 @@ pub enum Finding {
         /// The watchdog timeout, in seconds of real time.
         after_s: u64,
     },
+    /// The run has only halted for a [visit](super::visit). Like a failure, that ends each of its phases.
+    #[doc(hidden)]
+    Halted,
 }
 
 impl Finding {
@@ -106,20 +109,13 @@ impl Finding {
             Self::OutOfMemory { .. } => "out-of-memory",
             Self::Stuck { .. } => "stuck",
             Self::Hang { .. } => "hang",
+            Self::Halted => "halted",
         }
     }
 
     /// Whether a client's failure has ended the run, which is then no evidence for any rule.
     pub(crate) fn aborts_run(&self) -> bool {
         self.class() == CLIENT_SUCCEEDS
-    }
-
-    /// Whether the run has only halted for a [visit](super::visit).
-    ///
-    /// Neither this enum nor `RunEnd` can gain a variant, and a user's rule may have any name. The engine therefore
-    /// reports a halt as a violation on a host without a name.
-    pub(super) fn is_halt(&self) -> bool {
-        self.host() == Some("")
     }
 
     /// Whether this is the finding that a saved plan names. Earlier releases reported a stuck client in place
@@ -149,6 +145,7 @@ impl Finding {
             Self::Hang { host, after_s } => {
                 format!("code on {host} did not return or yield for {after_s} s of real time")
             }
+            Self::Halted => "the run has halted for a visit".into(),
         }
     }
 
@@ -167,6 +164,7 @@ impl Finding {
             | Self::OutOfMemory { host }
             | Self::Stuck { host }
             | Self::Hang { host, .. } => Some(host),
+            Self::Halted => None,
         }
     }
 

@@ -244,6 +244,7 @@ impl<'a> Execution<'a> {
             RunEnd::OutOfSteps { host } => Err(Finding::OutOfSteps { host }),
             RunEnd::OutOfMemory { host } => Err(Finding::OutOfMemory { host }),
             RunEnd::Stuck { host } => Err(Finding::Stuck { host }),
+            RunEnd::Halted => Err(Finding::Halted),
         }
     }
 }

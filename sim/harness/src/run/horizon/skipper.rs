@@ -54,7 +54,7 @@ pub(super) enum Stop {
 impl From<Finding> for Stop {
     fn from(finding: Finding) -> Self {
         match finding {
-            _ if finding.is_halt() => Self::Halted(finding),
+            Finding::Halted => Self::Halted(finding),
             _ if OBSTACLES.contains(&finding.class()) => Self::Exhausted,
             Finding::Broken(broken) if broken.host.is_none() => Self::Broken(broken),
             Finding::Broken(_) | Finding::Panic { .. } => Self::Failed(finding),

@@ -4,17 +4,11 @@ use super::state::At;
 use crate::world::engine::Core;
 use crate::world::{RunEnd, nanoseconds};
 
-/// The result of a halted run. It is a violation because that stops the running host at once, and
-/// ends every caller's loop.
-fn halted() -> RunEnd {
-    RunEnd::Broken { host: String::new(), rule: "halted".into(), explanation: String::new() }
-}
-
 impl Core {
     /// Ends the run if the latest fault is its moment.
     pub(in crate::world) fn halt_after_fault(&mut self) {
         if self.ending.halt == Some(At::Fault(self.history.fired.len())) {
-            self.ending.fail(halted());
+            self.ending.fail(RunEnd::Halted);
         }
     }
 
@@ -24,7 +18,7 @@ impl Core {
         let Some(At::Time(at)) = self.ending.halt else { return None };
         (nanoseconds(at) < next_ns).then(|| {
             self.now_ns = self.now_ns.max(nanoseconds(at));
-            halted()
+            RunEnd::Halted
         })
     }
 }
