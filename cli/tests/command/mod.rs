@@ -73,6 +73,7 @@ mod rollouts;
 mod rows;
 mod run_once;
 mod runs;
+mod same_defaults;
 mod same_result;
 mod script_lines;
 mod secret_origins;

@@ -28,6 +28,8 @@ def store(deposit):
     if STORE == "file":
         with open("/data/deposits.json", "w") as file:
             json.dump(deposits, file)
+    elif STORE == "api":
+        light_http.request("api", "POST", "/charges", json.dumps({"cents": deposit["cents"]}), {})
     elif STORE == "redis":
         redis("INCRBY", "string:ann", "30")
         redis("HINCRBY", "hash:ann", "cents", "30")
