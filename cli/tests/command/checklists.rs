@@ -207,7 +207,7 @@ fn an_epoch_must_survive_a_restart() {
 
 #[test]
 fn a_row_without_a_takeover_says_what_would_exercise_it() {
-    let review = assert_rows(Checklist::Takeover, routing(Design::Irreplaceable), "p-----");
+    let review = assert_rows(Checklist::Takeover, routing(Design::Irreplaceable), "p----p");
     assert!(review.observations[2].summary.contains("Add a second worker"));
 }
 
