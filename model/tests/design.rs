@@ -198,14 +198,14 @@ fn serde_also_validates_fixed_settings_and_costs() {
 
 #[test]
 fn later_sections_are_serialized_only_if_changed() {
-    let bytes = postcard::to_stdvec(&Design::default()).unwrap();
+    let bytes = postcard::to_vec(&Design::default()).unwrap();
     let section_bytes: usize =
         sections().take(RELEASED_SECTIONS).map(|section| section.settings.len()).sum();
     // Three empty strings, an empty list, one byte per setting, and a second byte for `binds`.
     assert_eq!(bytes.len(), 4 + section_bytes + 1);
     for line in ["fixed = [\"fence\"]", "cost.fence = 3", "request.key = 'global'"] {
         let design = Design::from_toml("ours.toml", line).unwrap();
-        assert!(postcard::to_stdvec(&design).unwrap().len() > bytes.len(), "{line}");
+        assert!(postcard::to_vec(&design).unwrap().len() > bytes.len(), "{line}");
     }
 }
 
@@ -265,9 +265,9 @@ fn a_section_name_is_not_a_setting() {
 #[test]
 fn binds_reads_only_known_fields() {
     let some = Binds::only(["target", "method"]).unwrap();
-    let bytes = postcard::to_allocvec(&some).unwrap();
+    let bytes = postcard::to_vec(&some).unwrap();
     assert_eq!(postcard::from_bytes::<Binds>(&bytes).unwrap(), some);
-    let all = postcard::to_allocvec(&u16::MAX).unwrap();
+    let all = postcard::to_vec(&u16::MAX).unwrap();
     assert_eq!(postcard::from_bytes::<Binds>(&all).unwrap(), Binds::default());
     assert_eq!(serde_json::from_str::<Binds>("\"every-field\"").unwrap(), Binds::default());
     assert!(serde_json::from_str::<Binds>("\"no-field\"").is_err());

@@ -402,7 +402,7 @@ fn fenced_epochs_are_dropped() {
             monitor.observe(&granted("worker-A", epoch)).unwrap();
             monitor.observe(&ready("worker-A", epoch)).unwrap();
         }
-        postcard::to_allocvec(&monitor).unwrap().len()
+        postcard::to_vec(&monitor).unwrap().len()
     };
     assert_eq!(after(9), after(3));
 }

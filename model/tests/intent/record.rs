@@ -12,7 +12,7 @@ fn through_json<T: Serialize + DeserializeOwned>(value: &T) -> T {
 }
 
 fn through_postcard<T: Serialize + DeserializeOwned>(value: &T) -> T {
-    postcard::from_bytes(&postcard::to_stdvec(value).unwrap()).unwrap()
+    postcard::from_bytes(&postcard::to_vec(value).unwrap()).unwrap()
 }
 
 fn assert_round_trips<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
@@ -40,20 +40,20 @@ fn every_type_round_trips_in_json_and_postcard() {
 fn a_sealed_intent_travels_as_its_record() {
     let sealed = example().seal().unwrap();
     assert_eq!(
-        postcard::to_stdvec(&sealed).unwrap(),
-        postcard::to_stdvec(sealed.record()).unwrap()
+        postcard::to_vec(&sealed).unwrap(),
+        postcard::to_vec(sealed.record()).unwrap()
     );
     assert_eq!(Intent::from(sealed), example());
 }
 
 #[test]
 fn binary_records_obey_the_same_limits() {
-    let bytes = postcard::to_stdvec(&example()).unwrap();
+    let bytes = postcard::to_vec(&example()).unwrap();
     for cut in 0..bytes.len() {
         postcard::from_bytes::<Intent>(&bytes[..cut]).unwrap_err();
     }
     let beyond = Intent { expected_version: Some(state(1, LARGEST_EXACT + 1)), ..example() };
-    let bytes = postcard::to_stdvec(&beyond).unwrap();
+    let bytes = postcard::to_vec(&beyond).unwrap();
     postcard::from_bytes::<Intent>(&bytes).unwrap_err();
     postcard::from_bytes::<SealedIntent>(&bytes).unwrap_err();
 }
@@ -64,7 +64,7 @@ fn a_digest_is_32_bytes_or_its_text() {
     let text = "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
     assert_eq!(hash.to_string(), text);
     assert_eq!(serde_json::to_string(&hash).unwrap(), format!("{text:?}"));
-    assert_eq!(postcard::to_stdvec(&hash).unwrap(), hash.as_bytes());
+    assert_eq!(postcard::to_vec(&hash).unwrap(), hash.as_bytes());
     assert_eq!(format!("{hash:?}"), "sha256:e3b0c442...");
     postcard::from_bytes::<IntentHash>(&hash.as_bytes()[..31]).unwrap_err();
 }

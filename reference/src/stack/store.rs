@@ -29,8 +29,8 @@ impl<R: Serialize + DeserializeOwned> Store<R> {
 
     /// Persists the records of one step. After an error, the store must be reopened.
     pub(super) async fn persist(&mut self, records: &[R]) -> Result<(), LogError> {
-        let entry = postcard::to_extend(records, Vec::with_capacity(512));
-        let entry = entry.expect("records are plain data");
+        let mut entry = Vec::with_capacity(512);
+        postcard::to_extend(records, &mut entry).expect("records are plain data");
         self.log.write(&entry)?;
         point("before-sync").await;
         self.log.sync()

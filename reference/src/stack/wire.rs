@@ -33,8 +33,8 @@ impl Wire {
 
     /// Returns `None` if the connection has closed.
     pub(super) async fn send(&mut self, frame: &Frame) -> Option<()> {
-        let bytes = postcard::to_extend(frame, Vec::with_capacity(BUFFER_BYTES));
-        let bytes = bytes.expect("messages are plain data");
+        let mut bytes = Vec::with_capacity(BUFFER_BYTES);
+        postcard::to_extend(frame, &mut bytes).expect("messages are plain data");
         self.0.send(Bytes::from(bytes)).await.ok()
     }
 }

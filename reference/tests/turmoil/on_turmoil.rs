@@ -143,11 +143,11 @@ async fn serve<R: Role>(
             timers.insert(signal, now() + shared.work.timing.of(delay));
         }
         for (to, message) in output.sends.drain(..) {
-            socket.send_to(&postcard::to_stdvec(&(&actor, message))?, (to.name(), PORT)).await?;
+            socket.send_to(&postcard::to_vec(&(&actor, message))?, (to.name(), PORT)).await?;
         }
         for (delay, to, message) in output.sends_later.drain(..) {
             let (socket, delay) = (Rc::clone(&socket), shared.work.timing.of(delay));
-            let bytes = postcard::to_stdvec(&(&actor, message))?;
+            let bytes = postcard::to_vec(&(&actor, message))?;
             tokio::task::spawn_local(async move {
                 sleep(delay).await;
                 socket.send_to(&bytes, (to.name(), PORT)).await.unwrap();

@@ -187,7 +187,7 @@ impl Evidence {
     pub fn mask(&mut self, secrets: &Secrets) {
         // No field of a built-in event is a credential, and few have a secret.
         if let Self::Known(event) = &*self {
-            if secrets.is_empty() || secrets.markers_in(&self.write(Vec::new())).is_empty() {
+            if secrets.is_empty() || secrets.markers_in(&self.digest_input()).is_empty() {
                 return;
             }
             if let Some(masked) = secrets.mask_data(event) {
@@ -227,22 +227,26 @@ impl Evidence {
         }
     }
 
+    fn digest_input(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.write(&mut bytes);
+        bytes
+    }
+
     /// Appends the event's digest input to `buffer`.
-    pub(crate) fn write(&self, buffer: Vec<u8>) -> Vec<u8> {
+    pub(crate) fn write(&self, buffer: &mut Vec<u8>) {
         match self {
             Self::Known(event) => {
-                postcard::to_extend(event, buffer).expect("built-in events serialize")
+                postcard::to_extend(event, buffer).expect("built-in events serialize");
             }
             Self::Own(OwnEvent { kind, event }) => {
-                let mut buffer = buffer;
                 buffer.extend_from_slice(kind.as_str().as_bytes());
                 // postcard cannot encode data of unknown length, such as a flattened field. Use the
                 // `Debug` text then.
-                let bytes = postcard::to_stdvec(event.as_data())
+                let bytes = postcard::to_vec(event.as_data())
                     .unwrap_or_else(|_| format!("{event:?}").into_bytes());
                 buffer.extend((bytes.len() as u64).to_le_bytes());
                 buffer.extend(bytes);
-                buffer
             }
         }
     }

@@ -1,6 +1,5 @@
 //! Sweeps as test assertions: their output, saved plans and replay commands.
 
-mod cargo;
 mod checklist;
 mod design;
 
@@ -15,6 +14,7 @@ use std::time::Duration;
 use holdover_events::text::{file_stem, one_line, printable, shell_word};
 use sha2::{Digest, Sha256};
 
+use crate::cargo;
 use crate::plan::{PlanError, SavedPlan, atomic, directory};
 use crate::report::actions::JobReport;
 use crate::report::case::{self, Case};

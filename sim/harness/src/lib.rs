@@ -6,6 +6,7 @@
 
 pub mod accept;
 mod assert;
+mod cargo;
 mod check;
 mod checklist;
 mod count;

@@ -12,6 +12,8 @@ use std::{env, io};
 
 use holdover_events::text::one_line;
 
+use crate::cargo::is_test;
+
 /// Shorter work shows no progress.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
@@ -19,12 +21,6 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 pub(crate) fn test_name() -> Option<String> {
     let is_path = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "_:#".contains(c));
     thread::current().name().filter(|name| *name != "main" && is_path(name)).map(str::to_owned)
-}
-
-/// Whether Cargo has built this program as a test.
-pub(crate) fn is_test() -> bool {
-    env::current_exe()
-        .is_ok_and(|path| path.parent().is_some_and(|directory| directory.ends_with("deps")))
 }
 
 /// The current test, unless `--quiet` asks for no further lines.

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use p256::ecdsa::signature::Signer as _;
 use p256::ecdsa::{Signature, SigningKey};
-use p256::{EncodedPoint, PublicKey};
+use p256::{PublicKey, Sec1Point};
 use rustls::crypto::{ActiveKeyExchange, SharedSecret, SupportedKxGroup};
 use rustls::sign::Signer;
 use rustls::{Error, NamedGroup, PeerMisbehaved, SignatureAlgorithm, SignatureScheme};
@@ -14,14 +14,14 @@ pub(crate) static SERVER_KEY: LazyLock<Key> = LazyLock::new(|| Key::new(2));
 #[derive(Clone, Debug)]
 pub(crate) struct Key {
     secret: SigningKey,
-    public: EncodedPoint,
+    public: Sec1Point,
 }
 
 impl Key {
     /// The key whose bytes all have this value.
     pub(crate) fn new(byte: u8) -> Self {
         let secret = SigningKey::from_slice(&[byte; 32]).expect("the scalar is in range");
-        Self { public: secret.verifying_key().to_encoded_point(false), secret }
+        Self { public: secret.verifying_key().to_sec1_point(false), secret }
     }
 
     /// Derives its nonce from the message (RFC 6979).

@@ -182,7 +182,7 @@ impl Permutation {
 }
 
 fn permute_value<T: Serialize + DeserializeOwned>(value: &T, replacements: &[&[Replacement]]) -> T {
-    let mut bytes = postcard::to_stdvec(value).expect("states are serializable");
+    let mut bytes = postcard::to_vec(value).expect("states are serializable");
     replace_all(&mut bytes, replacements);
     postcard::from_bytes(&bytes).expect("names of one kind have the same length")
 }

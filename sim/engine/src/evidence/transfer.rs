@@ -47,7 +47,7 @@ fn type_key(id: TypeId) -> u64 {
 impl Encoded {
     pub(super) fn new(id: TypeId, debug: String, data: &dyn erased_serde::Serialize) -> Self {
         let json = serde_json::to_string(data).map_err(|error| error.to_string());
-        Self { type_key: type_key(id), debug, json, postcard: postcard::to_stdvec(data).ok() }
+        Self { type_key: type_key(id), debug, json, postcard: postcard::to_vec(data).ok() }
     }
 
     /// Rejects a copy that prints differently, as one with a skipped field does.

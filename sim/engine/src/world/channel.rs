@@ -32,7 +32,7 @@ pub(crate) fn is_isolated() -> bool {
 }
 
 fn encode(request: &impl Serialize) -> Vec<u8> {
-    postcard::to_stdvec(request).expect("a request is plain data")
+    postcard::to_vec(request).expect("a request is plain data")
 }
 
 pub(super) fn call<R: DeserializeOwned>(request: &impl Serialize) -> Option<R> {

@@ -86,9 +86,8 @@ impl RunDigest {
     /// Returns the event's serialized size.
     pub(super) fn event(&mut self, host: usize, record: &Record) -> usize {
         self.head(b'e', record.at_ns, host, 0);
-        let buffer = std::mem::take(&mut self.buffer);
-        let before = buffer.len();
-        self.buffer = record.event.write(buffer);
+        let before = self.buffer.len();
+        record.event.write(&mut self.buffer);
         let written = self.buffer.len() - before;
         self.trace(record.at_ns, Some(host), || TracedContent::Event(record.event.clone()));
         self.flush_if_full();

@@ -31,7 +31,7 @@ macro_rules! requests {
             match name {
                 $(stringify!($name) => {
                     let ($($argument,)*): ($($type,)*) = postcard::from_bytes(arguments).ok()?;
-                    postcard::to_stdvec::<$response>(&$body).ok()
+                    postcard::to_vec::<$response>(&$body).ok()
                 })*
                 _ => None,
             }

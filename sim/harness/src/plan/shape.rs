@@ -85,6 +85,6 @@ impl Shape {
 
 /// Appends a value whose encoding has not changed since the format was frozen.
 pub(super) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) -> Option<()> {
-    bytes.extend(postcard::to_stdvec(value).ok()?);
+    bytes.extend(postcard::to_vec(value).ok()?);
     Some(())
 }

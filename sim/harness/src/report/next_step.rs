@@ -5,14 +5,14 @@ use crate::count::counted;
 use crate::search::{Mix, faults_in};
 use crate::sweep::results::{Ending, Results};
 use crate::system::{Depth, Scope};
-use crate::test_output;
+use crate::cargo;
 
 /// A suggested sweep is this many times as long as one that holds.
 const LONGER_BY: u64 = 10;
 
 /// Whether the reader has Rust's methods. A command has flags, also for a system in Rust.
 fn is_in_test(results: &Results) -> bool {
-    !results.definition.interface.is_file() && test_output::is_test()
+    !results.definition.interface.is_file() && cargo::is_test()
 }
 
 /// Continues "Next: ".

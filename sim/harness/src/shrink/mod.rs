@@ -193,7 +193,7 @@ impl Shrinker<'_> {
 }
 
 fn hash(plan: &Plan) -> [u8; 32] {
-    Sha256::digest(postcard::to_stdvec(plan).expect("a plan is plain data")).into()
+    Sha256::digest(postcard::to_vec(plan).expect("a plan is plain data")).into()
 }
 
 #[cfg(test)]

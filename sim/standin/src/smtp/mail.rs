@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mail_parser::{HeaderName, Message, MessageParser, MimeHeaders as _};
+use mail_parser::{Message, MessageParser};
 
 /// The rules compare this much of a text.
 const TEXT_CHARS_MAX: usize = 64 << 10;
@@ -27,8 +27,8 @@ impl Mail {
             let letters = value.trim().chars().filter(|letter| *letter != '\r');
             fields.insert(name.into(), letters.take(TEXT_CHARS_MAX).collect());
         };
-        // A program may send a bare text, without headers.
-        let message = MessageParser::default().parse(&self.data).filter(has_headers);
+        // A program may send a bare text, without headers. The parser takes any line with a colon for one.
+        let message = MessageParser::default().parse(&self.data).filter(|own| own.headers().has_known());
         let message = message.as_ref();
         // The envelope's sender may be an address for bounces, with an id in it.
         let author = message.and_then(|message| message.from()?.first()?.address());
@@ -44,10 +44,4 @@ impl Mail {
         }
         fields
     }
-}
-
-/// The parser takes any line with a colon for a header.
-fn has_headers(message: &Message<'_>) -> bool {
-    let mut headers = message.parts.iter().take(1).flat_map(|part| &part.headers);
-    headers.any(|header| !matches!(header.name, HeaderName::Other(_)))
 }

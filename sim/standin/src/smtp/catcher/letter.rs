@@ -1,7 +1,9 @@
 //! A stored message, and the parts of it that all catchers show.
 
+use std::borrow::Cow;
+
 use jiff::Timestamp;
-use mail_parser::{Address, Message, MessageParser, MessagePart, MimeHeaders as _};
+use mail_parser::{AddressList, Message, MessageParser, MessagePart, PartKind};
 
 use super::super::mail::Mail;
 use crate::message::Response;
@@ -20,15 +22,8 @@ pub(super) struct Person {
 }
 
 impl Letter {
-    /// The result has at least one part, which the parser's methods assume.
     pub(super) fn parse(&self) -> Message<'_> {
-        let message = MessageParser::default()
-            .parse(&self.mail.data)
-            .filter(|message| !message.parts.is_empty());
-        message.unwrap_or_else(|| Message {
-            parts: vec![MessagePart::default()],
-            ..Message::default()
-        })
+        MessageParser::default().parse(&self.mail.data).unwrap_or_default()
     }
 
     pub(super) fn time(&self) -> String {
@@ -57,9 +52,9 @@ impl Letter {
     }
 
     /// The names and values as they were sent, but each on one line.
-    pub(super) fn headers(&self, part: &MessagePart<'_>) -> Vec<(String, String)> {
+    pub(super) fn headers(&self, part: MessagePart<'_>) -> Vec<(String, String)> {
         let lines =
-            part.headers.iter().map(|header| self.raw(header.offset_field, header.offset_end));
+            part.headers().iter().map(|header| self.raw(header.offset_field(), header.offset_end()));
         let split = |line: String| {
             let (name, value) = line.split_once(':')?;
             Some((name.into(), value.trim().replace(['\r', '\n'], "")))
@@ -68,8 +63,8 @@ impl Letter {
     }
 }
 
-pub(super) fn people(header: Option<&Address<'_>>) -> Vec<Person> {
-    let all = header.into_iter().flat_map(Address::iter);
+pub(super) fn people(header: Option<AddressList<'_>>) -> Vec<Person> {
+    let all = header.into_iter().flat_map(|list| list.mailboxes());
     all.map(|own| Person {
         name: own.name().unwrap_or_default().into(),
         address: own.address().unwrap_or_default().into(),
@@ -78,11 +73,11 @@ pub(super) fn people(header: Option<&Address<'_>>) -> Vec<Person> {
 }
 
 /// The parser would make up HTML for a plain text.
-pub(super) fn html<'a>(message: &'a Message<'_>) -> Option<&'a str> {
-    message.html_bodies().find(|part| part.is_text_html())?.text_contents()
+pub(super) fn html<'a>(message: &'a Message<'_>) -> Option<Cow<'a, str>> {
+    message.html_body().find(|part| matches!(part.kind(), PartKind::Html))?.text()
 }
 
-pub(super) fn media_type(part: &MessagePart<'_>) -> String {
+pub(super) fn media_type(part: MessagePart<'_>) -> String {
     part.content_type().map_or("text/plain".into(), |own| {
         format!("{}/{}", own.ctype(), own.subtype().unwrap_or_default())
     })
@@ -94,8 +89,8 @@ pub(super) fn snippet(message: &Message<'_>, chars_max: usize) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(chars_max).collect()
 }
 
-pub(super) fn download(part: &MessagePart<'_>) -> Response {
+pub(super) fn download(part: MessagePart<'_>) -> Response {
     // The sender has chosen the type, which must not end the header.
     let content_type = media_type(part).replace(char::is_control, " ");
-    Response::new(200, &content_type, part.contents().into())
+    Response::new(200, &content_type, part.decoded().into())
 }

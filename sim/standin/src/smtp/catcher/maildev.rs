@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mail_parser::{ContentType, MessagePart, MimeHeaders as _};
+use mail_parser::MessagePart;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
@@ -55,13 +55,13 @@ pub(super) fn answer(inbox: &mut Inbox, query: &Query<'_>) -> Option<Response> {
 fn content(letter: &Letter, route: &[&str]) -> Option<Response> {
     let message = letter.parse();
     Some(match route {
-        ["html"] => text_response("html", html(&message)?),
+        ["html"] => text_response("html", &*html(&message)?),
         ["source"] => text_response("plain", letter.mail.data.clone()),
         ["download"] => letter.download(),
         ["attachment", name] => {
             let name = percent_decode_str(name).decode_utf8_lossy();
             let (_, part) = message.attachments().enumerate().find(|(index, part)| {
-                generated_name(*index, part) == name || part.attachment_name() == Some(&*name)
+                generated_name(*index, *part) == name || part.attachment_name() == Some(&*name)
             })?;
             download(part)
         }
@@ -153,7 +153,7 @@ fn summary(letter: &Letter) -> Value {
     let message = letter.parse();
     let mut all = whole(letter, Version::Three);
     let mut fields = json!({
-        "attachmentCount": message.attachment_count(),
+        "attachmentCount": message.attachments().len(),
         "preview": snippet(&message, PREVIEW_CHARS_MAX),
     });
     for name in ["id", "time", "read", "subject", "size", "from", "to", "cc"] {
@@ -165,14 +165,14 @@ fn summary(letter: &Letter) -> Value {
 }
 
 /// The name in an attachment's URL. MailDev has a hash before the extension.
-fn generated_name(index: usize, part: &MessagePart<'_>) -> String {
+fn generated_name(index: usize, part: MessagePart<'_>) -> String {
     let name = part.attachment_name().unwrap_or_default();
     let extension = name.rfind('.').map_or("", |dot| &name[dot..]);
     format!("{index:032x}{extension}")
 }
 
-fn attachment(index: usize, part: &MessagePart<'_>, version: Version) -> Value {
-    let is_inline = part.content_disposition().is_some_and(ContentType::is_inline);
+fn attachment(index: usize, part: MessagePart<'_>, version: Version) -> Value {
+    let is_inline = part.content_disposition().is_some_and(|own| own.is_inline());
     let disposition = if is_inline { "inline" } else { "attachment" };
     let mut fields = json!({
         "contentType": media_type(part),
@@ -185,7 +185,7 @@ fn attachment(index: usize, part: &MessagePart<'_>, version: Version) -> Value {
         Version::Three => ("filename", "size"),
     };
     fields[name_key] = part.attachment_name().into();
-    fields[size_key] = part.contents().len().into();
+    fields[size_key] = part.decoded_len().into();
     fields
 }
 
@@ -204,7 +204,7 @@ fn whole(letter: &Letter, version: Version) -> Value {
         .map(|(name, value)| (name.to_lowercase(), value));
     let attachments =
         message.attachments().enumerate().map(|(index, part)| attachment(index, part, version));
-    let lists_attachments = version == Version::Three || message.attachment_count() > 0;
+    let lists_attachments = version == Version::Three || message.has_attachments();
     let mut fields = json!({
         "id": letter.id,
         "time": letter.time(),

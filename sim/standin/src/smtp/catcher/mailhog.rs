@@ -1,6 +1,6 @@
 //! MailHog's API, which shows a message without decoding it.
 
-use mail_parser::{Message, MessagePart};
+use mail_parser::MessagePart;
 use serde_json::{Value, json};
 
 use super::inbox::{Inbox, Query, text_response};
@@ -27,7 +27,10 @@ fn search(inbox: &Inbox, query: &Query<'_>) -> Response {
     let wanted = query.text("query").to_lowercase();
     let has = |text: &str| text.to_lowercase().contains(&wanted);
     let in_header =
-        |letter: &Letter, name: &'static str| letter.parse().header_raw(name).is_some_and(has);
+        |letter: &Letter, name: &'static str| {
+let message = letter.parse();
+message.headers().get(name).is_some_and(|own| has(&String::from_utf8_lossy(own.raw_value())))
+};
     match query.text("kind") {
         "from" => {
             list(inbox, query, &|letter| has(&letter.mail.sender) || in_header(letter, "From"))
@@ -56,7 +59,7 @@ fn whole(letter: &Letter) -> Value {
     };
     let mail = &letter.mail;
     let message = letter.parse();
-    let mut content = content(letter, &message, message.root_part(), 0);
+    let mut content = content(letter, message.root_part(), 0);
     let parts = content["MIME"].take();
     json!({
         "ID": letter.id,
@@ -69,18 +72,15 @@ fn whole(letter: &Letter) -> Value {
     })
 }
 
-fn content(letter: &Letter, message: &Message<'_>, part: &MessagePart<'_>, depth: usize) -> Value {
-    let inner = if depth < DEPTH_MAX { part.sub_parts() } else { None };
-    let parts = inner.map(|ids| {
-        let parts = ids
-            .iter()
-            .filter_map(|id| Some(content(letter, message, message.part(*id)?, depth + 1)));
+fn content(letter: &Letter, part: MessagePart<'_>, depth: usize) -> Value {
+    let parts = (depth < DEPTH_MAX && part.is_multipart()).then(|| {
+        let parts = part.children().map(|child| content(letter, child, depth + 1));
         json!({ "Parts": parts.collect::<Value>() })
     });
     json!({
         "Headers": letter.headers(part).into_iter().map(|(name, value)| (name, vec![value])).collect::<Value>(),
-        "Body": letter.raw(part.offset_body, part.offset_end).trim_end_matches("\r\n"),
-        "Size": part.offset_end.saturating_sub(part.offset_header),
+        "Body": letter.raw(part.offset_body(), part.offset_end()).trim_end_matches("\r\n"),
+        "Size": part.offset_end().saturating_sub(part.offset_header()),
         "MIME": parts,
     })
 }

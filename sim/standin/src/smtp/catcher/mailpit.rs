@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mail_parser::{ContentType, Message, MessagePart, MimeHeaders as _};
+use mail_parser::{Message, MessagePart};
 use serde_json::{Value, json};
 
 use super::inbox::{Inbox, LATEST, Query, text_response};
@@ -68,7 +68,7 @@ fn show(inbox: &mut Inbox, query: &Query<'_>, id: &str, view: View<'_>) -> Optio
     };
     Some(match view {
         View::Whole => Response::of(200, &whole(inbox.open(&id)?)),
-        View::Html => text_response("html", html(&inbox.open(&id)?.parse())?),
+        View::Html => text_response("html", &*html(&inbox.open(&id)?.parse())?),
         View::Text => {
             text_response("plain", &*inbox.open(&id)?.parse().body_text(0).unwrap_or_default())
         }
@@ -192,10 +192,10 @@ fn fits(letter: &Letter, term: &str) -> bool {
         Some(("message-id", part)) => has(message.message_id().unwrap_or_default(), part),
         Some(("is", "read")) => letter.is_read,
         Some(("is", "unread")) => !letter.is_read,
-        Some(("has", "attachment" | "attachments")) => message.parts.iter().any(is_attachment),
-        Some(("has", "inline" | "inlines")) => message.parts.iter().any(is_inline),
+        Some(("has", "attachment" | "attachments")) => message.root().parts().any(is_attachment),
+        Some(("has", "inline" | "inlines")) => message.root().parts().any(is_inline),
         _ => {
-            let mut attachments = message.parts.iter().filter(|part| is_attachment(part));
+            let mut attachments = message.root().parts().filter(|part| is_attachment(*part));
             is_addressed(wanted)
                 || has(subject, wanted)
                 || has(&letter.mail.sender, wanted)
@@ -245,7 +245,7 @@ fn summary(letter: &Letter) -> Value {
     let mut fields = common_fields(letter, &message);
     fields["Read"] = letter.is_read.into();
     fields["Created"] = letter.time().into();
-    fields["Attachments"] = message.parts.iter().filter(|part| is_attachment(part)).count().into();
+    fields["Attachments"] = message.root().parts().filter(|part| is_attachment(*part)).count().into();
     fields["Snippet"] = snippet(&message, SNIPPET_CHARS_MAX).into();
     fields
 }
@@ -287,16 +287,16 @@ fn list_unsubscribe(letter: &Letter) -> Value {
     json!({ "Header": header, "Links": links, "Errors": "", "HeaderPost": first("List-Unsubscribe-Post") })
 }
 
-fn is_attachment(part: &MessagePart<'_>) -> bool {
-    part.content_disposition().is_some_and(ContentType::is_attachment)
+fn is_attachment(part: MessagePart<'_>) -> bool {
+    part.content_disposition().is_some_and(|own| own.is_attachment())
         || part.is_content_type("application", "octet-stream")
 }
 
-fn is_inline(part: &MessagePart<'_>) -> bool {
-    part.content_disposition().is_some_and(ContentType::is_inline)
+fn is_inline(part: MessagePart<'_>) -> bool {
+    part.content_disposition().is_some_and(|own| own.is_inline())
 }
 
-fn is_other_file(part: &MessagePart<'_>) -> bool {
+fn is_other_file(part: MessagePart<'_>) -> bool {
     part.content_disposition().is_none()
         && !is_attachment(part)
         && !matches!(&*media_type(part), "text/plain" | "text/html")
@@ -305,18 +305,14 @@ fn is_other_file(part: &MessagePart<'_>) -> bool {
 /// The id of each part that has no parts, by its index. `1.2` is the second part of the first.
 fn part_ids(message: &Message<'_>) -> BTreeMap<u32, String> {
     let mut ids = BTreeMap::new();
-    let mut pending = vec![(0_u32, String::from("0"))];
-    while let Some((index, id)) = pending.pop() {
-        let Some(children) = message.part(index).and_then(MessagePart::sub_parts) else {
-            ids.insert(index, id);
-            continue;
-        };
-        if id.len() < PART_ID_BYTES_MAX {
-            let prefix = if index == 0 { String::new() } else { id + "." };
-            // A malformed message must not lead back to an earlier part.
-            let later = children.iter().filter(|child| **child > index);
-            for (number, child) in (1_u32..).zip(later) {
-                pending.push((*child, format!("{prefix}{number}")));
+    let mut pending = vec![(message.root_part(), String::from("0"))];
+    while let Some((part, id)) = pending.pop() {
+        if !part.is_multipart() {
+            ids.insert(part.id(), id);
+        } else if id.len() < PART_ID_BYTES_MAX {
+            let prefix = if part.parent().is_none() { String::new() } else { id + "." };
+            for (number, child) in (1_u32..).zip(part.children()) {
+                pending.push((child, format!("{prefix}{number}")));
             }
         }
     }
@@ -324,16 +320,16 @@ fn part_ids(message: &Message<'_>) -> BTreeMap<u32, String> {
 }
 
 /// Lists the parts of one kind that have a name or a content id.
-fn files(message: &Message<'_>, is_wanted: fn(&MessagePart<'_>) -> bool) -> Value {
+fn files(message: &Message<'_>, is_wanted: fn(MessagePart<'_>) -> bool) -> Value {
     let describe = |(index, id): (u32, String)| {
-        let part = message.part(index).filter(|part| is_wanted(part))?;
+        let part = message.part(index).filter(|part| is_wanted(*part))?;
         let name = part.attachment_name().or(part.content_id())?;
         Some(json!({
             "PartID": id,
             "FileName": name,
             "ContentType": media_type(part),
             "ContentID": part.content_id().unwrap_or_default(),
-            "Size": part.contents().len(),
+            "Size": part.decoded_len(),
         }))
     };
     part_ids(message).into_iter().filter_map(describe).collect()

@@ -6,7 +6,7 @@ use std::{env, fs};
 use serde::Deserialize;
 
 /// The target directory of the running test.
-pub(super) fn target_directory() -> PathBuf {
+pub(crate) fn target_directory() -> PathBuf {
     let executable = env::current_exe().unwrap_or_default();
     if let Some(build) = Build::of(&executable) {
         return build.target_directory.to_owned();
@@ -18,22 +18,28 @@ pub(super) fn target_directory() -> PathBuf {
     workspace.unwrap_or(&package).join(target)
 }
 
+/// Whether Cargo runs this program from where it was built, as it does with tests. It links other programs elsewhere.
+pub(crate) fn is_test() -> bool {
+    env::current_exe().is_ok_and(|executable| Build::of(&executable).is_some())
+}
+
 /// The arguments of `cargo test` that build the running executable, as far as they are known.
-pub(super) fn test_arguments() -> Vec<String> {
+pub(crate) fn test_arguments() -> Vec<String> {
     let Ok(package) = env::var("CARGO_PKG_NAME") else { return Vec::new() };
     let executable = env::current_exe().unwrap_or_default();
-    let arguments = Build::of(&executable).map(|build| build.arguments(&package));
+    let arguments = Build::of(&executable).map(|build| build.arguments());
     [vec!["-p".into(), package], arguments.unwrap_or_default()].concat()
 }
 
-/// The parts of an executable's path, `TARGET/[TRIPLE/]PROFILE/deps/NAME-HASH`.
+/// The parts of an executable's path, `TARGET/[TRIPLE/]PROFILE/build/PACKAGE/HASH/out/NAME-HASH`.
 ///
 /// Unlike the environment, this path reflects `--target-dir`, `--target` and Cargo's configuration.
 struct Build<'a> {
     target_directory: &'a Path,
     triple: Option<&'a str>,
     profile_directory: &'a Path,
-    hash: &'a str,
+    /// The directory `HASH`.
+    unit_directory: &'a Path,
 }
 
 /// The features that Cargo records for a build. Each field holds a JSON list.
@@ -45,23 +51,20 @@ struct Fingerprint {
 
 impl<'a> Build<'a> {
     fn of(executable: &'a Path) -> Option<Self> {
-        let directory = executable.parent()?;
-        if !matches!(name(directory)?, "deps" | "examples") {
-            return None;
-        }
-        let profile_directory = directory.parent()?;
+        let unit_directory = executable.parent().filter(|out| out.ends_with("out"))?.parent()?;
+        let packages = unit_directory.ancestors().nth(2).filter(|build| build.ends_with("build"))?;
+        let profile_directory = packages.parent()?;
         let above = profile_directory.parent()?;
         let is_root = |directory: &Path| directory.join(".rustc_info.json").is_file();
         let (target_directory, triple) = match above.parent() {
             Some(root) if is_root(root) && !is_root(above) => (root, name(above)),
             _ => (above, None),
         };
-        let hash = executable.file_stem()?.to_str()?.rsplit('-').next()?;
-        Some(Self { target_directory, triple, profile_directory, hash })
+        Some(Self { target_directory, triple, profile_directory, unit_directory })
     }
 
-    fn arguments(&self, package: &str) -> Vec<String> {
-        let mut arguments = self.target_and_features(package).unwrap_or_default();
+    fn arguments(&self) -> Vec<String> {
+        let mut arguments = self.target_and_features().unwrap_or_default();
         match name(self.profile_directory) {
             None | Some("debug") => {}
             Some("release") => arguments.push("--release".into()),
@@ -75,9 +78,8 @@ impl<'a> Build<'a> {
 
     /// Reads Cargo's fingerprint, the only record of these at run time. Its format is not stable;
     /// without it, the command selects the test by package and name alone.
-    fn target_and_features(&self, package: &str) -> Option<Vec<String>> {
-        let directory =
-            self.profile_directory.join(format!(".fingerprint/{package}-{}", self.hash));
+    fn target_and_features(&self) -> Option<Vec<String>> {
+        let directory = self.unit_directory.join("fingerprint");
         let mut files = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.path());
         let file = files.find(|file| file.extension() == Some("json".as_ref()))?;
         let unit = file.file_stem()?.to_str()?.strip_prefix("test-")?;
@@ -113,6 +115,7 @@ mod tests {
     /// Fails when a new Cargo changes its layout.
     #[test]
     fn this_executable_is_recognised() {
+        assert!(is_test());
         assert_eq!(test_arguments()[..3], ["-p", "holdover-harness", "--lib"]);
         assert!(env::current_exe().unwrap().starts_with(target_directory()));
     }
@@ -121,20 +124,27 @@ mod tests {
     fn a_cross_build_keeps_its_target_features_and_profile() {
         let root = tempfile::tempdir().unwrap();
         let profile = root.path().join("x86_64-unknown-linux-musl/release");
-        let unit = profile.join(".fingerprint/my-shop-0f");
+        let unit = profile.join("build/my-shop/0f/fingerprint");
         fs::create_dir_all(&unit).unwrap();
         fs::write(root.path().join(".rustc_info.json"), "").unwrap();
         let features = r#"{"features":"[\"sim\"]","declared_features":"[\"default\", \"sim\"]"}"#;
         fs::write(unit.join("test-integration-test-two-tills.json"), features).unwrap();
 
-        let executable = profile.join("deps/two_tills-0f");
+        let executable = profile.join("build/my-shop/0f/out/two_tills-0f");
         let build = Build::of(&executable).unwrap();
         assert_eq!(build.target_directory, root.path());
         assert_eq!(
-            build.arguments("my-shop").join(" "),
+            build.arguments().join(" "),
             "--test two-tills --no-default-features --features sim --release \
              --target x86_64-unknown-linux-musl"
         );
+    }
+
+    #[test]
+    fn a_program_that_cargo_has_linked_elsewhere_is_no_test() {
+        for program in ["target/debug/shop", "target/debug/examples/shop", "a/b/c/d/e/out/shop"] {
+            assert!(Build::of(Path::new(program)).is_none(), "{program}");
+        }
     }
 
     #[test]
@@ -145,7 +155,7 @@ mod tests {
         for root in [outer.path(), &inner] {
             fs::write(root.join(".rustc_info.json"), "").unwrap();
         }
-        let executable = inner.join("debug/deps/shop-0f");
+        let executable = inner.join("debug/build/shop/0f/out/shop-0f");
         let build = Build::of(&executable).unwrap();
         assert_eq!((build.target_directory, build.triple), (&*inner, None));
     }
