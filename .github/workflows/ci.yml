@@ -12,12 +12,12 @@ jobs:
     timeout-minutes: 90
     # The scripts install Debian 12's packages, and program hosts need namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: "20" }
+        with: { node-version: "26" }
       - uses: mamba-org/setup-micromamba@v3
       - run: rustup component add clippy rustfmt
       - run: git config --global --add safe.directory '*'

@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - run: .ci/dist ${{ matrix.architecture }}
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/package/wheel target/dist/*.whl

@@ -24,7 +24,7 @@ fn run(program: Program, rules: fn() -> Rules, faults: Vec<PlannedFault>) -> Run
 
 fn finding(lines: &[&str], rules: fn() -> Rules) -> String {
     let finding = run(printing(lines), rules, Vec::new()).finding;
-    finding.map(|one| format!("{}: {}", one.class(), one.explanation())).unwrap_or_default()
+    finding.map_or_default(|one| format!("{}: {}", one.class(), one.explanation()))
 }
 
 fn positive() -> Rules {

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 /// # Errors
 ///
 /// Returns an error if the stream ends early or its first message cannot start an MCP session.
+#[expect(clippy::result_large_err, reason = "the error is rmcp's, and ends the session")]
 pub async fn serve<H: ServerHandler>(
     handler: H,
     stream: impl AsyncRead + AsyncWrite + Send + 'static,

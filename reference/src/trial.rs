@@ -54,7 +54,7 @@ impl Trials {
             Ok(file) => format!("holdover replay {}", file.display()),
             Err(error) => format!("none, the plan could not be saved: {error}"),
         };
-        let because = plan.of().map(|plan| responsible_settings(&plan)).unwrap_or_default();
+        let because = plan.of().map_or_default(|plan| responsible_settings(&plan));
         Some(Objection { violation: violation(&finding), because, replay })
     }
 }

@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+// Only their features are needed; see Cargo.toml.
+use {crossbeam_utils as _, once_cell as _};
+
 pub use diary::{Diary, Entry};
 use holdover::plan::{NOTHING, SavedPlan};
 use holdover::random::Seed;

@@ -17,7 +17,7 @@ use holdover::world::{self, RunEnd, Sight, World, WorldConfig};
 fn seen(trigger: Trigger, fault: Fault) -> Vec<String> {
     let mut world = World::new(Seed(1), WorldConfig::default());
     world.host("host", || async {
-        for number in 0_u32.. {
+        for number in 0..u32::MAX {
             sleep(Duration::from_millis(10)).await;
             world::show(&number);
             point("here").await;

@@ -123,11 +123,11 @@ fn a_year_of_idling_costs_a_handful_of_steps() {
     let mut world = new_world();
     world.host_with("sleeper", REGISTERED, || async {
         for _ in 0..12 {
-            holdover::time::sleep(Duration::from_secs(86_400 * 30)).await;
+            holdover::time::sleep(Duration::from_hours(24 * 30)).await;
         }
     });
-    assert_eq!(world.run_for(Duration::from_secs(86_400 * 365)), RunEnd::Idle);
-    assert_eq!(world.now(), Duration::from_secs(86_400 * 360));
+    assert_eq!(world.run_for(Duration::from_hours(24 * 365)), RunEnd::Idle);
+    assert_eq!(world.now(), Duration::from_hours(24 * 360));
     assert!(world.steps() <= 30, "{} steps", world.steps());
 }
 

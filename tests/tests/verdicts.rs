@@ -93,7 +93,7 @@ fn rust_hosts_look_ahead_only_on_request() {
             holdover::emit(Recharged);
             sleep(Duration::from_millis(10)).await;
             if holdover::world::since_start() > Some(Duration::from_millis(20)) {
-                sleep(Duration::from_secs(2 * 60 * 60)).await;
+                sleep(Duration::from_hours(2)).await;
                 holdover::emit(Recharged);
             }
         });
@@ -119,7 +119,7 @@ fn a_late_retry_may_finish_the_work_unless_the_test_sets_a_timeout() {
         world.client_with("buyer", options, || async {
             sleep(Duration::from_millis(10)).await;
             if holdover::world::since_start() > Some(Duration::from_millis(20)) {
-                sleep(Duration::from_secs(30 * 60)).await;
+                sleep(Duration::from_mins(30)).await;
             }
             holdover::emit(Recharged);
         });

@@ -114,7 +114,7 @@ pub unsafe extern "C" fn exit(status: c_int) -> ! {
     const FAILURE: c_int = 101;
     let end = |status| real!(exit(status) as unsafe extern "C" fn(c_int) -> !);
     let Some(host) = host_name() else { end(status) };
-    let by = machine::caller().map(|caller| format!(" from {caller}")).unwrap_or_default();
+    let by = machine::caller().map_or_default(|caller| format!(" from {caller}"));
     machine::aside(|| {
         // Bypass the test harness's output capture, which would never be printed.
         let _ = writeln!(

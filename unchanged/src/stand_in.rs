@@ -18,6 +18,7 @@ macro_rules! stand_in {
         ///
         /// The arguments must be valid for libc's function.
         #[unsafe(no_mangle)]
+        #[allow(invalid_runtime_symbol_definitions, reason = "Linux passes `open`'s variadic mode like a fixed argument")]
         pub unsafe extern "C" fn $name($($argument: $type),*) -> $returns {
             // SAFETY: the body requires no more than libc's function does: strings are terminated, inputs are readable
             // and outputs are writable.

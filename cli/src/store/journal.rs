@@ -207,7 +207,7 @@ mod tests {
     /// A store that never answers a write.
     fn hanging() -> Store {
         let never = ThrottleConfig {
-            wait_put_per_call: Duration::from_secs(86_400),
+            wait_put_per_call: Duration::from_hours(24),
             ..ThrottleConfig::default()
         };
         let mut store = Store::open("hanging").unwrap();

@@ -97,8 +97,7 @@ impl Agents {
         let (hosts, groups) = (names.replicas(name).to_vec(), groups.to_vec());
         let (absent, secrets) = (hosts.clone(), variables.clone());
         let additions = discovery.iter().flat_map(Discovery::notes).collect();
-        survey.is_outdated =
-            discovery.as_ref().map(|one| Arc::clone(&one.has_news)).unwrap_or_default();
+        survey.is_outdated = discovery.as_ref().map_or_default(|one| Arc::clone(&one.has_news));
         survey.lessons = discovery.as_ref().and_then(Discovery::lessons);
         let watch = Arc::new(Mutex::new(None));
         survey.progress = Some(survey_progress(Arc::clone(&watch)));

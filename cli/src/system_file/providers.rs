@@ -81,7 +81,7 @@ pub(super) fn stand_in(file: &SystemFile, name: &str, host: &Host) -> Result<Sta
             let message = format!(
                 "{} has the name `{alias}`, and so has `{owner}`; remove one of them, or give `{name}` \
                  `aliases` of its own",
-                host.service.map(Service::setting).unwrap_or_default()
+                host.service.map_or_default(Service::setting)
             );
             return Err(Invalid::at("service", message));
         }

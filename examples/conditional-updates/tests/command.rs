@@ -6,7 +6,13 @@ use std::process::{Command, Output};
 /// Runs `examples/billing.rs`, which `cargo test` builds along with the tests.
 fn billing(directory: &Path, arguments: &[&str], is_fixed: bool) -> (Option<i32>, String) {
     let tests = std::env::current_exe().unwrap();
-    let program = tests.ancestors().find(|path| path.ends_with("build")).unwrap().parent().unwrap().join("examples/billing");
+    let program = tests
+        .ancestors()
+        .find(|path| path.ends_with("build"))
+        .unwrap()
+        .parent()
+        .unwrap()
+        .join("examples/billing");
     let mut command = Command::new(program);
     if is_fixed {
         command.env("FIXED", "1");

@@ -99,7 +99,7 @@ fn rows_show_the_bugs_without_receipts() {
     let rules = [Bug::AdapterCheck, Bug::NewIdOnRetry, Bug::None].map(|bug| {
         let system = relay(Config { bug, receipts: false, ..Config::default() });
         let system = system.destination("destination").database(Database::sqlite("destination"));
-        first_broken_rule(system, 30)
+        first_broken_rule(system, 40)
     });
     let expected = [Some("no-stale-effect"), Some("effect-once"), None];
     assert_eq!(rules.each_ref().map(Option::as_deref), expected);

@@ -66,7 +66,6 @@ pub struct Adapter {
     turn: Mutex<()>,
 }
 
-#[expect(clippy::unused_async_trait_impl, reason = "rmcp generates the handler")]
 #[tool_router(server_handler)]
 impl Adapter {
     /// Creates a uniquely named worker that calls billing at a URL such as `http://billing`.

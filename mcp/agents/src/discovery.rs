@@ -140,7 +140,7 @@ impl Probe {
 }
 
 /// The time that the client of a reference run has.
-const REFERENCE_TIME_MAX: Duration = Duration::from_secs(1800);
+const REFERENCE_TIME_MAX: Duration = Duration::from_mins(30);
 
 /// The number of reference runs that a sweep keeps. One run may need dozens.
 pub(crate) const REFERENCES_MAX: usize = 4096;

@@ -27,8 +27,7 @@ impl SpaceCache<'_> {
             state.push(outcome.component);
             letters.extend_from_slice(self.sends(outcome));
         }
-        let phase =
-            space.system.deployment.as_ref().map(|it| it.schedule.start).unwrap_or_default();
+        let phase = space.system.deployment.as_ref().map_or_default(|it| it.schedule.start);
         let remaining = RemainingBudget {
             budgets: space.system.bounds().budgets,
             tick: 0,

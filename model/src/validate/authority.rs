@@ -67,7 +67,7 @@ pub(super) fn explain(
                     Event::LeaseGranted { lease, .. } | Event::LeaseRenewed { lease } => {
                         lease.expires_at
                     }
-                    _ => known.map(|state| state.expires_at).unwrap_or_default(),
+                    _ => known.map_or_default(|state| state.expires_at),
                 };
                 return Some(State::after(
                     search,

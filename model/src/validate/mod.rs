@@ -164,7 +164,7 @@ impl Validation {
 
     /// Returns the changes under which the same inputs would have produced different events.
     pub fn exercised(&self) -> BTreeSet<Change> {
-        self.exercised.as_ref().map(Exercised::changes).unwrap_or_default()
+        self.exercised.as_ref().map_or_default(Exercised::changes)
     }
 
     /// The single changes that would allow an event, with at most one set of identity fields per

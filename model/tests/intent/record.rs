@@ -39,10 +39,7 @@ fn every_type_round_trips_in_json_and_postcard() {
 #[test]
 fn a_sealed_intent_travels_as_its_record() {
     let sealed = example().seal().unwrap();
-    assert_eq!(
-        postcard::to_vec(&sealed).unwrap(),
-        postcard::to_vec(sealed.record()).unwrap()
-    );
+    assert_eq!(postcard::to_vec(&sealed).unwrap(), postcard::to_vec(sealed.record()).unwrap());
     assert_eq!(Intent::from(sealed), example());
 }
 

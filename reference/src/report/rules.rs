@@ -66,7 +66,7 @@ pub(super) fn table(rules: &[RuleVerdict]) -> String {
             RuleStatus::Broken(failure) => {
                 let protected = rules.iter().find(|other| Some(other.rule) == verdict.protects);
                 let steps = counted(failure.counterexample.steps.len(), "step");
-                ("BROKEN", steps + &protected.map(harm).unwrap_or_default())
+                ("BROKEN", steps + &protected.map_or_default(harm))
             }
             RuleStatus::NotChecked(reason) => ("not checked", reason.to_string()),
             status => (status.as_str(), String::new()),

@@ -16,7 +16,7 @@ pub(crate) fn describe(work: &Work) -> String {
     for task in &work.tasks {
         let effect = task.effect.target().resource_id();
         let begin = time(task.begin_at_us);
-        let misuse = task.misuse.map(|misuse| format!(", {misuse}")).unwrap_or_default();
+        let misuse = task.misuse.map_or_default(|misuse| format!(", {misuse}"));
         let _ =
             writeln!(text, "task:  at {begin}: {} wants to change {effect}{misuse}", task.agent);
     }

@@ -484,7 +484,7 @@ mod tests {
             assert_eq!(serde_json::to_string(&event).unwrap(), r#"{"pin":"<credential>"}"#);
             assert_eq!(event.get::<Login>().is_some(), plain.get::<Login>().is_some());
             event.reveal_fields();
-            assert_eq!(event.write(vec![]), plain.write(vec![]));
+            assert_eq!(event.digest_input(), plain.digest_input());
         }
     }
 
@@ -493,8 +493,8 @@ mod tests {
         let of = |cents| Evidence::new(Payment::Accepted { cents });
         assert_eq!(of(1), of(1));
         assert_ne!(of(1), of(2));
-        assert_eq!(of(1).write(vec![]), of(1).write(vec![]));
-        assert_ne!(of(1).write(vec![]), of(2).write(vec![]));
+        assert_eq!(of(1).digest_input(), of(1).digest_input());
+        assert_ne!(of(1).digest_input(), of(2).digest_input());
         assert_eq!(serde_json::to_value(of(3)).unwrap()["Accepted"]["cents"], 3);
     }
 }

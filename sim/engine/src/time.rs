@@ -29,7 +29,7 @@ pub use tokio::time::Instant;
 use crate::world::{TimerId, context};
 
 /// Effectively never, but well within the range of [`Instant`].
-const FAR: Duration = Duration::from_secs(86_400 * 365 * 30);
+const FAR: Duration = Duration::from_hours(30 * 365 * 24);
 
 /// Waits until `duration` has elapsed.
 pub fn sleep(duration: Duration) -> Sleep {

@@ -52,7 +52,8 @@ struct Fingerprint {
 impl<'a> Build<'a> {
     fn of(executable: &'a Path) -> Option<Self> {
         let unit_directory = executable.parent().filter(|out| out.ends_with("out"))?.parent()?;
-        let packages = unit_directory.ancestors().nth(2).filter(|build| build.ends_with("build"))?;
+        let packages =
+            unit_directory.ancestors().nth(2).filter(|build| build.ends_with("build"))?;
         let profile_directory = packages.parent()?;
         let above = profile_directory.parent()?;
         let is_root = |directory: &Path| directory.join(".rustc_info.json").is_file();

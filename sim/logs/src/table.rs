@@ -53,8 +53,9 @@ impl Table {
         if line.len() > HEADER_BYTES_MAX || line.contains(['{', '=']) {
             return None;
         }
-        let delimiter = [b'|', b';', b',', b'\t']
-            .into_iter()
+        let delimiter = b"|;,\t"
+            .iter()
+            .copied()
             .max_by_key(|delimiter| line.matches(char::from(*delimiter)).count())?;
         let names = || line.split(char::from(delimiter));
         let has = |field| names().any(|name| mapping.column(name) == Some(field));

@@ -256,9 +256,7 @@ impl Guest for ProgramHost {
 
     fn source_lines(&mut self) -> Vec<SourceLine> {
         let Some(tracer) = &mut self.tracer else { return Vec::new() };
-        tracer.run(|station| {
-            station.supervisor.as_mut().map(Supervisor::source_lines).unwrap_or_default()
-        })
+        tracer.run(|station| station.supervisor.as_mut().map_or_default(Supervisor::source_lines))
     }
 
     fn stopped_line(&mut self, part: Option<FrozenPart>) -> Option<SourceLine> {

@@ -130,7 +130,7 @@ fn visit(program: &Program, visitor: &Visitor, inherited: &[CString]) -> Result<
         environment.retain(|assignment| !assignment.as_bytes().starts_with(b"TERM="));
         environment.push(c_string(["TERM".into(), kind].join(OsStr::new("=")))?);
     }
-    let paths = words.first().map(|name| program.search(name)).unwrap_or_default();
+    let paths = words.first().map_or_default(|name| program.search(name));
     Ok(Command {
         paths: paths.iter().map(c_string).collect::<Result<_, _>>()?,
         arguments: words.iter().map(c_string).collect::<Result<_, _>>()?,

@@ -129,7 +129,7 @@ struct Execution {
 fn incarnation(call: &SystemCall) -> Option<Vec<u8>> {
     let vector = fs::read(format!("/proc/{}/auxv", call.process)).ok()?;
     let words: Vec<_> = vector.as_chunks().0.iter().copied().map(u64::from_ne_bytes).collect();
-    let address = words.chunks_exact(2).find(|entry| entry[0] == libc::AT_RANDOM)?[1];
+    let address = words.as_chunks::<2>().0.iter().find(|entry| entry[0] == libc::AT_RANDOM)?[1];
     call.memory.read_array(address, 16).ok()
 }
 

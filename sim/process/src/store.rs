@@ -105,7 +105,7 @@ impl Entry {
             manifest: Arc::new(file),
         };
         let is_whole = entry.directory.ends_with(name(key, &bytes)) && entry.exists();
-        Some((entry, inputs)).filter(|_| is_whole)
+        is_whole.then_some((entry, inputs))
     }
 
     /// Whether it was neither evicted before it was locked, nor deleted by the user.

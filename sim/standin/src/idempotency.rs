@@ -12,7 +12,7 @@ use crate::write::{Fate, Role, Write};
 /// The time that a write takes. Its key is in use meanwhile.
 pub(crate) const WRITE_TIME: Duration = Duration::from_millis(5);
 
-const KEEP: Duration = Duration::from_secs(24 * 3_600);
+const KEEP: Duration = Duration::from_hours(24);
 
 /// The place of an API's idempotency key, and the time for which the API remembers one.
 #[derive(Clone, Debug)]

@@ -406,7 +406,7 @@ impl Route {
         let text = |template| words::text(&template::render(template, variables));
         response.status = self.status.unwrap_or(response.status);
         for (name, data) in &self.stream {
-            let name = name.as_ref().map(|name| format!("event: {name}\n")).unwrap_or_default();
+            let name = name.as_ref().map_or_default(|name| format!("event: {name}\n"));
             response
                 .events
                 .push(format!("{name}data: {}\n\n", text(data).replace('\n', "\ndata: ")));

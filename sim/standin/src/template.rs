@@ -125,7 +125,7 @@ fn fill(template: &Value, variables: &Value) -> Value {
             pieces => {
                 let texts = pieces.iter().map(|piece| match piece {
                     Piece::Text(text) => (*text).into(),
-                    Piece::Placeholder(name) => value(name).map(words::text).unwrap_or_default(),
+                    Piece::Placeholder(name) => value(name).map_or_default(words::text),
                 });
                 texts.collect::<String>().into()
             }

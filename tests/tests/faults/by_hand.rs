@@ -25,7 +25,7 @@ fn new_world(seed: u64) -> World {
         world.host_with(name, options, move || async move {
             tokio::task::spawn_local(async move {
                 let socket = UdpSocket::bind("0.0.0.0:53").await.unwrap();
-                for round in 0_u64.. {
+                for round in 0..u64::MAX {
                     sleep(Duration::from_micros(7_001)).await;
                     for other in NAMES {
                         socket.send_to(&round.to_le_bytes(), (other, 53)).await.unwrap();

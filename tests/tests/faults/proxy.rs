@@ -47,7 +47,7 @@ where
         scene.plan(trigger, fault(kind));
     }
     scene.world.heal_at(Duration::from_secs(5));
-    let end = scene.world.run_until(Duration::from_secs(3 * 60 * 60));
+    let end = scene.world.run_until(Duration::from_hours(3));
     assert!(matches!(end, RunEnd::Deadline | RunEnd::Idle), "{end:?}");
     scene.diary.clone()
 }

@@ -33,7 +33,7 @@ fn run_client(mut world: World, faults: &[(u64, Fault)], code: fn()) {
         let trigger = Trigger::After { at_us: (*at_ms > 0).then_some(at_ms * 1_000) };
         world.plan(PlannedFault { trigger, fault: fault.clone() }).unwrap();
     }
-    assert_eq!(world.run_until_clients_end(Duration::from_secs(86_400)), RunEnd::Stopped);
+    assert_eq!(world.run_until_clients_end(Duration::from_hours(24)), RunEnd::Stopped);
 }
 
 /// Runs a conformance case on the real kernel, then in simulation.

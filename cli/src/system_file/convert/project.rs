@@ -227,8 +227,7 @@ impl Loader<'_> {
         let files = paths(entry.get("path").unwrap_or(entry));
         let Some(first) = files.first().filter(|_| files.iter().all(|path| path.is_file())) else {
             let found = files.iter().find(|path| !path.is_file());
-            let found =
-                found.map(|path| format!(", but {} is none", shown(path))).unwrap_or_default();
+            let found = found.map_or_default(|path| format!(", but {} is none", shown(path)));
             return Err(format!(
                 "{}: include: expected the path of a local file{found}",
                 shown(file)

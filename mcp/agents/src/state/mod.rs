@@ -233,9 +233,8 @@ impl Judge for StateCheck {
         let explanation = search.explain();
         let evidence = |Difference { read, diff, .. }: &Difference| {
             let Call { tool, arguments } = &reads[*read].sent;
-            let arguments =
-                Some(Value::from(arguments.0.clone())).filter(|_| !arguments.0.is_empty());
-            let arguments = arguments.map(|arguments| format!(" {arguments}")).unwrap_or_default();
+            let arguments = (!arguments.0.is_empty()).then(|| Value::from(arguments.0.clone()));
+            let arguments = arguments.map_or_default(|arguments| format!(" {arguments}"));
             format!("The result of {tool}{arguments} {diff}")
         };
         let (result, is_compared) = match explanation {

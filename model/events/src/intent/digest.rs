@@ -105,8 +105,8 @@ pub(super) fn from_text(text: &str) -> Option<[u8; 32]> {
         is_invalid |= letter >= 6 && number >= 10;
     }
     let mut bytes = [0; 32];
-    for (byte, pair) in bytes.iter_mut().zip(values.chunks_exact(2)) {
-        *byte = pair[0] << 4 | pair[1];
+    for (byte, [high, low]) in bytes.iter_mut().zip(values.as_chunks().0) {
+        *byte = high << 4 | low;
     }
     (!is_invalid).then_some(bytes)
 }

@@ -116,7 +116,7 @@ impl Recovery {
     }
 
     fn latest(&self, operation_id: &OperationId) -> AttemptId {
-        self.attempts.get(operation_id).map(|attempts| attempts.latest).unwrap_or_default()
+        self.attempts.get(operation_id).map_or_default(|attempts| attempts.latest)
     }
 
     /// Takes note of an attempt that the ledger may not have recorded.

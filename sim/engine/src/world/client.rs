@@ -29,8 +29,7 @@ use super::{HostOptions, RunEnd, World, nanoseconds, request};
 /// assert!(matches!(end, RunEnd::Broken { host, .. } if host == "ringer"));
 /// ```
 #[diagnostic::on_unimplemented(
-    message = "a client must return `()` or `Result<(), E>` where `E: Display`",
-    note = "for a server that never returns, use `world.host(..)`"
+    message = "a client must return `()` or `Result<(), E>` where `E: Display`"
 )]
 pub trait Ended {
     /// Returns the error message, if the task failed.
@@ -40,6 +39,13 @@ pub trait Ended {
 impl Ended for () {
     fn error(self) -> Option<String> {
         None
+    }
+}
+
+/// A block that ends in `panic!` or `exit` has this type.
+impl Ended for ! {
+    fn error(self) -> Option<String> {
+        self
     }
 }
 

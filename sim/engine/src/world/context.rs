@@ -272,7 +272,7 @@ pub(super) fn describe_panic(info: &PanicHookInfo<'_>) -> String {
     } else {
         ""
     };
-    let place = info.location().map(|at| format!(" ({at})")).unwrap_or_default();
+    let place = info.location().map_or_default(|at| format!(" ({at})"));
     format!("{message}{hint}{place}")
 }
 

@@ -180,7 +180,7 @@ pub fn refuse(what: &str, instead: &str) -> bool {
         return false;
     };
     if accepts_violation {
-        let by = caller().map(|caller| format!("; called from {caller}")).unwrap_or_default();
+        let by = caller().map_or_default(|caller| format!("; called from {caller}"));
         let explanation =
             format!("the code uses {what}, which is not simulated; use {instead}{by}");
         context::try_with_current(|core, host| {

@@ -203,7 +203,7 @@ fn origin(trial: &Trial) -> Origin {
 fn observation(result: &RowResult) -> Observation {
     Observation {
         summary: result.masked_summary(),
-        timeline: result.trial.as_deref().map(Trial::timeline).unwrap_or_default(),
+        timeline: result.trial.as_deref().map_or_default(Trial::timeline),
     }
 }
 

@@ -387,7 +387,7 @@ impl Outcome {
         let is_against = broken.is_some_and(|rule| row.breaks.iter().any(|one| one == rule));
         match &self.verdicts[place] {
             Verdict::Right | Verdict::Open if is_against => {
-                Verdict::Wrong(self.finding.as_ref().map(Finding::explanation).unwrap_or_default())
+                Verdict::Wrong(self.finding.as_ref().map_or_default(Finding::explanation))
             }
             // An unrelated failure ended the run before the evidence could appear.
             Verdict::Open if self.finding.is_some() => Verdict::NotExercised,

@@ -170,7 +170,7 @@ impl Trial {
         let faults = faults.map(|fired| (fired.at_ns, fired.fault.past()));
         let attempts = self.attempts.iter().map(|attempt| {
             let Attempt { sender, destination, text, .. } = attempt;
-            let id = attempt.id.as_ref().map(|id| format!(", id {id}")).unwrap_or_default();
+            let id = attempt.id.as_ref().map_or_default(|id| format!(", id {id}"));
             (
                 attempt.at_ns,
                 format!("{sender} -> {destination}: {text}{id}: {}", attempt.outcome_in_words()),

@@ -126,7 +126,7 @@ pub enum PlanError {
         us: u64,
     },
     /// Another error, with its location in a plan file.
-    #[error("{file}:{} {error}", line.map(|line| format!("{line}:")).unwrap_or_default())]
+    #[error("{file}:{} {error}", line.map_or_default(|line| format!("{line}:")))]
     InFile {
         /// The file.
         file: String,

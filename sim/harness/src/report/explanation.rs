@@ -43,7 +43,7 @@ pub(super) fn source(system: &AnySystem, shown: &Shown) -> Option<SourceRecord> 
         file: line.file.clone().into(),
         line: line.line?,
         text: line.text.clone(),
-        directory: system_file.and_then(Path::parent).map(Into::into).unwrap_or_default(),
+        directory: system_file.and_then(Path::parent).map_or_default(Into::into),
     })
 }
 
@@ -81,7 +81,7 @@ impl Analysis {
             let transcript = Transcript::of(system, shown, &evidence);
             let plan = &saved.plan;
             let narrative = Narrative::new(plan, run, &transcript, &evidence);
-            let steps = narrative.as_ref().map(Narrative::steps).unwrap_or_default();
+            let steps = narrative.as_ref().map_or_default(Narrative::steps);
             let mut notes =
                 Vec::from_iter(narrative.and_then(|narrative| narrative.other_faults()));
             notes.extend(filesystem::needed(system, plan, run, HANG_AFTER));

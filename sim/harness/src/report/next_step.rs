@@ -1,11 +1,11 @@
 //! The one step that a sweep without failures suggests: settle what is open, finish the search, or widen it.
 
 use super::core_faults::time_of;
+use crate::cargo;
 use crate::count::counted;
 use crate::search::{Mix, faults_in};
 use crate::sweep::results::{Ending, Results};
 use crate::system::{Depth, Scope};
-use crate::cargo;
 
 /// A suggested sweep is this many times as long as one that holds.
 const LONGER_BY: u64 = 10;

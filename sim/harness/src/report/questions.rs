@@ -51,7 +51,7 @@ impl Reproduction {
 
 pub(super) fn all(results: &Results) -> Vec<Asked> {
     let asked = results.questions().into_iter().map(|open| {
-        let reproduction = results.question_plan(&open).map(Reproduction::of).unwrap_or_default();
+        let reproduction = results.question_plan(&open).map_or_default(Reproduction::of);
         Asked { reproduction, ..Asked::of(open, results.definition.interface) }
     });
     asked.collect()
@@ -94,7 +94,7 @@ impl Asked {
         let indented = |text: &str, margin: &str| -> String {
             text.lines().map(|line| [margin, &one_line(line), "\n"].concat()).collect()
         };
-        let test = self.test.as_ref().map(|test| format!(" of {test}")).unwrap_or_default();
+        let test = self.test.as_ref().map_or_default(|test| format!(" of {test}"));
         let faults = if self.faults.is_empty() {
             "there was no fault".into()
         } else {

@@ -14,7 +14,7 @@ use crate::system::{Depth, Scope};
 
 /// The sites of a scope, with only its faults.
 fn sites_in(sweep: &Sweep, scope: &Scope) -> Vec<ListedSite> {
-    let all = sweep.guide.survey().map(Survey::sites).unwrap_or_default();
+    let all = sweep.guide.survey().map_or_default(Survey::sites);
     let chosen =
         |site: &ListedSite| ListedSite { faults: site.faults_in(scope).into(), ..site.clone() };
     all.iter().map(chosen).filter(|site| !site.faults.is_empty()).collect()

@@ -327,7 +327,7 @@ fn failure_line(results: &Results, Symptoms { worst, others }: &Symptoms<'_>) ->
         Some(Harm::RepeatedNotification) => " (repeated notification)",
         None => "",
     };
-    let test = worst.test.as_ref().map(|test| format!(", in the test {test}")).unwrap_or_default();
+    let test = worst.test.as_ref().map_or_default(|test| format!(", in the test {test}"));
     let doubt =
         if results.is_unconfirmed(worst.run) { "; unconfirmed, so replay its plan" } else { "" };
     let line = format!(

@@ -149,7 +149,7 @@ impl Results {
 }
 
 fn site_line(site: Option<&FailureSite>) -> String {
-    site.map(|site| one_line(&format!("site: {site}")) + "\n").unwrap_or_default()
+    site.map_or_default(|site| one_line(&format!("site: {site}")) + "\n")
 }
 
 /// Describes how a class was shrunk, if it was. Its finding occurred `failures` times.
@@ -273,7 +273,7 @@ fn run_details(system: &AnySystem, shown: &Shown, page: Page) -> String {
     let Analysis { evidence, transcript, steps, notes, statement, advice } =
         &*Analysis::of(system, shown);
     let finding = shown.run.finding.as_ref();
-    let explanation = finding.map(Finding::explanation).unwrap_or_default();
+    let explanation = finding.map_or_default(Finding::explanation);
     let mut remedies = Account::of(&explanation).remedies;
     remedies.extend(advice.iter().map(String::as_str));
     let stuck = transcript.stuck.iter().map(|line| page.lines(&indented(line)));

@@ -67,7 +67,7 @@ fn kinds_without_faults(
         system.set_start_ups(&mut plan, StartUps::Unshared);
         let system = &system.without_verdict();
         let run = side_run(pulse, |prepare| run_with(system, &plan, prepare));
-        let records = run.map(|run| run.records).unwrap_or_default();
+        let records = run.map_or_default(|run| run.records);
         records.iter().filter_map(|record| record.event.known()).map(Event::kind).collect()
     })
 }

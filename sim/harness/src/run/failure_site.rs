@@ -155,7 +155,7 @@ impl FailureSite {
 
     /// The words that follow a rule's name in reports, if its failure has a site.
     pub(crate) fn suffix(site: Option<&Self>) -> String {
-        site.map(|site| format!(" at {site}")).unwrap_or_default()
+        site.map_or_default(|site| format!(" at {site}"))
     }
 }
 

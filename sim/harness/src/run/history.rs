@@ -221,7 +221,7 @@ impl<'a> Converter<'a> {
             thread: if call.is_push { None } else { threads.sender(call) },
             responder: threads.responder(call),
             sent: vec![call.data.clone()],
-            returned: response.map(|response| response.data.clone()).unwrap_or_default(),
+            returned: response.map_or_default(|response| response.data.clone()),
             delivery,
         }
     }

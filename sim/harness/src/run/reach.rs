@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::count::counted;
 
 /// The time that a run looks ahead.
-pub(super) const HORIZON: Duration = Duration::from_secs(24 * 3_600);
+pub(super) const HORIZON: Duration = Duration::from_hours(24);
 
 /// The horizon of one or more passing runs.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]

@@ -109,7 +109,7 @@ impl Triage {
     }
 
     pub(super) fn anchors(&self) -> Anchors {
-        self.capture.as_ref().map(Capture::anchors).unwrap_or_default()
+        self.capture.as_ref().map_or_default(Capture::anchors)
     }
 
     pub(super) fn has_entry(&self, rule: &str) -> bool {
@@ -125,7 +125,7 @@ impl Triage {
     /// Whether a violation at this site is known.
     pub(super) fn accepts_at(&self, rule: &str, site: Option<&FailureSite>) -> bool {
         // An entry may spell out a private value that the site's label masks.
-        let secrets = self.capture.as_ref().map(Capture::secrets).unwrap_or_default();
+        let secrets = self.capture.as_ref().map_or_default(Capture::secrets);
         let is_named =
             |words: &String| site.is_some_and(|site| site.is_named(&secrets.mask(words)));
         let mut is_known = false;

@@ -231,8 +231,7 @@ impl BlindSpot {
                  one. Let a client wait for its work, or declare `background_jobs`."
             ),
             Self::SurvivingState(SurvivingState { host }) => {
-                let place =
-                    host.as_ref().map(|host| format!(", first on {host}")).unwrap_or_default();
+                let place = host.as_ref().map_or_default(|host| format!(", first on {host}"));
                 format!(
                     "two fault-free runs of one plan differ{place}. The likely cause is state that survives in a \
                      `static` or in a captured value, such as a counter. All hosts share it and no crash resets \

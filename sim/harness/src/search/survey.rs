@@ -134,7 +134,7 @@ impl Survey {
             busy_moments: Vec::new(),
             hung,
             run_time: Duration::ZERO,
-            blind_spots: suite.as_deref().map(BlindSpot::of_suite).unwrap_or_default(),
+            blind_spots: suite.as_deref().map_or_default(BlindSpot::of_suite),
             may_miss_timeout: true,
         };
         if survey.hung.is_none() {

@@ -329,7 +329,6 @@ impl Targets {
                 !(environment.has(FaultKind::Freeze)
                     || self.replaceable.is_empty() && self.others.is_empty())
             }
-            FaultKind::Upgrade | FaultKind::Rollback => false,
             FaultKind::DnsFailure | FaultKind::DnsDelay => {
                 !self.conversations.is_empty() || !self.datagrams.is_empty()
             }
@@ -338,7 +337,7 @@ impl Targets {
             | FaultKind::GoneCrash
             | FaultKind::GoneFreeze
             | FaultKind::GoneCutOff => true,
-            // Proxy faults need a request, and are drawn apart from these.
+            // Proxy faults and changes of version are drawn apart from these.
             _ => false,
         };
         let all = FaultKind::ALL.iter().copied();

@@ -66,7 +66,7 @@ impl Surroundings {
             let clients: Vec<_> =
                 world.hosts().into_iter().filter(|one| one.is_client).map(|one| one.name).collect();
             world.tap_receptions(move |packet| {
-                own.borrow_mut().add_reception(packet, &host, &clients)
+                own.borrow_mut().add_reception(packet, &host, &clients);
             });
         }
         surroundings

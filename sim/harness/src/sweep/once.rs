@@ -114,7 +114,7 @@ impl Once {
         counts.situations.add_activity(activity);
         counts.add_subscriptions(run.heard.iter().cloned());
         let rules = system.rules(&plan.work)?;
-        let census = census_recorders.try_recv().map(census::Recorder::finish).unwrap_or_default();
+        let census = census_recorders.try_recv().map_or_default(census::Recorder::finish);
         let mut blind_spots = in_process::blind_spots(&census, &system.stand_ins());
         // A guess about test data qualifies only the verdict of a sweep.
         blind_spots.retain(|spot| matches!(spot, BlindSpot::InProcess { .. }));
@@ -145,7 +145,7 @@ impl Once {
             missed,
             results,
             unjudged_rules,
-            address_advice: advice.try_recv().map(|words| words()).unwrap_or_default(),
+            address_advice: advice.try_recv().map_or_default(|words| words()),
             unused_hosts: unused::notes(&[&census]),
         })
     }

@@ -173,7 +173,7 @@ impl RemarkWatch {
 
     pub(super) fn finish(&self) -> Remarks {
         let seen = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
-        let changed = seen.find_changed_files.map(|find| find()).unwrap_or_default();
+        let changed = seen.find_changed_files.map_or_default(|find| find());
         let shown = |path: &PathBuf| {
             let relative =
                 std::env::current_dir().ok().and_then(|here| path.strip_prefix(here).ok());

@@ -71,12 +71,8 @@ impl Definition {
             profile: sweep.profile.to_string(),
             matrix_cells,
             core: sweep.core_size(),
-            sites: sweep.guide.survey().map(Survey::sites).unwrap_or_default(),
-            blind_spots: sweep
-                .guide
-                .survey()
-                .map(|one| one.blind_spots.clone())
-                .unwrap_or_default(),
+            sites: sweep.guide.survey().map_or_default(Survey::sites),
+            blind_spots: sweep.guide.survey().map_or_default(|one| one.blind_spots.clone()),
             scope: system.scope.clone(),
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),

@@ -32,7 +32,7 @@ impl Sweep {
     /// The number of chosen sites that have a core fault.
     #[doc(hidden)]
     pub fn site_count(&self) -> usize {
-        let sites = self.guide.survey().map(crate::search::Survey::sites).unwrap_or_default();
+        let sites = self.guide.survey().map_or_default(crate::search::Survey::sites);
         sites.iter().filter(|site| !site.faults_in(&self.system.scope).is_empty()).count()
     }
 

@@ -163,7 +163,7 @@ impl<S: System> Erased for S {
     }
 
     fn databases(&self, work: &Value) -> Vec<Database> {
-        S::Work::deserialize(work).map(|work| System::databases(self, &work)).unwrap_or_default()
+        S::Work::deserialize(work).map_or_default(|work| System::databases(self, &work))
     }
 
     fn destinations(&self) -> Vec<String> {
@@ -560,9 +560,7 @@ impl AnySystem {
         let find = |_: &Pulse| {
             let plan = Plan::new(work.clone(), 0);
             // A new world reseeds its thread, on which a run may be in progress. An invalid workload has no hosts.
-            machine::on_its_own(|| {
-                self.rehearse(&plan).map(|world| Roster::of(&world)).unwrap_or_default()
-            })
+            machine::on_its_own(|| self.rehearse(&plan).map_or_default(|world| Roster::of(&world)))
         };
         self.rosters.get(work.to_string(), &Pulse::default(), find)
     }

@@ -310,7 +310,7 @@ impl Environment {
 
     /// The accepted values of [`longest_fault`](Self::longest_fault).
     pub const LONGEST_FAULT_RANGE: RangeInclusive<Duration> =
-        Duration::from_millis(10)..=Duration::from_secs(6 * 60 * 60);
+        Duration::from_millis(10)..=Duration::from_hours(6);
 
     /// Sets the duration of a sweep's longest faults, in place of one that is derived from the
     /// system's timeouts. Saved plans keep their durations.

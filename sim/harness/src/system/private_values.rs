@@ -51,7 +51,7 @@ pub fn add_dotenv_files(secrets: &mut Secrets, directory: &Path) {
         let entries =
             parse(&text).unwrap_or_else(|_| text.lines().flat_map(parse).flatten().collect());
         for Assignment { name, value, .. } in entries {
-            add_entry(secrets, &name, &value.map(Value::into_text).unwrap_or_default());
+            add_entry(secrets, &name, &value.map_or_default(Value::into_text));
         }
     }
 }

@@ -17,7 +17,7 @@ impl Roster {
         let clients = world.hosts().into_iter().filter(|host| host.is_client);
         Self {
             presets: world.presets(),
-            clients: clients.map(|host| host.name.to_string()).collect(),
+            clients: clients.map(|host| host.name.clone()).collect(),
             has_programs: !world.programs().is_empty(),
         }
     }

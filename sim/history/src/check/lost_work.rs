@@ -185,7 +185,7 @@ fn excuse_of(ending: &Ending, run: &History) -> Option<Excuse> {
         }
         Ending::Recorded(ref records) => {
             let record = &run.operations[records[0].call];
-            let host = record.peer.as_ref().map(|peer| Arc::clone(&peer.role)).unwrap_or_default();
+            let host = record.peer.as_ref().map_or_default(|peer| Arc::clone(&peer.role));
             Excuse::RecordedFailure { label: record.label().into(), host, is_in_file: false }
         }
     })

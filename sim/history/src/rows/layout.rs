@@ -31,7 +31,7 @@ impl Layout {
         let noise = Noise { replicas: &runs[0].replicas, has_shifted_ids: false, issued: &issued };
         let ids: BTreeSet<_> = read.iter().flat_map(BTreeMap::keys).collect();
         let first = runs.iter().find(|run| run.tables.is_some());
-        let (keys, sent) = first.map(|run| (run.keys(), run.sent_words())).unwrap_or_default();
+        let (keys, sent) = first.map_or_default(|run| (run.keys(), run.sent_words()));
         let mut layout = Self::default();
         for id in ids {
             let tables: Option<Vec<_>> = read.iter().map(|run| run.get(id).cloned()).collect();

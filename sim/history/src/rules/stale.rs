@@ -11,7 +11,7 @@ use super::violation::{Breach, Violation};
 use crate::baseline::Baseline;
 use crate::history::History;
 use crate::operation::Operation;
-use crate::outside::OutsideWrite;
+use crate::outside::{OutsideWrite, Sending};
 use crate::request::ClientRequest;
 use crate::text::group;
 use crate::webhook::order::{event_names, overtaken_events};
@@ -108,8 +108,17 @@ impl<'a> Object<'a> {
 struct Usual<'a>(Vec<(&'a History, Vec<Object<'a>>)>);
 
 impl<'a> Usual<'a> {
+    /// If the clients begin one after another, their order is part of the workload. A run that was made to reverse it
+    /// then says nothing about the order of their writes.
     fn of(baseline: &'a Baseline) -> Self {
-        Self(baseline.runs.iter().map(|run| (&**run, Object::all(run, baseline))).collect())
+        let usual = baseline.runs.first().map_or_default(|run| first_requests(run));
+        let take_turns = usual.array_windows().all(|[one, next]| one.was_accepted_before(next));
+        let has_usual_order = |run: &History| {
+            let clients = first_requests(run).into_iter().map(|one| &one.client);
+            clients.eq(usual.iter().map(|one| &one.client))
+        };
+        let runs = baseline.runs.iter().filter(|run| !take_turns || has_usual_order(run));
+        Self(runs.map(|run| (&**run, Object::all(run, baseline))).collect())
     }
 
     /// The runs in which a field has the values of two updates in this order, with their times.
@@ -251,6 +260,12 @@ impl Overwrite<'_> {
             && is_sequential
             && has_usual_order
     }
+}
+
+/// The first request of each client, in the order in which they were sent.
+fn first_requests(history: &History) -> Vec<&Sending> {
+    let mut seen = BTreeSet::new();
+    history.requests.iter().map(|one| &one.sending).filter(|one| seen.insert(&one.client)).collect()
 }
 
 /// The attempts of each request of the clients.

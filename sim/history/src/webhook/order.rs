@@ -105,7 +105,7 @@ fn objects(run: &History, call: &Operation) -> Objects {
     if call.webhook.is_some() {
         let mut creations = super::causes(run, call).into_iter();
         let youngest = creations.rfind(|write| write.write.issued.is_some());
-        return youngest.map(numbers).unwrap_or_default();
+        return youngest.map_or_default(numbers);
     }
     let during =
         run.writes.iter().filter(|write| (call.at_ns..=call.end_ns()).contains(&write.at_ns));

@@ -92,7 +92,7 @@ impl<'a> Facts<'a> {
                 facts.ids =
                     ids::of(&format!("{} {}", text_of(&step.sent), text_of(&step.returned)));
             }
-            facts.ids.extend(facts.only_row().map(|row| row.ids(tables)).unwrap_or_default());
+            facts.ids.extend(facts.only_row().map_or_default(|row| row.ids(tables)));
             all.acts.push(facts);
         }
         all

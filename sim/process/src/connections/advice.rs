@@ -44,7 +44,7 @@ pub(super) fn of(network: &Network, secrets: &Secrets) -> String {
 
 fn for_name(network: &Network, unknown: &UnknownName) -> String {
     let UnknownName { host, name } = unknown;
-    let mut variables = network.host(host).map(Host::variables).unwrap_or_default();
+    let mut variables = network.host(host).map_or_default(Host::variables);
     variables.retain(|variable| variable.host == name.as_str());
     let port = variables.iter().find_map(|variable| variable.port);
     let service = match port {

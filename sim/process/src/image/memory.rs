@@ -114,7 +114,7 @@ impl MemoryImage {
     ) -> Result<Self, Obstacle> {
         let (fixed, own): (Vec<_>, Vec<_>) =
             detailed_mappings(tracee.id).into_iter().partition(is_fixed);
-        let originals = parent.map(|parent| detailed_mappings(parent.id)).unwrap_or_default();
+        let originals = parent.map_or_default(|parent| detailed_mappings(parent.id));
         let (mut map, mut protect) = (Batch::default(), Batch::default());
         let (mut in_use, mut kept, mut open) = (Vec::new(), Vec::new(), None);
         for mapping in &own {

@@ -103,7 +103,7 @@ pub(super) fn with_private_temporary_files(mut program: Program) -> Program {
 }
 
 pub(super) fn duration_max(program: &Program) -> Duration {
-    program.limits.startup.clamp(DURATION_MAX, Duration::from_secs(86_400))
+    program.limits.startup.clamp(DURATION_MAX, Duration::from_hours(24))
 }
 
 /// Makes a program record its inputs, and copy its volumes into `output` when it ends.

@@ -120,7 +120,7 @@ impl VolumeSource for Preparation {
             Ok(result.map_err(explain))
         })?;
         job::import(&mut program, &entry.directory.join(own.to_string()));
-        let owners = program.container.map(|own| own.volume_owners).unwrap_or_default();
+        let owners = program.container.map_or_default(|own| own.volume_owners);
         Ok(PreparedVolumes {
             volumes: program.volumes,
             owners,

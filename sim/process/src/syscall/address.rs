@@ -29,7 +29,7 @@ pub(super) fn write(
         return Ok(());
     }
     let value = value.filter(|value| matches!(value, Address::Network(_)));
-    let bytes = value.map(Address::to_sockaddr).unwrap_or_default();
+    let bytes = value.map_or_default(Address::to_sockaddr);
     let room = memory.read::<u32>(length_address)? as usize;
     memory.write_array(address, &bytes[..room.min(bytes.len())])?;
     memory.write(length_address, bytes.len() as u32)

@@ -159,7 +159,7 @@ impl Api {
 
     /// The paths of the objects on whose pages a buyer has paid since the last call.
     pub fn take_payments(&mut self) -> Vec<String> {
-        self.service.as_mut().map(Service::take_payments).unwrap_or_default()
+        self.service.as_mut().map_or_default(Service::take_payments)
     }
 
     /// The time since the start at which an object changes without a request, as when a buyer pays.

@@ -82,7 +82,7 @@ fn escaped(text: &str) -> String {
 /// `ListObjectsV2`.
 fn list(store: &Store, call: &Call<'_>) -> Response {
     let input = &call.input;
-    let parameter = |name| input.field(name).map(words::text).unwrap_or_default();
+    let parameter = |name| input.field(name).map_or_default(words::text);
     let prefix = parameter("prefix");
     let delimiter = parameter("delimiter");
     let after = parameter("continuation-token").max(parameter("start-after"));

@@ -40,7 +40,7 @@ pub(super) fn choose(
         calls.extend(tools.into_iter().map(|tool| (tool.name.clone(), Some(tool), Map::new())));
     }
     let call = |(tool, offered, scripted): (String, Option<&Tool>, Map<String, Value>)| {
-        let form = offered.map(|tool| tool.form.clone()).unwrap_or_default();
+        let form = offered.map_or_default(|tool| tool.form.clone());
         let made = offered.map(|tool| arguments::of(&tool.schema, &user_text, &ids.word()));
         let mut all = if let Some(Value::Object(made)) = made { made } else { Map::new() };
         all.extend(scripted);

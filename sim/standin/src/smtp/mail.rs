@@ -28,7 +28,8 @@ impl Mail {
             fields.insert(name.into(), letters.take(TEXT_CHARS_MAX).collect());
         };
         // A program may send a bare text, without headers. The parser takes any line with a colon for one.
-        let message = MessageParser::default().parse(&self.data).filter(|own| own.headers().has_known());
+        let message =
+            MessageParser::default().parse(&self.data).filter(|own| own.headers().has_known());
         let message = message.as_ref();
         // The envelope's sender may be an address for bounces, with an id in it.
         let author = message.and_then(|message| message.from()?.first()?.address());

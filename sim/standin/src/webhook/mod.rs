@@ -99,7 +99,7 @@ impl Webhooks {
             Some(_) => authority.port_u16().filter(|port| *port != 0).ok_or_else(malformed)?,
             None => return Err(fail("must not have a user or a password")),
         };
-        let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let query = uri.query().map_or_default(|query| format!("?{query}"));
         Ok(Self {
             url: url.split('#').next().unwrap_or(url).into(),
             authority: authority.as_str().into(),

@@ -84,7 +84,7 @@ impl Stamp {
 
     /// The newest stamp that is at least `age_ns` old.
     fn aged(now_ns: u64, age_ns: u64) -> Self {
-        now_ns.checked_sub(age_ns).map(|at_ns| Self { at_ns, ..Self::LAST }).unwrap_or_default()
+        now_ns.checked_sub(age_ns).map_or_default(|at_ns| Self { at_ns, ..Self::LAST })
     }
 }
 

@@ -220,14 +220,14 @@ impl World {
     #[doc(hidden)]
     pub fn fingerprints(&self, name: &str) -> Vec<(String, [u8; 32])> {
         let guest = &self.machines[self.core.borrow().host_of(name)].guest;
-        guest.as_ref().map(|guest| guest.fingerprints()).unwrap_or_default()
+        guest.as_ref().map_or_default(|guest| guest.fingerprints())
     }
 
     /// A program's last output lines, as a suffix for a finding. Empty for other hosts.
     #[doc(hidden)]
     pub fn last_output(&self, name: &str) -> String {
         let guest = &self.machines[self.core.borrow().host_of(name)].guest;
-        guest.as_ref().map(|guest| guest.last_output()).unwrap_or_default()
+        guest.as_ref().map_or_default(|guest| guest.last_output())
     }
 
     /// The reason that a built-in client gives for not having finished.

@@ -42,7 +42,7 @@ impl World {
     pub fn fault_locations(&self) -> Vec<FaultLocation> {
         let core = self.core.borrow();
         let locator = core.guest_settings.locator.as_ref();
-        let mut locations = locator.map(|locator| locator.locations.clone()).unwrap_or_default();
+        let mut locations = locator.map_or_default(|locator| locator.locations.clone());
         locations.sort_by_key(|FaultLocation { fired_index, host, .. }| {
             (*fired_index, stopped_host(&core.history.fired[*fired_index].fault) != Some(host))
         });
@@ -63,7 +63,7 @@ impl World {
     pub fn source_lines(&mut self, name: &str) -> Vec<SourceLine> {
         let host = self.core.borrow().host_of(name);
         let guest = self.machines[host].guest.as_mut();
-        let lines = guest.map(|guest| guest.source_lines()).unwrap_or_default();
+        let lines = guest.map_or_default(|guest| guest.source_lines());
         lines.into_iter().map(|line| self.core.borrow().mask_line(line)).collect()
     }
 

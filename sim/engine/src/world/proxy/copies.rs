@@ -35,7 +35,7 @@ pub(in crate::world) struct Original {
 
 impl Original {
     pub(in crate::world) fn recorded(link: Link, flow: Flow, bytes: &[u8]) -> Self {
-        let server_name = Head::of_request(bytes).as_ref().map(server_name).unwrap_or_default();
+        let server_name = Head::of_request(bytes).as_ref().map_or_default(server_name);
         Self { link, flow, bytes: bytes.into(), server_name, is_retry: false }
     }
 }

@@ -244,7 +244,7 @@ impl Reader<'_> {
             destination: Arc::clone(&operation.peer.as_ref()?.name),
             at_ns,
             route: operation.label().into(),
-            resource: payload.line.as_ref().map(|(_, path)| path.clone()).unwrap_or_default(),
+            resource: payload.line.as_ref().map_or_default(|(_, path)| path.clone()),
             values: self.client_values(&text, &fields.collect::<Vec<_>>()),
             hash: None,
             id: payload.id.clone(),

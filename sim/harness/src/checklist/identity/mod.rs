@@ -464,11 +464,7 @@ impl<'a> View<'a> {
             if !is_converged {
                 return RowResult::unexercised(NO_ID);
             }
-            let id = self
-                .ids(first)
-                .first()
-                .map(|id| format!(", with the id `{id}`"))
-                .unwrap_or_default();
+            let id = self.ids(first).first().map_or_default(|id| format!(", with the id `{id}`"));
             RowResult::pass(
                 self.trial,
                 format!("Two equal requests {request} ran at once, and became one operation{id}."),

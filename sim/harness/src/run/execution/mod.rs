@@ -74,6 +74,7 @@ impl RuleRunner {
 }
 
 /// Each method that advances the world returns what has stopped it as its error.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts about the run")]
 pub(super) struct Execution<'a> {
     pub(super) system: &'a AnySystem,
     pub(super) plan: &'a Plan,

@@ -8,7 +8,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 
 /// The longest wait for a late recovery. TCP's keepalive, after two hours, would hide a missing timeout.
-pub(super) const RECOVERY_MAX: Duration = Duration::from_secs(105 * 60);
+pub(super) const RECOVERY_MAX: Duration = Duration::from_mins(105);
 
 /// The stops, in minutes. They follow the usual delays closely, and the last lets a job pass two queues.
 const STOPS_MIN: [u32; 12] = [1, 3, 6, 11, 17, 33, 66, 100, 250, 730, 1_450, 1_451];

@@ -233,7 +233,7 @@ impl<'a> Providers<'a> {
 
 /// The numbers in a request and its response that a stand-in may have issued.
 fn numbers(request: &Occurrence<'_>) -> BTreeSet<u32> {
-    let data = request.exchange.map(|exchange| exchange.data.concat()).unwrap_or_default();
+    let data = request.exchange.map_or_default(|exchange| exchange.data.concat());
     let text = String::from_utf8_lossy(&data);
     // The end of a Unix time would pass for one.
     let words =

@@ -150,7 +150,7 @@ impl Divergence {
 
     /// The evidence for its likely causes.
     pub(crate) fn clues(&self) -> Clues {
-        self.first.as_ref().map(Difference::clues).unwrap_or_default()
+        self.first.as_ref().map_or_default(Difference::clues)
     }
 }
 

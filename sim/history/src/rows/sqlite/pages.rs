@@ -82,7 +82,7 @@ fn committed_frames(log: &[u8], page_bytes: usize) -> Option<BTreeMap<u32, &[u8]
 
 fn checksum(mut sum: [u32; 2], bytes: &[u8], is_big_endian: bool) -> [u32; 2] {
     let word = if is_big_endian { u32::from_be_bytes } else { u32::from_le_bytes };
-    for pair in bytes.as_chunks::<4>().0.chunks_exact(2) {
+    for pair in bytes.as_chunks::<4>().0.as_chunks::<2>().0 {
         sum[0] = sum[0].wrapping_add(word(pair[0])).wrapping_add(sum[1]);
         sum[1] = sum[1].wrapping_add(word(pair[1])).wrapping_add(sum[0]);
     }

@@ -181,7 +181,10 @@ pub(super) fn tokens(mut text: &str) -> Option<Vec<Token>> {
                 token = Some(Token::Quoted(text[1..length - 1].replace(&doubled, &doubled[..1])));
             }
             '(' => open.push(vec![Vec::new()]),
-            ')' => token = Some(Token::List(open.pop()?)).filter(|_| open.len() <= DEPTH_MAX),
+            ')' => {
+                let list = Token::List(open.pop()?);
+                token = (open.len() <= DEPTH_MAX).then_some(list);
+            }
             ',' => open.last_mut()?.push(Vec::new()),
             '-' => token = Some(Token::Minus),
             '=' => token = Some(Token::Equals),

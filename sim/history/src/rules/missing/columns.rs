@@ -64,7 +64,7 @@ impl Judge<'_> {
     ) -> Tally {
         let acts = [(&row.own, self.run), (&row.usual, self.reference)].map(|(fields, history)| {
             let item = fields.as_ref().map(|fields| Item::row(table, fields));
-            item.map(|item| item.setters(column, history)).unwrap_or_default()
+            item.map_or_default(|item| item.setters(column, history))
         });
         Tally::of(self.sides(), acts, self.baseline)
     }

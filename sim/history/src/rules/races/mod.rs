@@ -121,7 +121,7 @@ impl<'a> RaceJudge<'a> {
             layout: baseline.layout.clone(),
             varying_routes: routes.map(|(route, _)| route.clone()).collect(),
             omitted_fields: objects::varying(baseline.runs.iter().map(Arc::as_ref)),
-            sent_words: baseline.runs.first().map(|run| run.sent_words()).unwrap_or_default(),
+            sent_words: baseline.runs.first().map_or_default(|run| run.sent_words()),
         }
     }
 

@@ -205,7 +205,7 @@ pub fn differing_tables(
 
 /// The columns and JSON leaves of a compared table whose values vary among fault-free runs.
 pub fn left_out(table: &Table, baseline: &Baseline) -> BTreeSet<String> {
-    baseline.layout.compared.get(&id_of(table)).map(TableLayout::left_out).unwrap_or_default()
+    baseline.layout.compared.get(&id_of(table)).map_or_default(TableLayout::left_out)
 }
 
 /// Whether a run has written to a table from some time on.

@@ -187,7 +187,7 @@ pub fn beyond_uncertain(
         difference.is_torn = false;
         difference.fields.retain(|field| {
             let step = work.fields.iter().find(|other| other.path == field.path);
-            let steps = step.map(FieldDifference::growths).unwrap_or_default();
+            let steps = step.map_or_default(FieldDifference::growths);
             let is_beyond = |(shape, growth): (String, f64)| {
                 step.is_none() || steps.get(&shape).is_some_and(|step| step * growth > 0.0)
             };

@@ -146,7 +146,7 @@ impl State {
         let presence = Presence {
             mode: real.mode(),
             target: real.is_symlink().then(|| fs::read_link(&entry).ok()).flatten(),
-            lasting_times: times.map(|times| times.lasting(wall_ns)).unwrap_or_default(),
+            lasting_times: times.map_or_default(|times| times.lasting(wall_ns)),
         };
         let contents =
             (detail >= Detail::Contents).then(|| Contents::read(disk, entry.as_ref(), &real));

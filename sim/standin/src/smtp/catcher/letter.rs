@@ -53,8 +53,10 @@ impl Letter {
 
     /// The names and values as they were sent, but each on one line.
     pub(super) fn headers(&self, part: MessagePart<'_>) -> Vec<(String, String)> {
-        let lines =
-            part.headers().iter().map(|header| self.raw(header.offset_field(), header.offset_end()));
+        let lines = part
+            .headers()
+            .iter()
+            .map(|header| self.raw(header.offset_field(), header.offset_end()));
         let split = |line: String| {
             let (name, value) = line.split_once(':')?;
             Some((name.into(), value.trim().replace(['\r', '\n'], "")))

@@ -26,11 +26,13 @@ pub(super) fn answer(inbox: &mut Inbox, query: &Query<'_>) -> Option<Response> {
 fn search(inbox: &Inbox, query: &Query<'_>) -> Response {
     let wanted = query.text("query").to_lowercase();
     let has = |text: &str| text.to_lowercase().contains(&wanted);
-    let in_header =
-        |letter: &Letter, name: &'static str| {
-let message = letter.parse();
-message.headers().get(name).is_some_and(|own| has(&String::from_utf8_lossy(own.raw_value())))
-};
+    let in_header = |letter: &Letter, name: &'static str| {
+        let message = letter.parse();
+        message
+            .headers()
+            .get(name)
+            .is_some_and(|own| has(&String::from_utf8_lossy(own.raw_value())))
+    };
     match query.text("kind") {
         "from" => {
             list(inbox, query, &|letter| has(&letter.mail.sender) || in_header(letter, "From"))

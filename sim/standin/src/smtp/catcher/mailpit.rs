@@ -245,7 +245,8 @@ fn summary(letter: &Letter) -> Value {
     let mut fields = common_fields(letter, &message);
     fields["Read"] = letter.is_read.into();
     fields["Created"] = letter.time().into();
-    fields["Attachments"] = message.root().parts().filter(|part| is_attachment(*part)).count().into();
+    fields["Attachments"] =
+        message.root().parts().filter(|part| is_attachment(*part)).count().into();
     fields["Snippet"] = snippet(&message, SNIPPET_CHARS_MAX).into();
     fields
 }

@@ -254,9 +254,10 @@ impl Reader {
                 Kind::Promise { promised: take_31_bits(&mut payload)?, fields: decode(payload)? }
             }
             RST_STREAM => Kind::Reset { code: payload.try_get_u32().ok()? },
-            SETTINGS if flags & ACK == 0 => Kind::Settings(
-                payload.chunks_exact(6).map(|mut pair| (pair.get_u16(), pair.get_u32())).collect(),
-            ),
+            SETTINGS if flags & ACK == 0 => {
+                let next = || payload.try_get_u16().ok().zip(payload.try_get_u32().ok());
+                Kind::Settings(std::iter::from_fn(next).collect())
+            }
             PING if flags & ACK == 0 => Kind::Ping,
             GOAWAY => Kind::GoAway { last_stream: take_31_bits(&mut payload)? },
             WINDOW_UPDATE => Kind::WindowUpdate { bytes: take_31_bits(&mut payload)? },

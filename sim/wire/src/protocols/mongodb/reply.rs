@@ -12,8 +12,7 @@ pub(super) fn response(body: Document<'_>, is_to_write: bool) -> Response {
         let code = failure.integer("code").unwrap_or_default();
         let name = failure.text("codeName").or((code == DUPLICATE_KEY).then_some("DuplicateKey"));
         let name = name.filter(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric()));
-        let kind =
-            format!("error {code}{}", name.map(|name| format!(" ({name})")).unwrap_or_default());
+        let kind = format!("error {code}{}", name.map_or_default(|name| format!(" ({name})")));
         return Response::new(kind, ResponseClass::Error(code.to_string()), &[]);
     }
     let counts = body.child("lastErrorObject").unwrap_or(body);

@@ -56,7 +56,7 @@ impl Writes {
         }
         let name = name.to_ascii_lowercase();
         let writes = self.described.get(&name)?;
-        let second = words.get(1).map(|word| word.to_ascii_lowercase()).unwrap_or_default();
+        let second = words.get(1).map_or_default(|word| word.to_ascii_lowercase());
         Some(writes.contains(&name) || writes.contains(&[name, second].join(&b'|')))
     }
 
