@@ -33,7 +33,7 @@ fn journal() -> std::io::Result<()> {
 /// and disk errors.
 async fn work() {
     let heart = UdpSocket::bind("0.0.0.0:53").await.unwrap();
-    for epoch in 1..u32::MAX {
+    for epoch in 1..u64::MAX {
         let Ok(mut stream) = TcpStream::connect("server:80").await else { continue };
         loop {
             holdover::time::sleep(Duration::from_millis(50)).await;
