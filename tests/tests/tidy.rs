@@ -366,6 +366,7 @@ const LAYERS: &[&str] = &[
     "point",
     "message",
     "count",
+    "cargo",
     "test_output",
     "policy",
     "wire",

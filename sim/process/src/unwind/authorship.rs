@@ -73,6 +73,9 @@ pub(super) fn is_one_of(name: &str, programs: &[&str]) -> bool {
 
 /// The outermost crate or namespace of a function, or of the type whose method it is.
 pub(super) fn namespace(function: &str) -> &str {
+    // A closure has no methods of its own, so `<shop::main::{closure#0} as core::ops::FnOnce>::call_once` is the trait's.
+    let of_closure = function.split_once("} as ").filter(|(own, _)| own.starts_with('<'));
+    let function = of_closure.map_or(function, |(_, method)| method);
     let path = function.trim_start_matches(['<', '&', '*']).trim_start_matches("mut ");
     // The name of a C++ template starts with its result type.
     path.split_once("::").and_then(|(first, _)| first.rsplit(' ').next()).unwrap_or_default()
@@ -148,11 +151,38 @@ fn origin_of_symbol(binary: &Binary, function: &str) -> Origin {
     }
 }
 
-/// Removes what compilers append for closures, `async` bodies and specialized copies.
+/// Removes what compilers append for closures, type arguments, `async` bodies and specialized copies.
 fn plain_name<'a>(language: &Language, function: &'a str) -> &'a str {
-    let suffixes =
-        ["::{{closure}}", "::{closure#", " [clone ", ".constprop.", ".isra.", ".part.", ".cold"];
+    let suffixes = [
+        "::{{closure}}",
+        "::{closure#",
+        "::<",
+        " [clone ",
+        ".constprop.",
+        ".isra.",
+        ".part.",
+        ".cold",
+    ];
     let is_go = matches!(language, Language::Go { .. });
     let ends = suffixes.iter().filter(|_| !is_go).filter_map(|suffix| function.find(suffix));
     &function[..ends.min().unwrap_or(function.len())]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_generic_function_belongs_to_its_author_whatever_its_arguments_are() {
+        for (function, author) in [
+            ("<shop::main::{closure#0} as core::ops::function::FnOnce<()>>::call_once", "core"),
+            ("<tokio::runtime::Runtime>::block_on::<shop::main::{closure#0}>", "tokio"),
+            ("<shop::Till as core::ops::drop::Drop>::drop", "shop"),
+            ("<shop::Till>::pay::{closure#0}", "shop"),
+        ] {
+            assert_eq!(namespace(function), author, "{function}");
+        }
+        let generic = "shop::retry::<shop::main::{closure#0}>";
+        assert_eq!(plain_name(&Language::Other, generic), "shop::retry");
+    }
 }
