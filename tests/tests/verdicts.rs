@@ -127,8 +127,10 @@ fn a_late_retry_may_finish_the_work_unless_the_test_sets_a_timeout() {
     let found = |system: Closure| {
         let text = "system = 'shop'\nplan.faults = ['freeze buyer for 1s at 5ms']";
         let plan = holdover::plan::SavedPlan::from_toml("plan", text).unwrap();
-        holdover::sweep::replay(&system.look_ahead().into(), plan).unwrap().found().to_owned()
+        holdover::sweep::replay(&system.into(), plan).unwrap().found().to_owned()
     };
+    let system = system.database(holdover::database::Database::sqlite("buyer"));
+    assert_eq!(found(system.clone().without_look_ahead()), "everything-settles");
     assert_eq!(found(system.clone()), "none");
     assert_eq!(found(system.settles_within(Duration::from_secs(60))), "everything-settles");
 }

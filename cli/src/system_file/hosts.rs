@@ -38,15 +38,6 @@ pub(super) struct Group {
     is_in_process: Option<bool>,
     pub(super) program: Program,
     restart: Option<Restart>,
-    pub(super) preset: Option<Preset>,
-}
-
-/// A server that gets a further setting in some plans.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Preset {
-    Postgres,
-    /// Its file does not set `hz`.
-    Redis,
 }
 
 impl Group {
@@ -100,20 +91,7 @@ impl Group {
             is_in_process: host.in_process,
             program,
             restart: host.restart,
-            preset: match host.service {
-                Some(Service::Postgres) => Some(Preset::Postgres),
-                Some(Service::Redis)
-                    if !host.settings.keys().any(|name| name.eq_ignore_ascii_case("hz")) =>
-                {
-                    Some(Preset::Redis)
-                }
-                _ => None,
-            },
         })
-    }
-
-    pub(super) fn with_arguments(&self, arguments: &[&str]) -> Self {
-        Self { program: self.program.clone().args(arguments), ..self.clone() }
     }
 
     pub(super) fn with_test(&self, test: &str) -> Self {

@@ -24,7 +24,7 @@ use super::databases::{self, Databases};
 use super::each::Tests;
 use super::error::{self, Invalid};
 use super::event_rule::EventRule;
-use super::hosts::{Context, Group, Preset};
+use super::hosts::{Context, Group};
 use super::invariants::AuditedInvariants;
 use super::names::HostNames;
 use super::rules::CommandRule;
@@ -386,18 +386,8 @@ impl System for ProgramSystem {
             if let Some(tests) = self.tests.as_ref().filter(|tests| tests.client == group.name) {
                 let test = work.test.as_ref().unwrap_or(&tests.names[0]);
                 group.with_test(tests.argument(test).unwrap_or(test)).add_to(world);
-                continue;
-            }
-            match group.preset {
-                // The times of commits tell a run's own rows from the prepared ones.
-                Some(Preset::Postgres) if !self.databases.servers.is_empty() => {
-                    group.with_arguments(&["-ctrack_commit_timestamp=on"]).add_to(world);
-                }
-                // Clients such as BullMQ give up on a blocking command that is a whole second late.
-                Some(Preset::Redis) => {
-                    group.with_arguments(&["--hz", "2"]).add_to(world);
-                }
-                _ => group.add_to(world),
+            } else {
+                group.add_to(world);
             }
         }
         if let Some(agents) = &self.agents {

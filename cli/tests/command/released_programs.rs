@@ -25,11 +25,23 @@ pub(super) fn copy_of(directory: &str) -> tempfile::TempDir {
     folder
 }
 
-/// Asserts that a plan ends with `finding` or else passes. Returns
-/// the report of its replay.
+/// Asserts that a plan injects each of its faults, and ends with `finding` or else passes. Returns the report of its
+/// replay.
 #[track_caller]
 fn assert_replays(directory: &str, plan: &str, finding: Option<&str>) -> Value {
-    assert_replays_in(copy_of(directory).path(), plan, finding, &[])
+    let folder = copy_of(directory);
+    let report = assert_replays_in(folder.path(), plan, finding, &["--trace", "trace.json"]);
+    assert!(finding.is_none() || report["nearby_runs"] == 0, "{plan}: {report}");
+
+    // The report of a passing plan does not show its faults.
+    let trace: Value = read(folder.path().join("trace.json")).parse().unwrap();
+    let injected = trace["faults"].as_array().unwrap();
+    let saved = SavedPlan::load(&folder.path().join(format!("seeds/{plan}.toml"))).unwrap();
+    for planned in &saved.plan.faults {
+        let words = planned.fault.to_string();
+        assert!(injected.iter().any(|fault| fault["text"] == words), "{plan}: no {words}");
+    }
+    report
 }
 
 #[track_caller]
@@ -330,63 +342,44 @@ fn a_pack_keeps_its_pauses() {
     assert_still_breaks("99666de3/packs", "pack", "one-slow-call");
 }
 
-/// Like [`assert_replays`], and asserts that the saved run itself injects each fault. The report of
-/// a passing plan does not show that.
-#[track_caller]
-fn assert_injects(directory: &str, plan: &str, finding: Option<&str>) -> Value {
-    let folder = copy_of(directory);
-    let report = assert_replays_in(folder.path(), plan, finding, &["--trace", "trace.json"]);
-    assert!(finding.is_none() || report["nearby_runs"] == 0, "{plan}: {report}");
-
-    let trace: Value = read(folder.path().join("trace.json")).parse().unwrap();
-    let injected = trace["faults"].as_array().unwrap();
-    let saved = SavedPlan::load(&folder.path().join(format!("seeds/{plan}.toml"))).unwrap();
-    assert!(!saved.plan.faults.is_empty(), "{plan}");
-    for planned in &saved.plan.faults {
-        let words = planned.fault.to_string();
-        assert!(injected.iter().any(|fault| fault["text"] == words), "{plan}: no {words}");
-    }
-    report
-}
-
 #[test]
 fn a_takeover_keeps_its_stale_write() {
     require_python!();
-    assert_injects("46d47f6c/jobs", "claimed", Some("no-stale-effect"));
+    assert_replays("46d47f6c/jobs", "claimed", Some("no-stale-effect"));
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn rejected_writes_and_plans_of_a_checklist_keep_their_verdicts() {
-    assert_injects("46d47f6c/jobs", "finished", None);
-    assert_injects("46d47f6c/jobs", "checklist", Some("no-stale-effect"));
-    assert_injects("46d47f6c/jobs", "checklist-with-crash", None);
+    assert_replays("46d47f6c/jobs", "finished", None);
+    assert_replays("46d47f6c/jobs", "checklist", Some("no-stale-effect"));
+    assert_replays("46d47f6c/jobs", "checklist-with-crash", None);
 }
 
 #[test]
 fn a_plan_keeps_its_check_of_ids() {
     require_python!();
-    assert_injects("46d47f6c/jobs", "new-key", Some("effect-once"));
+    assert_replays("46d47f6c/jobs", "new-key", Some("effect-once"));
 }
 
 #[test]
 fn the_plan_of_a_question_asks_it_again() {
     require_python!();
-    let report = assert_injects("46d47f6c/question", "asked", None);
+    let report = assert_replays("46d47f6c/question", "asked", None);
     assert_eq!(report["questions"][0]["site"], "POST /search to api");
 }
 
 /// The client checks each variable and the condition of a route.
 #[test]
 fn system_files_keep_their_variables_from_other_files() {
-    assert_injects("46d47f6c/every-key", "holds", None);
+    assert_replays("46d47f6c/every-key", "holds", None);
 }
 
 /// Only the file's `reads` show the second note.
 #[test]
 fn system_files_keep_the_calls_and_reads_of_agents() {
     require_python!();
-    assert_injects("46d47f6c/mcp", "retry", Some("safe-to-retry"));
+    assert_replays("46d47f6c/mcp", "retry", Some("safe-to-retry"));
 }
 
 /// Only the calls file has arguments that the server accepts.

@@ -20,6 +20,7 @@ use super::tools::is_installed;
 #[derive(Clone, Copy, PartialEq)]
 enum Store {
     Memory,
+    File,
     Redis,
     Api,
 }
@@ -35,16 +36,22 @@ impl Wallet {
     fn variables(self) -> [(&'static str, &'static str); 3] {
         let store = match self.store {
             Store::Memory => "",
+            Store::File => "file",
             Store::Redis => "redis",
             Store::Api => "api",
         };
         [("API_KEY", "key"), ("STORE", store), ("FIXED", if self.is_fixed { "1" } else { "" })]
     }
 
+    /// Without a read, only the file itself shows its balance.
+    fn client(self) -> &'static str {
+        if self.store == Store::File { "deposit" } else { "read" }
+    }
+
     fn in_file(self, directory: &Path) -> Sweep {
         let env = self.variables().map(|(name, value)| format!("{name} = '{value}'")).join(", ");
         let (after, store) = match self.store {
-            Store::Memory => ("[]", ""),
+            Store::Memory | Store::File => ("[]", ""),
             Store::Redis => (
                 "'redis'",
                 "[hosts.redis]\nservice = 'redis'\nsettings = { requirepass = 'opensesame' }",
@@ -52,6 +59,7 @@ impl Wallet {
             Store::Api => ("[]", "[hosts.api]\nservice = 'http'"),
         };
         let faults = if self.is_fixed { "faults.only = ['lose-response']" } else { "" };
+        let client = self.client();
         let text = format!(
             "name = 'wallet'
              {faults}
@@ -62,7 +70,7 @@ impl Wallet {
              ready = {{ port = 80 }}
              after = {after}
              [clients.tests]
-             command = ['python3', '-S', 'wallet.py', 'read']
+             command = ['python3', '-S', 'wallet.py', '{client}']
              env = {{ {env} }}
              after = 'wallet'"
         );
@@ -82,7 +90,7 @@ impl Wallet {
                 server = server.after("redis");
             }
             world.program("wallet", server);
-            world.program_client("tests", python.clone().arg("read").after("wallet"));
+            world.program_client("tests", python.clone().arg(self.client()).after("wallet"));
         });
         if self.store == Store::Api {
             system = system.stand_in(StandIn::new("api"));
@@ -135,6 +143,13 @@ fn a_balance_in_redis_is_compared() {
     if is_installed(Redis::new().locate()) {
         assert_alike(Wallet { store: Store::Redis, is_fixed: false }, Some("same-data"));
     }
+}
+
+#[test]
+fn a_balance_in_a_file_is_compared() {
+    require_python!();
+    assert_alike(Wallet { store: Store::File, is_fixed: false }, Some("same-data"));
+    assert_alike(Wallet { store: Store::File, is_fixed: true }, None);
 }
 
 #[test]

@@ -323,6 +323,23 @@ fn a_lost_charge_breaks_work_finishes_unless_that_is_off() {
 }
 
 #[test]
+fn faults_reach_a_charge_after_the_clients_unless_that_is_off() {
+    let shop = || {
+        let shop = system(|world| {
+            world.host_with("biller", OPTIONS, || async {
+                sleep(20 * SECOND).await;
+                send("POST /charges", "", |_| json!({})).await;
+                std::future::pending::<()>().await;
+            });
+            world.client_with("buyer", OPTIONS, || sleep(SECOND));
+        });
+        shop.environment(Environment::default().only([FaultKind::LoseResponse]))
+    };
+    breaks(shop(), "effect-once");
+    holds(shop().without_background_jobs());
+}
+
+#[test]
 fn a_late_retry_finishes_the_work_or_repeats_it() {
     let shop = |key: &'static str, lost: FaultKind| {
         let shop = system(move |world| {

@@ -94,7 +94,7 @@ trait Erased: Send + Sync {
     fn databases(&self, work: &Value) -> Vec<Database>;
     fn destinations(&self) -> Vec<String>;
     fn has_core_faults(&self) -> bool;
-    fn looks_ahead(&self) -> bool;
+    fn looks_ahead(&self) -> Option<bool>;
     fn known_failures(&self) -> Vec<KnownFailure>;
     fn situations(&self) -> Vec<Situation>;
     fn environment(&self) -> Environment;
@@ -104,6 +104,7 @@ trait Erased: Send + Sync {
     fn allows_late_recovery(&self) -> bool;
     fn has_agents(&self) -> bool;
     fn has_background_jobs(&self, work: &Value) -> bool;
+    fn detects_background_jobs(&self) -> bool;
     fn interface(&self) -> Interface;
     fn renew(&self, work: &mut Value);
     fn about(&self) -> Option<String>;
@@ -174,7 +175,7 @@ impl<S: System> Erased for S {
         System::has_core_faults(self)
     }
 
-    fn looks_ahead(&self) -> bool {
+    fn looks_ahead(&self) -> Option<bool> {
         System::looks_ahead(self)
     }
 
@@ -212,6 +213,10 @@ impl<S: System> Erased for S {
 
     fn has_background_jobs(&self, work: &Value) -> bool {
         S::Work::deserialize(work).is_ok_and(|work| System::has_background_jobs(self, &work))
+    }
+
+    fn detects_background_jobs(&self) -> bool {
+        System::detects_background_jobs(self)
     }
 
     fn interface(&self) -> Interface {
@@ -369,7 +374,7 @@ impl AnySystem {
     }
 
     /// See [`System::looks_ahead`].
-    pub(crate) fn looks_ahead(&self) -> bool {
+    pub(crate) fn looks_ahead(&self) -> Option<bool> {
         self.erased.looks_ahead()
     }
 
@@ -448,6 +453,11 @@ impl AnySystem {
     pub(crate) fn has_background_jobs(&self, work: &Value) -> bool {
         self.erased.has_background_jobs(work)
             || self.stand_ins().iter().any(|one| one.webhook_style().is_some())
+    }
+
+    /// See [`System::detects_background_jobs`].
+    pub(crate) fn detects_background_jobs(&self) -> bool {
+        self.erased.detects_background_jobs()
     }
 
     /// See [`System::is_from_file`].

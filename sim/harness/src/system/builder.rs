@@ -37,10 +37,10 @@ pub fn system(name: &str, build: impl Fn(&mut World) + Send + Sync + 'static) ->
         safeguards: Vec::new(),
         environment: Environment::default(),
         settles_within: None,
-        has_background_jobs: false,
+        has_background_jobs: None,
         destinations: Vec::new(),
         has_core_faults: true,
-        looks_ahead: false,
+        looks_ahead: None,
     }
 }
 
@@ -63,10 +63,10 @@ pub struct SystemBuilder {
     safeguards: Vec<(String, Build)>,
     environment: Environment,
     settles_within: Option<Duration>,
-    has_background_jobs: bool,
+    has_background_jobs: Option<bool>,
     destinations: Vec<String>,
     has_core_faults: bool,
-    looks_ahead: bool,
+    looks_ahead: Option<bool>,
 }
 
 impl SystemBuilder {
@@ -170,10 +170,16 @@ impl SystemBuilder {
     }
 
     /// Lets each passing run with faults skip through a further day, to find late retries. A system with a program,
-    /// a stand-in, a store or read-back always does.
+    /// a stand-in, a store or read-back does so by default.
     #[must_use]
     pub fn look_ahead(self) -> Self {
-        Self { looks_ahead: true, ..self }
+        Self { looks_ahead: Some(true), ..self }
+    }
+
+    /// Turns [`look_ahead`](Self::look_ahead) off. Work that only a late retry would finish then fails.
+    #[must_use]
+    pub fn without_look_ahead(self) -> Self {
+        Self { looks_ahead: Some(false), ..self }
     }
 
     /// Adds a coverage goal.
@@ -218,7 +224,14 @@ impl SystemBuilder {
     /// Says that the work continues after the clients have finished. See [`System::has_background_jobs`].
     #[must_use]
     pub fn background_jobs(self) -> Self {
-        Self { has_background_jobs: true, ..self }
+        Self { has_background_jobs: Some(true), ..self }
+    }
+
+    /// Says that what servers write after the clients have finished, such as a heartbeat, is no work. Faults still
+    /// outlast a client that is a program, and reach a stand-in's webhooks.
+    #[must_use]
+    pub fn without_background_jobs(self) -> Self {
+        Self { has_background_jobs: Some(false), ..self }
     }
 }
 
@@ -260,7 +273,7 @@ impl System for SystemBuilder {
         self.has_core_faults
     }
 
-    fn looks_ahead(&self) -> bool {
+    fn looks_ahead(&self) -> Option<bool> {
         self.looks_ahead
     }
 
@@ -289,7 +302,11 @@ impl System for SystemBuilder {
     }
 
     fn has_background_jobs(&self, (): &()) -> bool {
-        self.has_background_jobs
+        self.has_background_jobs == Some(true)
+    }
+
+    fn detects_background_jobs(&self) -> bool {
+        self.has_background_jobs.is_none()
     }
 
     fn has_settle_timeout(&self) -> bool {

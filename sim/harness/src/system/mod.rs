@@ -183,9 +183,9 @@ pub trait System: Send + Sync + 'static {
         true
     }
 
-    /// Whether runs without programs also look for late retries. See [`SystemBuilder::look_ahead`].
-    fn looks_ahead(&self) -> bool {
-        false
+    /// Whether runs look for late retries, if the system says so itself. See [`SystemBuilder::look_ahead`].
+    fn looks_ahead(&self) -> Option<bool> {
+        None
     }
 
     /// The failures that reports list, but that do not fail a run.
@@ -263,6 +263,11 @@ pub trait System: Send + Sync + 'static {
     /// program, a stand-in or a store also has jobs if a server writes after the clients of a fault-free run.
     fn has_background_jobs(&self, _work: &Self::Work) -> bool {
         false
+    }
+
+    /// Whether a fault-free run may show that the work continues. See [`SystemBuilder::without_background_jobs`].
+    fn detects_background_jobs(&self) -> bool {
+        true
     }
 
     /// Validates a workload, which may have been mutated, shrunk or edited manually.

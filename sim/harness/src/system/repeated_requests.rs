@@ -16,17 +16,11 @@ pub(crate) struct RepeatedRequests {
 }
 
 impl AnySystem {
-    /// Every client's requests are repeated by default if the system has a program, a stand-in or a store.
-    ///
-    /// Judging them takes fault-free runs, which such a system has anyway. Any other runs only the plans that it is
-    /// given, because a test may count in memory that it shares with its hosts.
+    /// Every client's requests are repeated by default if the system [is compared](Self::is_compared).
     pub(crate) fn repeated_requests(&self, roster: &Roster, work: &Value) -> RepeatedRequests {
         let ClientChoices { mut read_back, not_read_back, mut retried, not_retried } =
             self.environment().clients;
-        let is_compared = roster.has_programs
-            || !self.stand_ins().is_empty()
-            || !self.declared_stores(work).is_empty();
-        if is_compared && !self.has_agents() {
+        if self.is_compared(roster, work) && !self.has_agents() {
             for client in &roster.clients {
                 read_back.entry(client.clone()).or_default();
                 retried.insert(client.clone());

@@ -1,4 +1,4 @@
-//! The stores that a run compares: those that its system declares, and in Rust also its presets.
+//! The stores that a run compares: those that its system declares, and in Rust also those that its hosts imply.
 
 use serde_json::Value;
 
@@ -10,7 +10,7 @@ use crate::world::guest::{Preset, PresetKind};
 impl AnySystem {
     /// The stores of a workload. The first call for a workload builds its world.
     pub(crate) fn stores(&self, work: &Value) -> Vec<Database> {
-        // A system file declares its presets itself.
+        // A system file declares every store itself.
         if self.interface().is_file() {
             return self.declared_stores(work);
         }
@@ -19,8 +19,29 @@ impl AnySystem {
 
     /// Like [`stores`](Self::stores), if the workload's hosts are known.
     pub(crate) fn stores_of(&self, roster: &Roster, work: &Value) -> Vec<Database> {
-        let presets = if self.interface().is_file() { Vec::new() } else { roster.presets.clone() };
-        with_presets(self.declared_stores(work), presets)
+        let declared = self.declared_stores(work);
+        if self.interface().is_file() || !self.is_compared(roster, work) {
+            return declared;
+        }
+        let stores = with_presets(declared, roster.presets.clone());
+        // Agents compare the state through the tools that read it.
+        if self.has_agents() {
+            return stores;
+        }
+        let stand_ins = self.stand_ins();
+        let mut servers = roster.servers.clone();
+        servers.retain(|host| stand_ins.iter().all(|stand_in| stand_in.name() != host));
+        with_disks(stores, servers)
+    }
+
+    /// Whether the system has a program, a stand-in or a declared store, and so gets every automatic rule.
+    ///
+    /// Judging by those takes fault-free runs. Any other system runs only the plans that it is given, because a test may
+    /// count in memory that it shares with its hosts.
+    pub(super) fn is_compared(&self, roster: &Roster, work: &Value) -> bool {
+        roster.has_programs
+            || !self.stand_ins().is_empty()
+            || !self.declared_stores(work).is_empty()
     }
 
     /// The [stores](Self::stores) that have rows.
@@ -53,9 +74,27 @@ fn with_presets(mut stores: Vec<Database>, mut presets: Vec<(String, Preset)>) -
     stores
 }
 
+/// Adds the SQLite databases and other files of each host that is no database server, unless a store covers them.
+fn with_disks(mut stores: Vec<Database>, mut hosts: Vec<String>) -> Vec<Database> {
+    // `web` also stands for `web-2`, so it must come first.
+    hosts.sort();
+    for host in hosts {
+        if stores.iter().any(|known| known.is_server() && known.is_on(&host)) {
+            continue;
+        }
+        for store in [Database::sqlite(&host), Database::files(&host)] {
+            if !stores.iter().any(|known| known.covers(store.engine, &host)) {
+                stores.push(store);
+            }
+        }
+    }
+    stores
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::database::Engine;
 
     #[test]
     fn each_server_is_read_once_and_declared_settings_win() {
@@ -72,6 +111,20 @@ mod tests {
             stores.iter().map(|store| (&*store.host, store.port, store.is_read())).collect();
         let expected =
             [("cache", 6379, false), ("shop", 0, true), ("db", 5432, true), ("shop", 3307, true)];
+        assert_eq!(facts, expected);
+    }
+
+    #[test]
+    fn each_disk_is_read_once_unless_it_is_a_database_servers() {
+        let declared = vec![Database::postgres("db"), Database::files("web").ignore("*")];
+        let stores = with_disks(declared, ["web-2", "db", "web"].map(String::from).into());
+        let facts: Vec<_> =
+            stores.iter().map(|store| (&*store.host, store.engine, store.is_read())).collect();
+        let expected = [
+            ("db", Engine::Postgres, true),
+            ("web", Engine::Files, false),
+            ("web", Engine::Sqlite, true),
+        ];
         assert_eq!(facts, expected);
     }
 }

@@ -149,6 +149,8 @@ impl Postgres {
             .mount(DATA, self.0.server_shell(START))?
             .arg(server)
             .args(settings())
+            // The prepared rows have no times of commits, which tells them from a run's own.
+            .arg("-ctrack_commit_timestamp=on")
             .env("PGDATA", DATA)
             // Fast shutdown, as in the official image. SIGTERM would wait for every client.
             .stop_signal(libc::SIGINT);

@@ -17,6 +17,8 @@ const SETTINGS: &[(&str, &str)] = &[
     ("appendfsync", "always"),
     ("save", ""),
     ("jemalloc-bg-thread", "no"),
+    // Clients such as BullMQ give up on a blocking command that is a whole second late.
+    ("hz", "2"),
 ];
 
 /// The snapshot serves a server that runs without the append-only file.

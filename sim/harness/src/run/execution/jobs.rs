@@ -24,7 +24,7 @@ impl Execution<'_> {
     fn sees_jobs(&self) -> bool {
         // Faults outlast a client that is a program anyway, and agents declare their jobs.
         let is_settled = !self.has_clients || self.has_program_client || self.system.has_agents();
-        if is_settled || self.settings.is_empty() {
+        if is_settled || !self.system.detects_background_jobs() || self.settings.is_empty() {
             return false;
         }
         let references = self.references();

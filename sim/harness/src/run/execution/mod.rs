@@ -159,7 +159,8 @@ impl<'a> Execution<'a> {
         let mut policy = Policy::of(&world);
         let stand_ins = system.stand_ins();
         // The automatic rules must see a late retry, which may repeat an effect or finish the work.
-        policy.looks_ahead |= system.looks_ahead() || has_data || !stand_ins.is_empty();
+        let is_compared = policy.looks_ahead || has_data || !stand_ins.is_empty();
+        policy.looks_ahead = system.looks_ahead().unwrap_or(is_compared);
         let routine = if policy.looks_ahead { Routine::watch(&mut world) } else { Rc::default() };
         let facts = if stand_ins.is_empty() {
             Rc::default()
