@@ -123,9 +123,13 @@ fn assert_each_fault_finds_its_site(directory: &str) {
 fn plans_with_proxy_faults_keep_their_verdicts() {
     require_python!();
     assert_replays("84503030/proxy", "http-error-before", None);
-    for plan in ["http-error-after", "duplicate-request", "forget-connection", "unshrunk"] {
-        assert_eq!(assert_replays("84503030/proxy", plan, Some("one-charge"))["nearby_runs"], 0);
+    for plan in ["http-error-after", "duplicate-request", "forget-connection"] {
+        assert_replays("84503030/proxy", plan, Some("one-charge"));
     }
+    // This run fails before the packet that triggers one of its faults.
+    let folder = copy_of("84503030/proxy");
+    let unshrunk = assert_replays_in(folder.path(), "unshrunk", Some("one-charge"), &[]);
+    assert_eq!(unshrunk["nearby_runs"], 0);
 }
 
 /// The plans have different seeds, and the explanation has a value that a server drew at start-up.

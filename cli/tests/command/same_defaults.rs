@@ -67,6 +67,7 @@ impl Wallet {
              [hosts.wallet]
              command = ['python3', '-S', 'wallet.py', 'serve']
              env = {{ {env} }}
+             volumes = ['/data']
              ready = {{ port = 80 }}
              after = {after}
              [clients.tests]
@@ -84,7 +85,7 @@ impl Wallet {
         let python =
             self.variables().iter().fold(python, |all, (name, value)| all.env(name, value));
         let mut system = holdover::system("wallet", move |world| {
-            let mut server = python.clone().arg("serve").ready_on_port(80);
+            let mut server = python.clone().arg("serve").volume("/data").ready_on_port(80);
             if self.store == Store::Redis {
                 world.program("redis", Redis::new().setting("requirepass", "opensesame"));
                 server = server.after("redis");
@@ -146,6 +147,7 @@ fn a_balance_in_redis_is_compared() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/slow`"]
 fn a_balance_in_a_file_is_compared() {
     require_python!();
     assert_alike(Wallet { store: Store::File, is_fixed: false }, Some("same-data"));

@@ -336,7 +336,7 @@ fn faults_reach_a_charge_after_the_clients_unless_that_is_off() {
         shop.environment(Environment::default().only([FaultKind::LoseResponse]))
     };
     breaks(shop(), "effect-once");
-    holds(shop().without_background_jobs());
+    assert!(shop().without_background_jobs().sweep().runs(RUNS).first_failure().is_none());
 }
 
 #[test]
