@@ -23,6 +23,7 @@ from scores import Score, read_records, record, summary, to_json
 RECORDS = HERE / "results.toml"
 RUNS = 60
 RUNS_WITH_RULES = 200
+SHARES = 3
 
 
 def positive(text: str) -> int:
@@ -39,6 +40,7 @@ def argument_parser() -> argparse.ArgumentParser:
     add(
         "--holdover", default=str(ROOT / "target/debug/holdover"), metavar="PATH", help="the binary"
     )
+    add("--share", type=int, metavar="NUMBER", help="one third of the cases; the next has others")
     add("--jobs", "-j", type=positive, default=len(os.sched_getaffinity(0)), help="cases at once")
     add("--with-rules", action="store_true", help="keep the explicit rules, which prove the bugs")
     add("--record", action="store_true", help="accept the results, and write them to results.toml")
@@ -104,6 +106,11 @@ def select(cases: list[Case], arguments: argparse.Namespace) -> list[Case]:
             selected.append(case)
     for reason, names in omitted.items():
         print(f"Not run, because {reason} ({len(names)}): {', '.join(names)}\n")
+    if arguments.share is not None:
+        share = arguments.share % SHARES
+        count = len(selected)
+        selected = selected[share::SHARES]
+        print(f"Running {len(selected)} of {count} cases; repeat them with --share {share}\n")
     if not selected:
         raise ValueError("no case is left to run")
     return selected

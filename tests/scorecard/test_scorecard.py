@@ -1,13 +1,16 @@
 #!/usr/bin/env -S python3 -B
 """Tests the scorecard's own decisions, without holdover."""
 
+import io
 import tempfile
 import tomllib
 import unittest
+from contextlib import redirect_stdout
 from dataclasses import replace
 from pathlib import Path
 
 from grading import Change, Failure, Observation, compare, grade, report_problem
+from main import argument_parser, select
 from manifest import HERE, Case, Result, parse
 from observing import NO_RIVAL, check_exit, decode_run, decode_sweep
 from project import CaseError, system_text
@@ -20,6 +23,18 @@ FIND = Failure("effect-once", "Charged twice.", site="POST /charges")
 
 def plan(finding: str) -> str:
     return f'[expected]\nfinding = "{finding}"\nexplanation = "Why."\ndigest = "ab"'
+
+
+class Selection(unittest.TestCase):
+    def test_three_consecutive_shares_have_each_case_once(self) -> None:
+        cases = parse((HERE / "cases.toml").read_text())
+
+        def names(*flags: str) -> list[str]:
+            with redirect_stdout(io.StringIO()):
+                return [case.name for case in select(cases, argument_parser().parse_args(flags))]
+
+        shared = [name for share in "789" for name in names("--share", share)]
+        self.assertCountEqual(shared, names())
 
 
 class Grading(unittest.TestCase):
