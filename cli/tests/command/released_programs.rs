@@ -59,9 +59,12 @@ fn assert_replays_in(folder: &Path, plan: &str, finding: Option<&str>, flags: &[
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
 fn plans_with_each_trigger_still_fail() {
-    for plan in ["time", "packet", "point", "event", "swarm"] {
+    for plan in ["time", "packet", "point", "event"] {
         assert_replays("81bfbd7/programs", plan, Some("one-charge-per-order"));
     }
+    // This run fails before the triggers of some of its faults.
+    let folder = copy_of("81bfbd7/programs");
+    assert_replays_in(folder.path(), "swarm", Some("one-charge-per-order"), &[]);
 }
 
 #[test]

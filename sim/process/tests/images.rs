@@ -57,6 +57,16 @@ fn a_restored_process_has_all_its_state() {
 }
 
 #[test]
+fn several_processes_with_epoll_are_restored() {
+    require!(PYTHON);
+    assert_restores(&python(
+        "import os, select; p = select.epoll(); p.register(1)
+if os.fork(): os.wait(); os._exit(0)
+os.fsync(os.open('.', 0))",
+    ));
+}
+
+#[test]
 fn a_deep_working_directory_is_no_change() {
     require!(PYTHON);
     let root = tempfile::tempdir().unwrap();
@@ -100,10 +110,6 @@ print(server.fileno(), server.accept()[0].recv(5))",
 fn a_program_that_cannot_be_imaged_boots_and_the_reason_is_known() {
     require!(PYTHON);
     for (script, reason) in [
-        (
-            "import select; p = select.epoll(); p.register(1)\nif os.fork(): os.wait(); os._exit(0)",
-            "several processes",
-        ),
         ("os.fork() or os._exit(0); time.sleep(0.1)", "not waited for a child"),
         (
             "f = open('/etc/hosts'); fcntl.lockf(f, fcntl.LOCK_SH | fcntl.LOCK_NB)",
