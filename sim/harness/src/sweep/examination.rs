@@ -108,6 +108,10 @@ impl Examiner<'_> {
             Neighbourhood { system, plan: &saved.plan, run, hosts, hang_after }.plans(count);
         let mut reach = Reach::of(saved);
         reach.add(run, None);
+        // If a fix has edited the statement that a fault names, the runs at its new form take the saved run's place.
+        let has_moved = !reach.missed.is_empty();
+        let finding = &saved.expected.finding;
+        let mut ignorance = activity.ignorance_of(finding);
         let (mut nearby_runs, mut other_failure) = (0, None);
         let mut horizon = run::Reach::default();
         for batch in plans.chunks(jobs) {
@@ -120,6 +124,11 @@ impl Examiner<'_> {
             // A move may be outside the fault model.
             let valid = batch.iter().zip(runs).filter_map(|(one, run)| Some((one, run.ok()?)));
             for (nearby, (run, activity)) in valid {
+                let is_at_sites = nearby.displaced.is_none()
+                    && run.faults_fired.len() >= nearby.plan.faults.len();
+                if has_moved && is_at_sites && activity.ignorance_of(finding).is_none() {
+                    ignorance = None;
+                }
                 horizon.add(activity.reach);
                 reach.witnesses.add(activity.witnesses);
                 nearby_runs += 1;
@@ -140,11 +149,8 @@ impl Examiner<'_> {
         if let Some(nearby) = other_failure {
             return still_fails(nearby, nearby_runs);
         }
-        let finding = &saved.expected.finding;
         let gap = reach.rule_gap(system, run).or_else(|| reach.site_gap());
-        let (status, reason) = if let Some(gap) =
-            gap.or_else(|| activity.ignorance_of(finding).map(unjudged))
-        {
+        let (status, reason) = if let Some(gap) = gap.or_else(|| ignorance.map(unjudged)) {
             (PlanStatus::Stale, format!("{gap}, so the plan no longer tests `{finding}`"))
         } else {
             let mut clauses = horizon.warnings();
