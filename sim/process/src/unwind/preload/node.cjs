@@ -232,7 +232,18 @@ wrap(http.Agent.prototype, "addRequest", (_agent, [request], proceed) => {
   remember(request);
   return proceed();
 });
-subscribe("undici:request:create", ({ request }) => remember(request));
+// A pool may queue a call of `fetch`, and create its request later. Node loads the pool's code with the first call.
+const followPools = memoized(() => {
+  let owner = globalThis[Symbol.for("undici.globalDispatcher.2")];
+  while (owner && !Object.hasOwn(owner, "dispatch")) owner = Object.getPrototypeOf(owner);
+  wrap(owner, "dispatch", (_pool, [, handler], proceed) =>
+    handler instanceof Object ? resume(remember(handler), proceed) : proceed(),
+  );
+});
+subscribe("undici:request:create", ({ request }) => {
+  followPools();
+  remember(request);
+});
 subscribe("undici:client:sendHeaders", ({ request, socket }) => fetching.set(socket, origins.get(request)));
 
 wrap(net.Socket.prototype, "write", noteWrite);
