@@ -1,6 +1,6 @@
 //! Runs per second of the reference system on one core, under all fault kinds, with registered timers and with plain
 //! tokio timers.
-//! `cargo bench -p holdover-reference`.
+//! `cargo bench -p holdover-reference --bench reference`.
 
 #[path = "../../sim/benches/common/mod.rs"]
 mod common;

@@ -12,7 +12,8 @@ use crate::search::ProtocolGuide;
 impl Reference {
     /// Creates a sweep that aims faults at the protocol's critical steps.
     pub fn sweep(self) -> Sweep {
-        sweep_of(self, search::Profile::default())
+        let guide = Arc::new(ProtocolGuide::new(&self));
+        Sweep::guided(self, guide, search::Profile::default())
     }
 }
 
@@ -25,10 +26,4 @@ impl IntoSweep<Reference> for Design {
 /// Shorthand for `Reference::new(design).sweep()`.
 pub fn sweep(design: Design) -> Sweep {
     Reference::new(design).sweep()
-}
-
-/// Like [`Reference::sweep`], with a custom fault profile.
-pub(crate) fn sweep_of(system: Reference, profile: search::Profile) -> Sweep {
-    let guide = Arc::new(ProtocolGuide::new(&system));
-    Sweep::guided(system, guide, profile)
 }

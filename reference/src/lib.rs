@@ -17,7 +17,7 @@
 //! * [`checklist`]: the built-in acceptance rows.
 //! * [`directed`]: reproduces a checker counterexample in simulation.
 //! * [`trial`]: simulates designs that passed the checker.
-//! * [`zoo`]: measures how quickly known bugs are found.
+//! * [`zoo`]: checks the built-in designs, and generates random ones.
 //! * [`report`]: output for these tools.
 //!
 //! This crate has no stable API apart from what holdover's manual names.

@@ -2,6 +2,10 @@
 //!
 //! `HOLDOVER_SEEDS=N` runs every safe design N times, and searches every broken one from N/100 starting seeds.
 
+#[expect(dead_code, reason = "only the benchmark compares strategies")]
+#[path = "../../reference/benches/zoo/simulate.rs"]
+mod simulate;
+
 use std::time::Duration;
 
 use holdover::fault::{Fault, Trigger};
@@ -17,8 +21,8 @@ use holdover_harness::sweep::{Asked, Sweep};
 use holdover_model::design::{Design, NAMED};
 use holdover_model::parallel;
 use holdover_reference::sweep as sweep_of;
-use holdover_reference::zoo::{Limits, Method, simulate};
 use serde::Serialize;
+use simulate::{Detections, Limits, Method, simulate};
 
 fn safe() -> Sweep {
     sweep_of(Design::named("push-before-ready").unwrap())
@@ -35,7 +39,7 @@ fn broken_designs_are_found_and_safe_ones_pass() {
         Err(_) => 25,
     };
     let limits = Limits { bases: survives.div_ceil(100), runs_max: FOUND_WITHIN, survives };
-    let zoo = simulate(&[Method::Mix], limits, 2, None, &|_| ());
+    let zoo = simulate(&[Method::Mix], limits, 2);
     let missed: Vec<_> = zoo
         .hunts
         .iter()
@@ -48,6 +52,16 @@ fn broken_designs_are_found_and_safe_ones_pass() {
     }
     let runs: u64 = zoo.survivors.iter().map(|survivor| survivor.runs).sum();
     assert!(runs >= 275, "only {runs} runs of safe designs");
+}
+
+#[test]
+fn a_percentile_ranks_misses_last() {
+    let runs = |runs: &[Option<u64>]| Detections(runs.to_vec());
+    let some = runs(&[Some(4), Some(2), Some(8), Some(6)]);
+    assert_eq!((some.percentile(50), some.percentile(90)), (Some(4), Some(8)));
+    let few = runs(&[None, Some(3), None, Some(1), None]);
+    assert_eq!((few.percentile(40), few.percentile(50)), (Some(3), None));
+    assert_eq!(runs(&[]).percentile(50), None);
 }
 
 /// A crash at an event must not lose the evidence of durable state. Tries every twentieth event of every other safe

@@ -198,7 +198,6 @@ fn wrong_input_is_refused_in_one_line() {
     is_refused(here, &["sweep", "--seeds", "lots"], &["lots", "N or A..B"]);
     is_refused(here, &["sweep", "--jobs", "0"], &["--jobs 0"]);
     is_refused(here, &["sweep", "--mix", "matrix=all"], &["--mix", "matrix=all", "swarm=50"]);
-    is_refused(here, &["zoo", "--simulate", "--bases", "0"], &["--bases", "at least 1"]);
     is_refused(here, &["sweep", "--design", "no.toml"], &["no.toml"]);
     is_refused(here, &["replay", "no-such-file.toml"], &["no-such-file.toml"]);
     is_refused(here, &["replay", "seed.toml", "--design", "highest-seen"], &["--design"]);

@@ -10,7 +10,5 @@ mod phrase;
 pub mod repair;
 pub mod rollout;
 pub mod rules;
-mod simulated;
 
 pub use in_world::{InWorld, InWorldReport};
-pub use simulated::{simulated, simulated_summary};

@@ -1,6 +1,5 @@
 //! Checks of every named design against its expected verdict.
 
-mod simulate;
 mod strategy;
 
 use std::sync::atomic::AtomicBool;
@@ -11,7 +10,6 @@ use holdover_model::invariant::InvariantId;
 use holdover_model::parallel;
 use serde::Serialize;
 
-pub use simulate::{Detections, Done, Hunt, Limits, Looked, Method, Simulated, Survivor, simulate};
 pub use strategy::{any_change, any_design, random_design};
 
 /// One design's actual and expected verdict.

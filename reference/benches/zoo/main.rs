@@ -1,11 +1,37 @@
-//! The report of `zoo --simulate`.
+//! The number of runs that each search strategy needs to find the bug of each built-in design.
+//!
+//! Run `cargo bench -p holdover-reference --bench zoo`. Add `-- BASES RUNS SURVIVES` for other [`Limits`].
 
-use crate::zoo::{Detections, Hunt, Limits, Method, Simulated};
+mod simulate;
+
+use std::process::ExitCode;
+
 use holdover_harness::report::table::table;
+use holdover_model::parallel;
+use simulate::{Detections, Hunt, Limits, Method, Simulated, simulate};
+
+fn main() -> ExitCode {
+    // Cargo passes `--bench`.
+    let arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
+    let numbers: Result<Vec<u64>, _> = arguments.map(|argument| argument.parse()).collect();
+    let limits = match numbers.as_deref() {
+        Ok([]) => Limits { bases: 1, runs_max: 300, survives: 100 },
+        Ok(&[bases @ 1.., runs_max @ 1.., survives]) => Limits { bases, runs_max, survives },
+        _ => {
+            eprintln!(
+                "expected no arguments, or BASES RUNS SURVIVES, such as `20 1000 5000`; the first two must be at least 1"
+            );
+            return ExitCode::from(2);
+        }
+    };
+    let found = simulate(Method::ALL, limits, parallel::cores());
+    println!("{}\n{}", simulated(&found, limits), simulated_summary(&found));
+    if found.agrees() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
 
 /// Formats the median and 90th percentile of the runs that each search strategy needed, as a
 /// Markdown table.
-pub fn simulated(simulated: &Simulated, limits: Limits) -> String {
+fn simulated(simulated: &Simulated, limits: Limits) -> String {
     let methods = || Method::ALL.iter().map(|method| method.as_str().to_owned());
     let header = ["design".into(), "invariant".into()].into_iter().chain(methods()).collect();
     let row = |hunt: &Hunt| {
@@ -32,7 +58,7 @@ pub fn simulated(simulated: &Simulated, limits: Limits) -> String {
 }
 
 /// Summarizes the results in one line.
-pub fn simulated_summary(simulated: &Simulated, seconds: f64) -> String {
+fn simulated_summary(simulated: &Simulated) -> String {
     let found = |method: Method| {
         let is_found = |hunt: &&Hunt| hunt.methods[&method].percentile(50).is_some();
         simulated.hunts.iter().filter(is_found).count()
@@ -40,7 +66,7 @@ pub fn simulated_summary(simulated: &Simulated, seconds: f64) -> String {
     let survived = simulated.survivors.iter().filter(|survivor| survivor.found.is_none()).count();
     format!(
         "{} broken designs: the default mix finds {}, the matrix {}, the uniform baseline {}; \
-         {survived} of {} safe designs passed; {seconds:.0} s",
+         {survived} of {} safe designs passed",
         simulated.hunts.len(),
         found(Method::Mix),
         found(Method::Matrix),

@@ -1,27 +1,20 @@
-//! A benchmark of search strategies on the named designs.
+//! Searches of the named designs, for the `zoo` benchmark and `tests/tests/search.rs`.
 //!
 //! Each broken design is searched from several starting seeds until an expected invariant fails.
 //! Safe designs must pass. The baseline injects all kinds of faults at random times.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use holdover_harness::run;
 use holdover_harness::search::{self, Mix, Search, features};
 use holdover_harness::system::AnySystem;
 use holdover_model::design::{Design, NAMED};
 use holdover_model::parallel;
-use serde::Serialize;
-
-use crate::Reference;
-use crate::guided::sweep_of;
-use crate::work;
+use holdover_reference::{Reference, work};
 
 /// A search strategy.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Method {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Method {
     /// The fault matrix alone. It is deterministic, so it runs once.
     Matrix,
     /// Random seeds alone.
@@ -36,11 +29,11 @@ pub enum Method {
 
 impl Method {
     /// Every strategy.
-    pub const ALL: &'static [Self] =
+    pub(crate) const ALL: &'static [Self] =
         &[Self::Matrix, Self::Swarm, Self::Feedback, Self::Mix, Self::Uniform];
 
     /// The strategy's name in reports.
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Matrix => "matrix",
             Self::Swarm => "swarm",
@@ -62,63 +55,33 @@ impl Method {
             _ => (work::Profile::default(), search::Profile::default()),
         };
         let system = Reference { profile: work, ..Reference::new(design.clone()) };
-        let sweep = sweep_of(system, profile).mix(mix);
+        let sweep = system.sweep();
         Search::new(&sweep.system, &sweep.guide, profile, mix, base)
     }
 }
 
 /// The benchmark's budget.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Limits {
+pub(crate) struct Limits {
     /// The number of starting seeds for each randomised strategy.
-    pub bases: u64,
+    pub(crate) bases: u64,
     /// The run limit of each search.
-    pub runs_max: u64,
+    pub(crate) runs_max: u64,
     /// The number of runs that a safe design must pass.
-    pub survives: u64,
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Self { bases: 20, runs_max: 1_000, survives: 5_000 }
-    }
-}
-
-/// Progress: one search has finished.
-#[derive(Clone, Copy, Debug)]
-pub struct Done<'a> {
-    /// The finished search.
-    pub what: Looked<'a>,
-    /// The total number of searches.
-    pub of: u64,
-}
-
-/// A design and the strategy used on it.
-#[derive(Clone, Copy, Debug)]
-pub struct Looked<'a> {
-    /// The design's name.
-    pub design: &'a str,
-    /// The strategy, or `None` for a safe design.
-    pub method: Option<Method>,
-}
-
-impl fmt::Display for Looked<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({})", self.design, self.method.map_or("safe", Method::as_str))
-    }
+    pub(crate) survives: u64,
 }
 
 /// The distance between starting seeds, so that no two searches share a seed.
 const BASES_APART: u64 = 1_000_000;
 
 /// The number of runs until the bug was found, for each starting seed, or `None` if it was not.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Detections(pub Vec<Option<u64>>);
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Detections(pub(crate) Vec<Option<u64>>);
 
 impl Detections {
     /// Returns the number of runs that sufficed for `percent` of the starting seeds, or `None` if
     /// fewer found the bug.
-    pub fn percentile(&self, percent: usize) -> Option<u64> {
+    pub(crate) fn percentile(&self, percent: usize) -> Option<u64> {
         let mut runs = self.0.clone();
         // Searches that found nothing sort last.
         runs.sort_unstable_by_key(|runs| runs.unwrap_or(u64::MAX));
@@ -128,64 +91,53 @@ impl Detections {
 }
 
 /// The results for one broken design.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Hunt {
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Hunt {
     /// The design's name.
-    pub design: String,
+    pub(crate) design: String,
     /// The first invariant that any search found broken.
-    pub found: Option<String>,
+    pub(crate) found: Option<String>,
     /// The runs that each strategy needed.
-    pub methods: BTreeMap<Method, Detections>,
+    pub(crate) methods: BTreeMap<Method, Detections>,
 }
 
 /// The results for one safe design.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Survivor {
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Survivor {
     /// The design's name.
-    pub design: String,
+    pub(crate) design: String,
     /// The number of runs that it had to pass.
-    pub runs: u64,
+    pub(crate) runs: u64,
     /// The run number and rule of an unexpected failure, if any.
-    pub found: Option<(u64, String)>,
+    pub(crate) found: Option<(u64, String)>,
 }
 
 /// The benchmark's results.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct Simulated {
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Simulated {
     /// The broken designs.
-    pub hunts: Vec<Hunt>,
+    pub(crate) hunts: Vec<Hunt>,
     /// The safe designs.
-    pub survivors: Vec<Survivor>,
-    /// The number of searches that an interrupt skipped.
-    pub left_out: usize,
+    pub(crate) survivors: Vec<Survivor>,
 }
 
 impl Simulated {
-    /// Returns `true` if the benchmark is complete, the default mix found every bug from at least
-    /// half of the starting seeds, and every safe design passed.
-    pub fn agrees(&self) -> bool {
-        self.left_out == 0
-            && self.hunts.iter().all(|hunt| hunt.methods[&Method::Mix].percentile(50).is_some())
+    /// Returns `true` if the default mix found every bug from at least half of the starting seeds,
+    /// and every safe design passed.
+    pub(crate) fn agrees(&self) -> bool {
+        self.hunts.iter().all(|hunt| hunt.methods[&Method::Mix].percentile(50).is_some())
             && self.survivors.iter().all(|survivor| survivor.found.is_none())
     }
 
     /// The median, over all broken designs, of a strategy's median runs. Returns `None` if it exceeds the run limit.
-    pub fn median(&self, method: Method) -> Option<u64> {
+    pub(crate) fn median(&self, method: Method) -> Option<u64> {
         let medians = self.hunts.iter().map(|hunt| hunt.methods[&method].percentile(50));
         Detections(medians.collect()).percentile(50)
     }
 }
 
 /// Runs the benchmark on every named design, in parallel.
-///
-/// Calls `seen` as each search finishes. No new search starts once `stop` is set.
-pub fn simulate(
-    methods: &[Method],
-    limits: Limits,
-    threads: usize,
-    stop: Option<&AtomicBool>,
-    seen: &(dyn Fn(Done<'_>) + Sync),
-) -> Simulated {
+pub(crate) fn simulate(methods: &[Method], limits: Limits, threads: usize) -> Simulated {
     let mut simulated = Simulated::default();
     let mut jobs = Vec::new();
     for (name, _) in NAMED {
@@ -197,20 +149,10 @@ pub fn simulate(
             jobs.extend(methods.iter().map(of_design));
         }
     }
-    let found = parallel::map(threads, &jobs, |job| {
-        let found = job.run(limits, &|| stop.is_some_and(|stop| stop.load(Ordering::Relaxed)))?;
-        let what = Looked { design: &job.design.name, method: job.method };
-        seen(Done { what, of: jobs.len() as u64 });
-        Some(found)
-    });
+    let found = parallel::map(threads, &jobs, |job| job.run(limits));
     for (job, found) in jobs.iter().zip(found) {
-        match found {
-            Some(found) => simulated.add(&job.design.name, job.method, found, limits),
-            None => simulated.left_out += 1,
-        }
+        simulated.add(&job.design.name, job.method, found, limits);
     }
-    // Strategies are compared, so drop designs for which some were skipped.
-    simulated.hunts.retain(|hunt| hunt.methods.len() == methods.len());
     simulated
 }
 
@@ -224,8 +166,7 @@ struct Job {
 type Found = Vec<Option<(u64, String)>>;
 
 impl Job {
-    /// Returns `None` if interrupted.
-    fn run(&self, limits: Limits, is_stopped: &dyn Fn() -> bool) -> Option<Found> {
+    fn run(&self, limits: Limits) -> Found {
         let bases = match self.method {
             Some(Method::Matrix) | None => 1,
             Some(_) => limits.bases,
@@ -236,7 +177,7 @@ impl Job {
             let search = method.search(&self.design, base * BASES_APART);
             first_detection(search, &self.design, runs_max)
         };
-        (0..bases).map(|base| (!is_stopped()).then(|| of_base(base))).collect()
+        (0..bases).map(of_base).collect()
     }
 }
 
@@ -282,20 +223,5 @@ impl Simulated {
         hunt.found = hunt.found.take().or(first);
         let runs = found.into_iter().map(|found| found.map(|(runs, _)| runs)).collect();
         hunt.methods.insert(method, Detections(runs));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_percentile_ranks_misses_last() {
-        let runs = |runs: &[Option<u64>]| Detections(runs.to_vec());
-        let some = runs(&[Some(4), Some(2), Some(8), Some(6)]);
-        assert_eq!((some.percentile(50), some.percentile(90)), (Some(4), Some(8)));
-        let few = runs(&[None, Some(3), None, Some(1), None]);
-        assert_eq!((few.percentile(40), few.percentile(50)), (Some(3), None));
-        assert_eq!(runs(&[]).percentile(50), None);
     }
 }
