@@ -215,7 +215,7 @@ impl Agents {
     }
 
     pub(super) fn rules(&self, calls: &[Vec<Call>], judging: Judging) -> Rules {
-        self.workload.rules_with(&self.revealed(calls), judging)
+        self.workload.rules(&self.revealed(calls), judging)
     }
 
     pub(super) fn admit(&self, calls: &[Vec<Call>]) -> Result<(), String> {
@@ -231,15 +231,14 @@ impl Agents {
         &self,
         world: &mut World,
         calls: &[Vec<Call>],
-        on_timeout: Option<OnTimeout>,
-        is_surveyed: bool,
+        on_timeout: OnTimeout,
         has_second_agent: bool,
     ) {
         let mut hosts = self.hosts.clone();
         if has_second_agent && hosts.len() == 1 {
             hosts.push(SECOND_AGENT.into());
         }
-        self.workload.add_agents(world, &hosts, &self.revealed(calls), on_timeout, is_surveyed);
+        self.workload.add_agents(world, &hosts, &self.revealed(calls), on_timeout);
     }
 
     /// The coverage goals. An echo alone is no pass, because a refusal may repeat its arguments too.

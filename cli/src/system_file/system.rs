@@ -82,12 +82,9 @@ pub(super) struct Work {
     /// The tool calls of each MCP agent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     calls: Vec<Vec<Call>>,
-    /// The way in which the agents give up. Without it, they behave as in the first release.
+    /// The way in which the agents give up. A system without agents has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     on_timeout: Option<OnTimeout>,
-    /// Whether the calls may have links, and the agents' rules use the survey of the tools.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    surveyed: bool,
     /// Whether there is a second agent, although the file has one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     second_agent: bool,
@@ -272,7 +269,6 @@ impl ProgramSystem {
                 system_file: Some(relative.unwrap_or(path).to_string_lossy().into_owned().into()),
                 start_time: file.start_time.0.first().copied(),
                 test: tests.as_ref().map(|tests| tests.names[0].clone()),
-                surveyed: agents.as_ref().is_some_and(|agents| agents.workload.is_surveyed()),
                 on_timeout: agents.as_ref().map(|_| OnTimeout::Cancel),
                 ..Work::default()
             },
@@ -391,7 +387,12 @@ impl System for ProgramSystem {
             }
         }
         if let Some(agents) = &self.agents {
-            agents.add_to(world, &work.calls, work.on_timeout, work.surveyed, work.second_agent);
+            agents.add_to(
+                world,
+                &work.calls,
+                work.on_timeout.unwrap_or_default(),
+                work.second_agent,
+            );
         }
     }
 
@@ -402,7 +403,6 @@ impl System for ProgramSystem {
             self.assertions.iter().map(|name| Rule::new(name, "The assertion holds.", ()).into());
         let built_in = Rules::custom(AuditedInvariants::new(self.guarantee));
         let judging = Judging {
-            is_surveyed: work.surveyed,
             is_required: self.is_single_run && !self.has_own_rules(),
             waits_for_jobs: self.has_jobs_of_agents(),
         };
@@ -474,10 +474,10 @@ impl System for ProgramSystem {
             let line = move |(call, number)| format!("work:  agent-{agent}-{number}: {call}\n");
             calls.iter().zip(1..).map(line)
         });
-        work.surveyed.then(|| lines.collect())
+        self.agents.is_some().then(|| lines.collect())
     }
 
     fn fixed(&self) -> &[&str] {
-        &["system_file", "system", "start_time", "on_timeout", "surveyed", "test", "second_agent"]
+        &["system_file", "system", "start_time", "on_timeout", "test", "second_agent"]
     }
 }

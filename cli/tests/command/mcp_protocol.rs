@@ -93,7 +93,6 @@ fn an_agent_ends_its_session() {
 #[ignore = "slow: run by `.ci/slow`"]
 fn a_response_names_the_task_of_its_request() {
     expect("stdio task", 0, "Done {");
-    expect_with(RELEASED, "stdio task", 0, "unknown task");
 }
 
 #[test]
@@ -107,8 +106,9 @@ fn progress_extends_the_timeout_up_to_a_bound() {
 
 #[test]
 #[ignore = "slow: run by `.ci/slow`"]
-fn agents_of_released_plans_send_nothing_new() {
-    for server in ["stdio cancel buggy", "stateless ids buggy", "session end buggy"] {
-        expect_with(RELEASED, server, 0, "Done {");
+fn agents_of_released_plans_disconnect_and_are_otherwise_current() {
+    expect_with(RELEASED, "stdio cancel buggy", 0, "Done {");
+    for server in ["stateless ids buggy", "session end buggy"] {
+        expect_with(RELEASED, server, 1, "done-once");
     }
 }

@@ -68,7 +68,10 @@ fn assert_keeps_plan(plan: &Plan, mut old: Value, name: &str) {
             );
         }
         assert_eq!(json!(plan.quiet_us), work.remove("quiet_us").unwrap_or_default(), "{name}");
-        work.retain(|key, value| *value != true || ["surveyed", "second_agent"].contains(&&**key));
+        work.retain(|key, value| *value != true || key == "second_agent");
+        if work.contains_key("calls") {
+            work.entry("on_timeout").or_insert(json!("disconnect"));
+        }
         assert!(plan.work.as_object().unwrap().keys().all(|key| work.contains_key(key)), "{name}");
     }
     if let Some(json) = old["work"].as_str().and_then(|text| text.strip_prefix("json:")) {

@@ -46,7 +46,7 @@ pub(crate) struct Agent {
     server: usize,
     session: Option<Box<dyn Session>>,
     pause: Duration,
-    pub(crate) lifecycle: Option<Lifecycle>,
+    pub(crate) lifecycle: Lifecycle,
 }
 
 impl Agent {
@@ -63,7 +63,7 @@ impl Agent {
             handshake,
             session: None,
             pause: PAUSE,
-            lifecycle: Some(Lifecycle::default()),
+            lifecycle: Lifecycle::default(),
         }
     }
 
@@ -279,11 +279,10 @@ impl Agent {
         let connecting =
             self.options.connector.connect(&self.options.servers[self.server], self.handshake);
         let session = timeout(self.options.timeout, connecting).await;
-        self.session =
-            Some(session.map_err(|_| RequestError::unanswered("the handshake timed out"))??);
-        if let (Some(session), Some(lifecycle)) = (&mut self.session, &self.lifecycle) {
-            session.set_lifecycle(lifecycle.clone());
-        }
+        let mut session =
+            session.map_err(|_| RequestError::unanswered("the handshake timed out"))??;
+        session.set_lifecycle(self.lifecycle.clone());
+        self.session = Some(session);
         Ok(())
     }
 

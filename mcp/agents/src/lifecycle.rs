@@ -19,9 +19,6 @@ pub enum OnTimeout {
 }
 
 /// The state that an agent's connections share.
-///
-/// An agent in a plan from an earlier release has none, because that plan counts the packets of a
-/// client that asks for no progress, never cancels and never ends a session.
 #[derive(Clone, Debug, Default)]
 pub struct Lifecycle {
     pub(crate) on_timeout: OnTimeout,

@@ -78,7 +78,7 @@ pub trait Session {
         })
     }
 
-    /// Enables progress, cancellation and the end of the session, if the client supports them.
+    /// Provides the agent's request ids and its way of giving up, if the client supports them.
     fn set_lifecycle(&mut self, _lifecycle: Lifecycle) {}
 
     /// Tells the server that the session has ended, if the transport has a message for that.

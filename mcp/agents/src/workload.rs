@@ -34,8 +34,6 @@ const VARIATIONS: usize = 2;
 /// The facts about a run that decide its rules.
 #[derive(Clone, Copy, Default)]
 pub struct Judging {
-    /// See [`Workload`].
-    pub is_surveyed: bool,
     /// Whether the run has no [situations](Workload::rule_situations) or other rules. The agents' rules then demand
     /// their evidence themselves.
     pub is_required: bool,
@@ -44,9 +42,6 @@ pub struct Judging {
 }
 
 /// Everything that a sweep needs to test one server.
-///
-/// A plan says whether its calls are *surveyed*. If not, it has no links and no state check, as in
-/// the first release.
 pub struct Workload {
     options: Arc<Settings>,
     listing: Listing,
@@ -213,8 +208,8 @@ impl Workload {
             && fixable.iter().all(has_promise)
     }
 
-    /// Whether new workloads are surveyed. That needs a tool that has succeeded.
-    pub fn is_surveyed(&self) -> bool {
+    /// Whether a tool has succeeded in the survey. Without one, there are no links and no state check.
+    fn is_surveyed(&self) -> bool {
         !self.survey.usages.is_empty()
     }
 
@@ -403,40 +398,23 @@ impl Workload {
         })
     }
 
-    /// Adds an agent as a client on each host. Without `on_timeout`, agents have no [`Lifecycle`].
+    /// Adds an agent as a client on each host.
     pub fn add_agents(
         &self,
         world: &mut World,
         hosts: &[String],
         calls: &[Vec<Call>],
-        on_timeout: Option<OnTimeout>,
-        is_surveyed: bool,
+        on_timeout: OnTimeout,
     ) {
-        let of_host = |index: usize| calls.get(index).map_or(&[][..], Vec::as_slice);
-        let agents = hosts.iter().enumerate().map(|(index, host)| (index, &**host, of_host(index)));
-        self.add_clients(world, agents, on_timeout, is_surveyed);
-    }
-
-    /// Adds the agent with this index as a client, for calls that are not surveyed.
-    pub fn add_agent(&self, world: &mut World, host: &str, index: usize, calls: &[Call]) {
-        self.add_clients(world, [(index, host, calls)], None, false);
-    }
-
-    fn add_clients<'a>(
-        &self,
-        world: &mut World,
-        agents: impl IntoIterator<Item = (usize, &'a str, &'a [Call])>,
-        on_timeout: Option<OnTimeout>,
-        is_surveyed: bool,
-    ) {
-        let earlier = Arc::new(Mutex::default());
-        for (index, host, calls) in agents {
+        let (earlier, is_surveyed) = (Arc::new(Mutex::default()), self.is_surveyed());
+        for (index, host) in hosts.iter().enumerate() {
             let (options, listing) = (Arc::clone(&self.options), self.listing.clone());
-            let (calls, earlier) = (calls.to_vec(), Arc::clone(&earlier));
+            let (calls, earlier) =
+                (calls.get(index).cloned().unwrap_or_default(), Arc::clone(&earlier));
             world.client(host, move || {
                 let (mut agent, calls) = (listing.agent(&options, index), calls.clone());
                 let earlier = Arc::clone(&earlier);
-                agent.lifecycle = on_timeout.map(Lifecycle::new);
+                agent.lifecycle = Lifecycle::new(on_timeout);
                 async move {
                     for (call, number) in calls.into_iter().zip(1..) {
                         let id = CallId { agent: index + 1, number };
@@ -494,10 +472,10 @@ impl Workload {
         self.examples.iter().map(|call| &call.tool).filter(move |tool| seen.insert(*tool))
     }
 
-    fn expected(&self, name: &str, is_surveyed: bool) -> Option<Expected> {
+    fn expected(&self, name: &str) -> Option<Expected> {
         let (tool, results) = (self.tool(name), &self.probe.results);
         // If no tool has an effect, the server or the list is broken.
-        let is_getter = if is_surveyed {
+        let is_getter = if self.is_surveyed() {
             let has_others = self.survey.shows_state()
                 || self.options.effects.is_none() && self.survey.only_reads(name);
             has_others && !self.survey.changes_state(name)
@@ -513,10 +491,11 @@ impl Workload {
         }
     }
 
-    fn own_answer(&self, is_surveyed: bool) -> OwnAnswer {
-        let getters = self.tool_names().filter(|name| {
-            matches!(self.expected(name, is_surveyed), None | Some(Expected::AtMostOne))
-        });
+    fn own_answer(&self) -> OwnAnswer {
+        let is_surveyed = self.is_surveyed();
+        let getters = self
+            .tool_names()
+            .filter(|name| matches!(self.expected(name), None | Some(Expected::AtMostOne)));
         OwnAnswer::new(
             self.tool_names().filter(|name| !(is_surveyed && self.survey.only_reads(name))),
             getters.cloned().collect(),
@@ -525,15 +504,15 @@ impl Workload {
         )
     }
 
-    fn done_once(&self, is_surveyed: bool) -> DoneOnce {
+    fn done_once(&self) -> DoneOnce {
         // A saved plan may call a read-only tool that is no longer selected.
         let all = self.listing.tools.iter().map(Tool::name);
-        let read_only = all.filter(|name| self.expected(name, is_surveyed).is_none());
+        let read_only = all.filter(|name| self.expected(name).is_none());
         let is_listed = self.options.effects.is_some();
         let expected = (self.tool_names().map(String::as_str))
             .filter(|name| is_listed || !self.survey.only_reads(name))
             .chain(read_only)
-            .map(|name| (name.to_owned(), self.expected(name, is_surveyed)));
+            .map(|name| (name.to_owned(), self.expected(name)));
         let mut agent = self.listing.agent(&self.options, 0);
         let reading: LocalFuture<'static, _> = Box::pin(async move { agent.list_effects().await });
         let mut rule = DoneOnce::new(
@@ -541,7 +520,10 @@ impl Workload {
             self.probe.initial_effects.clone(),
             is_listed.then_some(reading),
         );
-        for tool in self.listing.tools.iter().filter(|_| is_surveyed && is_listed) {
+        if !self.is_surveyed() || !is_listed {
+            return rule;
+        }
+        for tool in &*self.listing.tools {
             let remark = match tool.retry_promise() {
                 Some(promise) => format!(", although the tool {promise}"),
                 None => format!("; {} is unsafe to retry. {}", tool.name(), Tool::RETRY_REMEDY),
@@ -556,30 +538,20 @@ impl Workload {
         StateCheck::new(options, self.listing.clone(), survey, Arc::clone(references), calls)
     }
 
-    /// The rules `own-answer` and `done-once`, for calls that are not surveyed.
-    pub fn rules(&self) -> Rules {
-        self.rules_for(&[], false)
-    }
-
     /// Whether the effects can be listed.
     pub fn has_effect_source(&self) -> bool {
         self.options.effects.is_some()
     }
 
     /// The rules `own-answer` and `done-once`, and with the state check also `safe-to-retry`.
-    pub fn rules_for(&self, calls: &[Vec<Call>], is_surveyed: bool) -> Rules {
-        self.rules_with(calls, Judging { is_surveyed, ..Judging::default() })
-    }
-
-    /// Like [`rules_for`](Self::rules_for), for any kind of run.
-    pub fn rules_with(&self, calls: &[Vec<Call>], judging: Judging) -> Rules {
-        let Judging { is_surveyed, is_required, waits_for_jobs } = judging;
-        let outside = self.outside_references.clone().filter(|_| is_surveyed);
-        let own_state = match self.references.as_ref().filter(|_| is_surveyed) {
+    pub fn rules(&self, calls: &[Vec<Call>], judging: Judging) -> Rules {
+        let Judging { is_required, waits_for_jobs } = judging;
+        let outside = self.outside_references.clone();
+        let own_state = match &self.references {
             Some(references) => Some(Rules::custom(self.state_check(references, calls))),
             None if outside.is_some() && !self.has_effect_source() => None,
             None => {
-                let mut listed = self.done_once(is_surveyed);
+                let mut listed = self.done_once();
                 listed.is_required = is_required && self.needs_effect();
                 Some(Rules::custom(listed))
             }
@@ -593,7 +565,7 @@ impl Workload {
                 waits_for_jobs,
             ))
         });
-        let mut answers = self.own_answer(is_surveyed);
+        let mut answers = self.own_answer();
         answers.is_required = is_required && !self.needs_effect();
         outside.into_iter().chain(own_state).fold(Rules::custom(answers), Rules::with)
     }
@@ -602,7 +574,7 @@ impl Workload {
     fn must_succeed(&self, tool: &str) -> bool {
         let (survey, options) = (&self.survey, &self.options);
         if !self.is_surveyed() || options.calls.is_some() {
-            return self.expected(tool, false).is_some();
+            return self.expected(tool).is_some();
         }
         // A short sweep may not get to each tool that works, and then lists it as not checked.
         let Some((role, _)) = survey.refusals.get(tool) else { return false };
@@ -652,11 +624,11 @@ impl Workload {
         self: &Arc<Self>,
         name: &str,
         meaning: &str,
-        rule: fn(&Self, bool) -> J,
+        rule: fn(&Self) -> J,
     ) -> Situation {
         let workload = Arc::clone(self);
         Situation::new(name, meaning, move || {
-            let mut rule = rule(&workload, workload.is_surveyed());
+            let mut rule = rule(&workload);
             move |sight: &Sight<'_>| {
                 let Sight::Event(record) = sight else { return false };
                 rule.sees(record).is_err() || rule.heard().iter().any(|(_, is_checked)| *is_checked)

@@ -43,7 +43,9 @@ use holdover::situation::Situation;
 use holdover::sweep::Sweep;
 use holdover::system::{Environment, Safeguard, System};
 use holdover::world::{RestartPolicy, World};
-use holdover_mcp_agents::{EffectSource, Listing, Options, SurveyOptions, Workload};
+use holdover_mcp_agents::{
+    EffectSource, Judging, Listing, OnTimeout, Options, SurveyOptions, Workload,
+};
 use rmcp::ServerHandler;
 use rmcp::model::Tool;
 use serde::{Deserialize as _, Serialize};
@@ -389,11 +391,11 @@ impl System for Trial {
     fn build(&self, world: &mut World, work: &Self::Work) {
         self.install(world);
         let hosts: Vec<_> = (1..=work.len()).map(|number| format!("agent-{number}")).collect();
-        self.workload().add_agents(world, &hosts, work, None, self.workload().is_surveyed());
+        self.workload().add_agents(world, &hosts, work, OnTimeout::Disconnect);
     }
 
     fn rules(&self, work: &Self::Work) -> Rules {
-        let of_agents = self.workload().rules_for(work, self.workload().is_surveyed());
+        let of_agents = self.workload().rules(work, Judging::default());
         self.rules.iter().fold(of_agents, |rules, make| rules.with(make()))
     }
 

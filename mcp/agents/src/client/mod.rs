@@ -70,7 +70,7 @@ impl Connector for Transport {
                 channel,
                 handshake,
                 next_id: 0,
-                lifecycle: None,
+                lifecycle: Lifecycle::default(),
                 progress_token: None,
                 unanswered: None,
             };
@@ -115,7 +115,7 @@ struct Client {
     handshake: Handshake,
     /// Restarts in each session, as in the SDKs.
     next_id: u64,
-    lifecycle: Option<Lifecycle>,
+    lifecycle: Lifecycle,
     /// The token of the last tool call, which also applies to its task.
     progress_token: Option<u64>,
     /// The id of the request that has been sent completely and has no response yet.
@@ -164,11 +164,12 @@ impl Client {
     }
 
     fn take_id(&mut self) -> u64 {
-        let stateless = self.lifecycle.as_ref().filter(|_| self.handshake == Handshake::Discover);
-        let shared = stateless.map(|lifecycle| &lifecycle.next_stateless_id);
-        let id = shared.map_or(self.next_id, |next| next.get().max(self.next_id));
+        let mut id = self.next_id;
+        if self.handshake == Handshake::Discover {
+            id = id.max(self.lifecycle.next_stateless_id.get());
+            self.lifecycle.next_stateless_id.set(id + 1);
+        }
         self.next_id = id + 1;
-        shared.inspect(|next| next.set(id + 1));
         id
     }
 
@@ -182,7 +183,7 @@ impl Client {
             });
         }
         let id = self.take_id();
-        if self.lifecycle.is_some() && method == "tools/call" {
+        if method == "tools/call" {
             params["_meta"]["progressToken"] = id.into();
             self.progress_token = Some(id);
         }
@@ -228,9 +229,7 @@ impl Client {
             let error = json!({ "code": METHOD_NOT_FOUND, "message": "Method not found" });
             return self.send(json!({ "id": id, "error": error })).await;
         };
-        if let Some(task) = request["params"]["_meta"].get(RELATED_TASK)
-            && self.lifecycle.is_some()
-        {
+        if let Some(task) = request["params"]["_meta"].get(RELATED_TASK) {
             result["_meta"][RELATED_TASK] = task.clone();
         }
         self.send(json!({ "id": id, "result": result })).await
@@ -291,10 +290,6 @@ impl Client {
             }
         }
     }
-
-    fn on_timeout(&self) -> Option<OnTimeout> {
-        self.lifecycle.as_ref().map(|lifecycle| lifecycle.on_timeout)
-    }
 }
 
 impl Session for Client {
@@ -323,7 +318,7 @@ impl Session for Client {
             let (task, creates_task) =
                 (params.get("taskId").cloned(), params.get("task").is_some());
             let outcome = self.outcome_within(method, params, timeout).await;
-            if outcome.is_err() && self.on_timeout() == Some(OnTimeout::Cancel) {
+            if outcome.is_err() && self.lifecycle.on_timeout == OnTimeout::Cancel {
                 let _ = time::timeout(NOTICE_TIMEOUT, self.cancel(task, creates_task)).await;
             }
             outcome?
@@ -331,14 +326,13 @@ impl Session for Client {
     }
 
     fn set_lifecycle(&mut self, lifecycle: Lifecycle) {
-        self.lifecycle = Some(lifecycle);
+        self.lifecycle = lifecycle;
     }
 
     fn close(&mut self) -> LocalFuture<'_, ()> {
         Box::pin(async move {
-            let ends_session = self.on_timeout().is_some_and(|on_timeout| {
-                on_timeout == OnTimeout::Cancel || self.unanswered.is_none()
-            });
+            let ends_session =
+                self.lifecycle.on_timeout == OnTimeout::Cancel || self.unanswered.is_none();
             if let (true, Channel::Http(http)) = (ends_session, &mut self.channel) {
                 let _ = time::timeout(NOTICE_TIMEOUT, http.end_session()).await;
             }

@@ -6,6 +6,7 @@
 //! | A `point` with the name `site: ...` | A `site` |
 //! | An `event` of the kind `blocking: ...` | A `blocking-event` |
 //! | `boot_seed`, `client_seed` and `quiet_us` in a system file's workload | `start_ups` and `quiet_us` |
+//! | MCP agents without `on_timeout` | `on_timeout = "disconnect"` |
 //! | The seed that spells `has jobs` | `waits_for_jobs` |
 //! | The role `proxy: ...` | An entry of `fault_kinds` |
 //! | The last lines of the opening comment | `provenance` and `expected.not_injected` |
@@ -31,7 +32,7 @@ pub(crate) const FORMAT: u32 = 2;
 const JOBS_SEED: Seed = Seed(u64::from_be_bytes(*b"has jobs"));
 
 /// The keys of a system file's workload that only chose between releases.
-const SWITCHES: [&str; 12] = [
+const SWITCHES: [&str; 13] = [
     "current_apis",
     "late_recovery",
     "long_startups",
@@ -43,11 +44,12 @@ const SWITCHES: [&str; 12] = [
     "refines_state",
     "retries_failed",
     "slows_redis",
+    "surveyed",
     "waits_for_jobs",
 ];
 
 /// Its other keys.
-const WORK_KEYS: [&str; 11] = [
+const WORK_KEYS: [&str; 10] = [
     "boot_seed",
     "calls",
     "client_seed",
@@ -55,7 +57,6 @@ const WORK_KEYS: [&str; 11] = [
     "quiet_us",
     "second_agent",
     "start_time",
-    "surveyed",
     "system",
     "system_file",
     "test",
@@ -95,6 +96,10 @@ pub(crate) fn migrate_plan(plan: &mut Plan) -> Result<(), String> {
     let names_file = ["system_file", "system"].iter().any(|key| plan.work[key].is_string());
     if names_file && has_only_known_keys(&plan.work) {
         plan.start_ups = StartUps::Unshared;
+        // These agents never cancelled, and a cancellation would shift the packets that triggers count.
+        if plan.work["calls"].is_array() && plan.work["on_timeout"].is_null() {
+            plan.work["on_timeout"] = json!("disconnect");
+        }
         migrate_work(plan)?;
     }
     migrate_faults(plan)
