@@ -16,7 +16,9 @@ fn main() -> ExitCode {
     let numbers: Result<Vec<u64>, _> = arguments.map(|argument| argument.parse()).collect();
     let limits = match numbers.as_deref() {
         Ok([]) => Limits { bases: 1, runs_max: 300, survives: 100 },
-        Ok(&[bases @ 1.., runs_max @ 1.., survives]) => Limits { bases, runs_max, survives },
+        Ok(&[bases, runs_max, survives]) if bases > 0 && runs_max > 0 => {
+            Limits { bases, runs_max, survives }
+        }
         _ => {
             eprintln!(
                 "expected no arguments, or BASES RUNS SURVIVES, such as `20 1000 5000`; the first two must be at least 1"
