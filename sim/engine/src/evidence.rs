@@ -182,6 +182,12 @@ impl Evidence {
             .or_else(|| event.downcast_ref::<Masked>()?.original.get())
     }
 
+    /// Whether an isolated host has emitted the event, and [`get`](Self::get) cannot rebuild it.
+    pub(crate) fn is_unreadable(&self) -> bool {
+        let Self::Own(own) = self else { return false };
+        own.event.as_any().downcast_ref::<Transferred>().is_some_and(Transferred::is_unreadable)
+    }
+
     /// Removes secrets, and the fields that are credentials, from the event's text and serialized form.
     #[doc(hidden)]
     pub fn mask(&mut self, secrets: &Secrets) {

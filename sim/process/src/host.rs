@@ -5,7 +5,7 @@ mod meter;
 mod probe;
 mod visit;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Write as _;
 use std::io;
 use std::os::unix::process::ExitStatusExt as _;
@@ -18,7 +18,6 @@ use holdover_engine::world::guest::{
     FrozenPart, Guest, IntoGuest, Kernel, OutputLine, Preset, SeveralTasks, SourceLine,
     StopsAtOnce, Upgradable, Visitable,
 };
-use holdover_engine::world::isolation::Main;
 use holdover_engine::world::{CLIENT_SUCCEEDS, TlsTerminator, World, nanoseconds};
 use holdover_logs::prose;
 
@@ -29,6 +28,7 @@ use crate::container::Container;
 use crate::events::EventReader;
 use crate::failure::{Failure, SEE_DOCTOR};
 use crate::fingerprint::Hash;
+use crate::isolated::Closure;
 use crate::launch::{self, Visitor};
 use crate::machine::disk::Ledger;
 use crate::prepared;
@@ -62,7 +62,7 @@ struct ProgramHost {
     name: String,
     program: Program,
     /// Runs in place of the program's executable.
-    closure: Option<Main>,
+    closure: Option<Closure>,
     /// The reason why the program could not be expanded, or its volumes filled.
     data_error: Option<String>,
     tracer: Option<Tracer<Station>>,
@@ -274,7 +274,7 @@ impl Guest for ProgramHost {
 }
 
 impl ProgramHost {
-    fn new(program: Program, closure: Option<Main>) -> Self {
+    fn new(program: Program, closure: Option<Closure>) -> Self {
         Self {
             name: String::new(),
             program,
@@ -521,8 +521,21 @@ impl Drop for ProgramHost {
 /// leave earlier hosts in-process, or for a world outside a sweep.
 pub fn isolate(world: &mut World, limits: Limits) {
     world.set_isolator(Box::new(move |name, main| {
-        Box::new(ProgramHost::new(Program::new(name).limits(limits).without_events(), Some(main)))
+        Some(closure_host(name, limits, Closure { main, watches_captures: false }))
     }));
+}
+
+/// Like [`isolate`] for the named hosts. With `watches_captures`, they tell the world whether they share memory.
+#[doc(hidden)]
+pub fn isolate_some(world: &mut World, hosts: BTreeSet<String>, watches_captures: bool) {
+    world.set_isolator(Box::new(move |name, main| {
+        let closure = Closure { main, watches_captures };
+        hosts.contains(name).then(|| closure_host(name, Limits::default(), closure))
+    }));
+}
+
+fn closure_host(name: &str, limits: Limits, closure: Closure) -> Box<dyn Guest> {
+    Box::new(ProgramHost::new(Program::new(name).limits(limits).without_events(), Some(closure)))
 }
 
 impl IntoGuest<Program> for Program {

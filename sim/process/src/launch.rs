@@ -5,11 +5,10 @@ use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
 use holdover_engine::world::guest::{Kernel, TLS_AUTHORITY_PATH};
-use holdover_engine::world::isolation::Main;
 
 use crate::container::Image;
 use crate::fingerprint;
-use crate::isolated::Entry;
+use crate::isolated::{Closure, Entry};
 use crate::program::{Program, Readiness};
 use crate::sandbox::{Boot, Command, Layout, Owners, Payload, Reads, Stream, VOLATILE, identity};
 use crate::unwind::preload;
@@ -25,7 +24,7 @@ pub(crate) struct Visitor {
 
 pub(crate) fn plan(
     program: &Program,
-    closure: Option<&Main>,
+    closure: Option<&Closure>,
     visitor: Option<&Visitor>,
     kernel: &Kernel,
 ) -> Result<Boot, String> {
@@ -139,9 +138,12 @@ fn visit(program: &Program, visitor: &Visitor, inherited: &[CString]) -> Result<
     })
 }
 
-fn command(program: &Program, closure: Option<&Main>) -> Result<(Payload, Vec<CString>), String> {
+fn command(
+    program: &Program,
+    closure: Option<&Closure>,
+) -> Result<(Payload, Vec<CString>), String> {
     let payload = match closure {
-        Some(main) => Payload::Closure(Entry::new(main.clone())?),
+        Some(closure) => Payload::Closure(Entry::new(closure.clone())?),
         None => Payload::Executable(c_string(program.resolve_executable()?)?),
     };
     Ok((payload, program.arguments.iter().map(c_string).collect::<Result<_, _>>()?))

@@ -67,7 +67,7 @@ pub use events::{Assertion, AssertionKind, EventPattern, PatternError};
 pub use expand::ExpandError;
 pub use holdover_engine::world::guest::OutputLine;
 pub use holdover_logs::{Mapping, MappingError};
-pub use host::isolate;
+pub use host::{isolate, isolate_some};
 pub use image::store::Starts;
 #[doc(hidden)]
 pub use invocation::Invocation;

@@ -104,6 +104,10 @@ fn intern(text: String) -> &'static str {
 }
 
 impl Transferred {
+    pub(super) fn is_unreadable(&self) -> bool {
+        !matches!(self.decoded, Some(Ok(_)))
+    }
+
     /// Panics if the event is an `E` that could not be rebuilt: `None` would let a rule pass unchecked.
     pub(super) fn get<E: 'static>(&self) -> Option<&E> {
         let name = type_name::<E>();

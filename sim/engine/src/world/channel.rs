@@ -18,6 +18,10 @@ pub trait Channel: Sync {
 
     /// Keeps `SIGTERM` from ending the process.
     fn handle_sigterm(&self);
+
+    /// Calls the host's closure, and tells whether that has changed the memory which it captures. `None` if the
+    /// process does not watch for that.
+    fn changes_captures(&self, boot: &mut dyn FnMut()) -> Option<bool>;
 }
 
 /// The encoding of the response `true`.

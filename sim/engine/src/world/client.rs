@@ -3,7 +3,6 @@
 use std::fmt;
 use std::future::Future;
 use std::process::ExitCode;
-use std::rc::Rc;
 use std::time::Duration;
 
 use super::engine::Core;
@@ -137,11 +136,10 @@ impl World {
         F: Future + 'static,
         F::Output: Ended,
     {
-        let work = Rc::new(work);
         self.host_with(name, options, move || {
-            let work = Rc::clone(&work);
+            let main = work();
             async move {
-                request::client_returns(work().await.error());
+                request::client_returns(main.await.error());
             }
         });
         let core = &mut *self.core.borrow_mut();

@@ -200,6 +200,8 @@ pub(super) struct Lifecycle {
     pub(super) was_ready: bool,
     pub(super) has_guest_process: bool,
     pub(super) is_program: bool,
+    /// Whether an isolated host lacks something that the test's process has, if that is known.
+    pub(super) needs_test_process: Option<bool>,
     /// The host runs only holdover's own code.
     pub(super) is_built_in: bool,
     /// The host is a client whose failure after a fault does not end the run.

@@ -1,8 +1,10 @@
 //! Hosts whose closures run in processes of their own. `holdover-process` provides the processes.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::future::pending;
 use std::panic;
+use std::pin::Pin;
 use std::process::exit;
 use std::rc::Rc;
 
@@ -13,15 +15,55 @@ use tracing::Dispatch;
 use super::channel::CHANNEL;
 pub use super::channel::{Channel, TRUE};
 use super::guest::Guest;
+use super::process::Boot;
 use super::{Ended, World, context, listener, request};
 
 /// The main function of an isolated host. It does not return.
 pub type Main = Rc<dyn Fn()>;
 
-pub(super) type Isolator = Box<dyn Fn(&str, Main) -> Box<dyn Guest>>;
+pub(super) type Isolator = Box<dyn Fn(&str, Main) -> Option<Box<dyn Guest>>>;
+
+/// The isolated hosts, by what they have turned out to need. A host that was not watched or never started is in neither.
+#[derive(Default, Debug)]
+pub struct Needs {
+    /// These have changed memory that they capture, or emitted an event that cannot leave their process.
+    pub test_process: BTreeSet<String>,
+    /// These run as well in a process of their own.
+    pub nothing: BTreeSet<String>,
+}
 
 impl World {
-    /// Runs each host that is added from now on as the guest that `isolator` creates.
+    /// Keeps all Rust hosts in the test's process, even if their statics change its runs. A test needs this if it
+    /// reads a `static` that its hosts write.
+    pub fn without_isolation(&mut self) {
+        self.allows_isolation = false;
+    }
+
+    /// The user's hosts that run in this process, unless they have to.
+    #[doc(hidden)]
+    pub fn isolable_hosts(&self) -> BTreeSet<String> {
+        if self.allows_isolation {
+            self.in_process_hosts().into_iter().collect()
+        } else {
+            BTreeSet::new()
+        }
+    }
+
+    /// What the run so far has shown of its isolated hosts.
+    #[doc(hidden)]
+    pub fn isolation_needs(&self) -> Needs {
+        let mut needs = Needs::default();
+        for host in &self.core.borrow().hosts {
+            match host.lifecycle.needs_test_process {
+                Some(true) => needs.test_process.insert(host.name.to_string()),
+                Some(false) => needs.nothing.insert(host.name.to_string()),
+                None => continue,
+            };
+        }
+        needs
+    }
+
+    /// Runs each host that is added from now on as the guest that `isolator` creates, if it creates one.
     #[doc(hidden)]
     pub fn set_isolator(&mut self, isolator: Isolator) {
         self.isolator = Some(isolator);
@@ -68,10 +110,11 @@ impl World {
     }
 
     fn set_blocking_main(&mut self, name: &str, main: impl Fn() + 'static) {
-        let Some(isolator) = &self.isolator else {
+        let guest = self.isolator.as_ref().and_then(|isolator| isolator(name, Rc::new(main)));
+        let Some(guest) = guest else {
             panic!("`{name}` blocks, so it needs its own process: add `.isolated()` to the system")
         };
-        self.set_guest(self.machines.len() - 1, isolator(name, Rc::new(main)));
+        self.set_guest(self.machines.len() - 1, guest);
     }
 
     /// Moves the newest host into a process of its own, if the world is isolated.
@@ -85,13 +128,23 @@ impl World {
                 let runtime =
                     Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
                 runtime.expect("a new process can create a runtime").block_on(async {
-                    boot().await;
+                    call_watched(&boot).await;
                     pending::<()>().await;
                 });
             }),
         );
-        self.set_guest(host, guest);
+        if let Some(guest) = guest {
+            self.set_guest(host, guest);
+        }
     }
+}
+
+/// Creates the main task of an isolated host, and reports whether that has changed captured memory.
+fn call_watched(boot: &Boot) -> Pin<Box<dyn Future<Output = ()>>> {
+    let channel = CHANNEL.get().expect("an isolated host has a channel");
+    let mut main = None;
+    channel.changes_captures(&mut || main = Some(boot())).map(request::note_boot);
+    main.expect("the channel calls the closure")
 }
 
 /// Makes this process an isolated host, and runs it.

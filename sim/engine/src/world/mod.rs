@@ -250,6 +250,7 @@ pub struct World {
     core: Rc<RefCell<Core>>,
     thread_claim: Option<ThreadClaim>,
     isolator: Option<isolation::Isolator>,
+    allows_isolation: bool,
     masks_trace: bool,
 }
 
@@ -283,6 +284,7 @@ impl World {
             core: Rc::new(RefCell::new(core)),
             thread_claim: None,
             isolator: None,
+            allows_isolation: true,
             masks_trace: true,
         }
     }

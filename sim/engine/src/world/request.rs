@@ -52,6 +52,10 @@ requests! { |core, host|
     fn host_fails(error: &str) -> () { core.host_fails(host, error) }
     fn client_returns(error: Option<String>) -> () { core.client_returns(host, error) }
 
+    fn note_boot(changes_captures: bool) -> () {
+        *core.hosts[host].lifecycle.needs_test_process.get_or_insert(false) |= changes_captures;
+    }
+
     fn main_returns() -> () {
         if core.exits_with_main(host) {
             core.exit(host, 0);
@@ -70,7 +74,10 @@ requests! { |core, host|
 
     fn emit_portable(events: Vec<Portable>, unsaid: Option<(Vec<&str>, String)>) -> () {
         let decoders = &core.settings.decoders;
-        let events = events.into_iter().map(|event| event.import(decoders)).collect();
+        let events: Vec<_> = events.into_iter().map(|event| event.import(decoders)).collect();
+        if events.iter().any(Evidence::is_unreadable) {
+            core.hosts[host].lifecycle.needs_test_process = Some(true);
+        }
         let unsaid = unsaid.map(|(names, source)| {
             Unsaid { fields: names.into_iter().filter_map(Field::named).collect(), source }
         });

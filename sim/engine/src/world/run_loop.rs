@@ -54,7 +54,7 @@ impl World {
         core.borrow_mut().start();
         core.borrow_mut().ending.stopped = false;
         if let Some(reason) = super::interposer::refusal()
-            && let Some(host) = self.first_in_process_host()
+            && let Some(host) = self.in_process_hosts().into_iter().next()
         {
             return RunEnd::Broken {
                 host,

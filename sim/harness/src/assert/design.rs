@@ -16,7 +16,7 @@ impl Sweep {
     fn compared_design(&self) -> Option<&DesignVerdict> {
         #[cfg(feature = "model")]
         self.compare_with_design();
-        self.system.design_verdict.get()
+        self.system.caches.design_verdict.get()
     }
 
     /// The problems of a system that contradicts its design.

@@ -22,7 +22,7 @@ fn sites_in(sweep: &Sweep, scope: &Scope) -> Vec<ListedSite> {
 
 /// The chosen sites of each depth that has any.
 fn by_depth(sweep: &Sweep) -> Vec<(Depth, Vec<ListedSite>)> {
-    let scope = &sweep.system.scope;
+    let scope = &sweep.system.settings.scope;
     let sites = sites_in(sweep, scope);
     let depth = |site: &ListedSite| if scope.is_quick() { Depth::Quick } else { site.depth };
     let groups = sites.chunk_by(|one, next| one.depth == next.depth);
@@ -70,9 +70,9 @@ pub fn text(sweep: &Sweep) -> String {
         return "No site has a core fault that the fault model allows.".into();
     }
     let jobs = counted(sweep.jobs, "job");
-    let scope = Scope { depth: Some(Depth::Quick), ..sweep.system.scope.clone() };
+    let scope = Scope { depth: Some(Depth::Quick), ..sweep.system.settings.scope.clone() };
     let quick = sites_in(sweep, &scope);
-    if scope != sweep.system.scope && !quick.is_empty() {
+    if scope != sweep.system.settings.scope && !quick.is_empty() {
         let _ = writeln!(
             text,
             "The likeliest of these are in {}.",

@@ -62,7 +62,7 @@ fn kinds_without_faults(
     plan: &Plan,
     pulse: &Pulse,
 ) -> Arc<BTreeSet<EventKind>> {
-    system.logged_kinds.get(system.calibration_key(&plan.work), pulse, |pulse| {
+    system.caches.logged_kinds.get(system.calibration_key(&plan.work), pulse, |pulse| {
         let mut plan = Plan::new(plan.work.clone(), WORKLOAD_US);
         system.set_start_ups(&mut plan, StartUps::Unshared);
         let system = &system.without_verdict();

@@ -35,6 +35,7 @@ mod first_run;
 mod follow_ups;
 mod hold;
 pub(crate) mod in_process;
+pub(crate) mod isolation_trial;
 mod matrix;
 mod mix;
 mod mutation;
@@ -334,7 +335,7 @@ impl Search {
         hang_after: Duration,
     ) -> (Self, Option<HungPlan>) {
         let (targets, environment) = (guide.targets(), guide.environment());
-        let scope = &system.scope;
+        let scope = &system.settings.scope;
         let is_scoped =
             scope.is_limited() && guide.survey().is_some_and(|one| one.catalogue.is_some());
         let (mut matrix, hung) = if mix.matrix > 0 && !is_scoped {
@@ -481,7 +482,7 @@ impl Search {
 
     /// The length of a quick sweep, which has no follow-ups.
     pub(crate) fn quick_runs(&self) -> Option<u64> {
-        if self.swarm.system.scope.is_quick() { self.scoped_runs } else { None }
+        if self.swarm.system.settings.scope.is_quick() { self.scoped_runs } else { None }
     }
 
     /// The number of runs in the round that starts at this run. It is 0 once no plan is left.

@@ -22,12 +22,13 @@ use super::schedule::{PROGRAM_ROUND, Schedule};
 use super::suite::{Audience, Suite};
 use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
-use super::{quiet, sites, upgrades};
+use super::{isolation_trial, quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
 use crate::plan::{Plan, PlanError, role_of};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;
+use crate::system::isolation::Isolation;
 use crate::system::{AnySystem, Scope};
 use crate::wire::is_named;
 use crate::world::machine;
@@ -86,7 +87,7 @@ impl Survey {
         hang_after: Duration,
         first: Option<FirstRun>,
     ) -> Result<Self, PlanError> {
-        let cached = system.cached();
+        let (cached, isolation) = (system.cached(), system.isolation().clone());
         let suite = match &first {
             Some(first) => first.suite.clone(),
             None => Suite::survey(&cached, hang_after, &Audience::none())?.map(Arc::new),
@@ -95,6 +96,19 @@ impl Survey {
         let Observation { observed, censuses: mut drawn, hung, repeats } =
             Observed::within(&cached, hang_after, first, suite.as_deref())?;
         check_destinations(&observed)?;
+        let state =
+            if hung.is_none() { repeats.surviving_state(&cached, hang_after) } else { None };
+        let shows_statics = isolation_trial::shows_statics(state.is_some());
+        let choose = || {
+            if shows_statics {
+                isolation_trial::choose(system, hang_after)
+            } else {
+                Isolation::None
+            }
+        };
+        if *system.choose_isolation(choose) != isolation {
+            return Self::of(system, hang_after, None);
+        }
         let censuses = || drawn.iter().map(|(_, census)| census);
         let mut timeout_us = censuses().filter_map(longest_wait_us).max();
         // With programs, another workload that fails is reported from the first cells of the matrix.
@@ -137,10 +151,7 @@ impl Survey {
             blind_spots: suite.as_deref().map_or_default(BlindSpot::of_suite),
             may_miss_timeout: true,
         };
-        if survey.hung.is_none() {
-            let state = repeats.surviving_state(&cached, hang_after);
-            survey.blind_spots.extend(state.map(BlindSpot::SurvivingState));
-        }
+        survey.blind_spots.extend(state.map(BlindSpot::SurvivingState));
         let needs_timeout = is_healthy && survey.longest_us.is_none() && !system.skips_probes();
         let mut recovery_us = None;
         if needs_timeout && survey.has_unmodified_code() {
@@ -245,16 +256,12 @@ impl Survey {
         machine::is_interposed() || !self.baseline.guests.is_empty()
     }
 
-    /// The length of the core faults that outlast every timeout. Replicas of unmodified Rust are assumed to have a
-    /// lease, as programs are. That does not enter `hold_us`, on which the plans of their seeds depend.
+    /// The length of the core faults that outlast every timeout. Unmodified Rust is assumed to have a lease, as
+    /// programs are. That does not enter `hold_us`, which would make each of its many random seeds longer.
     fn long_pause_us(&self) -> u64 {
         let known_us = self.hold_us().unwrap_or(self.observed.ways().long_us);
-        let hosts = self.observed.targets.hosts.iter();
-        let mut servers = hosts.filter(|host| !self.observed.clients.contains(host));
-        let mut roles = BTreeSet::new();
-        let has_replicas = servers.any(|host| !roles.insert(role_of(host)));
         let is_lease_unknown = self.longest_us.is_none() && self.takeover_us.is_none();
-        if has_replicas && is_lease_unknown && self.has_unmodified_code() {
+        if is_lease_unknown && self.has_unmodified_code() {
             known_us.max(ASSUMED_LEASE_US + ASSUMED_LEASE_US / 2)
         } else {
             known_us

@@ -6,15 +6,15 @@ use super::Outcome;
 use crate::interface::Setting;
 use crate::search::quiet;
 use crate::system::AnySystem;
+use crate::system::isolation::Isolation;
 use crate::world::machine;
 
 impl Outcome {
     /// The limits that may have hidden a bug from this sweep or caused a failure. Reports print them with the verdict.
     pub fn caveats(&self) -> Vec<String> {
         let is_in_process = has_in_process_hosts(&self.sweep.system);
-        let mut caveats = if is_in_process { process_caveats() } else { Vec::new() };
-        caveats.extend(self.sweep.system.comparison_notes());
-        let design = self.sweep.system.design_verdict.get();
+        let mut caveats = system_caveats(&self.sweep.system);
+        let design = self.sweep.system.caches.design_verdict.get();
         caveats.extend(design.into_iter().flat_map(|verdict| verdict.notes.clone()));
         let survey = self.sweep.guide.survey();
         let spots = survey.into_iter().flat_map(|survey| &survey.blind_spots);
@@ -55,6 +55,14 @@ fn has_in_process_hosts(system: &AnySystem) -> bool {
 /// The caveats that apply to every run of `system`.
 pub(crate) fn system_caveats(system: &AnySystem) -> Vec<String> {
     let mut caveats = if has_in_process_hosts(system) { process_caveats() } else { Vec::new() };
+    if let Isolation::Chosen(hosts) = system.isolation() {
+        let hosts: Vec<_> = hosts.iter().map(String::as_str).collect();
+        caveats.push(format!(
+            "state in a `static` outlives a run, so these hosts were isolated: {}. If the test itself \
+             reads a `static` that they write, add `.without_isolation()` to the system.",
+            hosts.join(", ")
+        ));
+    }
     caveats.extend(system.comparison_notes());
     caveats
 }

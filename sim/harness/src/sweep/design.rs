@@ -78,7 +78,7 @@ impl Sweep {
         }
         let sources = self.system.rules(&self.system.simplest()).unwrap_or_default().designs();
         if !sources.is_empty() {
-            self.system.design_verdict.get_or_init(|| self.design_verdict(&sources));
+            self.system.caches.design_verdict.get_or_init(|| self.design_verdict(&sources));
         }
     }
 

@@ -235,7 +235,7 @@ impl Sweep {
     }
 
     fn core_size(&self) -> Option<CoreSize> {
-        self.guide.survey()?.core_size(self.mix, &self.system.scope)
+        self.guide.survey()?.core_size(self.mix, &self.system.settings.scope)
     }
 
     /// Whether the search tells the system's requests apart, so that it has depths and can be focused.

@@ -73,7 +73,7 @@ impl Definition {
             core: sweep.core_size(),
             sites: sweep.guide.survey().map_or_default(Survey::sites),
             blind_spots: sweep.guide.survey().map_or_default(|one| one.blind_spots.clone()),
-            scope: system.scope.clone(),
+            scope: system.settings.scope.clone(),
             checks_determinism: sweep.checks_determinism,
             assumptions: environment.to_string(),
             allowed_faults: FaultKind::ALL
@@ -84,7 +84,7 @@ impl Definition {
             rules: demands.map(|demand| (demand.name, demand.meaning)).collect(),
             required_rules: rules.required(),
             known: system.known_failures(),
-            design: system.design_verdict.get().cloned(),
+            design: system.caches.design_verdict.get().cloned(),
             interface: system.interface(),
             situations: sweep
                 .situations
@@ -204,7 +204,7 @@ impl Results {
         let unheard = outcome.unheard.iter().map(|event| (event.clone(), false));
         Self {
             definition: Definition::of(&outcome.sweep, outcome.matrix_cells),
-            is_strict: outcome.sweep.system.is_strict,
+            is_strict: outcome.sweep.system.settings.is_strict,
             planned_runs,
             ending: Ending::of(outcome, planned_runs),
             wall: outcome.wall,

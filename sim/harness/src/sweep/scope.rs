@@ -11,7 +11,7 @@ impl Sweep {
     /// mix. It has no effect on a system without core faults.
     #[must_use]
     pub fn depth(mut self, depth: Depth) -> Self {
-        self.system.scope.depth = Some(depth);
+        self.system.settings.scope.depth = Some(depth);
         self.with_runs_of_scope()
     }
 
@@ -19,13 +19,14 @@ impl Sweep {
     /// their follow-ups. It sets the number of runs as [`depth`](Self::depth) does.
     #[must_use]
     pub fn focus(mut self, text: &str) -> Self {
-        self.system.scope.focus = Some(text.into());
+        self.system.settings.scope.focus = Some(text.into());
         self.with_runs_of_scope()
     }
 
     fn with_runs_of_scope(self) -> Self {
         let survey = self.guide.survey().filter(|_| self.core_size().is_some());
-        let runs = survey.map_or(self.run_count(), |survey| survey.runs_in(&self.system.scope));
+        let runs =
+            survey.map_or(self.run_count(), |survey| survey.runs_in(&self.system.settings.scope));
         self.runs(runs)
     }
 
@@ -33,7 +34,7 @@ impl Sweep {
     #[doc(hidden)]
     pub fn site_count(&self) -> usize {
         let sites = self.guide.survey().map_or_default(crate::search::Survey::sites);
-        sites.iter().filter(|site| !site.faults_in(&self.system.scope).is_empty()).count()
+        sites.iter().filter(|site| !site.faults_in(&self.system.settings.scope).is_empty()).count()
     }
 
     /// The number of runs that include the first plans of every effect.

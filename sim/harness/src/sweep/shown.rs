@@ -14,6 +14,7 @@ use crate::plan::{NOTHING, Plan, PlanError, SavedPlan};
 use crate::random::Seed;
 use crate::rule::{KnownFailure, is_subscription_of};
 use crate::run::{Activity, Finding, Run, watchdog};
+use crate::search::isolation_trial;
 use crate::stand_in::open_question::OpenQuestion;
 use crate::system::AnySystem;
 use crate::wire::Capture;
@@ -200,7 +201,19 @@ pub fn replay_with(
     replay_by(&Examiner { system, hosts, hang_after, jobs: None }, saved)
 }
 
-pub(super) fn replay_by(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
+/// Starts again if the replay shows that hosts need processes of their own, as a sweep would have found.
+pub(super) fn replay_by(examiner: &Examiner<'_>, saved: SavedPlan) -> Result<Shown, PlanError> {
+    let Examiner { system, hang_after, .. } = *examiner;
+    let isolation = system.isolation().clone();
+    let shown = replay_as_hosted(examiner, saved.clone());
+    if isolation_trial::shows_statics(shown.as_ref().is_ok_and(|shown| shown.divergence.is_some()))
+    {
+        system.choose_isolation(|| isolation_trial::choose(system, hang_after));
+    }
+    if *system.isolation() == isolation { shown } else { replay_as_hosted(examiner, saved) }
+}
+
+fn replay_as_hosted(examiner: &Examiner<'_>, mut saved: SavedPlan) -> Result<Shown, PlanError> {
     let Examiner { system, hosts, hang_after, .. } = *examiner;
     let run_twice = |plan: &Plan, injections: Injections| {
         let watch = move |world: &mut World| injections.attach(world);

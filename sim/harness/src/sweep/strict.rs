@@ -12,7 +12,7 @@ impl Sweep {
     /// The runs stay the same. A shard leaves the decision to the merge.
     #[must_use]
     pub fn strict(mut self) -> Self {
-        self.system.is_strict = true;
+        self.system.settings.is_strict = true;
         self
     }
 }

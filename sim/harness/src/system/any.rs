@@ -1,37 +1,26 @@
 //! Type-erased systems, so that search, shrinking and reports need no type parameter.
 
-use std::collections::BTreeSet;
 use std::fmt;
-use std::fmt::Write as _;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use holdover_events::event::EventKind;
-use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::boots::RunSettings;
-use super::calibrations::Calibrations;
-use super::design_verdict::DesignVerdict;
-use super::horizon::Horizon;
-use super::memo::Memo;
-use super::private_values;
-use super::references::ReferenceCache;
-use super::roster::Roster;
-use super::{Environment, Scope, System, isolation, probe};
+use super::caches::Caches;
+use super::erased::Erased;
+use super::isolation::Isolation;
+use super::run_settings::RunSettings;
+use super::{Environment, System, private_values};
 use crate::database::Database;
 use crate::evidence::Secrets;
-use crate::fault::{Microseconds, PlannedFault, Trigger};
 use crate::interface::Interface;
-use crate::plan::{DAY_US, Misfit, Plan, PlanError, SavedPlan, as_data, misfit};
+use crate::plan::{Misfit, Plan, PlanError};
 use crate::random::{Seed, choose};
 use crate::row::Row;
 use crate::rule::{KnownFailure, Rules};
 use crate::situation::Situation;
 use crate::stand_in::StandIn;
-use crate::stand_in::rules::{Declaration, of_stand_ins};
-use crate::wire::Labels;
-use crate::world::{LinkProfile, Pulse, World, WorldConfig, machine};
+use crate::world::{World, WorldConfig};
 
 /// The field of a system file's workload that names its test.
 pub(super) const TEST: &str = "test";
@@ -39,27 +28,15 @@ pub(super) const TEST: &str = "test";
 /// A type-erased [`System`] whose workload is a JSON value. Create one with `into()`.
 #[derive(Clone)]
 pub struct AnySystem {
-    erased: Arc<dyn Erased>,
+    pub(super) erased: Arc<dyn Erased>,
     /// The values that hosts can take from the test's process. A system file adds its own.
     private_values: Secrets,
-    pub(super) is_isolated: bool,
+    /// Clones share it, because a survey or a replay may choose it for them all.
+    pub(super) isolation: Arc<OnceLock<Isolation>>,
     /// Whether each run has the boot seed of its seed. A system file's plans name theirs instead.
     pub(super) shares_boots: bool,
-    /// By workload.
-    pub(super) rosters: Memo<Roster>,
-    pub(super) settings: RunSettings,
-    pub(super) calibrations: Calibrations,
-    pub(crate) references: ReferenceCache,
-    /// The kinds of receipt that each workload logs without faults.
-    pub(crate) logged_kinds: Memo<BTreeSet<EventKind>>,
-    /// Two settings of the sweep.
-    pub(crate) scope: Scope,
-    pub(crate) is_strict: bool,
-    pub(super) horizon: Horizon,
-    /// The independent workloads that a survey has accepted. The first takes the place of the simplest.
-    pub(super) accepted_tests: Arc<OnceLock<Vec<Value>>>,
-    /// Set by the first sweep of a system that has a design.
-    pub(crate) design_verdict: Arc<OnceLock<DesignVerdict>>,
+    pub(crate) settings: RunSettings,
+    pub(crate) caches: Caches,
 }
 
 /// A variant of a system with one added safeguard. See [`System::safeguards`].
@@ -78,184 +55,8 @@ impl Safeguard {
     }
 }
 
-/// The dyn-compatible form of [`System`].
-trait Erased: Send + Sync {
-    fn name(&self) -> String;
-    fn draw(&self, seed: Seed) -> Result<Value, String>;
-    fn simplest(&self) -> Result<Value, String>;
-    fn variants(&self) -> Result<Vec<Value>, String>;
-    fn tests(&self) -> Result<Vec<Value>, String>;
-    fn admit(&self, work: &Value) -> Result<(), Misfit>;
-    fn build(&self, world: &mut World, work: &Value) -> Result<Rules, Misfit>;
-    fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str];
-    fn tell(&self, work: &Value) -> Option<String>;
-    fn fixed(&self) -> Vec<String>;
-    fn stand_ins(&self) -> Vec<StandIn>;
-    fn databases(&self, work: &Value) -> Vec<Database>;
-    fn destinations(&self) -> Vec<String>;
-    fn has_core_faults(&self) -> bool;
-    fn looks_ahead(&self) -> Option<bool>;
-    fn known_failures(&self) -> Vec<KnownFailure>;
-    fn situations(&self) -> Vec<Situation>;
-    fn environment(&self) -> Environment;
-    fn acceptance(&self) -> Vec<Row>;
-    fn settles_within(&self) -> Duration;
-    fn has_settle_timeout(&self) -> bool;
-    fn allows_late_recovery(&self) -> bool;
-    fn has_agents(&self) -> bool;
-    fn has_background_jobs(&self, work: &Value) -> bool;
-    fn detects_background_jobs(&self) -> bool;
-    fn interface(&self) -> Interface;
-    fn renew(&self, work: &mut Value);
-    fn about(&self) -> Option<String>;
-    fn rules(&self, work: &Value) -> Result<Rules, Misfit>;
-    fn safeguards(&self) -> Vec<Safeguard>;
-}
-
-impl<S: System> Erased for S {
-    fn name(&self) -> String {
-        System::name(self)
-    }
-
-    fn draw(&self, seed: Seed) -> Result<Value, String> {
-        as_data(&System::draw(self, seed))
-    }
-
-    fn simplest(&self) -> Result<Value, String> {
-        as_data(&System::simplest(self))
-    }
-
-    fn variants(&self) -> Result<Vec<Value>, String> {
-        System::variants(self).iter().map(as_data).collect()
-    }
-
-    fn tests(&self) -> Result<Vec<Value>, String> {
-        System::independent_workloads(self).iter().map(as_data).collect()
-    }
-
-    fn admit(&self, work: &Value) -> Result<(), Misfit> {
-        Ok(System::admit(self, &misfit::read(work)?)?)
-    }
-
-    fn build(&self, world: &mut World, work: &Value) -> Result<Rules, Misfit> {
-        let work = misfit::read(work)?;
-        System::admit(self, &work)?;
-        System::build(self, world, &work);
-        for stand_in in System::stand_ins(self) {
-            stand_in.add_to(world);
-        }
-        Ok(all_rules(self, &work))
-    }
-
-    fn enum_variants(&self, work: &Value, pointer: &str) -> &'static [&'static str] {
-        probe::variants::<S::Work>(work, pointer)
-    }
-
-    fn tell(&self, work: &Value) -> Option<String> {
-        System::tell(self, &S::Work::deserialize(work).ok()?)
-    }
-
-    fn fixed(&self) -> Vec<String> {
-        System::fixed(self).iter().map(|field| (*field).to_owned()).collect()
-    }
-
-    fn stand_ins(&self) -> Vec<StandIn> {
-        System::stand_ins(self)
-    }
-
-    fn databases(&self, work: &Value) -> Vec<Database> {
-        S::Work::deserialize(work).map_or_default(|work| System::databases(self, &work))
-    }
-
-    fn destinations(&self) -> Vec<String> {
-        System::destinations(self)
-    }
-
-    fn has_core_faults(&self) -> bool {
-        System::has_core_faults(self)
-    }
-
-    fn looks_ahead(&self) -> Option<bool> {
-        System::looks_ahead(self)
-    }
-
-    fn known_failures(&self) -> Vec<KnownFailure> {
-        System::known_failures(self)
-    }
-
-    fn situations(&self) -> Vec<Situation> {
-        System::situations(self)
-    }
-
-    fn environment(&self) -> Environment {
-        System::environment(self)
-    }
-
-    fn acceptance(&self) -> Vec<Row> {
-        System::acceptance(self)
-    }
-
-    fn settles_within(&self) -> Duration {
-        System::settles_within(self)
-    }
-
-    fn has_settle_timeout(&self) -> bool {
-        System::has_settle_timeout(self)
-    }
-
-    fn allows_late_recovery(&self) -> bool {
-        System::allows_late_recovery(self)
-    }
-
-    fn has_agents(&self) -> bool {
-        System::has_agents(self)
-    }
-
-    fn has_background_jobs(&self, work: &Value) -> bool {
-        S::Work::deserialize(work).is_ok_and(|work| System::has_background_jobs(self, &work))
-    }
-
-    fn detects_background_jobs(&self) -> bool {
-        System::detects_background_jobs(self)
-    }
-
-    fn interface(&self) -> Interface {
-        System::is_from_file(self).into()
-    }
-
-    fn about(&self) -> Option<String> {
-        System::about(self)
-    }
-
-    fn rules(&self, work: &Value) -> Result<Rules, Misfit> {
-        let work = misfit::read(work)?;
-        Ok(all_rules(self, &work))
-    }
-
-    fn safeguards(&self) -> Vec<Safeguard> {
-        System::safeguards(self)
-    }
-
-    fn renew(&self, data: &mut Value) {
-        if let Ok(mut work) = S::Work::deserialize(&*data) {
-            System::renew(self, &mut work);
-            if let Ok(renewed) = as_data(&work) {
-                *data = renewed;
-            }
-        }
-    }
-}
-
-/// A system's own rules, and those of its stand-ins.
-fn all_rules<S: System>(system: &S, work: &S::Work) -> Rules {
-    let own = System::rules(system, work);
-    let defaults = of_stand_ins(&System::stand_ins(system));
-    if defaults.is_empty() { own } else { own.with(Rules::custom(Declaration(defaults))) }
-}
-
 impl<S: System> From<S> for AnySystem {
     fn from(system: S) -> Self {
-        let settings = RunSettings::default();
         let private_values = match Erased::interface(&system) {
             Interface::Rust => private_values::of_test(),
             Interface::SystemFile => Secrets::default(),
@@ -263,29 +64,15 @@ impl<S: System> From<S> for AnySystem {
         Self {
             erased: Arc::new(system),
             private_values,
-            is_isolated: false,
+            isolation: Arc::default(),
             shares_boots: false,
-            rosters: Memo::default(),
-            settings,
-            calibrations: Calibrations::default(),
-            references: ReferenceCache::default(),
-            logged_kinds: Memo::default(),
-            scope: Scope::default(),
-            is_strict: false,
-            horizon: Horizon::default(),
-            accepted_tests: Arc::default(),
-            design_verdict: Arc::default(),
+            settings: RunSettings::default(),
+            caches: Caches::default(),
         }
     }
 }
 
 impl AnySystem {
-    /// See [`System::isolated`].
-    #[must_use]
-    pub fn isolated(self) -> Self {
-        Self { is_isolated: true, design_verdict: Arc::default(), ..self }
-    }
-
     /// See [`System::name`].
     pub fn name(&self) -> String {
         self.erased.name()
@@ -297,7 +84,7 @@ impl AnySystem {
     ///
     /// Panics if the workload cannot be generated or serialised.
     pub fn draw(&self, seed: Seed) -> Value {
-        let tests = self.accepted_tests.get();
+        let tests = self.caches.accepted_tests.get();
         let test = tests.map(|tests| choose(&mut seed.stream("test"), tests));
         self.with_test(self.serialised(self.erased.draw(seed)), test)
     }
@@ -332,7 +119,7 @@ impl AnySystem {
     }
 
     fn with_main_test(&self, work: Value) -> Value {
-        self.with_test(work, self.accepted_tests.get().and_then(|tests| tests.first()))
+        self.with_test(work, self.caches.accepted_tests.get().and_then(|tests| tests.first()))
     }
 
     /// A system file's workload keeps its other fields, such as its start time.
@@ -418,9 +205,7 @@ impl AnySystem {
     pub(crate) fn without_conformance(&self) -> Self {
         Self {
             settings: RunSettings { omits_conformance: true, ..self.settings.clone() },
-            references: ReferenceCache::default(),
-            logged_kinds: Memo::default(),
-            design_verdict: Arc::default(),
+            caches: self.caches.without_verdicts(),
             ..self.clone()
         }
     }
@@ -429,7 +214,9 @@ impl AnySystem {
     pub fn safeguards(&self) -> Vec<Safeguard> {
         let mut safeguards = self.erased.safeguards();
         for safeguard in &mut safeguards {
-            safeguard.system.is_isolated |= self.is_isolated;
+            if safeguard.system.isolation.get().is_none() {
+                safeguard.system.isolation = Arc::clone(&self.isolation);
+            }
             safeguard.system.shares_boots |= self.shares_boots;
         }
         safeguards
@@ -470,87 +257,12 @@ impl AnySystem {
         self.erased.settles_within()
     }
 
-    /// Validates a plan. The host names in its faults are checked later, when it runs.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the workload is invalid, a fault is outside the fault model, the latency range is
-    /// reversed, or a time exceeds one day.
-    pub fn admits(&self, plan: &Plan) -> Result<(), PlanError> {
-        self.admits_all_but_work(plan)?;
-        self.erased.admit(&plan.work).map_err(|problem| self.not_its_work(problem))
-    }
-
-    /// Validates a plan's network and faults. Building the hosts validates its workload.
-    pub(crate) fn admits_all_but_work(&self, plan: &Plan) -> Result<(), PlanError> {
-        let LinkProfile { latency_us_min, latency_us_max } = plan.link;
-        if latency_us_min > latency_us_max {
-            return Err(PlanError::Latency { latency_us_min, latency_us_max });
-        }
-        let is_written =
-            |planned: &&PlannedFault| matches!(planned.trigger, Trigger::Written { .. });
-        let times = [("heal_at_us", plan.heal_at_us), ("link.latency_us_max", latency_us_max)];
-        if let Some((field, us)) = times.into_iter().find(|(_, us)| *us > DAY_US) {
-            return Err(PlanError::TooLong { field, us });
-        }
-        if let Some(PlannedFault { trigger, fault }) = plan.faults.iter().find(is_written) {
-            let problem = format!(
-                "its moment ({trigger}) has not been looked up; run the plan with `replay`"
-            );
-            return Err(PlanError::Invalid { subject: fault.to_string(), problem });
-        }
-        self.environment()
-            .admits(&plan.faults)
-            .map_err(|(fault, promise)| PlanError::Promised { fault, promise })
-    }
-
-    /// Checks that a saved plan belongs to this system. `file` labels errors.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the plan was saved for another system.
-    pub fn is_of(&self, file: &str, saved: &SavedPlan) -> Result<(), PlanError> {
-        if saved.system == self.name() {
-            return Ok(());
-        }
-        let (file, saved, asked) = (file.to_owned(), saved.system.clone(), self.name());
-        Err(PlanError::OtherSystem { file, saved, asked })
-    }
-
     /// Adds the hosts for a plan to `world` and returns the rules to check.
     pub(crate) fn build(&self, world: &mut World, plan: &Plan) -> Result<Rules, PlanError> {
-        if self.is_isolated {
-            isolation::isolate(world);
-        }
+        self.isolation().apply(world);
         let rules = self.erased.build(world, &plan.work);
         world.add_secrets(&self.private_values);
         self.applicable(rules)
-    }
-
-    /// Removes faults on hosts that this workload does not create.
-    pub(crate) fn spare_the_absent(&self, plan: &mut Plan) {
-        if let Ok(world) = self.rehearse(plan) {
-            plan.faults.retain(|planned| {
-                world.knows_hosts_of(planned).is_ok()
-                    && self.leaves_another(planned, &world).is_ok()
-            });
-        }
-    }
-
-    /// Checks that a permanently failed host has a replacement.
-    pub(crate) fn leaves_another(
-        &self,
-        planned: &PlannedFault,
-        world: &World,
-    ) -> Result<(), PlanError> {
-        let fault = &planned.fault;
-        if fault.takes_away().is_none() {
-            return Ok(());
-        }
-        let is_there = |name: &str| world.hosts().iter().any(|host| host.name == name);
-        self.environment()
-            .leaves_another(fault, is_there)
-            .map_err(|promise| PlanError::Promised { fault: fault.to_string(), promise })
     }
 
     /// Builds a plan's world without running it.
@@ -565,16 +277,6 @@ impl AnySystem {
         Ok(world)
     }
 
-    /// The first call for a workload builds its world.
-    pub(crate) fn roster(&self, work: &Value) -> Arc<Roster> {
-        let find = |_: &Pulse| {
-            let plan = Plan::new(work.clone(), 0);
-            // A new world reseeds its thread, on which a run may be in progress. An invalid workload has no hosts.
-            machine::on_its_own(|| self.rehearse(&plan).map_or_default(|world| Roster::of(&world)))
-        };
-        self.rosters.get(work.to_string(), &Pulse::default(), find)
-    }
-
     /// Checks that a client or a liveness rule determines when the run ends.
     pub(crate) fn is_asked(&self, world: &World, rules: &Rules) -> Result<(), PlanError> {
         if world.busy_clients().is_empty() && !rules.know_the_end() {
@@ -583,7 +285,7 @@ impl AnySystem {
         Ok(())
     }
 
-    fn not_its_work(&self, problem: Misfit) -> PlanError {
+    pub(super) fn not_its_work(&self, problem: Misfit) -> PlanError {
         PlanError::Work { system: self.name(), problem }
     }
 
@@ -601,74 +303,11 @@ impl AnySystem {
     pub(crate) fn renew(&self, work: &mut Value) {
         self.erased.renew(work);
     }
-
-    /// Describes a plan in a few lines, for reports and the header of its file.
-    pub fn tell(&self, plan: &Plan) -> String {
-        self.describe(plan, &Labels::default())
-    }
-
-    /// Like [`tell`](Self::tell), naming the requests that trigger faults.
-    pub(crate) fn describe(&self, plan: &Plan, labels: &Labels) -> String {
-        let Plan { heal_at_us, order, link, work, faults, .. } = plan;
-        let (min, max) = (link.latency_us_min, link.latency_us_max);
-        let mut description = format!("network: {}", Microseconds(min));
-        if min != max {
-            let _ = write!(description, " to {}", Microseconds(max));
-        }
-        if !order.is_uniform() {
-            let _ = write!(description, ", {order}");
-        }
-        let _ = writeln!(description, "; everything heals at {}", Microseconds(*heal_at_us));
-        if let Some(time) = work["start_time"].as_str().filter(|_| self.interface().is_file()) {
-            let _ = writeln!(description, "start-time: {time}");
-        }
-        if let Some(test) = work[TEST].as_str().filter(|_| self.interface().is_file()) {
-            let _ = writeln!(description, "test: {}", holdover_events::text::one_line(test));
-        }
-        let work = self.erased.tell(work).unwrap_or_else(|| by_fields(work, &self.fixed()));
-        description.push_str(&work);
-        if !work.is_empty() && !work.ends_with('\n') {
-            description.push('\n');
-        }
-        for planned in faults {
-            let _ = writeln!(description, "fault: {}", labels.describe(planned));
-        }
-        if faults.is_empty() {
-            description.push_str("no faults\n");
-        }
-        if let Some(gone) = faults.iter().find_map(|planned| planned.fault.takes_away()) {
-            let _ = writeln!(
-                description,
-                "{gone} fails permanently: the workload must finish without it"
-            );
-        }
-        description
-    }
 }
 
 impl fmt::Debug for AnySystem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "system `{}`", self.name())
-    }
-}
-
-/// Describes a workload with one line per field or list entry.
-fn by_fields(work: &Value, fixed: &[String]) -> String {
-    let line = |name: &str, value: &Value| format!("work:  {name}: {value}\n");
-    let nameless = |value: &Value| format!("work:  {value}\n");
-    let lines = |name: &str, value: &Value| match value {
-        Value::Array(items) => items.iter().map(|item| line(name, item)).collect(),
-        value => line(name, value),
-    };
-    match work {
-        Value::Null => String::new(),
-        Value::Object(fields) => fields
-            .iter()
-            .filter(|(name, _)| !fixed.contains(name))
-            .map(|(name, value)| lines(name, value))
-            .collect(),
-        Value::Array(items) => items.iter().map(nameless).collect(),
-        value => nameless(value),
     }
 }
 

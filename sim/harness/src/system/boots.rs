@@ -7,8 +7,6 @@ use std::any::Any;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use super::chores::Chores;
-use super::memo::Memo;
 use crate::plan::{Plan, StartUps};
 use crate::random::{Seed, between};
 use crate::world::World;
@@ -48,50 +46,6 @@ pub(crate) fn of_random_seed(seed: Seed) -> Option<Seed> {
 pub(crate) fn with_own_clients(boot_seed: Seed, client_seed: Seed) -> StartUps {
     // TOML has no larger integers.
     StartUps::Shared { boot_seed, client_seed: Some(Seed(client_seed.0 & (u64::MAX >> 1))) }
-}
-
-/// The settings that make sweeps cheaper. They do not change the run of a plan.
-#[derive(Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
-pub(super) struct RunSettings {
-    pub(super) boots: Option<Boots>,
-    pub(super) allows_images: bool,
-    pub(super) preparation_jobs: usize,
-    /// Whether runs end without their final checks, because the caller needs no verdict.
-    pub(super) skips_verdict: bool,
-    /// Whether runs omit the checks that always need a reference. Only that of ids could fail a fault-free run.
-    pub(super) skips_comparisons: bool,
-    /// Whether a changed payload under a used id gets only a note, although the system names a destination.
-    pub(super) allows_changed_payloads: bool,
-    pub(super) omits_conformance: bool,
-    pub(super) skips_probes: bool,
-    pub(super) records_calls: bool,
-    pub(super) first_plans: Arc<[Plan]>,
-    /// A rule whose failures are reported after all others.
-    pub(super) last_rule: Option<&'static str>,
-    /// What reports have learned by repeating runs. Its type belongs to a higher layer.
-    pub(super) analyses: Memo<Arc<dyn Any + Send + Sync>>,
-    pub(super) chores: Chores,
-}
-
-impl Default for RunSettings {
-    fn default() -> Self {
-        Self {
-            boots: None,
-            allows_images: true,
-            preparation_jobs: 1,
-            skips_verdict: false,
-            skips_comparisons: false,
-            allows_changed_payloads: false,
-            omits_conformance: false,
-            skips_probes: false,
-            records_calls: false,
-            first_plans: Arc::default(),
-            last_rule: None,
-            analyses: Memo::default(),
-            chores: Chores::default(),
-        }
-    }
 }
 
 /// The sandboxes and boot images of one sweep. Clones share them.

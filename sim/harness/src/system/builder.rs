@@ -128,6 +128,13 @@ impl SystemBuilder {
         self
     }
 
+    /// Keeps all Rust hosts in the test's process. See [`World::without_isolation`].
+    #[must_use]
+    pub fn without_isolation(mut self) -> Self {
+        self.preparations.push(World::without_isolation);
+        self
+    }
+
     /// Registers an event type that rules or situations read from isolated hosts. See [`World::event`].
     #[must_use]
     pub fn event<E: DeserializeOwned + Debug + Send + Sync + 'static>(mut self) -> Self {

@@ -33,17 +33,21 @@
 //! .assert_holds();
 //! ```
 
+mod admission;
 mod any;
 pub(crate) mod boots;
 mod builder;
+mod caches;
 pub(crate) mod calibrations;
 pub(crate) mod chores;
+mod description;
 pub(crate) mod design_verdict;
 #[doc(hidden)]
 pub mod env_file;
 mod environment;
+mod erased;
 pub(crate) mod horizon;
-mod isolation;
+pub(crate) mod isolation;
 mod memo;
 #[doc(hidden)]
 pub mod private_values;

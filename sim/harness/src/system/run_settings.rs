@@ -1,19 +1,61 @@
-//! A system's boot seeds, its cache, and the other settings that make its runs cheaper.
+//! A system's boot seeds, and the settings of its sweep.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::Value;
-
+use super::Scope;
 use super::any::AnySystem;
 use super::boots::{self, Boots};
-use super::calibrations::Calibration;
-use super::chores::Chores;
 use super::horizon::{Horizon, LookAhead};
 use crate::interface::Setting;
 use crate::plan::{Plan, StartUps};
 use crate::random::Seed;
-use crate::world::{Pulse, World};
+use crate::world::World;
+
+/// The settings of a sweep that its runs and its search need.
+#[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
+pub(crate) struct RunSettings {
+    pub(super) boots: Option<Boots>,
+    pub(super) allows_images: bool,
+    pub(super) preparation_jobs: usize,
+    /// Whether runs end without their final checks, because the caller needs no verdict.
+    pub(super) skips_verdict: bool,
+    /// Whether runs omit the checks that always need a reference. Only that of ids could fail a fault-free run.
+    pub(super) skips_comparisons: bool,
+    /// Whether a changed payload under a used id gets only a note, although the system names a destination.
+    pub(super) allows_changed_payloads: bool,
+    pub(super) omits_conformance: bool,
+    pub(super) skips_probes: bool,
+    pub(super) records_calls: bool,
+    pub(super) first_plans: Arc<[Plan]>,
+    /// A rule whose failures are reported after all others.
+    pub(super) last_rule: Option<&'static str>,
+    pub(super) horizon: Horizon,
+    pub(crate) scope: Scope,
+    pub(crate) is_strict: bool,
+}
+
+impl Default for RunSettings {
+    fn default() -> Self {
+        Self {
+            boots: None,
+            allows_images: true,
+            preparation_jobs: 1,
+            skips_verdict: false,
+            skips_comparisons: false,
+            allows_changed_payloads: false,
+            omits_conformance: false,
+            skips_probes: false,
+            records_calls: false,
+            first_plans: Arc::default(),
+            last_rule: None,
+            horizon: Horizon::default(),
+            scope: Scope::default(),
+            is_strict: false,
+        }
+    }
+}
 
 impl AnySystem {
     /// See [`System::shared_boots`](super::System::shared_boots).
@@ -160,16 +202,12 @@ impl AnySystem {
     /// This system with runs that look ahead only as far as the caller needs.
     pub(crate) fn looking_ahead(&self, look_ahead: LookAhead) -> Self {
         let mut system = self.clone();
-        system.horizon.look_ahead = look_ahead;
+        system.settings.horizon.look_ahead = look_ahead;
         system
     }
 
-    pub(crate) fn chores(&self) -> &Chores {
-        &self.settings.chores
-    }
-
     pub(crate) fn horizon(&self) -> &Horizon {
-        &self.horizon
+        &self.settings.horizon
     }
 
     pub(crate) fn preparation_jobs(&self) -> usize {
@@ -189,17 +227,6 @@ impl AnySystem {
             .confirmations
             .get_or_init(|| Box::<T>::default())
             .downcast_ref()
-    }
-
-    /// The analysis of the run that `key` identifies, which `make` provides the first time.
-    pub(crate) fn analysis<T: Send + Sync + 'static>(
-        &self,
-        key: &str,
-        make: impl FnOnce() -> T,
-    ) -> Arc<T> {
-        let key = format!("{} {} {key}", self.is_isolated, self.shares_boots);
-        let entry = self.settings.analyses.get(key, &Pulse::default(), |_| Arc::new(make()));
-        Arc::clone(&*entry).downcast().expect("all analyses have one type")
     }
 
     /// A line for each host, on its use of boot images.
@@ -237,45 +264,6 @@ impl AnySystem {
         if self.interface().is_file() {
             plan.quiet_us = quiet_us;
         }
-    }
-
-    /// Reuses the fault-free results of `earlier`, which must have the same hosts and commands.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_calibrations_of(mut self, earlier: &Self) -> Self {
-        self.calibrations = earlier.calibrations.clone();
-        self.references = earlier.references.clone();
-        self.accepted_tests = Arc::clone(&earlier.accepted_tests);
-        self
-    }
-
-    /// The fault-free results of a workload, which `make` provides the first time.
-    pub(crate) fn calibration(
-        &self,
-        work: &Value,
-        pulse: &Pulse,
-        make: impl FnOnce(&Pulse) -> Calibration,
-    ) -> Arc<Calibration> {
-        self.calibrations.get(self.calibration_key(work), pulse, make)
-    }
-
-    /// Says what the rules that compare results have ignored, or why they compared nothing.
-    #[doc(hidden)]
-    pub fn comparison_notes(&self) -> Vec<String> {
-        let notes = self.calibrations.notes(|| self.calibration_key(&self.simplest()));
-        notes.into_iter().map(|note| note.text).collect()
-    }
-
-    /// The rules that could not compare their results, each with the note that says why.
-    #[doc(hidden)]
-    pub fn comparison_gaps(&self) -> Vec<(String, String)> {
-        let notes = self.calibrations.notes(|| self.calibration_key(&self.simplest()));
-        notes.into_iter().filter_map(|note| Some((note.unchecked?, note.text))).collect()
-    }
-
-    /// Identifies the fault-free runs of a workload.
-    pub(crate) fn calibration_key(&self, work: &Value) -> String {
-        format!("{} {} {work}", self.is_isolated, self.shares_boots)
     }
 
     /// Lets the programs of a plan's world use the cache.

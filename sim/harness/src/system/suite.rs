@@ -8,11 +8,11 @@ impl AnySystem {
     /// Limits the workloads of this system and its clones to these tests. Surveys are deterministic, so the first counts.
     pub(crate) fn accept_tests(&self, tests: Vec<Value>) {
         assert!(!tests.is_empty(), "a system needs a workload");
-        self.accepted_tests.get_or_init(|| tests);
+        self.caches.accepted_tests.get_or_init(|| tests);
     }
 
     pub(crate) fn has_accepted_tests(&self) -> bool {
-        self.accepted_tests.get().is_some()
+        self.caches.accepted_tests.get().is_some()
     }
 
     /// The name of a workload in reports, if it is one of several tests.

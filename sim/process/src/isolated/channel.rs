@@ -34,6 +34,10 @@ impl Channel for SystemCalls {
         unsafe { libc::syscall(SYS_AWAIT, request.as_ptr(), request.len()) };
     }
 
+    fn changes_captures(&self, boot: &mut dyn FnMut()) -> Option<bool> {
+        super::captures::changes_captures(boot)
+    }
+
     fn handle_sigterm(&self) {
         // Child processes would inherit `SIG_IGN`.
         extern "C" fn ignore(_: i32) {}

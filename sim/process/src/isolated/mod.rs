@@ -3,13 +3,16 @@
 //! The sandbox is a fork of the test, so the closure and its captures are already there. This module
 //! does the rest of what `execve` would: it drops privileges and renews statics and thread-locals.
 
+mod captures;
 pub(crate) mod channel;
+mod fresh_heap;
 mod statics;
 mod subscriber;
 
 use std::convert::Infallible;
 use std::ffi::{CString, c_char, c_int, c_void};
 use std::hint::black_box;
+use std::ops::Range;
 use std::sync::LazyLock;
 use std::{fmt, mem, ptr};
 
@@ -29,10 +32,18 @@ unsafe extern "C" {
     fn __nss_configure_lookup(database: *const c_char, services: *const c_char) -> c_int;
 }
 
+/// The code of an isolated host.
+#[derive(Clone)]
+pub(crate) struct Closure {
+    pub(crate) main: Main,
+    /// See [`captures`].
+    pub(crate) watches_captures: bool,
+}
+
 /// A closure that is ready to run in a fork.
 #[derive(Clone)]
 pub(crate) struct Entry {
-    main: Main,
+    closure: Closure,
     statics: &'static Statics,
     /// The offset of glibc's `struct rseq` from the thread pointer, since glibc 2.35.
     rseq_offset: Option<isize>,
@@ -49,10 +60,13 @@ struct Start {
     entry: Entry,
     arguments: Strings,
     environment: Strings,
+    /// The memory in which captures are watched, if they are.
+    inherited: Option<Vec<Range<usize>>>,
+    creator: libc::pthread_t,
 }
 
 impl Entry {
-    pub(crate) fn new(main: Main) -> Result<Self, &'static str> {
+    pub(crate) fn new(closure: Closure) -> Result<Self, &'static str> {
         // SAFETY: the symbol, if it exists, is a constant `ptrdiff_t`.
         static RSEQ_OFFSET: LazyLock<Option<isize>> = LazyLock::new(|| unsafe {
             libc::dlsym(libc::RTLD_DEFAULT, c"__rseq_offset".as_ptr())
@@ -60,7 +74,7 @@ impl Entry {
                 .as_ref()
                 .copied()
         });
-        Ok(Self { main, statics: Statics::get()?, rseq_offset: *RSEQ_OFFSET })
+        Ok(Self { closure, statics: Statics::get()?, rseq_offset: *RSEQ_OFFSET })
     }
 
     /// Runs the closure on a new thread. The calling thread has the test's thread-locals, so it only sleeps.
@@ -77,6 +91,9 @@ impl Entry {
             entry: self.clone(),
             arguments: leak(arguments),
             environment: leak(environment),
+            inherited: self.closure.watches_captures.then(captures::anonymous_memory),
+            // SAFETY: it only returns an id.
+            creator: unsafe { libc::pthread_self() },
         };
         drop_capabilities()?;
         // SAFETY: there is no other thread, and this one allocates nothing after the reset. It never
@@ -140,9 +157,12 @@ impl Entry {
 extern "C" fn run_main(start: *mut c_void) -> *mut c_void {
     // SAFETY: `Entry::run` passes its `Start` right after the reset, and does not use it again.
     let main = unsafe {
-        let Start { entry, arguments, environment } = &*start.cast::<Start>();
+        let Start { entry, arguments, environment, inherited, creator } = &*start.cast::<Start>();
         entry.statics.construct(*arguments, *environment);
-        &*entry.main
+        if let Some(memory) = inherited {
+            captures::watch(memory, entry.statics, *creator);
+        }
+        &*entry.closure.main
     };
     let _ = SigSet::empty().thread_set_mask();
     isolation::run(main, &channel::SystemCalls, subscriber::replace);

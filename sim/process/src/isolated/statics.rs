@@ -52,6 +52,7 @@ pub(super) struct Statics {
     initial_data: &'static [u8],
     zeroed: Vec<Range<usize>>,
     constructors: &'static [Constructor],
+    relocated: Range<usize>,
 }
 
 impl Statics {
@@ -94,7 +95,18 @@ impl Statics {
                 executable.table(DT_INIT_ARRAY, DT_INIT_ARRAYSZ),
             )
         };
-        Ok(Self { data, initial_data, zeroed, constructors })
+        let relocated = executable.segments(PT_GNU_RELRO).next().map_or(0..0, |(range, _)| range);
+        Ok(Self { data, initial_data, zeroed, constructors, relocated })
+    }
+
+    /// The addresses of all statics.
+    pub(super) fn addresses(&self) -> Range<usize> {
+        self.data.start..self.zeroed.last().unwrap_or(&self.data).end
+    }
+
+    /// The addresses of the data that only the loader writes, such as the addresses of glibc's functions.
+    pub(super) fn relocated(&self) -> Range<usize> {
+        self.relocated.clone()
     }
 
     /// # Safety

@@ -273,13 +273,13 @@ impl World {
     /// Whether any of the user's code runs inside this process.
     #[doc(hidden)]
     pub fn has_in_process_hosts(&self) -> bool {
-        self.first_in_process_host().is_some()
+        !self.in_process_hosts().is_empty()
     }
 
-    pub(super) fn first_in_process_host(&self) -> Option<String> {
+    pub(super) fn in_process_hosts(&self) -> Vec<String> {
         let hosts = &self.core.borrow().hosts;
-        let first = hosts.iter().find(|host| !host.is_guest && !host.lifecycle.is_built_in);
-        first.map(|host| host.name.to_string())
+        let own = hosts.iter().filter(|host| !host.is_guest && !host.lifecycle.is_built_in);
+        own.map(|host| host.name.to_string()).collect()
     }
 
     fn guests_where(&self, is_wanted: fn(&dyn Guest) -> bool) -> Vec<String> {

@@ -150,7 +150,7 @@ impl<'a> References<'a> {
     pub(super) fn baseline(&self) -> Arc<Baseline> {
         let workload = self.system.calibration_key(&self.plan.work);
         let key = format!("{:?} {:?} {workload}", self.wait, self.cleanup);
-        self.system.references.baselines.get(key, &self.pulse, |pulse| {
+        self.system.caches.references.baselines.get(key, &self.pulse, |pulse| {
             let observations =
                 self.observe_all(&BASELINE_TIMINGS.map(|index| self.timed(index)), pulse);
             let runs: Vec<_> = observations.iter().filter_map(|one| one.history.clone()).collect();
@@ -212,7 +212,7 @@ pub(super) fn observe(
         return observe(system, &ReferencePlan { timetable, has_outputs: false, ..uncut }, pulse);
     }
     let key = format!("{} {recipe:?}", system.calibration_key(&recipe.plan.work));
-    system.references.observations.get(key, pulse, |pulse| {
+    system.caches.references.observations.get(key, pulse, |pulse| {
         let _chore = system.chores().begin(Chore::Reference);
         let system =
             if recipe.shares_boots { system.clone() } else { system.with_unshared_boots() };

@@ -116,7 +116,7 @@ pub(super) fn of(
             .longest_us()
             .map_or(PATIENCE_NS, |us| us.saturating_mul(1_000)),
     };
-    let result = system.references.rehearsals.get(key, pulse, |pulse| {
+    let result = system.caches.references.rehearsals.get(key, pulse, |pulse| {
         let references = &references.following(pulse);
         let attempt = |rehearser: &Rehearser<'_>, stop_ns| {
             let result = references.experiment(|execution| {

@@ -524,7 +524,7 @@ impl check::References for View<'_, '_> {
         let all = triggers.iter().map(|(call, trigger)| (trigger, requests.contains(call)));
         let denials = denial::faults(&all.collect::<Vec<_>>());
         let key = format!("{} {plan:?} {denials:?}", system.calibration_key(&plan.work));
-        *system.references.isolations.get(key, pulse, |pulse| {
+        *system.caches.references.isolations.get(key, pulse, |pulse| {
             let system = &system.looking_ahead(LookAhead::ForRecovery);
             let finding = side_run(pulse, |prepare| {
                 let prepare = |world: &mut World| {

@@ -1,0 +1,236 @@
+//! Hosts whose statics change their runs get processes of their own, unless they share memory with the test.
+//!
+//! A separate binary, because libc interposition affects the whole process.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+use std::collections::{BTreeSet, HashMap};
+use std::hash::{BuildHasher as _, RandomState};
+use std::process::Command;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, mpsc};
+use std::time::Duration;
+use std::{env, thread};
+
+use holdover::plan::SavedPlan;
+use holdover::prelude::*;
+use holdover::report::terminal;
+use holdover::sweep::{Outcome, replay};
+use holdover::system::SystemBuilder;
+use holdover_unchanged as _;
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Two workers that each announce one operation, and a rule that their ids differ.
+fn workers(
+    next_id: fn() -> String,
+    more_hosts: impl Fn(&mut World) + Send + Sync + 'static,
+) -> SystemBuilder {
+    let workers = system("workers", move |world| {
+        for name in ["worker-1", "worker-2"] {
+            // Owned data is only read, however deep it lies.
+            let settings = HashMap::from([("prefix".to_owned(), vec!["op-".to_owned()])]);
+            world.host(name, move || {
+                let settings = settings.clone();
+                async move { emit(format!("{}{}", settings["prefix"][0], next_id())) }
+            });
+        }
+        world.client("user", || sleep(SECOND));
+        more_hosts(world);
+    });
+    workers.rule(|| {
+        Rule::new("own-id", "No two operations share an id.", BTreeSet::new())
+            .on(|seen, id: &String| holds(seen.insert(id.clone()), || format!("{id} twice")))
+    })
+}
+
+macro_rules! counter {
+    () => {
+        || {
+            static NEXT: AtomicU64 = AtomicU64::new(1);
+            NEXT.fetch_add(1, SeqCst).to_string()
+        }
+    };
+}
+
+/// A counter with a random prefix for each process, which is correct.
+fn unique_id() -> String {
+    static PROCESS: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(0));
+    format!("{}-{}", *PROCESS, counter!()())
+}
+
+fn sweep(system: SystemBuilder) -> Outcome {
+    system.sweep().runs(6).jobs(1).run()
+}
+
+fn failed_rule(outcome: &Outcome) -> Option<&str> {
+    outcome.failures.first().map(|failure| failure.finding.class())
+}
+
+#[track_caller]
+fn assert_says(outcome: &Outcome, part: &str) {
+    let report = terminal::summary(outcome).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(report.contains(part), "no {part:?} in {report}");
+}
+
+fn plan(faults: &str) -> SavedPlan {
+    SavedPlan::from_toml("plan", &format!("system = \"workers\"\nplan.faults = [{faults}]"))
+        .unwrap()
+}
+
+#[test]
+fn replicas_that_count_in_a_static_collide() {
+    let outcome = sweep(workers(counter!(), |_| ()));
+    assert_eq!(failed_rule(&outcome), Some("own-id"));
+    assert_says(&outcome, "were isolated: user, worker-1, worker-2.");
+
+    // A system that no sweep has surveyed replays the plan exactly.
+    let saved = outcome.show(&outcome.failures[0]).saved;
+    let shown = replay(&workers(counter!(), |_| ()).into(), saved).unwrap();
+    assert!(shown.has_same_digest() && shown.divergence.is_none());
+    assert_eq!(shown.found(), "own-id");
+    assert_eq!(replay(&workers(counter!(), |_| ()).into(), plan("")).unwrap().found(), "own-id");
+}
+
+#[test]
+fn a_counter_with_a_prefix_for_each_process_holds() {
+    let outcome = workers(unique_id, |_| ()).sweep().runs(6).strict().check_determinism().run();
+    assert!(outcome.holds(), "{}", terminal::summary(&outcome));
+}
+
+#[test]
+fn the_test_can_refuse_isolation() {
+    let outcome = sweep(workers(counter!(), |_| ()).without_isolation());
+    assert_eq!(failed_rule(&outcome), None);
+    assert_says(&outcome, "two fault-free runs of one plan differ");
+}
+
+#[test]
+fn a_static_that_changes_no_run_stays_shared_with_the_test() {
+    static BOOTS: AtomicU64 = AtomicU64::new(0);
+    let outcome = sweep(system("boots", |world| {
+        world.client("user", || async { _ = BOOTS.fetch_add(1, SeqCst) });
+    }));
+    assert!(outcome.holds() && BOOTS.load(SeqCst) >= outcome.runs);
+    assert_says(&outcome, "Rust hosts share one process");
+}
+
+#[test]
+fn hosts_that_capture_shared_memory_keep_it() {
+    let (late_writes, boots) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
+    let (sender, receiver) = mpsc::channel();
+    let shared = (Arc::clone(&late_writes), Arc::clone(&boots));
+    let outcome = sweep(workers(unique_id, move |world| {
+        let (late_writes, boots) = shared.clone();
+        // Only a run with faults writes here, and the pointer lies behind two others.
+        let nested = HashMap::from([("a", vec![late_writes])]);
+        world.host("ledger", move || {
+            let late_writes = Arc::clone(&nested["a"][0]);
+            async move {
+                sleep(1000 * SECOND).await;
+                late_writes.fetch_add(1, SeqCst);
+            }
+        });
+        world.host("counter", move || {
+            boots.fetch_add(1, SeqCst);
+            async {}
+        });
+        let sender = sender.clone();
+        world.client("reporter", move || {
+            let sender = sender.clone();
+            async move { sender.send(()).unwrap() }
+        });
+    }));
+    assert_says(&outcome, "were isolated: user, worker-1, worker-2.");
+    assert!(outcome.holds(), "{}", terminal::summary(&outcome));
+    assert!(
+        boots.load(SeqCst) >= outcome.runs && receiver.try_iter().count() as u64 >= outcome.runs
+    );
+}
+
+#[test]
+fn a_rule_over_shared_memory_still_fails() {
+    let outcome = workers(unique_id, |world| {
+        let boots = Arc::new(Mutex::new(0));
+        world.host("bank", move || {
+            let boots = Arc::clone(&boots);
+            async move {
+                *boots.lock().unwrap() += 1;
+                ensure!("boots-once", *boots.lock().unwrap() == 1, "it has restarted");
+            }
+        });
+    });
+    let failure = outcome.sweep().runs(200).first_failure().expect("a fault restarts the bank");
+    assert_eq!(failure.finding.class(), "boots-once");
+}
+
+#[test]
+fn a_host_whose_events_cannot_leave_its_process_stays() {
+    #[derive(Debug, serde::Serialize)]
+    struct Paid;
+    let with_till = workers(counter!(), |world| world.host("till", || async { emit(Paid) }));
+    let rule = || Rule::new("paid", "It is paid.", ()).on(|(), _: &Paid| Ok(()));
+    let outcome = sweep(with_till.rule(rule));
+    assert_eq!(failed_rule(&outcome), Some("own-id"));
+    assert_says(&outcome, "were isolated: user, worker-1, worker-2.");
+}
+
+#[test]
+fn a_host_that_cannot_be_isolated_gets_no_false_alarm() {
+    let outcome = sweep(workers(unique_id, |world| {
+        world.host("till", || async { drop(holdover::net::TcpListener::bind("0.0.0.0:80").await) });
+    }));
+    assert_eq!(failed_rule(&outcome), None);
+}
+
+#[test]
+fn initialization_runs_once_in_each_process() {
+    static SETTINGS: OnceLock<()> = OnceLock::new();
+    let service = system("service", |world| {
+        world.host("server", || async { SETTINGS.set(()).unwrap() });
+        world.client("user", || sleep(SECOND));
+    });
+    assert!(sweep(service).holds());
+}
+
+/// Waits on a thread that its first user starts, as the crate `futures-timer` does.
+async fn wait_on_global_thread() {
+    static THREAD: LazyLock<mpsc::Sender<oneshot::Sender<()>>> = LazyLock::new(|| {
+        let (sender, waiters) = mpsc::channel::<oneshot::Sender<()>>();
+        thread::spawn(move || waiters.into_iter().for_each(|waiter| _ = waiter.send(())));
+        sender
+    });
+    let (sender, receiver) = oneshot::channel();
+    THREAD.send(sender).unwrap();
+    receiver.await.unwrap();
+}
+
+/// The abandoned thread would show statics to every other test, so this runs in a process of its own.
+#[test]
+fn a_global_thread_works_after_a_restart() {
+    const IS_CHILD: &str = "STATICS_IS_CHILD";
+    if env::var_os(IS_CHILD).is_none() {
+        let mut child = Command::new(env::current_exe().unwrap());
+        child.args(["--exact", "a_global_thread_works_after_a_restart"]).env(IS_CHILD, "1");
+        let output = child.output().unwrap();
+        return assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    }
+    // Only a restarted host depends on the thread, so fault-free runs do not differ.
+    let service = || {
+        system("workers", |world| {
+            world.host("worker", || async {
+                let is_restarted = holdover::world::since_start() > Some(SECOND);
+                let has_woken = timeout(SECOND, wait_on_global_thread()).await.is_ok();
+                ensure!("wakes", has_woken || !is_restarted, "the timer never fired");
+            });
+            world.client("user", || sleep(10 * SECOND));
+        })
+    };
+    let kill = || plan("\"kill worker, restart after 2s at 2s\"");
+    let shown = replay(&service().into(), kill()).unwrap();
+    assert_eq!((shown.found(), shown.run.faults_fired.len()), ("none", 1));
+    assert!(service().sweep().runs(20).run().holds());
+    assert_eq!(replay(&service().without_isolation().into(), kill()).unwrap().found(), "wakes");
+}
