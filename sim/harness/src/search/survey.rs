@@ -24,7 +24,7 @@ use super::targets::{Observation, Observed, WAIT_US_MAX};
 use super::ways::Ways;
 use super::{isolation_trial, quiet, sites, upgrades};
 use crate::fault::{ExecutionUnit, Fault, PlannedFault, Trigger};
-use crate::plan::{Plan, PlanError, role_of};
+use crate::plan::{Plan, PlanError};
 use crate::policy::Policy;
 use crate::random::{between, choose};
 use crate::run::watchdog::HungPlan;

@@ -7,7 +7,7 @@ use std::any::Any;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use crate::plan::{Plan, StartUps};
+use crate::plan::StartUps;
 use crate::random::{Seed, between};
 use crate::world::World;
 #[cfg(all(
