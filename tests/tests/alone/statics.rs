@@ -113,7 +113,7 @@ fn a_static_that_changes_no_run_stays_shared_with_the_test() {
     let outcome = sweep(system("boots", |world| {
         world.client("user", || async { _ = BOOTS.fetch_add(1, SeqCst) });
     }));
-    assert!(outcome.holds() && BOOTS.load(SeqCst) >= outcome.runs);
+    assert!(outcome.found_nothing() && BOOTS.load(SeqCst) >= outcome.runs);
     assert_says(&outcome, "Rust hosts share one process");
 }
 
@@ -170,10 +170,10 @@ fn a_rule_over_shared_memory_still_fails() {
 fn a_host_whose_events_cannot_leave_its_process_stays() {
     #[derive(Debug, serde::Serialize)]
     struct Paid;
-    let with_till = workers(counter!(), |world| world.host("till", || async { emit(Paid) }));
+    let with_till = workers(unique_id, |world| world.host("till", || async { emit(Paid) }));
     let rule = || Rule::new("paid", "It is paid.", ()).on(|(), _: &Paid| Ok(()));
     let outcome = sweep(with_till.rule(rule));
-    assert_eq!(failed_rule(&outcome), Some("own-id"));
+    assert_eq!(failed_rule(&outcome), None);
     assert_says(&outcome, "were isolated: user, worker-1, worker-2.");
 }
 
@@ -192,7 +192,7 @@ fn initialization_runs_once_in_each_process() {
         world.host("server", || async { SETTINGS.set(()).unwrap() });
         world.client("user", || sleep(SECOND));
     });
-    assert!(sweep(service).holds());
+    assert!(sweep(service).found_nothing());
 }
 
 /// Waits on a thread that its first user starts, as the crate `futures-timer` does.

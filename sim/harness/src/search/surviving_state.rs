@@ -20,22 +20,23 @@ pub(crate) struct SurvivingState {
     pub(super) host: Option<String>,
 }
 
-/// A fault-free plan with the digests of the runs that the survey has made of it.
+/// A fault-free plan with the results of the runs that the survey has made of it.
 pub(super) struct Repeats {
     plan: Plan,
-    digests: Vec<[u8; 32]>,
+    /// Each digest, and whether its run has passed. A panic alone changes no digest.
+    results: Vec<([u8; 32], bool)>,
     has_passed: bool,
 }
 
 impl Repeats {
     pub(super) fn of(plan: &Plan, run: &Run) -> Self {
-        Self { plan: plan.clone(), digests: Vec::new(), has_passed: run.finding.is_none() }
+        Self { plan: plan.clone(), results: Vec::new(), has_passed: run.finding.is_none() }
     }
 
-    /// Keeps the digest if the run is one of this plan.
+    /// Keeps the result if the run is one of this plan.
     pub(super) fn add(&mut self, plan: &Plan, run: &Run) {
         if *plan == self.plan && !has_hung(run) {
-            self.digests.push(run.digest);
+            self.results.push(result_of(run));
         }
     }
 
@@ -56,10 +57,10 @@ impl Repeats {
             let run = watchdog::run(&system, &self.plan, hang_after, prepare);
             run.ok().filter(|run| !has_hung(run))
         };
-        if self.digests.len() == 1 {
-            self.digests.push(repeat(|_| ())?.digest);
+        if self.results.len() == 1 {
+            self.results.push(result_of(&repeat(|_| ())?));
         }
-        if self.digests.iter().all(|digest| *digest == self.digests[0]) {
+        if self.results.iter().all(|result| *result == self.results[0]) {
             return None;
         }
         // State that only the first run changes, such as a set of seen keys, leaves later runs equal.
@@ -75,6 +76,10 @@ impl Repeats {
         }
         Some(SurvivingState { host })
     }
+}
+
+fn result_of(run: &Run) -> ([u8; 32], bool) {
+    (run.digest, run.finding.is_none())
 }
 
 fn has_hung(run: &Run) -> bool {
