@@ -34,6 +34,9 @@ fn workers(
             let settings = HashMap::from([("prefix".to_owned(), vec!["op-".to_owned()])]);
             world.host(name, move || {
                 let settings = settings.clone();
+                // Neither a thread-local nor the runtime is captured memory.
+                tokio::spawn(holdover::world::sigterm());
+                let _span = tracing::info_span!("worker", name).entered();
                 async move { emit(format!("{}{}", settings["prefix"][0], next_id())) }
             });
         }

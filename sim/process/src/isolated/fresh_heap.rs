@@ -30,6 +30,7 @@ static MALLOC: AtomicUsize = AtomicUsize::new(0);
 static POSIX_MEMALIGN: AtomicUsize = AtomicUsize::new(0);
 static REALLOC: AtomicUsize = AtomicUsize::new(0);
 static FREE: AtomicUsize = AtomicUsize::new(0);
+static THREAD_ATEXIT: AtomicUsize = AtomicUsize::new(0);
 
 type Block = *mut c_void;
 type Malloc = unsafe extern "C" fn(usize) -> Block;
@@ -37,6 +38,7 @@ type Calloc = unsafe extern "C" fn(usize, usize) -> Block;
 type PosixMemalign = unsafe extern "C" fn(*mut Block, usize, usize) -> c_int;
 type Realloc = unsafe extern "C" fn(Block, usize) -> Block;
 type Free = unsafe extern "C" fn(Block);
+type ThreadAtexit = unsafe extern "C" fn(usize, usize, usize) -> c_int;
 
 /// # Safety
 ///
@@ -48,6 +50,7 @@ pub(super) unsafe fn start(statics: &Statics) -> nix::Result<()> {
         (c"posix_memalign", &POSIX_MEMALIGN, posix_memalign as PosixMemalign as usize),
         (c"realloc", &REALLOC, realloc as Realloc as usize),
         (c"free", &FREE, free as Free as usize),
+        (c"__cxa_thread_atexit_impl", &THREAD_ATEXIT, thread_atexit as ThreadAtexit as usize),
     ];
     let (table, page) = (statics.relocated(), arch::page_bytes() as usize);
     let first_page = table.start / page * page;
@@ -141,5 +144,16 @@ unsafe extern "C" fn free(block: Block) {
     if !is_in_region(block) {
         // SAFETY: as in `malloc`, and the block is glibc's.
         unsafe { transmute::<usize, Free>(FREE.load(Relaxed))(block) };
+    }
+}
+
+/// glibc would allocate a record of a thread-local's destructor. The main thread needs none, since it never ends.
+unsafe extern "C" fn thread_atexit(destructor: usize, object: usize, library: usize) -> c_int {
+    if IS_SERVING.load(Relaxed) {
+        return 0;
+    }
+    // SAFETY: as in `malloc`.
+    unsafe {
+        transmute::<usize, ThreadAtexit>(THREAD_ATEXIT.load(Relaxed))(destructor, object, library)
     }
 }
