@@ -1,4 +1,4 @@
-//! Code that needs a process per host, run without `.isolated()`. The report must name the cause.
+//! Code that needs a process per host, run without `.isolated()`. holdover must isolate it, or name the cause.
 
 use std::process::Command;
 
@@ -25,10 +25,17 @@ fn reports(passes: bool, cause: &str, test: impl FnOnce()) {
 }
 
 #[test]
+fn a_static_counter_is_found_unasked() {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    let workers = bookings("static-counter", 2, || || NEXT.fetch_add(1, SeqCst).to_string());
+    reports(false, "FAILED right-answer", || workers.sweep().runs(20).assert_holds());
+}
+
+#[test]
 fn a_pass_discloses_that_statics_are_shared() {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let workers = bookings("static-counter", 2, || || NEXT.fetch_add(1, SeqCst).to_string());
-    reports(true, SHARED_STATICS, || workers.sweep().runs(20).assert_holds());
+    reports(true, SHARED_STATICS, || workers.without_isolation().sweep().runs(20).assert_holds());
 }
 
 #[test]
@@ -37,7 +44,7 @@ fn a_static_that_changes_the_run() {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let workers =
         bookings("static-id", 2, || || format!("{}-{}", *INSTANCE, NEXT.fetch_add(1, SeqCst)));
-    reports(false, SHARED_STATICS, || must_hold(workers));
+    reports(false, SHARED_STATICS, || must_hold(workers.without_isolation()));
 }
 
 #[test]
@@ -48,7 +55,9 @@ fn global_initialisation() {
         CONFIGURATION.set(()).unwrap();
         echo().await;
     };
-    reports(false, SHARED_STATICS, || must_hold(service("global-init", server)));
+    reports(false, SHARED_STATICS, || {
+        must_hold(service("global-init", server).without_isolation())
+    });
 }
 
 #[test]
@@ -60,7 +69,7 @@ fn a_global_thread_pool() {
         })
     };
     reports(true, "global thread pool", || {
-        let outcome = service("rayon", server).sweep().jobs(1).run();
+        let outcome = service("rayon", server).without_isolation().sweep().jobs(1).run();
         assert_eq!((outcome.runs, outcome.holds()), (1, false));
         println!("{}", holdover::report::terminal::summary(&outcome));
     });
@@ -101,7 +110,9 @@ fn an_unbiased_select_needs_tokio_unstable() {
         })
     };
     let expected = if cfg!(tokio_unstable) { "no failure" } else { "--cfg tokio_unstable" };
-    reports(cfg!(tokio_unstable), expected, || must_hold(service("select", server)));
+    reports(cfg!(tokio_unstable), expected, || {
+        must_hold(service("select", server).without_isolation())
+    });
 }
 
 /// This takes the watchdog's default 30 seconds, because the fault-free run precedes `hang_after`.
