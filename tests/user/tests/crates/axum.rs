@@ -49,7 +49,7 @@ async fn sell(
 
 async fn shop() {
     let orders = Arc::default();
-    for version in 1.. {
+    for version in 1..=u32::MAX {
         let replaced = Arc::new(Notify::new());
         let shop = Shop { version, orders: Arc::clone(&orders), replaced: Arc::clone(&replaced) };
         let service = Router::new()

@@ -2,6 +2,8 @@
 //!
 //! The in-memory store is openraft's own, and survives crashes here. See `README.md`.
 
+#![allow(clippy::result_large_err, reason = "openraft's traits prescribe its errors")]
+
 mod journal;
 mod network;
 mod node;
